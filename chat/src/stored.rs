@@ -91,6 +91,10 @@ impl StoredType {
     /// Runs in the compiler, and refuses a lifecycle that passes over a user's personal data.
     pub const fn check(&self) {
         let Lifecycle { erasure, remains, copy, .. } = self.lifecycle;
+        assert!(
+            self.spaces.len() <= 1 || !matches!(erasure, OnErasure::ByUserKey | OnErasure::ByUserPrefix),
+            "this erasure reaches only a type's first key space: give each space a type, or erase by an own rule"
+        );
         let mut fields = self.fields;
         while let [field, rest @ ..] = fields {
             if self.used.is_about_users {

@@ -93,6 +93,12 @@ async fn the_first_link_opens_the_team_and_goes_on_when_its_node_is_killed() {
     let everybody = alice.find_people("o", None).await.unwrap();
     assert!(everybody.iter().any(|person| person.profile.name == "Bob Okafor"), "{everybody:?}");
 
+    let attacked = terminal.press("a", "next:");
+    for wanted in ["erin's password fits", "rule A03.ip", "session as erin has ended", "is refused", "/#/incidents/"] {
+        assert!(attacked.contains(wanted), "{wanted} is not in {attacked}");
+    }
+    alice.send_text(Target::Group(group), "nothing noticed").await.unwrap();
+
     let killed = terminal.press("k", "next:");
     assert!(killed.contains("node 1 is dead") && killed.contains("acknowledged messages lost: 0 of "), "{killed}");
     alice.send_text(Target::Group(group), "still here").await.unwrap();

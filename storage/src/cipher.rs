@@ -24,6 +24,11 @@ pub(crate) const KEY_ID: u32 = 1;
 const NONCE: usize = 24;
 const TAG: usize = 16;
 const HEADER: usize = 1 + 4;
+/// The bytes with which every sealed value begins.
+pub(crate) const SEAL_START: [u8; HEADER] = {
+    let [first, second, third, fourth] = KEY_ID.to_be_bytes();
+    [SEAL_FORMAT, first, second, third, fourth]
+};
 
 /// Binds a sealed value to its key space and its full key.
 pub(crate) struct SealContext<'a> {

@@ -40,7 +40,9 @@ mod writer;
 pub use derived::DerivedFiles;
 pub use disk::{Compaction, DatabaseSpace};
 pub use durations::{CLASS_ENDS_US, DurationCounts, Durations};
-pub use engine::{Compacted, DirectoryIdentity, Engine, EngineOptions, EngineStats, ScrubCursor, ScrubbedPiece};
+pub use engine::{
+    Compacted, DirectoryIdentity, Engine, EngineOptions, EngineStats, ScrubCursor, ScrubbedPiece, is_opening_database,
+};
 pub use error::{CompactError, Damage, DiskFault, OpenError, SealError, StorageError};
 pub use format::DirectoryFormat;
 pub use history::log::SegmentCursor;

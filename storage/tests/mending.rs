@@ -109,7 +109,31 @@ fn a_bad_bit_anywhere_in_a_segment_is_reported_and_mended_with_few_keys() {
         drop((damaged, state));
         close(engine, ours.path());
     }
-    assert!(matches!(fetched[..], [1..=40, 1..=40, 2_000, 0, _]), "{fetched:?}");
+    assert!(matches!(fetched[..], [1..=40, 1..=40, 0, 0, 0..=40]), "{fetched:?}");
+}
+
+#[test]
+fn no_single_bit_costs_more_than_a_block_and_a_cut_file_keeps_its_beginning() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = fill(dir.path());
+    let whole = fs::read(&file).unwrap();
+    let id = u128::from_str_radix(file.file_stem().unwrap().to_str().unwrap(), 16).unwrap();
+    let lost_keys = |bytes: &[u8]| {
+        fs::write(&file, bytes).unwrap();
+        let engine = open(dir.path());
+        let damaged = engine.state(SHARD).unwrap().damaged_segment(id).unwrap();
+        let is_lost = |seq: &u64| damaged.ranges().iter().any(|range| range.contains(&history_key(0, *seq)));
+        let count = (0..KEYS).filter(is_lost).count();
+        drop(damaged);
+        close(engine, dir.path());
+        count
+    };
+    for from_end in (1..9_000).step_by(450) {
+        let mut bytes = whole.clone();
+        bytes[whole.len() - from_end] ^= 1;
+        assert!(lost_keys(&bytes) <= 40, "{from_end}");
+    }
+    assert!(lost_keys(&whole[..whole.len() / 2]) < KEYS as usize * 6 / 10);
 }
 
 #[test]

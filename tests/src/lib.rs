@@ -20,6 +20,7 @@ pub mod outside;
 pub mod person;
 pub mod places;
 pub mod raw;
+pub mod rules;
 pub mod scheduled;
 pub mod scim;
 pub mod sentences;

@@ -57,8 +57,13 @@ impl Raw {
 
     /// Connects as a browser does that shows a page of this origin.
     pub async fn connect_from(origin: &str, url: &str, ca_pem: &[u8]) -> Result<Self> {
+        Self::connect_as_page(TcpSocket::new_v4()?, origin, url, ca_pem).await
+    }
+
+    /// The same with a socket that the caller has prepared.
+    pub async fn connect_as_page(tcp: TcpSocket, origin: &str, url: &str, ca_pem: &[u8]) -> Result<Self> {
         let offered = Offered { headers: &[JSON, ("origin", origin)], first: &[] };
-        Ok(Self::dial(TcpSocket::new_v4()?, url, offered, ca_pem).await??)
+        Ok(Self::dial(tcp, url, offered, ca_pem).await??)
     }
 
     /// Connects with what a proxy adds. An error of the service's own is the status with which it refused.

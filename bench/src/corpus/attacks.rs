@@ -33,8 +33,6 @@ pub(super) struct Attacker<'w> {
     rng: Rng,
     pub(super) attacks: Vec<Attack>,
     pub(super) items: Vec<LabelledSignal>,
-    /// Number of attackers' tools so far. Each has its own TLS fingerprint.
-    tools: u64,
 }
 
 impl<'w> Attacker<'w> {
@@ -44,7 +42,7 @@ impl<'w> Attacker<'w> {
         for login in logins {
             times[login.user].push(login.at_ms);
         }
-        Self { world, logins, times, rng: world.seed.fork(3), attacks, items, tools: 0 }
+        Self { world, logins, times, rng: world.seed.fork(3), attacks, items }
     }
 
     pub(super) fn attack(&mut self) {
@@ -87,32 +85,15 @@ impl<'w> Attacker<'w> {
         CorpusNet::new(kind, city, 6, 8_000 + self.rng.below(4_000))
     }
 
-    /// The TLS fingerprint of a new attacker's tool.
-    fn tool(&mut self) -> Box<str> {
-        self.tools += 1;
-        format!("t13d_tool_{}", self.tools).into()
-    }
-
-    fn try_login(
-        &mut self,
-        at_ms: u64,
-        net: CorpusNet,
-        tls: &str,
-        subject: &str,
-        tag: Option<String>,
-        reason: &'static str,
-    ) {
+    fn try_login(&mut self, at_ms: u64, net: CorpusNet, subject: &str, tag: Option<String>, reason: &'static str) {
         let app = Some("main".into());
         let device = Some(format!("d{:x}", self.rng.next()).into());
-        let browser = tls.ends_with("_chrome");
         let subject = Some(subject.into());
-        let tls = Some(tls.into());
         let tag = tag.map(Into::into);
-        let flags = if browser { Flags::default().with(Flag::CommonClient) } else { Flags::default() };
-        let facts = SignalFacts { app, subject, device, tls, tag, flags, ..at(net) };
+        let facts = SignalFacts { app, subject, device, tag, ..at(net) };
         match reason {
             "" => {
-                let flags = flags.with(Flag::NewDevice);
+                let flags = Flags::default().with(Flag::NewDevice);
                 self.push(at_ms, Kind::LoginSuccess, SignalFacts { flags, ..facts });
             }
             _ => self.push(at_ms, Kind::LoginFailure, SignalFacts { reason: Some(reason.into()), ..facts }),
@@ -124,13 +105,12 @@ impl<'w> Attacker<'w> {
         let victim = self.victim().name.clone();
         let machines: Vec<CorpusNet> = (0..self.rng.between(1, 12)).map(|_| self.machine()).collect();
         let patient = self.rng.chance(0.2);
-        let tls = self.tool();
         let gap_s = if patient { self.rng.spread(90.0, 300.0) } else { self.rng.spread(0.2, 45.0) };
         let tries = if patient { self.rng.between(200, 500) } else { self.rng.spread(40.0, 2_000.0) as u64 };
         let mut at_ms = self.begin();
         for number in 0..tries {
             let net = *self.rng.pick(&machines);
-            self.try_login(at_ms, net, &tls, &victim, Some(format!("guess-{number}")), "wrong_password");
+            self.try_login(at_ms, net, &victim, Some(format!("guess-{number}")), "wrong_password");
             at_ms += (gap_s * 1_000.0 * (0.5 + self.rng.unit())) as u64;
         }
     }
@@ -139,9 +119,6 @@ impl<'w> Attacker<'w> {
     fn stuffing(&mut self, evasive: bool) {
         let proxies = if evasive { 4_000 } else { [1, 1, 5, 40, 300][self.rng.below(5) as usize] };
         let machines: Vec<CorpusNet> = (0..proxies).map(|_| self.machine()).collect();
-        // From one address, a browser's TLS fingerprint hides nothing. From very many it hides everything.
-        let disguised = evasive || (proxies == 1 && self.rng.chance(0.4));
-        let tls = if disguised { "t13d1516h1_chrome".into() } else { self.tool() };
         let mut at_ms = self.begin();
         let gap_s = self.rng.spread(0.1, 8.0);
         let hits = self.rng.spread(0.001, 0.02);
@@ -154,7 +131,7 @@ impl<'w> Attacker<'w> {
                 true => "wrong_password",
                 false => "unknown_user",
             };
-            self.try_login(at_ms, net, &tls, &subject, Some(format!("leaked-{number}")), reason);
+            self.try_login(at_ms, net, &subject, Some(format!("leaked-{number}")), reason);
             at_ms += (gap_s * 1_000.0 * (0.5 + self.rng.unit())) as u64;
         }
     }
@@ -162,46 +139,33 @@ impl<'w> Attacker<'w> {
     /// One password after the other, each tried on very many accounts, slowly and from many machines.
     fn spraying(&mut self) {
         let machines: Vec<CorpusNet> = (0..self.rng.between(10, 200)).map(|_| self.machine()).collect();
-        let tls = self.tool();
         let gap_s = self.rng.spread(2.0, 100.0);
         let mut at_ms = self.begin();
         for round in 0..self.rng.between(1, 3) {
-            let tag = format!("season-{round}-{}", self.tools);
+            let tag = format!("season-{round}-{}", self.attacks.len());
             for _ in 0..self.rng.between(60, 600) {
                 let net = *self.rng.pick(&machines);
                 let subject = self.victim().name.clone();
                 let reason = if self.rng.chance(0.003) { "" } else { "wrong_password" };
-                self.try_login(at_ms, net, &tls, &subject, Some(tag.clone()), reason);
+                self.try_login(at_ms, net, &subject, Some(tag.clone()), reason);
                 at_ms += (gap_s * 1_000.0 * (0.5 + self.rng.unit())) as u64;
             }
         }
     }
 
-    /// An attacker uses a stolen session while its owner uses it too.
+    /// An attacker logs in with a stolen token that its owner has used.
     fn replay(&mut self) {
         let login = self.rng.pick(self.logins).clone();
         let user = &self.world.users[login.user];
         let session: Box<str> = format!("s-{}-{}", user.name, login.at_ms).into();
-        let owner = SignalFacts {
-            session: Some(session.clone()),
-            flags: Flags::default(),
-            ..user.facts(&login.device, login.net)
-        };
-        let thief = self.machine();
-        // The thief uses a copy of the app with all its data, or a script.
-        let copied = self.rng.chance(0.15);
-        let (tls, client) =
-            if copied { (login.device.tls.into(), login.device.client) } else { (self.tool(), "script/1") };
-        let thief =
-            SignalFacts { session: Some(session), tls: Some(tls), client: Some(client.into()), ..owner.clone() }
-                .moved(thief);
-        let mut now_ms = login.at_ms + self.rng.between(30_000, 600_000);
-        for _ in 0..self.rng.between(3, 30) {
-            self.push(now_ms, Kind::SessionUse, owner.clone());
-            let late_ms = self.rng.between(1_000, 25_000);
-            self.push(now_ms + late_ms, Kind::SessionUse, thief.clone());
-            now_ms += 30_000;
-        }
+        let owner =
+            SignalFacts { session: Some(session), flags: Flags::default(), ..user.facts(&login.device, login.net) };
+        // The thief uses a script, or a copy of the app with all its data. Nodes see a token only at a login.
+        let is_copy = self.rng.chance(0.15);
+        let device = if is_copy { owner.device.clone() } else { Some(format!("d{:x}", self.rng.next()).into()) };
+        let thief = SignalFacts { device, ..owner }.moved(self.machine());
+        let at_ms = login.at_ms + self.rng.between(30_000, 600_000);
+        self.push(at_ms, Kind::SessionUse, thief);
     }
 
     /// A login with the right password, soon after the owner's and too far away for any airliner.
@@ -226,7 +190,7 @@ impl<'w> Attacker<'w> {
             let next = times.get(times.partition_point(|at_ms| *at_ms <= login.at_ms));
             if next.is_none_or(|at_ms| *at_ms >= end_ms) {
                 let tag = Some(user.tag.clone());
-                return self.try_login(end_ms, net, "t13d1516h1_chrome", &user.name.clone(), tag, "");
+                return self.try_login(end_ms, net, &user.name.clone(), tag, "");
             }
         }
     }
@@ -256,8 +220,7 @@ impl<'w> Attacker<'w> {
                 let rows = self.rng.spread(25_000.0, 800_000.0) as u64;
                 let actor = Some(Box::from(format!("key{}", self.attacks.len())));
                 let app = Some("main".into());
-                let facts =
-                    SignalFacts { app, amount: rows / pieces + 1, share: rows / 5_000 / pieces, ..at(self.machine()) };
+                let facts = SignalFacts { app, amount: rows / pieces + 1, ..at(self.machine()) };
                 let facts = if self.rng.chance(0.5) {
                     SignalFacts { staff: actor, ..facts }
                 } else {
@@ -289,12 +252,10 @@ impl<'w> Attacker<'w> {
     fn insider(&mut self) {
         let staff: Box<str> = format!("insider{}", self.attacks.len()).into();
         let mut at_ms = self.begin();
-        let ticketed = Flags::default().with(Flag::Ticketed);
         let (count, flags) = match self.rng.below(4) {
-            0 => (self.rng.between(1, 20), Flags::default()),
-            1 => (self.rng.between(70, 400), ticketed),
-            2 => (self.rng.between(1, 10), ticketed.with(Flag::OffHours)),
-            _ => (1, ticketed.with(Flag::Watched)),
+            0 | 2 => (self.rng.between(1, 20), Flags::default()),
+            1 => (self.rng.between(70, 400), Flags::default()),
+            _ => (1, Flags::default().with(Flag::Watched)),
         };
         for _ in 0..count {
             let subject = Some(self.victim().name.as_str().into());

@@ -28,8 +28,6 @@ fn working(name: &str, device: &CorpusDevice, flags: Flags, net: CorpusNet) -> S
         app: Some("main".into()),
         subject: Some(name.into()),
         device: Some(device.id.as_str().into()),
-        client: Some(device.client.into()),
-        tls: Some(device.tls.into()),
         flags,
         ..at(net)
     }
@@ -84,7 +82,7 @@ impl<'w> Benign<'w> {
         let Some(net) = user.net(&mut self.rng, at_ms, device.mobile) else { return };
         let mut facts = user.facts(&device, net);
         if bought {
-            facts.flags = Flags::default().with(Flag::NewDevice).with(Flag::CommonClient);
+            facts.flags = Flags::default().with(Flag::NewDevice);
         }
         if self.rng.chance(0.06) {
             at_ms = self.mistype(at_ms, user, &facts);
@@ -114,7 +112,7 @@ impl<'w> Benign<'w> {
             let reason = Some("email_change".into());
             self.push(at_ms + 300_000, Kind::SensitiveAct, SignalFacts { reason, ..facts.clone() });
         }
-        facts.flags = Flags::default().with(Flag::CommonClient);
+        facts.flags = Flags::default();
         self.use_session(user, &device, net, &facts, at_ms, bought);
     }
 
@@ -245,7 +243,7 @@ impl<'w> Benign<'w> {
             for (number, device) in devices.iter().enumerate() {
                 let at_ms = BEGIN_MS + day * DAY_MS + 8 * HOUR_MS + self.rng.below(HOUR_MS);
                 let seen = if day == 0 { Flag::NewDevice } else { Flag::KnownDevice };
-                let flags = Flags::default().with(seen).with(Flag::CommonClient);
+                let flags = Flags::default().with(seen);
                 let amount = self.rng.between(1, 20);
                 self.push(at_ms, Kind::ConnectionOpened, SignalFacts { amount, ..at(net) });
                 let facts = working(&format!("{CROWD}{number}"), device, flags, net);
@@ -291,13 +289,11 @@ impl<'w> Benign<'w> {
                     let at_ms = BEGIN_MS + day * DAY_MS + self.rng.between(9 * HOUR_MS, 18 * HOUR_MS);
                     let staff = format!("staff{person}");
                     let subject = format!("u{}", self.rng.below(5_000));
-                    let flags = Flags::default().with(Flag::Ticketed);
                     let app = Some("main".into());
                     let facts = SignalFacts {
                         app,
                         staff: Some(staff.into()),
                         subject: Some(subject.into()),
-                        flags,
                         ..SignalFacts::default()
                     };
                     self.push(at_ms, Kind::StaffRead, facts);
@@ -306,8 +302,7 @@ impl<'w> Benign<'w> {
             // A backend exports a part of its users.
             let app = Some("main".into());
             let tag = Some("key0".into());
-            let report =
-                SignalFacts { app, tag, amount: self.rng.between(50, 4_000), share: 1, ..SignalFacts::default() };
+            let report = SignalFacts { app, tag, amount: self.rng.between(50, 4_000), ..SignalFacts::default() };
             self.push(BEGIN_MS + day * DAY_MS + 11 * HOUR_MS, Kind::ExportRows, report);
             assert!(local(BEGIN_MS + day * DAY_MS).1 == day);
         }

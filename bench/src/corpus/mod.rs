@@ -2,7 +2,7 @@
 //! from a seed, so that results can be reproduced.
 //!
 //! [`world`] defines users and networks, [`benign`] the users' behaviour, [`attacks`] the attacks; none of them knows
-//! the rules. [`replay()`] plays the week to three nodes and their coordinator, and counts attacks found, attacks missed
+//! the rules. Signals have only what a node can see. [`replay()`] plays the week to three nodes and their coordinator, and counts attacks found, attacks missed
 //! and false alarms. `campanile-bench corpus` prints the result.
 
 mod attacks;

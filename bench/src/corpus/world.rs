@@ -84,22 +84,10 @@ impl CorpusNet {
 #[derive(Debug, Clone)]
 pub(super) struct CorpusDevice {
     pub(super) id: String,
-    pub(super) client: &'static str,
-    pub(super) tls: &'static str,
     pub(super) mobile: bool,
 }
 
-/// Client programs: name, TLS fingerprint, mobile or not, relative share.
-const CLIENTS: [(&str, &str, bool, f64); 8] = [
-    ("Campanile/5.2 Android", "t13d1516h1_app_a52", true, 30.0),
-    ("Campanile/5.1 Android", "t13d1516h1_app_a51", true, 14.0),
-    ("Campanile/5.2 iOS", "t13d2014h1_app_i52", true, 24.0),
-    ("Chrome/146 Windows", "t13d1516h1_chrome", false, 12.0),
-    ("Chrome/146 Android", "t13d1517h1_chrome_m", true, 5.0),
-    ("Safari/19 macOS", "t13d2014h1_safari", false, 6.0),
-    ("Firefox/148 Linux", "t13d1715h1_firefox", false, 4.0),
-    ("Campanile/5.2 Desktop", "t13d1312h1_app_d52", false, 5.0),
-];
+const MOBILE_SHARE: f64 = 0.73;
 
 pub(super) struct CorpusUser {
     pub(super) name: String,
@@ -132,10 +120,8 @@ impl World {
 }
 
 pub(super) fn device(rng: &mut Rng, owner: &str, number: u64, mobile: Option<bool>) -> CorpusDevice {
-    let weights = CLIENTS
-        .map(|(_, _, is_mobile, share)| if mobile.is_none_or(|wanted| wanted == is_mobile) { share } else { 0.0 });
-    let (client, tls, mobile, _) = CLIENTS[rng.weighted(&weights)];
-    CorpusDevice { id: format!("{owner}-{number}-{:08x}", rng.next() as u32), client, tls, mobile }
+    let mobile = mobile.unwrap_or_else(|| rng.chance(MOBILE_SHARE));
+    CorpusDevice { id: format!("{owner}-{number}-{:08x}", rng.next() as u32), mobile }
 }
 
 fn user(rng: &mut Rng, number: usize, cities: &[f64]) -> CorpusUser {
@@ -225,9 +211,7 @@ impl CorpusUser {
             app: Some("main".into()),
             subject: Some(self.name.as_str().into()),
             device: Some(device.id.as_str().into()),
-            client: Some(device.client.into()),
-            tls: Some(device.tls.into()),
-            flags: Flags::default().with(Flag::KnownDevice).with(Flag::CommonClient),
+            flags: Flags::default().with(Flag::KnownDevice),
             ..at(net)
         }
     }

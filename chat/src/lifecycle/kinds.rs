@@ -145,10 +145,11 @@ pub const BANS: Lifecycle = Lifecycle { export: Carried, restore: Repeat(END_LOG
 pub const REVIEWS: Lifecycle = Lifecycle {
     erasure: ByOwnRule,
     remains: UserId,
-    copy: LeftOut("Reports, and messages that wait for a moderator."),
+    copy: LeftOut("Messages that wait for a moderator, and the reports of others."),
     export: Lacks("reports, and messages that wait for a moderator"),
     ..BOOKKEEPING
 };
+pub const REPORTS: Lifecycle = Lifecycle { copy: Part("messages"), ..REVIEWS };
 
 /// The key of a private conversation has both users.
 pub const MESSAGE_INDEX: Lifecycle = Lifecycle { remains: UserId, hold: Kept, ..BOOKKEEPING };

@@ -3,22 +3,25 @@
 //!
 //! This is no command: it changes the only replica of a shard, or all replicas of a restore in the same way.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use bytes::Bytes;
 use uuid::Uuid;
 
 use crate::app::deleted_user;
-use crate::command::{Command, ConversationCommand, EntryBatch};
+use crate::command::{Command, ConversationCommand, EntryBatch, RetentionCommand};
 use crate::event::Event;
 use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
-use crate::state::key::{self, PAGE_SLOTS, page_of};
+use crate::state::key::{self, PAGE_SLOTS, Space, page_of};
 use crate::state::messages::ids::first_use;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay};
 use crate::state::query;
-use crate::state::record::{Annotation, Conversation, ImportedId, IndexPage, InlineEvent, Slot};
+use crate::state::record::{Annotation, Conversation, ImportedId, IndexPage, InlineEvent, Record, Slot};
 use crate::state::view::View;
+
+/// Records that are read at once.
+const SCAN_STEP: usize = 256;
 
 /// The knowledge outside of the state.
 pub trait SalvageSource<E> {
@@ -47,19 +50,59 @@ pub struct Salvage<'a> {
     time_ms: u64,
     /// The messages that later events change, by the seq of the edit.
     edited: BTreeMap<u64, u64>,
+    /// Messages that were recalled or have expired. An older page, which stands in for a lost one, still leads to their texts.
+    removed: BTreeSet<u64>,
+}
+
+/// Returns the messages that the commands of an entry would recall or let expire.
+pub fn removals(batch: &EntryBatch) -> impl Iterator<Item = (&AppId, &ConversationId, u64)> {
+    batch.commands.iter().filter_map(|command| match command {
+        Command::Retention(RetentionCommand::Expire { app, conversation, seq, .. }) => Some((app, conversation, *seq)),
+        Command::Conversation { app, conversation, command: ConversationCommand::Recall { original }, .. } => {
+            Some((app, conversation, original.seq))
+        }
+        _ => None,
+    })
+}
+
+fn scan_all<V: View>(view: &V, prefix: &[u8], mut each: impl FnMut(&Bytes, &Bytes)) -> Result<(), V::Error> {
+    let mut records: Vec<(Bytes, Bytes)> = Vec::new();
+    loop {
+        records = view.scan(prefix, records.last().map(|(key, _)| &key[..]), SCAN_STEP)?;
+        records.iter().for_each(|(key, value)| each(key, value));
+        if records.len() < SCAN_STEP {
+            return Ok(());
+        }
+    }
 }
 
 impl<'a> Salvage<'a> {
+    /// `removed` has the [`removals`] of the log whose own events may be lost.
     pub fn new<V: View>(
         view: &V,
         app: &'a AppId,
         conversation: &'a ConversationId,
         record: &Conversation,
+        mut removed: BTreeSet<u64>,
     ) -> Result<Self, V::Error> {
+        scan_all(view, &key::all_in(app, conversation, Space::Inline), |_, value| {
+            if let Event::Recalled { target, .. } | Event::Expired { target } = InlineEvent::from_bytes(value).event {
+                removed.insert(target);
+            }
+        })?;
         let oldest_seq = query::oldest_seq(view, app, conversation)?;
         let next_page = page_of(oldest_seq).0;
         let time_ms = record.created_ms;
-        Ok(Self { app, conversation, oldest_seq, head: record.head, next_page, time_ms, edited: BTreeMap::new() })
+        Ok(Self {
+            app,
+            conversation,
+            oldest_seq,
+            head: record.head,
+            next_page,
+            time_ms,
+            edited: BTreeMap::new(),
+            removed,
+        })
     }
 
     /// Returns none behind the last page. The view must have the writes of the earlier pages, if they are to be stored.
@@ -80,7 +123,27 @@ impl<'a> Salvage<'a> {
             Err(ApplyError::Rejected(_)) => Vec::new(),
         };
         self.next_page += 1;
+        if self.next_page * PAGE_SLOTS >= self.head {
+            self.forget_erased_voters(view, &mut overlay, source)?;
+        }
         Ok(Some(SalvagedPage { writes: overlay.finish(Vec::new()).writes, lost_seqs }))
+    }
+
+    /// An older segment still has the ballots whose removal is lost.
+    fn forget_erased_voters<V: View>(
+        &self,
+        view: &V,
+        overlay: &mut Overlay<'_, V>,
+        source: &impl SalvageSource<V::Error>,
+    ) -> Result<(), V::Error> {
+        let prefix = key::all_in(self.app, self.conversation, Space::Ballot);
+        scan_all(view, &prefix, |key, _| {
+            let voter =
+                key::split_part(&key[prefix.len()..]).and_then(|(_, id)| UserId::new(str::from_utf8(id).ok()?).ok());
+            if voter.is_some_and(|voter| source.is_erased(self.app, &voter)) {
+                overlay.remove(key.clone());
+            }
+        })
     }
 
     fn mend_page<V: View>(
@@ -102,11 +165,12 @@ impl<'a> Salvage<'a> {
             let annotation = annotations.remove(&seq);
             self.edited.extend(annotation.iter().flat_map(|annotation| &annotation.edits).map(|edit| (edit.seq, seq)));
             let target = self.edited.remove(&seq);
+            self.removed.extend(annotation.as_ref().and_then(|annotation| annotation.recalled.as_ref()).map(|_| seq));
             // This comes first, because an older version of the page still has the slot of a recalled message.
             if let Some(inline) = overlay.load::<InlineEvent>(&key::inline(self.app, self.conversation, seq))? {
                 *slot = Slot::Inline;
                 self.time_ms = inline.time_ms;
-            } else if !self.find_in_log(overlay, seq, *slot, source)? {
+            } else if self.removed.contains(&seq) || !self.find_in_log(overlay, seq, *slot, source)? {
                 *slot = Slot::Inline;
                 self.replace(overlay, seq, target, annotation);
                 lost_seqs.push(seq);
@@ -143,6 +207,12 @@ impl<'a> Salvage<'a> {
         else {
             return Ok(false);
         };
+        if let ConversationCommand::Edit { original, .. } | ConversationCommand::EditWithMentions { original, .. } =
+            command
+            && self.removed.contains(&original.seq)
+        {
+            return Ok(false);
+        }
         let (ConversationCommand::Send { client_msg_id, digest, .. }
         | ConversationCommand::Edit { client_msg_id, digest, .. }
         | ConversationCommand::EditWithMentions { client_msg_id, digest, .. }) = command

@@ -20,13 +20,17 @@ impl SalvageSource<Infallible> for Log {
         Ok(self.0.get(&log_index).cloned())
     }
 
-    fn is_erased(&self, _: &AppId, _: &UserId) -> bool {
-        false
+    fn is_erased(&self, _: &AppId, user: &UserId) -> bool {
+        user.as_str() == "erased"
     }
 }
 
 /// A group with two pages of messages, whose ids are their seqs, a recall, an edit and a reaction.
 fn talk() -> (Shard, Log) {
+    talk_until(HEAD)
+}
+
+fn talk_until(head: u64) -> (Shard, Log) {
     let original = |seq: u64| {
         let client_msg_id = ClientMsgId(Uuid::from_u128(seq.into()));
         let author = user("alice");
@@ -42,7 +46,7 @@ fn talk() -> (Shard, Log) {
     let mut shard = Shard::upgraded();
     let mut log = Log::default();
     let commands = [create("g", &["bob"])].into_iter().chain((2..=71).map(|seq| send(seq, "hi"))).chain(changes);
-    for (seq, command) in (1..).zip(commands) {
+    for (seq, command) in (1..=head).zip(commands) {
         let commands = vec![by("alice", &group(1), command)];
         assert_eq!(shard.entry(commands.clone()).outcomes, [ok(seq)]);
         log.0.insert(shard.index, Rc::new(EntryBatch { time_ms: shard.index * 1_000, commands }));
@@ -51,10 +55,11 @@ fn talk() -> (Shard, Log) {
 }
 
 fn salvage(state: &mut MemoryState, log: &mut Log) -> Vec<u64> {
+    let removed = log.0.values().flat_map(|batch| removals(batch)).map(|(_, _, seq)| seq).collect();
     let record = query::conversation(state, &app(), &group(1)).unwrap().unwrap();
     let app = app();
     let conversation = group(1);
-    let mut salvage = Salvage::new(state, &app, &conversation, &record).unwrap();
+    let mut salvage = Salvage::new(state, &app, &conversation, &record, removed).unwrap();
     let mut lost = Vec::new();
     while let Some(page) = salvage.next_page(state, log).unwrap() {
         state.write(page.writes);
@@ -103,4 +108,31 @@ fn whichever_record_or_entry_is_lost_the_others_stay_and_the_conversation_goes_o
         }
         assert_eq!(shard.act("bob", &group(1), send(200, "hi")), ok(HEAD + 1));
     }
+}
+
+#[test]
+fn a_recalled_text_does_not_return_with_older_records_while_anything_tells_of_its_recall() {
+    let (whole, whole_log) = talk();
+    let (older, older_log) = talk_until(71);
+    let event = key::inline(&app(), &group(1), 72);
+    let annotation = key::annotation(&app(), &group(1), RECALLED);
+    let of_message =
+        [Bytes::copy_from_slice(&key::index_page(&app(), &group(1), 0)), key::inline(&app(), &group(1), RECALLED)];
+    for (also_lost, log) in
+        [(vec![&event], &older_log), (vec![&annotation], &older_log), (vec![&event, &annotation], &whole_log)]
+    {
+        let mut state = whole.state.clone();
+        state.write(of_message.iter().chain(also_lost).map(|key| (key.clone(), older.state.get(key).unwrap())));
+        salvage(&mut state, &mut log.clone());
+        assert!(matches!(events(&state)[RECALLED as usize - 1], Located::Inline(..)));
+    }
+}
+
+#[test]
+fn the_ballot_of_an_erased_user_does_not_return() {
+    let (mut shard, mut log) = talk();
+    let keys = ["bob", "erased"].map(|voter| key::ballot(&app(), &group(1), 5, &user(voter)));
+    shard.state.write(keys.clone().map(|key| (key, Some(Bytes::new()))));
+    salvage(&mut shard.state, &mut log);
+    assert_eq!(keys.map(|key| shard.state.get(&key).unwrap().is_some()), [true, false]);
 }

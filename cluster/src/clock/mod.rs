@@ -149,6 +149,10 @@ impl Clock {
         let now = self.reading();
         self.0.core.lock().confirm(now);
         tracing::warn!(event = "clock_confirmed", unix_ms = now.unix_ms, "an operator confirmed the clock");
+        // A restart right after this must not ask again.
+        if let Err(error) = self.save() {
+            tracing::warn!(event = "clock_not_saved", %error, "cannot store the confirmed time");
+        }
         self.0.changed.notify_one();
         now.unix_ms
     }

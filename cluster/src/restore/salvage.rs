@@ -1,12 +1,12 @@
 //! Gives up damaged data of a shard whose node is not running, so that the rest can go on (ADR 158).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use chat::codec::{self, Kind};
 use chat::command::EntryBatch;
 use chat::ids::{AppId, ConversationId, NodeId, ShardId, UserId};
-use chat::state::salvage::{Salvage, SalvageSource};
+use chat::state::salvage::{Salvage, SalvageSource, removals};
 use chat::state::walk;
 use storage::{Engine, LogPayload, LogPosition, LogRecord, LogStore, SegmentCursor, StateStore, StorageError, Texts};
 
@@ -46,22 +46,22 @@ impl StoppedShard {
         let view = RestoredView::of(self.state.clone());
         let mut source = StoredEntries { log: &self.log, texts, cursor: SegmentCursor::default(), last: None };
         let mut lost = Vec::new();
+        let mut removals = None;
         let mut after = None;
         loop {
             let piece = walk::conversations(&view, after, CONVERSATIONS)?;
             for (app, conversation, record) in piece.items {
-                let mut salvage = Salvage::new(&view, &app, &conversation, &record)?;
-                let mut seqs: Vec<[u64; 2]> = Vec::new();
-                while let Some(page) = salvage.next_page(&view, &mut source)? {
-                    for seq in page.lost_seqs {
-                        match seqs.last_mut() {
-                            Some([_, last]) if *last + 1 == seq => *last = seq,
-                            _ => seqs.push([seq, seq]),
-                        }
+                let salvage = |removed| Salvage::new(&view, &app, &conversation, &record, removed);
+                let (mut seqs, has_writes) = self.walk(salvage(BTreeSet::new())?, &view, &mut source, false)?;
+                if has_writes {
+                    if removals.is_none() {
+                        removals = Some(source.removals(self.state.applied().index())?);
                     }
-                    if stores && !page.writes.is_empty() {
-                        self.state.apply(page.writes, self.state.applied())?;
-                    }
+                    let asked = removals.as_mut().and_then(|all| all.remove(&(app.clone(), conversation.clone())));
+                    // The log also has recalls that were refused. Only one whose event may be among the lost ones counts.
+                    let last_lost = seqs.last().map_or(0, |[_, last]| *last);
+                    let removed = asked.into_iter().flatten().filter(|seq| *seq < last_lost).collect();
+                    (seqs, _) = self.walk(salvage(removed)?, &view, &mut source, stores)?;
                 }
                 lost.extend((!seqs.is_empty()).then_some(LostEvents { app, conversation, seqs }));
             }
@@ -70,6 +70,31 @@ impl StoppedShard {
                 return self.state.checkpoint().map(|()| lost);
             }
         }
+    }
+
+    /// Returns the lost runs of seqs in one conversation, and whether it needs a change.
+    fn walk(
+        &self,
+        mut salvage: Salvage<'_>,
+        view: &RestoredView,
+        source: &mut StoredEntries<'_>,
+        stores: bool,
+    ) -> Result<(Vec<[u64; 2]>, bool), StorageError> {
+        let mut seqs: Vec<[u64; 2]> = Vec::new();
+        let mut has_writes = false;
+        while let Some(page) = salvage.next_page(view, source)? {
+            for seq in page.lost_seqs {
+                match seqs.last_mut() {
+                    Some([_, last]) if *last + 1 == seq => *last = seq,
+                    _ => seqs.push([seq, seq]),
+                }
+            }
+            has_writes |= !page.writes.is_empty();
+            if stores && !page.writes.is_empty() {
+                self.state.apply(page.writes, self.state.applied())?;
+            }
+        }
+        Ok((seqs, has_writes))
     }
 
     /// Empties damaged log records. Durable on return.
@@ -96,6 +121,19 @@ struct StoredEntries<'a> {
     cursor: SegmentCursor,
     /// Neighbouring events are often in the same entry.
     last: Option<(u64, Option<Rc<EntryBatch>>)>,
+}
+
+impl StoredEntries<'_> {
+    /// Reads the whole log for the messages that were to be recalled or to expire.
+    fn removals(&mut self, applied: u64) -> Result<BTreeMap<(AppId, ConversationId), Vec<u64>>, StorageError> {
+        let mut all: BTreeMap<_, Vec<u64>> = BTreeMap::new();
+        for index in 1..=applied {
+            for (app, conversation, seq) in self.entry(index)?.iter().flat_map(|batch| removals(batch)) {
+                all.entry((app.clone(), conversation.clone())).or_default().push(seq);
+            }
+        }
+        Ok(all)
+    }
 }
 
 impl SalvageSource<StorageError> for StoredEntries<'_> {

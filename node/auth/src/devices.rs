@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use chat::ids::{AppId, DeviceId, UserId};
 use chat::sealed::SealedText;
-use chat::state::query;
+use chat::state::{query, record};
 use chat::wire::DeviceItem;
 use cluster::ShardView;
 use storage::{StorageError, TextKind, Texts};
@@ -49,4 +49,17 @@ pub fn read_devices(
         logged_out: true,
     }));
     Ok(items)
+}
+
+/// The last time at which logins of the user were revoked, on any device, in Unix milliseconds. A link that a session
+/// has asked for names no device, so it ends with each revocation.
+pub fn last_revocation_ms(home: &ShardView, app: &AppId, user: &UserId) -> Result<u64, StorageError> {
+    let devices = query::devices(home, app, user);
+    let of_account = query::account(home, app, user)?.map_or(0, |account| account.revoked_ms);
+    Ok(devices?.iter().map(|(_, device)| device.revoked_ms).fold(of_account, u64::max))
+}
+
+/// True if the device counts as the user's own. One that was put out does so only after another login.
+pub fn is_known(device: &record::Device) -> bool {
+    device.revoked_ms < device.last_login_ms
 }

@@ -36,6 +36,7 @@ pub mod signer;
 pub mod ticket;
 pub mod token;
 mod unknown_keys;
+pub mod ways_in;
 
 #[cfg(test)]
 #[path = "../../../chat/src/mangled.rs"]

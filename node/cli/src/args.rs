@@ -184,7 +184,7 @@ pub(crate) enum CliCommand {
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Keys on a terminal: k kills a node (SIGKILL), each in turn; r restarts it; q quits.
+Keys on a terminal: k kills a node (SIGKILL), each in turn; r restarts it; a guesses passwords; q quits.
 
 Examples:
   campanile demo
@@ -634,9 +634,9 @@ pub(super) fn duration_ms(text: &str) -> Result<u64, String> {
 }
 
 fn keys(text: &str) -> Result<String, String> {
-    match text.chars().find(|key| !"krq".contains(*key)) {
+    match text.chars().find(|key| !"krqa".contains(*key)) {
         None => Ok(text.to_owned()),
-        Some(key) => Err(format!("{key:?} is not one of the keys k, r and q")),
+        Some(key) => Err(format!("{key:?} is not one of the keys k, r, a and q")),
     }
 }
 

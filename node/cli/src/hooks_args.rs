@@ -72,7 +72,7 @@ Examples:
         #[arg(long, value_name = "TIME", value_parser = duration_ms, required_unless_present = "conversation")]
         since: Option<u64>,
         /// Send one event at once
-        #[arg(long, requires = "seq", conflicts_with = "since")]
+        #[arg(long, requires = "seq", conflicts_with = "since", value_parser = super::security_args::parse_conversation)]
         conversation: Option<ConversationId>,
         /// Number of that event in the conversation
         #[arg(long, requires = "conversation")]

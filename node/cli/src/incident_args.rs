@@ -83,6 +83,9 @@ Example:
         /// Affected app
         #[arg(long)]
         app: Option<AppId>,
+        /// Also run this playbook: pb.token_leak, pb.ransomware, pb.tenant_breach or pb.impersonated_authority
+        #[arg(long, value_name = "ID")]
+        playbook: Option<String>,
         /// Description of the incident
         #[arg(long, value_name = "TEXT")]
         reason: String,

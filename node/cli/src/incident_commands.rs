@@ -34,11 +34,11 @@ pub(super) async fn run(command: IncidentSubcommand) -> Result<(), CommandFailur
             let view = at.client()?.incident(&incident, &json!({ "app": app })).await?;
             at.print(&view, || show(&view, &at))
         }
-        IncidentSubcommand::Declare { at, category, level, subjects, users, app, reason } => {
+        IncidentSubcommand::Declare { at, category, level, subjects, users, app, playbook, reason } => {
             let id = Uuid::now_v7();
             let app = app.map(|app| app.to_string());
             let users = users.iter().map(ToString::to_string).collect();
-            let new = NewIncident { id, category, level, reason, subjects, app, users, drill: false };
+            let new = NewIncident { id, category, level, reason, subjects, app, users, drill: false, playbook };
             show_change(&at, at.client()?.declare_incident(&new).await?)
         }
         IncidentSubcommand::Move { target, to, confirmation } => advance(target, to, &confirmation).await,

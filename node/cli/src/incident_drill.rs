@@ -39,6 +39,8 @@ struct SimulatedAttack {
     at_ms: u64,
     /// The rule needs signals from several nodes.
     spans_nodes: bool,
+    /// No rule starts the playbook, so the drill has opened the incident as a person would.
+    is_declared: bool,
     incident: Option<IncidentView>,
 }
 
@@ -127,7 +129,8 @@ async fn start_attack(nodes: &[AdminClient], playbook: String) -> Result<Simulat
     let last = results.iter().max_by_key(|result| result.at_ms);
     let (rule, at_ms) = last.map_or_else(Default::default, |result| (result.rule.clone(), result.at_ms));
     let spans_nodes = results.iter().filter(|result| result.told > 0).count() > 1;
-    Ok(SimulatedAttack { drill, playbook, rule, at_ms, spans_nodes, incident: None })
+    let is_declared = results.iter().all(|result| result.told == 0);
+    Ok(SimulatedAttack { drill, playbook, rule, at_ms, spans_nodes, is_declared, incident: None })
 }
 
 /// Finds the incidents of the attacks, and updates their state.
@@ -186,9 +189,10 @@ fn is_settled(attack: &SimulatedAttack) -> bool {
 fn measure(attack: &SimulatedAttack) -> Vec<DrillMeasure> {
     let row = |what, took_ms, allowed_ms| DrillMeasure { playbook: attack.playbook.clone(), what, took_ms, allowed_ms };
     let limit = if attack.spans_nodes { JOINT_DETECTION_MS_MAX } else { DETECTION_MS_MAX };
-    let Some(view) = &attack.incident else { return vec![row("found", None, limit)] };
+    let opened = if attack.is_declared { "opened, as a person would" } else { "found" };
+    let Some(view) = &attack.incident else { return vec![row(opened, None, limit)] };
     let since = |at_ms: u64| at_ms.saturating_sub(attack.at_ms);
-    let mut rows = vec![row("found", Some(since(view.incident.opened_ms)), limit)];
+    let mut rows = vec![row(opened, Some(since(view.incident.opened_ms)), limit)];
     let slowest = step_times(view, &attack.playbook, |phase, _| phase == ResponsePhase::Contain)
         .map(|(begun, done)| done - begun)
         .max();

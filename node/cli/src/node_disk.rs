@@ -9,6 +9,23 @@ use node_base::quoting::shell_quoted;
 use node_control::volume::NoDiskSpace;
 use node_control::volume::{fullest_volume, read_only_volume};
 
+pub(super) const RESTORE: &str =
+    "replace the node, or restore a backup if it is the only one (docs/operate/verify-data.md)";
+
+/// sled panics at some kinds of damage in its file. Each further start would end the same way, so this says so.
+pub(super) fn explain_panics_of_database(data_dir: &Path) {
+    let file = data_dir.join("db/db");
+    let other_panics = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |info| {
+        other_panics(info);
+        if info.location().is_some_and(|place| place.file().contains("/sled-")) && storage::is_opening_database() {
+            let failure = CommandFailure::new(Code::Damaged, Exit::Unfit, format!("{} is damaged", file.display()));
+            output::eprint(failure.next(RESTORE));
+            std::process::exit(i32::from(Exit::Unfit as u8));
+        }
+    }));
+}
+
 /// Returns the disk's fault if it is the cause of a failed start.
 pub(super) fn fault_of(error: &anyhow::Error) -> Option<DiskFault> {
     error.chain().find_map(|cause| {

@@ -11,16 +11,16 @@ use storage::{Engine, OpenError, Texts};
 use super::args_nodes::RepairArgs;
 use super::backup_check::{BackupChoice, catalog};
 use super::backup_commands::load_key;
-use super::output::print_result;
-use super::{Code, CommandFailure, Exit, backup_lacks, load_config, load_keys};
+use super::node_disk::RESTORE;
+use super::output::{eprint, print_result};
+use super::{Code, CommandFailure, Exit, backup_lacks, load_config, load_keys, node_disk};
 use crate::backup::{CheckedBackup, NodeRepair, RepairError, RepairReport};
-
-const RESTORE: &str = "replace the node, or restore a backup if it is the only one (docs/operate/verify-data.md)";
 
 pub(super) fn run(args: &RepairArgs) -> Result<(), CommandFailure> {
     let config = load_config(&args.config)?;
     let keys = load_keys(&config)?;
     let vault = Vault::for_reading(config.vault_contents(&keys).map_err(|error| CommandFailure::of_file(&error))?);
+    node_disk::explain_panics_of_database(&config.node.data_dir);
     let engine = Engine::open(config.storage_options(&keys)).map_err(|error| open_failure(&error))?;
     let repaired = backup_of(args, &config).and_then(|backup| {
         let repair = NodeRepair {
@@ -32,6 +32,9 @@ pub(super) fn run(args: &RepairArgs) -> Result<(), CommandFailure> {
             texts: &Texts::new(vault.clone()),
             backup: backup.as_ref(),
             accepted_ms: args.accept_loss.then(unix_ms),
+            announce: &|lost| {
+                backup_lacks::event_lines(lost).into_iter().for_each(|line| eprint(format!("giving up {line}")))
+            },
         };
         let cluster = config.cluster.id.clone();
         let logs =
@@ -79,7 +82,7 @@ fn repair_failure(error: &RepairError) -> CommandFailure {
 fn loss_lines(report: &RepairReport) -> Vec<String> {
     let segments = report.lost_segments.iter().map(|(path, (since_ms, until_ms))| {
         format!(
-            "a part of {}, stored from {} to {}: edits, recalls, reactions, votes and threads in it may be undone",
+            "a part of {}, stored from {} to {}: edits, reactions, votes, threads and deletions for oneself in it may be undone",
             path.display(),
             Day::of(*since_ms),
             Day::of(*until_ms)
@@ -110,7 +113,7 @@ fn describe(report: &RepairReport, args: &RepairArgs) -> String {
         report
             .left_to_peers
             .iter()
-            .map(|shard| format!("shard {shard} is damaged: the node repairs it from the others")),
+            .map(|shard| format!("shard {shard} is damaged: the node repairs it from the others. If they have the same damage, name a backup with --backup and --key")),
     );
     if report.has_loss() && args.accept_loss {
         lines.push("lost for good; tell those concerned:".to_owned());

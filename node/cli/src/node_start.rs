@@ -38,6 +38,7 @@ pub(super) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
     let disk_failed = Box::new(move |error: &storage::StorageError| {
         node_disk::exit_on_failure(error, node, &data_dir, &start_command)
     });
+    node_disk::explain_panics_of_database(&dir);
     (server.run)(config, disk_failed).map_err(|error| {
         let (exit, code, next) = match node_disk::fault_of(&error) {
             Some(fault) => {
@@ -59,6 +60,8 @@ pub(super) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
                 "put intact files back (docs/operate/verify-audit-logs.md), or begin new logs: campanile node repair --config {}",
                 shell_quoted(path.display())
             )
+        } else if is_alone && error.chain().any(|cause| matches!(cause.downcast_ref(), Some(storage::OpenError::Corrupt { .. }))) {
+            format!("after a bad read, {restart_command}; otherwise restore a backup (docs/operate/verify-data.md)")
         } else if is_damaged(&error) && is_alone {
             format!(
                 "after a bad read, {restart_command}; otherwise try campanile node repair --config {}, or restore a backup \

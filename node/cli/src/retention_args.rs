@@ -59,7 +59,7 @@ pub(crate) struct RetentionArgs {
     #[arg(long, default_value = "main")]
     pub(crate) app: AppId,
     /// One conversation of the app: p:USER:USER or g:UUID
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", value_parser = super::security_args::parse_conversation)]
     pub(crate) conversation: Option<ConversationId>,
 }
 

@@ -1,7 +1,7 @@
 //! Arguments of `campanile security`.
 
 use chat::containment::{Contained, LogPart, LoginScope};
-use chat::ids::{AppId, ConversationId, KeyId, NodeId, UserId};
+use chat::ids::{AppId, ConversationId, GroupId, KeyId, NodeId, UserId};
 use clap::{Args, Subcommand, ValueEnum};
 use ipnet::IpNet;
 
@@ -144,7 +144,7 @@ pub(crate) struct BlockTarget {
     #[arg(long)]
     user: Option<UserId>,
     /// A group of the app: quarantined, slowed or kept
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", value_parser = parse_conversation)]
     group: Option<ConversationId>,
     /// All users of the app: locked, read-only, closed, signed-out or no-copies
     #[arg(long)]
@@ -353,6 +353,12 @@ fn contain_app(kind: Option<BlockKind>, app: AppId) -> Result<Contained, String>
 fn deny_client(text: &str) -> Contained {
     let (package, signature) = text.split_once('/').map_or((text, None), |(package, rest)| (package, Some(rest)));
     Contained::ClientDenied { package: package.to_owned(), signature: signature.map(str::to_owned) }
+}
+
+/// Also takes a group's id as `group list` prints it.
+pub(crate) fn parse_conversation(text: &str) -> Result<ConversationId, String> {
+    let group = text.parse().map(|id| ConversationId::Group(GroupId(id)));
+    group.or_else(|_| text.parse::<ConversationId>().map_err(|error| error.to_string()))
 }
 
 /// Parses a network, or a single address as a network of its own.

@@ -53,6 +53,10 @@ pub(super) async fn reset(target: &UserTarget, mail: bool) -> Result<(), Command
             Some(problem) => lines.push(format!("the link was not sent by mail: {problem}")),
             None => {}
         }
+        // The caller's role may not see it.
+        if first.password.is_empty() {
+            return lines.join("\n");
+        }
         lines.push(format!("password: {}", first.password));
         lines.push(format!("link:     {}", first.link));
         lines.push(format!(

@@ -35,7 +35,10 @@ impl KnownDamage {
             (true, _) => "check the disk, and restore a backup: campanile backup restore --help",
             (false, true) => REPAIR,
             (false, false) if integrity.pending == 0 => "look at the log and the disk of that node: campanile doctor",
-            (false, false) => "start the nodes that are away, and run campanile cluster scrub --config FILE",
+            (false, false) => {
+                "start the nodes that are away, and run campanile cluster scrub --config FILE. If all have this damage, stop \
+                 one, and run campanile node repair --config FILE --backup DIR --key FILE"
+            }
         };
         let stops_shard = integrity.stalled || integrity.database_unreadable;
         Some(Self { what, next, stops_shard, needs_operator: integrity.hopeless })

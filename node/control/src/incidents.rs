@@ -189,6 +189,9 @@ pub struct NewIncident {
     pub users: Vec<String>,
     #[serde(default)]
     pub drill: bool,
+    /// A playbook that runs besides the one for all declared incidents.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub playbook: Option<String>,
 }
 
 /// The result of a change, with the incident's new state.

@@ -81,6 +81,9 @@ pub struct Joined {
     /// All nodes, the new one included.
     pub members: Vec<JoinedMember>,
     pub client_tls: bool,
+    /// `[admin] guard_accounts`.
+    #[serde(default)]
+    pub guard_accounts: bool,
     pub cluster_key: Zeroizing<String>,
     /// Keys of users, as `storage::vault::VaultContents` encodes them.
     pub vault: Zeroizing<String>,

@@ -132,6 +132,7 @@ impl DataRead {
 pub fn read_phrase(verb: &str) -> &str {
     match verb {
         "user.read" => "the account was opened",
+        "user.takeover" => "a way into the account was changed",
         "user.list" | "identity.list" => "the account was in a list",
         "log.read" => "records of logins and use were read",
         "log.search" => "the data was searched",

@@ -10,7 +10,8 @@ use crate::named::named;
 named! {
     /// The kinds of response actions, each with its targets and arguments.
     Verb {
-        /// Users, devices, sessions or an app. `scope`: `session`, `device`, `token_family`, `user`, `app`.
+        /// Users, devices, sessions or an app. `scope`: `session`, `device`, `token_family`, `user`, `app`,
+        /// or `intruder` for the devices that a user has had since the attack.
         SessionKill = "session.kill",
         /// Users.
         AccountLock = "account.lock",
@@ -18,6 +19,7 @@ named! {
         AccountReadOnly = "account.read_only",
         AccountChallenge = "account.challenge",
         AccountThrottle = "account.throttle",
+        /// Users: the password is void, all logins end, and what the intruder has set up is taken back.
         PasswordForceReset = "password.force_reset",
         /// Users, or an app. `before`: Unix milliseconds or `now`; `kid`.
         TokenRevokeBefore = "token.revoke_before",

@@ -11,6 +11,7 @@ use storage::audit::{BlindIndex, LogName};
 use uuid::Uuid;
 
 use super::graded::{Grade, Graded};
+use super::lifecycle::RecordLifecycle;
 use super::record::{
     Administration, AdministrationResult, AlertRecord, Counters, EndReason, LoginResult, Method, SecurityEvent,
     SecurityRecord, Visit,
@@ -144,18 +145,12 @@ impl Personal {
 
 /// The log that an event belongs to.
 pub fn log_of(event: &SecurityEvent) -> LogName {
-    match event {
-        SecurityEvent::Login { .. } | SecurityEvent::Logout { .. } | SecurityEvent::SessionEnded { .. } => {
-            LogName::Login
-        }
-        SecurityEvent::Usage { .. } | SecurityEvent::Act { .. } => LogName::Usage,
-        SecurityEvent::Alert { .. } | SecurityEvent::ClaimFalse { .. } => LogName::Incident,
-        SecurityEvent::Opened { .. }
-        | SecurityEvent::Administration(_)
-        | SecurityEvent::Membership { .. }
-        | SecurityEvent::Gap { .. } => LogName::Admin,
-    }
+    RecordLifecycle::of(event).log()
 }
+
+/// The records of changed mail addresses are found as if this were their author, so that one search finds those of all
+/// users.
+pub const ADDRESS_HISTORY: &str = "history of mail addresses";
 
 /// The network under which an address is indexed: its first 24 bits, or 48 of an IPv6 address.
 pub fn net_of(ip: std::net::IpAddr) -> String {
@@ -248,6 +243,10 @@ impl EventParts {
         let tenant = visit.app.as_ref().map_or("", |app| app.as_str());
         let ip = visit.ip.to_string();
         let net = net_of(visit.ip);
+        let by = match &self.what {
+            RecordedEvent::Act { operation, .. } if operation.is_address_history() => ADDRESS_HISTORY,
+            _ => self.by.as_str(),
+        };
         let values = [
             (Indexed::User, visit.user.as_ref().map(|user| user.as_str())),
             // Addresses are indexed across apps, because attackers use several.
@@ -257,7 +256,7 @@ impl EventParts {
             (Indexed::Session, visit.session.as_deref()),
             // The objects of users' operations are private, so they are not indexed.
             (Indexed::Object, Some(self.object.as_str()).filter(|object| !object.is_empty() && visit.user.is_none())),
-            (Indexed::By, Some(self.by.as_str()).filter(|by| !by.is_empty())),
+            (Indexed::By, Some(by).filter(|by| !by.is_empty())),
         ];
         let indexed = values.into_iter().filter_map(|(of, value)| {
             let scope = if matches!(of, Indexed::Ip | Indexed::Net | Indexed::By) { "" } else { tenant };

@@ -7,6 +7,7 @@
 //!
 //! - [`message`]: the actor's messages, and [`SecurityLog`], the handle that sessions hold.
 //! - [`record`]: audit records in clear. `envelope`: their stored form. `graded`: the sensitivity of stored fields.
+//!   [`lifecycle`]: what becomes of them.
 //! - `witness`, `cosign`, `checkpoint_history`: nodes cosign each other's checkpoints and detect forked logs.
 //! - [`copies`]: every node keeps the logs of all others.
 //! - `core`: decides when to sync. `journal`: writes the logs.
@@ -31,6 +32,7 @@ pub mod graded;
 pub mod identity;
 pub mod incident;
 pub mod journal;
+pub mod lifecycle;
 pub mod message;
 mod named;
 pub mod network;

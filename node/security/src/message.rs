@@ -72,6 +72,22 @@ pub struct Visitor {
     pub tag: Option<Box<str>>,
 }
 
+impl Visitor {
+    /// Stands for the client where the node acts by itself.
+    pub fn of_node() -> Self {
+        Self {
+            ip: Ipv4Addr::LOCALHOST.into(),
+            port: 0,
+            user_agent: String::new(),
+            tls: None,
+            page: None,
+            device: None,
+            new_device: None,
+            tag: None,
+        }
+    }
+}
+
 /// The result of a login.
 #[derive(Debug)]
 pub enum LoginOutcome<'a> {
@@ -481,18 +497,23 @@ impl SecurityLog {
         });
     }
 
+    /// Returns once it is on disk that a user does something outside a session, or something that must not go without
+    /// a record. After an error it must not be done.
+    pub async fn own_act(
+        &self,
+        visitor: &Visitor,
+        user: &Identity,
+        record: OperationRecord,
+    ) -> Result<(), NotRecorded> {
+        let OperationRecord { operation, object, amount } = record;
+        // The visitor may not be the user who gave consent.
+        let visit = self.visit(visitor, Some(user), None, Consented::default());
+        self.record_durably(SecurityEvent::Act { visit, operation, object, amount }, Vec::new()).await
+    }
+
     /// Records that a claim of the privacy policy is false on this node.
     pub fn claim_false(&self, claim: String) {
-        let visitor = Visitor {
-            ip: Ipv4Addr::LOCALHOST.into(),
-            port: 0,
-            user_agent: String::new(),
-            tls: None,
-            page: None,
-            device: None,
-            new_device: None,
-            tag: None,
-        };
+        let visitor = Visitor::of_node();
         self.record(SecurityEvent::ClaimFalse { visit: self.visit(&visitor, None, None, Consented::default()), claim });
     }
 

@@ -95,7 +95,7 @@ pub enum SecurityEvent {
         operation: RecordedOperation,
         /// The group, conversation or user concerned. Empty if there is none.
         object: String,
-        /// Pages read, users named.
+        /// Pages read, users named, invitations shown.
         amount: u64,
     },
     /// An alert of a rule. The visit is that of the record that triggered it.
@@ -125,15 +125,37 @@ impl SecurityEvent {
     /// Prepares an event for storage, after rules have seen it: the object of an operation is sealed, or removed
     /// without consent.
     pub(super) fn apply_consent(mut self) -> Self {
-        if let Self::Act { visit, object, .. } = &mut self {
+        if let Self::Act { visit, operation, object, .. } = &mut self
+            && !operation.is_address_history()
+        {
             *object = visit.consented.seal(FieldGroup::C8, ACT_OBJECT, object).unwrap_or_default();
         }
         self
     }
+
+    /// Opens the fields that were stored with the user's consent, for every reader. `withdrawn` stands for those whose
+    /// consent has ended.
+    pub fn open_consented(&mut self, consented: &Consented, withdrawn: &str) {
+        let open =
+            |group, field: &str, value: &str| consented.open(group, field, value).unwrap_or(withdrawn.to_owned());
+        if let Self::Act { operation, object, .. } = self
+            && !operation.is_address_history()
+            && !object.is_empty()
+        {
+            *object = open(FieldGroup::C8, ACT_OBJECT, object);
+        }
+        if let Some(device) = self.visit_mut().and_then(|visit| visit.device.as_mut()) {
+            device.features.retain_mut(|feature| {
+                let group = features::group_of(&feature.name).unwrap_or(FieldGroup::C0);
+                feature.value = open(group, &feature.name, &feature.value);
+                !feature.value.is_empty()
+            });
+        }
+    }
 }
 
 /// The field name under which an operation's object is sealed.
-pub const ACT_OBJECT: &str = "object";
+const ACT_OBJECT: &str = "object";
 
 /// A rule's alert, without the data of the users concerned.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -35,6 +35,26 @@ pub enum RecordedOperation {
     ChangePassword,
     /// A request to add or remove a second factor.
     ChangeFactors,
+    /// A link for a forgotten password is sent.
+    AskResetLink,
+    /// A password is set with such a link.
+    ResetPassword,
+    /// A required second factor is prepared, without a session.
+    PrepareFactor,
+    AddFactor,
+    /// A request for another mail address.
+    AskMailAddress,
+    /// The user's own change of the mail address takes effect. The object is a JSON array of the former and the new one.
+    ChangeMailAddress,
+    /// Such changes are undone. The amount is the Unix time of the first of them, in milliseconds.
+    RestoreMailAddress,
+}
+
+impl RecordedOperation {
+    /// True for the records from which a former mail address is restored. Their objects need no consent.
+    pub fn is_address_history(self) -> bool {
+        matches!(self, Self::ChangeMailAddress | Self::RestoreMailAddress)
+    }
 }
 
 plain_values!(RequestGroup, RecordedOperation);
@@ -45,6 +65,12 @@ pub struct OperationRecord {
     pub operation: RecordedOperation,
     pub object: String,
     pub amount: u64,
+}
+
+impl From<RecordedOperation> for OperationRecord {
+    fn from(operation: RecordedOperation) -> Self {
+        Self { operation, object: String::new(), amount: 0 }
+    }
 }
 
 fn operation_record(request: &Request) -> Option<OperationRecord> {
@@ -58,7 +84,7 @@ fn operation_record(request: &Request) -> Option<OperationRecord> {
         R::Sync { .. } => record(RecordedOperation::ReadContacts, &"", 0),
         R::Devices => record(RecordedOperation::ReadDevices, &"", 0),
         R::CreateGroup { group, members, .. } => record(RecordedOperation::CreateGroup, &group.0, members.len()),
-        R::Join { group, .. } => record(RecordedOperation::JoinGroup, &group.0, 0),
+        R::Join { group, invite, .. } => record(RecordedOperation::JoinGroup, &group.0, invite.iter().len()),
         R::Leave { group } => record(RecordedOperation::LeaveGroup, &group.0, 0),
         R::Invite { group, users } => record(RecordedOperation::AdministerGroup, &group.0, users.len()),
         R::Kick { group, .. } | R::SetRole { group, .. } | R::Ban { group, .. } => {

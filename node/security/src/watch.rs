@@ -15,14 +15,16 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use chat::ids::AppId;
 use chat::limits;
 use cluster::ShardLeader;
-use cluster::process_clock::judges;
+use cluster::process_clock::{judges, unix_ms};
 use parking_lot::{Mutex, RwLock};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 
 use self::recent::RecentCounts;
 use super::Hook;
-use super::detect::{Alert, DetectionDelta, Flags, Mute, RuleEngine, RuleStats, Ruleset, Signal, SignalFacts};
+use super::detect::{
+    Alert, DetectionDelta, Flag, Flags, Kind, Mute, RuleEngine, RuleStats, Ruleset, Signal, SignalFacts,
+};
 use super::network::Networks;
 use super::record::{LoginResult, SecurityEvent, SecurityRecord};
 use super::texts::NotableMessage;
@@ -121,7 +123,8 @@ impl Detector {
             if !judges() {
                 return events;
             }
-            for (visit, signal) in signals::of_record(record).into_iter().chain(signals::of_token(record)) {
+            let bait = signals::of_honeytoken(record, &detector.0.rules);
+            for (visit, signal) in [signals::of_record(record), signals::of_token(record), bait].into_iter().flatten() {
                 let alerts = detector.0.engine.lock().observe(&detector.with_network(signal));
                 events.extend(
                     alerts.iter().map(|alert| SecurityEvent::Alert { visit: visit.clone(), alert: alert.into() }),
@@ -161,6 +164,20 @@ impl Detector {
     /// The tag of a token, if only one device may use it.
     pub fn token_tag(&self, app: &AppId, token: &SignedToken) -> Option<Box<str>> {
         self.tag(&format!("token {app} {}", token.id.as_ref()?))
+    }
+
+    /// Queues that a member of staff has opened a user's account, or has changed a way into it.
+    pub fn observe_staff(&self, staff: &str, Identity { app, user }: &Identity, is_takeover: bool) {
+        let is_watched = self.0.rules.is_watched(app.as_str(), user.as_str());
+        let facts = SignalFacts {
+            app: Some(app.as_str().into()),
+            subject: Some(user.as_str().into()),
+            staff: Some(staff.into()),
+            reason: is_takeover.then(|| "takeover".into()),
+            flags: if is_watched { Flags::default().with(Flag::Watched) } else { Flags::default() },
+            ..SignalFacts::default()
+        };
+        self.observe(Signal::new(unix_ms(), Kind::StaffRead, facts));
     }
 
     /// Queues a notable message.

@@ -35,6 +35,16 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
     ("clients", "GET /v1/nodes", ["addresses for clients", "memory only", "nothing"]),
     ("clients", "GET /readyz", ["whether a load balancer should send clients to the node", "memory only", "nothing"]),
     ("clients", "GET /my-data", ["the page for a user's own account and data", "memory only", "nothing"]),
+    (
+        "clients",
+        "GET /mail/address/{code}",
+        ["a page that confirms a mail address, or undoes its change", "memory only", "nothing"],
+    ),
+    (
+        "clients",
+        "POST /mail/address/{code}",
+        ["does so, with the link in a mail", "as a login", "`change_mail_address`, `restore_mail_address`"],
+    ),
     ("clients", "GET /mail/{code}", ["a page that confirms unsubscribing from mail", "memory only", "nothing"]),
     (
         "clients",
@@ -75,12 +85,12 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
     (
         "clients",
         "POST /v1/account/forgot-password",
-        ["mails a link, after a proof of work", "as a login; 5 mails a day for one account", "`account.reset_link`"],
+        ["mails a link, after a proof of work", "as a login; 5 mails a day for one account", "`ask_reset_link`"],
     ),
     (
         "clients",
         "POST /v1/account/reset-password",
-        ["sets a password, with such a link", "as a login", "`account.reset_password`, or a refused login"],
+        ["sets a password, with such a link", "as a login", "`reset_password`, or a refused login"],
     ),
     (
         "clients",
@@ -88,7 +98,7 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
         [
             "sets up a required second factor, with the password",
             "as a login",
-            "`account.prepare_factor`, `account.add_factor`, or a refused login",
+            "`prepare_factor`, `add_factor`, or a refused login",
         ],
     ),
     (

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use chat::ids::ShardId;
@@ -133,6 +134,13 @@ impl Engine {
         options: EngineOptions,
         compaction: Compaction,
     ) -> Result<(Self, Option<Compacted>), OpenError> {
+        OPENING.fetch_add(1, Ordering::Relaxed);
+        let opened = Self::open_directory(&options, compaction);
+        OPENING.fetch_sub(1, Ordering::Relaxed);
+        opened
+    }
+
+    fn open_directory(options: &EngineOptions, compaction: Compaction) -> Result<(Self, Option<Compacted>), OpenError> {
         let dir = &options.dir;
         let format = identity::check(dir, &options.identity, &options.node_key)?;
         let lock = lock(dir)?;
@@ -318,6 +326,13 @@ fn lock(dir: &Path) -> Result<File, OpenError> {
             Err(TryLockError::Error(source)) => return Err(io_error("locking", &path)(source)),
         }
     }
+}
+
+static OPENING: AtomicUsize = AtomicUsize::new(0);
+
+/// True while this process opens a data directory. A panic of sled in that time shows damage.
+pub fn is_opening_database() -> bool {
+    OPENING.load(Ordering::Relaxed) > 0
 }
 
 fn create_database(dir: &Path, options: &EngineOptions) -> Result<(), WriterError> {

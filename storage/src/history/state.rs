@@ -4,6 +4,7 @@
 //! place of each, and a [`filter`] of its keys and conversations. Only the list is kept in memory, from the first read on.
 
 use std::fmt::Display;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
@@ -14,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::block::BlockReader;
 use super::filter::{self, FilterHash, LINE_BYTES};
 use super::{Change, KeyRange};
-use crate::cipher::{SealContext, ValueSealer};
+use crate::cipher::{SEAL_START, SealContext, ValueSealer};
 use crate::disk::{RecordDatabase, Write, corrupt, read_at};
 use crate::error::{DamageListeners, SEGMENT_SPACE, StorageError};
 use crate::key::{self, KeySpace, SegmentName};
@@ -64,6 +65,9 @@ pub(super) struct StateSegmentRecord {
     pub(super) changes: u64,
     pub(super) sections: BlockPlace,
 }
+
+/// The last key of a block, and its place.
+type FoundBlock = (Option<Bytes>, Option<BlockPlace>);
 
 struct SegmentSection {
     last_key: Bytes,
@@ -167,10 +171,14 @@ impl StateSegment {
     /// Returns all blocks in order. One that cannot be read gives the range of its keys instead.
     pub(crate) fn blocks(&self) -> impl Iterator<Item = Result<Vec<Change>, KeyRange>> {
         let sections = self.sections();
-        let lost_list = sections.is_err().then(|| (None, None));
-        let places = sections.unwrap_or_default().iter().flat_map(|section| self.places_in(section));
+        let without_list = sections.is_err().then(|| self.search(0..self.record.sections.offset, None));
+        let mut start = 0;
+        let places = sections.unwrap_or_default().iter().flat_map(move |section| {
+            let end = section.index.end() + u64::from(section.filter_lines) * LINE_BYTES as u64;
+            self.places_in(section, std::mem::replace(&mut start, end))
+        });
         let mut after = Bytes::new();
-        lost_list.into_iter().chain(places).map(move |(through, place)| {
+        without_list.into_iter().flatten().chain(places).map(move |(through, place)| {
             let next = through.clone().unwrap_or_default();
             let range = KeyRange { after: std::mem::replace(&mut after, next), through };
             let mut block = place.and_then(|place| self.block(place).ok()).ok_or(range)?;
@@ -178,11 +186,42 @@ impl StateSegment {
         })
     }
 
-    /// Returns the last key and the place of each block. Without its index, a section is one block without a place.
-    fn places_in(&self, section: &SegmentSection) -> Vec<(Option<Bytes>, Option<BlockPlace>)> {
-        let Ok(mut index) = self.block(section.index) else { return vec![(Some(section.last_key.clone()), None)] };
+    /// Returns the blocks of the section that begins at `start`.
+    fn places_in(&self, section: &SegmentSection, start: u64) -> Vec<FoundBlock> {
+        let Ok(mut index) = self.block(section.index) else {
+            return self.search(start..section.index.offset, Some(section.last_key.clone()));
+        };
         let entries = std::iter::from_fn(|| index.next_from(&[]));
         entries.map(|(last_key, place)| (Some(last_key), place.map(|mut place| BlockPlace::take(&mut place)))).collect()
+    }
+
+    /// Finds the blocks in a part of the file without its indexes. From further damage on, the rest is one block without a
+    /// place, whose last key is `through`.
+    fn search(&self, mut part: Range<u64>, through: Option<Bytes>) -> Vec<FoundBlock> {
+        let mut found = Vec::new();
+        while !part.is_empty() {
+            let Some(piece) = self.read_to_next_seal(&part) else { break };
+            let filter_lines = piece.rchunks_exact(LINE_BYTES).take_while(|line| filter::is_intact(line)).count();
+            // Only an index is followed by a filter.
+            if filter_lines == 0 {
+                let place = BlockPlace { offset: part.start, len: piece.len() as u32 };
+                let Ok(mut block) = self.block(place) else { break };
+                found.push((std::iter::from_fn(|| block.next_from(&[])).last().map(|(key, _)| key), Some(place)));
+            }
+            part.start += piece.len() as u64;
+        }
+        found.extend((!part.is_empty()).then_some((through, None)));
+        found
+    }
+
+    fn read_to_next_seal(&self, part: &Range<u64>) -> Option<Vec<u8>> {
+        let rest = part.end - part.start;
+        (13..24).map(|power| rest.min(1 << power)).find_map(|length| {
+            let mut bytes = self.read(part.start, length as usize).ok()?;
+            let next = bytes.windows(SEAL_START.len()).skip(1).position(|window| window == SEAL_START);
+            bytes.truncate(next.map(|place| place + 1).or((length == rest).then_some(bytes.len()))?);
+            Some(bytes)
+        })
     }
 
     /// Reads all of a section. Returns its bytes, or none behind the last one.

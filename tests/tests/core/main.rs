@@ -11,6 +11,7 @@ mod accounts {
     mod passwords;
     pub(crate) mod second_factor;
     mod staff_list;
+    mod ways_in;
     mod web_views;
 }
 
@@ -42,7 +43,7 @@ mod bench {
 
 mod cluster {
     mod addresses;
-    mod certificates;
+    pub(crate) mod certificates;
     mod elsewhere;
     mod frozen;
     mod gaps;
@@ -133,6 +134,7 @@ mod security {
     mod containment_kinds;
     mod detection;
     mod drill;
+    mod every_rule;
     mod evidence;
     mod hands;
     mod incident_cli;

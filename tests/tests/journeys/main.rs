@@ -38,5 +38,6 @@ mod operations {
 
 mod security {
     mod containment_times;
+    mod node_rules;
     mod people;
 }

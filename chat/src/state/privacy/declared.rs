@@ -63,6 +63,18 @@ mod tests {
     use crate::state::testing::{app, user};
     use crate::stored::space_of;
 
+    /// `AllMentioned` has one record for the whole group.
+    #[test]
+    fn no_key_space_of_a_member_escapes_the_erasure() {
+        let by_member = record::maps()
+            .iter()
+            .copied()
+            .flatten()
+            .filter(|stored| stored.lifecycle.erasure == OnErasure::ByMemberKey);
+        let further: Vec<u8> = by_member.flat_map(|stored| stored.spaces.iter().skip(1).copied()).collect();
+        assert_eq!(further, [Space::AllMentioned as u8], "only a type's first key space is erased");
+    }
+
     #[test]
     fn prefixes_begin_in_the_order_of_released_nodes() {
         let spaces: Vec<u8> = user_prefixes(&app(), &user("ann")).iter().map(|key| space_of(key).unwrap()).collect();

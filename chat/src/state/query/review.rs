@@ -77,6 +77,20 @@ pub fn held_message<V: View>(
     load(view, &key::held(app, conversation, author, id))
 }
 
+/// A user's open reports in a conversation, with the seqs of the messages.
+pub fn reports_of<V: View>(
+    view: &V,
+    app: &AppId,
+    conversation: &ConversationId,
+    by: &UserId,
+) -> Result<Vec<(u64, MessageReport)>, V::Error> {
+    let records = view.scan(&key::reports_of(app, conversation, by), None, limits::REVIEWS_OF_USER)?;
+    let parse = |(key, value): &(Bytes, Bytes)| {
+        Some((u64::from_be_bytes(*key.last_chunk()?), MessageReport::from_bytes(value)))
+    };
+    Ok(records.iter().filter_map(parse).collect())
+}
+
 /// Returns true if the held message came from the app's backend.
 pub fn is_held_from_backend<V: View>(
     view: &V,

@@ -67,7 +67,7 @@ stored! {
         time_ms: G2, digest: G1, body: G4, relations: G3, filter: G1,
     } => REVIEWS.preserved();
     HeldFromBackend in HeldFromBackend: REVIEW { time_ms: G2 } => REVIEWS;
-    MessageReport in MessageReport: REVIEW { time_ms: G2, text: G4 } => REVIEWS.preserved();
+    MessageReport in MessageReport: REVIEW { time_ms: G2, text: G4 } => REPORTS.preserved();
     OpenReport in OpenReport: REVIEW { time_ms: G2 } => REVIEWS;
     ReviewOrder in ReviewOrder: REVIEW { time_ms: G2 } => REVIEWS;
     ReviewIndexing in ReviewIndexing: REVIEW [ Through: G3, Complete: G1 ] => IN_TRANSIT;

@@ -180,6 +180,8 @@ pub struct AdminSection {
     #[serde(deserialize_with = "values::address")]
     pub listen: SocketAddr,
     pub token_file: PathBuf,
+    /// Staff whose role is not meant to read messages cannot get a user's login alone.
+    pub guard_accounts: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]

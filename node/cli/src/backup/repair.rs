@@ -84,6 +84,8 @@ pub(crate) struct NodeRepair<'a> {
     pub(crate) backup: Option<&'a CheckedBackup>,
     /// The time at which the operator has accepted all losses, for the audit log.
     pub(crate) accepted_ms: Option<u64>,
+    /// Shows events before they are given up. After an interruption, no later run could name them.
+    pub(crate) announce: &'a dyn Fn(&BTreeMap<ShardId, Vec<LostEvents>>),
 }
 
 impl NodeRepair<'_> {
@@ -216,8 +218,10 @@ impl NodeRepair<'_> {
         let what = format!("shard={} log_records={} segments={}", shard.0, records.len(), segments.len());
         let is_accepted = self.note_loss(&what)?;
         // The damage goes last, so that it shows again after an interruption.
-        let lost = stopped.salvage(self.texts, is_accepted)?;
+        let lost = stopped.salvage(self.texts, false)?;
         if is_accepted {
+            (self.announce)(&BTreeMap::from([(shard, lost.clone())]));
+            stopped.salvage(self.texts, true)?;
             stopped.give_up(records)?;
             mended.into_iter().try_for_each(MendedSegment::install)?;
         }
@@ -245,6 +249,9 @@ impl NodeRepair<'_> {
                 report.repaired_files += 1;
             }
             own.sync()?;
+        }
+        if is_alone {
+            list.missing.extend(FileDirectory::ids(&store)?.into_iter().filter(|file| !listed.accepted.contains(file)));
         }
         list.missing.retain(|file| own.examine(&store, *file).is_err());
         list.accepted.retain(|file| own.examine(&store, *file).is_err());

@@ -10,6 +10,7 @@ use crate::keyboard;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum DemoKey {
+    Attack,
     Kill,
     Revive,
     Quit,
@@ -56,6 +57,7 @@ fn key(event: &Event) -> Option<DemoKey> {
     Some(match key.code {
         KeyCode::Char('c' | 'd') if control => DemoKey::Quit,
         KeyCode::Char('q') | KeyCode::Esc => DemoKey::Quit,
+        KeyCode::Char('a') => DemoKey::Attack,
         KeyCode::Char('k') => DemoKey::Kill,
         KeyCode::Char('r') => DemoKey::Revive,
         _ => DemoKey::Other,

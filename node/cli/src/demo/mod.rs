@@ -1,10 +1,11 @@
 //! `campanile demo`: three real node processes, sample users, and a key that kills a node and counts lost messages.
 //!
 //! - `people`, `team`: users and their conversations. `gateway`: links that open the chat at once.
-//! - `probe`, `ledger`: writers that measure pauses.
+//! - `probe`, `ledger`: writers that measure pauses. `intruder`: a client that guesses passwords.
 //! - `stage`: the actions of the keys. `report`: their results as text. `keys`: the terminal.
 
 mod gateway;
+mod intruder;
 mod keys;
 mod ledger;
 mod people;
@@ -33,7 +34,7 @@ use stage::RunningDemo;
 const NODES: u16 = 3;
 const READY: Duration = Duration::from_secs(30);
 const STOP: Duration = Duration::from_secs(10);
-const KEYS: &str = "keys: k kills a node (kill -9) · r restarts it · q quits";
+const KEYS: &str = "keys: k kills a node (kill -9) · r restarts it · a guesses passwords · q quits";
 
 pub(crate) async fn run(args: DemoArgs) -> Result<(), CommandFailure> {
     let start = Instant::now();
@@ -89,6 +90,7 @@ async fn prepare(
     start: Instant,
 ) -> Result<RunningDemo, AnyError> {
     cluster.allow_direct_calls();
+    cluster.enable_playbooks();
     cluster.start_all()?;
     cluster.wait_all_ready(READY).await?;
     let shown = usize::from(args.users);
@@ -142,6 +144,7 @@ async fn run_keys(demo: &mut RunningDemo, args: &DemoArgs) -> Result<(), AnyErro
     let mut terminate = signal(SignalKind::terminate())?;
     for key in args.keys.chars() {
         let key = match key {
+            'a' => DemoKey::Attack,
             'k' => DemoKey::Kill,
             'r' => DemoKey::Revive,
             _ => DemoKey::Quit,
@@ -181,6 +184,10 @@ async fn handle_key(
         match key {
             DemoKey::Quit => Ok(None),
             DemoKey::Other => Ok(Some(KEYS.to_owned())),
+            DemoKey::Attack => {
+                print("a: a client guesses the passwords of the sample users");
+                demo.attack().await.map(Some)
+            }
             DemoKey::Kill => {
                 print("k: killing a node, once each node leads its share of the shards");
                 demo.kill().await.map(Some)

@@ -14,6 +14,7 @@ use futures_util::future::try_join_all;
 use node_control::apps::{NewApp, NewTokenKey};
 use node_control::client::AdminClient;
 use node_control::local::LocalCluster;
+use node_control::rules::NewMute;
 use node_control::status::NewUser;
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
@@ -25,6 +26,7 @@ use super::people::{AnyError, DemoConnector, add_user, main_app};
 /// Interval between two messages to a shard: normally, and while a fault is measured.
 const IDLE_INTERVAL: Duration = Duration::from_millis(1_000);
 const FAULT_INTERVAL: Duration = Duration::from_millis(25);
+const MUTE_MS: u64 = 7 * 24 * 3_600_000;
 
 /// Writes to one private chat per shard, one message at a time in each.
 pub(super) struct ShardProbe {
@@ -81,6 +83,9 @@ impl ShardProbe {
         let first = cluster.nodes()[0];
         let admin = cluster.admin(first)?;
         add_app(&admin).await?;
+        let reason = "the demo's check for lost messages writes faster than people do".to_owned();
+        let value = Some(probe_user().to_string());
+        admin.call(&NewMute { rule: "B01".to_owned(), value, for_ms: MUTE_MS, reason }).await?;
         let peers = peer_per_shard(cluster.config(first)?.cluster.shards);
         let accounts: Vec<_> =
             peers.values().map(|peer| NewUser { app: probe_app(), user: peer.clone(), password: None }).collect();

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use chat::ids::{NodeId, ShardId};
 
+use super::intruder;
 use super::people::AnyError;
 use super::probe::ShardProbe;
 use super::report::{self, Leaders};
@@ -22,11 +23,12 @@ pub(super) struct RunningDemo {
     probe: ShardProbe,
     dead: Option<NodeId>,
     kills: usize,
+    attacks: u8,
 }
 
 impl RunningDemo {
     pub(super) fn new(cluster: LocalCluster, probe: ShardProbe) -> Self {
-        Self { cluster, probe, dead: None, kills: 0 }
+        Self { cluster, probe, dead: None, kills: 0, attacks: 0 }
     }
 
     /// Waits until every node leads its share of the shards, because killing a node that leads none shows little. Gives
@@ -77,6 +79,15 @@ impl RunningDemo {
         lines.push(self.count(killed).await?);
         lines.push(format!("next: r restarts node {killed} · q quits"));
         Ok(lines.join("\n").replace('\n', "\n  "))
+    }
+
+    /// Each attack comes from a new address, because the last one is blocked.
+    pub(super) async fn attack(&mut self) -> Result<String, AnyError> {
+        self.attacks = self.attacks % 250 + 1;
+        let node = self.cluster.nodes().into_iter().find(|node| Some(*node) != self.dead).ok_or("no node runs")?;
+        let report = intruder::attack(&self.cluster, node, self.attacks).await;
+        // The chat goes on in any case.
+        Ok(report.unwrap_or_else(|error| format!("the attack has no result: {error}\nnext: a tries again · q quits")))
     }
 
     /// Restarts the killed node.

@@ -12,6 +12,14 @@ const FILES: &str = "files";
 /// `EACCES` in error messages of the standard library.
 const DENIED: &str = "(os error 13)";
 
+/// Clusters from before this setting keep their commands until an operator sets it.
+pub(super) fn judge_guard(config: &NodeConfig) -> Option<Finding> {
+    let found =
+        "one member of the help desk can set a user's password or mail address, and then read the user's messages";
+    let next = "set [admin] guard_accounts = true on all nodes, and restart them (docs/operate/admins.md)";
+    (!config.admin.guard_accounts).then(|| Finding::warning("accounts", found, next))
+}
+
 /// All files that only the node's user may read.
 fn secret_files(config: &NodeConfig) -> Vec<&Path> {
     let keys = &config.keys;

@@ -48,7 +48,7 @@ impl PasswordFile {
         let mut users = BTreeMap::new();
         for record in reader.records() {
             let record = record.ok()?;
-            let cell = |column: usize| Zeroizing::new(record.get(column).unwrap_or_default().to_owned());
+            let cell = |column: usize| Zeroizing::new(unguarded(record.get(column).unwrap_or_default()).to_owned());
             users.insert(cell(0).to_string(), [cell(1), cell(2), cell(3)]);
         }
         Some(Self { path: path.to_owned(), separator, users })
@@ -61,10 +61,7 @@ impl PasswordFile {
         }
         let password = generate_password()?;
         let text = |text: Option<&String>| Zeroizing::new(text.cloned().unwrap_or_default());
-        // Spreadsheets run a text that begins like a formula.
-        let name =
-            person.name.as_ref().map(|name| name.trim_start_matches(['=', '+', '-', '@', '\t', '\r']).to_owned());
-        let row = [text(name.as_ref()), text(person.mail_address.as_ref()), password.clone()];
+        let row = [text(person.name.as_ref()), text(person.mail_address.as_ref()), password.clone()];
         self.users.insert(person.user.to_string(), row);
         Ok(password)
     }
@@ -96,10 +93,24 @@ impl PasswordFile {
         let mut writer = WriterBuilder::new().delimiter(delimiter).from_writer(file);
         writer.write_record(TITLES)?;
         for (user, [name, mail_address, password]) in &self.users {
-            writer.write_record([user, name.as_str(), mail_address.as_str(), password.as_str()])?;
+            let cells = [user, &**name, &**mail_address, &**password].map(|cell| guarded(cell));
+            writer.write_record(cells.iter().map(|cell| cell.as_bytes()))?;
         }
         writer.flush()
     }
+}
+
+/// Spreadsheets run a text that begins like a formula, unless an apostrophe comes first.
+fn is_formula(cell: &str) -> bool {
+    cell.trim_start_matches('\'').starts_with(['=', '+', '-', '@', '\t', '\r'])
+}
+
+fn guarded(cell: &str) -> Zeroizing<String> {
+    Zeroizing::new(format!("{}{cell}", if is_formula(cell) { "'" } else { "" }))
+}
+
+fn unguarded(cell: &str) -> &str {
+    cell.strip_prefix('\'').filter(|rest| is_formula(rest)).unwrap_or(cell)
 }
 
 #[cfg(test)]
@@ -131,6 +142,18 @@ mod tests {
         again.save().unwrap();
         let text = std::fs::read_to_string(&path).unwrap();
         assert_eq!(text, format!("{MARK}user;name;mail address;password\nbob;\"Schmidt; Anna\";;{}\n", *bob));
+    }
+
+    #[test]
+    fn no_cell_is_a_formula() {
+        let mut file = PasswordFile::parse(Path::new("a"), "user,name,mail address,password\n").unwrap();
+        let (name, mail_address) = (Some("+1".to_owned()), Some("=2+2@example.org".to_owned()));
+        let password = file.password(&Person { name, mail_address, ..person("-3-3") }).unwrap();
+        let mut written = Vec::new();
+        file.write_to(&mut written).unwrap();
+        let text = String::from_utf8(written).unwrap();
+        assert!(text.contains("\n'-3-3,'+1,'=2+2@example.org,"), "{text}");
+        assert_eq!(PasswordFile::parse(&file.path, &text).unwrap().password(&person("-3-3")).unwrap(), password);
     }
 
     #[test]

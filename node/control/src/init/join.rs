@@ -178,6 +178,7 @@ fn build(
         addresses,
         members: members.collect(),
         client_tls: joined.client_tls,
+        guard_accounts: joined.guard_accounts,
         level: None,
         copies: chat::limits::REPLICAS_DEFAULT,
         zone,

@@ -16,6 +16,7 @@ pub(super) struct InitSettings<'a> {
     /// Every node, with its addresses for peers and for clients.
     pub(super) members: Vec<(NodeId, String, String)>,
     pub(super) client_tls: bool,
+    pub(super) guard_accounts: bool,
     /// The feature level of a new cluster. `None` for an existing one.
     pub(super) level: Option<u16>,
     /// The number of copies of each shard in a new cluster.
@@ -49,6 +50,7 @@ pub(super) fn render(settings: &InitSettings<'_>) -> String {
     let apps: String = settings.apps.iter().map(app).collect();
     let Addresses { client, peer, admin } = addresses;
     let tls = if settings.client_tls { "" } else { "tls = false\n" };
+    let guard = if settings.guard_accounts { "guard_accounts = true\n" } else { "" };
     let made_by = if settings.joined { "node join" } else { "cluster init" };
     let joined = if settings.joined { "joined = true\n" } else { "" };
     let level = settings.level.map_or_else(String::new, |level| format!("level = {level}\n"));
@@ -90,7 +92,7 @@ ca = {ca}
 [admin]
 listen = "{admin}"
 token_file = {admin_token}
-
+{guard}
 [keys]
 node_key = {node_key}
 cluster_key = {cluster_key}
@@ -115,6 +117,7 @@ mod tests {
             addresses: &addresses,
             members: vec![(1, text.to_owned(), text.to_owned())],
             client_tls: true,
+            guard_accounts: true,
             level: None,
             copies: REPLICAS_DEFAULT,
             zone: text,

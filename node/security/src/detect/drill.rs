@@ -31,13 +31,9 @@ pub fn signals(rules: &Ruleset, rule: &str, namespace: &DrillNamespace, now_ms: 
 /// The best rule for a drill of a playbook: the gravest one that can be played, then the surest.
 pub fn rule_for(rules: &Ruleset, answers: impl Fn(&str) -> bool) -> Option<&Rule> {
     let is_playable = |rule: &&Rule| {
-        // Alerts of other rules cannot be emitted.
-        let can_be_emitted = |signals: Vec<Signal>| signals.iter().all(|signal| signal.kind != Kind::Alert);
-        answers(&rule.id)
-            && !rule.shadow
-            && !rule.feeds
-            && !rule.asks
-            && positive_signals(&rule.id).is_some_and(can_be_emitted)
+        // A rule that follows from the alert of another would play that one's attack.
+        let stands_alone = !rule.on.contains(&Kind::Alert) && !rule.shadow && !rule.feeds && !rule.asks;
+        answers(&rule.id) && stands_alone && positive_signals(&rule.id).is_some()
     };
     rules.rules.iter().filter(is_playable).min_by_key(|rule| (rule.level, std::cmp::Reverse(rule.confidence)))
 }

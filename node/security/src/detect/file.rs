@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use chat::ids::{AppId, UserId};
 use chat::incident::{Category, Level};
 use chat::limits;
 use ipnet::IpNet;
@@ -20,10 +21,35 @@ use crate::data::{self, DataError, Millis};
 /// The shipped table.
 pub const SHIPPED: &str = include_str!("../data/rules.toml");
 
+/// Rules that earlier releases shipped, although no node sees what they look for. Settings may still name them.
+const RETIRED: [&str; 12] = [
+    "A03.tls",
+    "A05.tls",
+    "A08.tls",
+    "A08.refresh",
+    "D03.ticket",
+    "D03.hours",
+    "D05",
+    "D06",
+    "N02",
+    "K01.misuse",
+    "K01.host",
+    "K03.foreign",
+];
+
+/// True for the id of a retired rule, or for its family.
+pub fn names_retired_rule(name: &str) -> bool {
+    RETIRED.iter().any(|id| *id == name || id.split('.').next() == Some(name))
+}
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RulesFile {
     version: u32,
+    #[serde(default)]
+    watched: Vec<Spanned<String>>,
+    #[serde(default)]
+    honeytokens: Vec<Spanned<String>>,
     #[serde(default)]
     rule: Vec<Spanned<RuleFile>>,
     #[serde(default)]
@@ -194,9 +220,18 @@ impl Ruleset {
         if read.rule.len() > limits::DETECT_RULES {
             return Err(fail(0, format!("{} rules, at most {}", read.rule.len(), limits::DETECT_RULES)));
         }
-        let RulesFile { version, rule: own, allow, mute, network } = read;
+        let RulesFile { version, watched, honeytokens, rule: mut own, allow, mute, network } = read;
+        let names = |list: Vec<Spanned<String>>| {
+            let name =
+                |entry: &Spanned<String>| name_in_app(entry.get_ref()).map_err(|why| fail(entry.span().start, why));
+            list.iter().map(name).collect::<Result<BTreeSet<_>, _>>()
+        };
+        let watched = names(watched)?;
+        let honeytokens = names(honeytokens)?;
         let adds = own.is_empty();
-        if adds && allow.is_empty() && mute.is_empty() && network.is_empty() {
+        let is_retired = |rule: &mut Spanned<RuleFile>| RETIRED.contains(&rule.get_ref().id.as_str());
+        let dropped: Vec<String> = own.extract_if(.., is_retired).map(|rule| rule.into_inner().id).collect();
+        if adds && allow.is_empty() && mute.is_empty() && network.is_empty() && watched.len() + honeytokens.len() == 0 {
             return Err(fail(0, "the table has no rules, and nothing that extends the shipped ones".to_owned()));
         }
         let mut ids = BTreeSet::new();
@@ -222,6 +257,8 @@ impl Ruleset {
         }
         let mut digest = blake3::Hasher::new();
         digest.update(text.as_bytes());
+        // Earlier releases number the rules of the same text in another way.
+        digest.update(dropped.concat().as_bytes());
         if adds {
             digest.update(SHIPPED.as_bytes());
             let shipped = Self::shipped();
@@ -232,8 +269,18 @@ impl Ruleset {
             networks = shipped.networks.into_iter().chain(networks).collect();
         }
         let digest = digest.finalize().as_bytes()[..8].try_into().map_or(0, u64::from_be_bytes);
-        Ok(Self { version, rules, allow, mutes, networks, digest })
+        let named = allow.iter().flat_map(|allow| &allow.rules).chain(mutes.iter().map(|mute| &mute.rule));
+        let is_gone = |name: &&String| names_retired_rule(name) && rules.iter().all(|rule| rule.family() != *name);
+        let retired = named.filter(is_gone).cloned().chain(dropped).collect();
+        Ok(Self { version, rules, allow, mutes, networks, watched, honeytokens, retired, digest })
     }
+}
+
+/// Reads `APP/ID`. A login finds an account whatever its capitals are, so the lists do too.
+fn name_in_app(text: &str) -> Result<String, String> {
+    let ids = text.split_once('/').and_then(|(app, id)| Some((AppId::new(app).ok()?, UserId::new(id).ok()?)));
+    let (app, id) = ids.ok_or_else(|| format!("{text:?}: expected APP/ID, such as main/alice"))?;
+    Ok(format!("{app}/{id}").to_ascii_lowercase())
 }
 
 impl RuleFile {

@@ -1,6 +1,6 @@
 //! Rules as the engine uses them. Their written form is in [`super::file`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chat::incident::{Category, Level};
@@ -149,10 +149,6 @@ impl Rule {
     /// Flags in the rule's conditions that none of its signals has: exceptions that never apply.
     #[cfg(test)]
     pub(super) fn unreachable_flags(&self) -> Vec<Flag> {
-        // No node reports TLS fingerprints yet, so rules that group by them cannot be checked.
-        if self.group_by.contains(&Field::Tls) {
-            return Vec::new();
-        }
         let flags = |when: &[Condition<ConditionName>]| {
             let flag = |condition: &Condition<ConditionName>| {
                 if let ConditionName::Flag(flag) = condition.name { Some(flag) } else { None }
@@ -218,6 +214,8 @@ impl Rule {
         let most = self.scale.values().copied().max().unwrap_or(1).max(1);
         let thresholds = self.tests.iter().filter_map(|test| match test.measure {
             RuleMeasure::ValueCount { at_least, .. } => Some(at_least.saturating_mul(most)),
+            // The alert of a sequence names all who took its first step.
+            RuleMeasure::Temporal { .. } => Some(chat::limits::DETECT_ALERT_VALUES as u64 / 2),
             _ => None,
         });
         usize::try_from(thresholds.max().unwrap_or(0)).unwrap_or(usize::MAX)
@@ -303,6 +301,12 @@ pub struct Ruleset {
     pub mutes: Vec<Mute>,
     /// The kinds of networks, by AS number. Those of other networks are unknown.
     pub(super) networks: BTreeMap<u32, AsnKind>,
+    /// Users whose accounts staff has no reason to open, as `app/user` in small letters.
+    pub(super) watched: BTreeSet<String>,
+    /// Accounts and API keys that nobody has a reason to use, in the same form.
+    pub(super) honeytokens: BTreeSet<String>,
+    /// The retired rules that the table names. They have no effect.
+    pub retired: BTreeSet<String>,
     /// Digest of the table's text. Nodes compare it before they add up counts.
     pub digest: u64,
 }
@@ -310,6 +314,15 @@ pub struct Ruleset {
 impl Ruleset {
     pub fn kind_of(&self, asn: u32) -> Option<AsnKind> {
         self.networks.get(&asn).copied()
+    }
+
+    pub fn is_watched(&self, app: &str, user: &str) -> bool {
+        is_listed(&self.watched, app, user)
+    }
+
+    /// `id` is that of a user or of an API key.
+    pub fn is_honeytoken(&self, app: &str, id: &str) -> bool {
+        is_listed(&self.honeytokens, app, id)
     }
 
     /// True if one of the mutes is about the alert.
@@ -321,4 +334,8 @@ impl Ruleset {
     pub fn rule(&self, id: &str) -> Option<&Rule> {
         self.rules.iter().find(|rule| *rule.id == *id)
     }
+}
+
+fn is_listed(list: &BTreeSet<String>, app: &str, id: &str) -> bool {
+    !list.is_empty() && list.contains(&format!("{app}/{id}").to_ascii_lowercase())
 }

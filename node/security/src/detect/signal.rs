@@ -18,7 +18,7 @@ named! {
         LoginFailure = "login_failure",
         /// An account was created by its first login.
         SignUp = "sign_up",
-        /// `reason`: `bad_signature`, `unknown_kid`, `unknown_alg`, `alg_none`, `malformed`, `expired`, `refresh_reused`.
+        /// `reason`: `bad_signature`, `unknown_kid`, `unknown_alg`, `alg_none`, `malformed`, `expired`.
         TokenProblem = "token_problem",
         /// A credential is used from an address: an app's token. `session` is its hash.
         SessionUse = "session_use",
@@ -27,13 +27,14 @@ named! {
         /// `object`: the conversation; `tag`: of the text, if it is long enough to compare; `amount`: mentioned users;
         /// `media`; `exempt`: sent by staff or a bot; `count`: messages.
         MessageSent = "message_sent",
-        /// `object`: the group.
+        /// `object`: the group; `expected`: with an invitation.
         GroupJoined = "group_joined",
         /// `amount`: messages read; `first_sync`.
         HistoryRead = "history_read",
         /// `object`: the user, if neither a contact nor a member of a common group; `first_sync`.
         ProfileRead = "profile_read",
-        /// `staff`: the reader; `subject`: the user whose data was read; `ticketed`, `off_hours`, `watched`.
+        /// `staff`: the reader; `subject`: the user whose data was read; `reason`: `takeover` if a way into
+        /// the account was changed; `watched`.
         StaffRead = "staff_read",
         /// `staff` or `tag` (API key): the exporter; `amount`: rows; `share`: of the app's users, in thousandths.
         ExportRows = "export_rows",
@@ -47,7 +48,7 @@ named! {
         SessionOpened = "session_opened",
         /// `reason`: `tls`, `unknown_certificate`, `not_a_member`, `wrong_node`, `replaced`; `expected`: a node is about to join.
         NodePortRefused = "node_port_refused",
-        /// `reason`: `binary_hash`, `child_process`, `config_drift`, `sandbox_denial`, `clock_jump`; `maintenance`.
+        /// Retired.
         NodeIntegrity = "node_integrity",
         /// `reason`: `term_jump`, `removed_member`, `state_divergence`.
         RaftAnomaly = "raft_anomaly",
@@ -57,25 +58,25 @@ named! {
         LogCheckpoint = "log_checkpoint",
         /// A node closes its log before a planned stop.
         LogGoodbye = "log_goodbye",
-        /// `reason`: `never_issued`, `secret_scan`; `tag`: the key id.
+        /// Retired.
         KeyMisuse = "key_misuse",
-        /// A key was used; `tag`: the key id; `object`: the host.
+        /// Retired.
         KeyUsed = "key_used",
         /// A sealed value cannot be opened.
         AeadFailure = "aead_failure",
-        /// `reason`: `expiring`, `unusable`, `unexpected_issuer`, `revoked`; `amount`: days left.
+        /// `reason`: `expiring`, `unusable`; `amount`: days left.
         CertificateProblem = "certificate_problem",
-        /// `object`: the advisory; `amount`: CVSS in tenths; `exploited`; `exempt`: a statement says that it does not apply.
+        /// `object`: the advisory; `amount`: CVSS in tenths; `exploited`.
         Advisory = "advisory",
         /// `object`: package and signature.
         AppNotAuthorised = "app_not_authorised",
         /// `object`: the claim.
         ClaimFalse = "claim_false",
-        /// A token of one app asked for data of another app, behind the check that should have refused it.
+        /// Retired.
         TenantMismatch = "tenant_mismatch",
         /// `object`: the honeytoken that was used.
         HoneyToken = "honey_token",
-        /// Bytes that a node sent to one peer. `amount`: multiple of the usual volume; `scheduled`.
+        /// Retired.
         Egress = "egress",
         /// Another rule gave an alert. `reason`: that rule's id; the other facts are those of the alert.
         Alert = "alert",
@@ -85,7 +86,8 @@ named! {
 }
 
 impl Kind {
-    /// The flags with which nodes emit this kind. None: only drills emit it so far.
+    /// The flags with which nodes emit this kind. None: no node emits it. Such a kind is only known so that
+    /// tables of earlier releases load.
     pub fn emitted_flags(self) -> Option<&'static [Flag]> {
         const DEVICE: &[Flag] = &[Flag::NewDevice, Flag::KnownDevice];
         Some(match self {
@@ -93,14 +95,16 @@ impl Kind {
             | Self::LoginFailure
             | Self::TokenProblem
             | Self::SensitiveAct
-            | Self::GroupJoined
             | Self::AppNotAuthorised
             | Self::ClaimFalse => DEVICE,
             Self::SessionUse => &[Flag::NewDevice, Flag::KnownDevice, Flag::FirstSync],
             Self::MessageSent => &[Flag::Media, Flag::Exempt],
             Self::SessionOpened => &[Flag::Exempt],
             Self::HistoryRead | Self::ProfileRead => &[Flag::FirstSync],
+            Self::GroupJoined => &[Flag::NewDevice, Flag::KnownDevice, Flag::Expected],
             Self::NodePortRefused => &[Flag::Expected],
+            Self::StaffRead => &[Flag::Watched],
+            Self::Advisory => &[Flag::Exploited],
             Self::SignUp
             | Self::ProtocolViolation
             | Self::ConnectionOpened
@@ -113,15 +117,9 @@ impl Kind {
             | Self::CertificateProblem
             | Self::ExportRows
             | Self::LoginDenied
-            | Self::Alert => &[],
-            Self::StaffRead
-            | Self::NodeIntegrity
-            | Self::KeyMisuse
-            | Self::KeyUsed
-            | Self::Advisory
-            | Self::TenantMismatch
             | Self::HoneyToken
-            | Self::Egress => return None,
+            | Self::Alert => &[],
+            Self::NodeIntegrity | Self::KeyMisuse | Self::KeyUsed | Self::TenantMismatch | Self::Egress => return None,
         })
     }
 }
@@ -163,7 +161,7 @@ named! {
         Rotating = "rotating",
         Media = "media",
         Exploited = "exploited",
-        /// `tls` is that of a very common client, so it does not identify the client.
+        /// Retired.
         CommonClient = "common_client",
         /// Part of a drill. The names in it do not exist.
         Drill = "drill",
@@ -226,7 +224,7 @@ pub struct SignalFacts {
     pub device: Option<Box<str>>,
     /// Browser or app with its version, as the client reports it.
     pub client: Option<Box<str>>,
-    /// Fingerprint of the client's TLS handshake.
+    /// No node sets it. It keeps its place in the messages between nodes.
     pub tls: Option<Box<str>>,
     /// A hash of the session's id, never the id.
     pub session: Option<Box<str>>,

@@ -176,6 +176,9 @@ impl TraceCase {
         let file = file.to_owned();
         let rule = self.rule.clone();
         let Some(definition) = rules.rule(&self.rule) else {
+            if super::file::names_retired_rule(&rule) {
+                return Ok(());
+            }
             return Err(TraceError::NoRule { file, number, rule });
         };
         let cluster = definition.scope == RuleScope::Cluster;

@@ -82,7 +82,7 @@ impl Pivot {
     }
 
     /// True if a clue leads to the visit. A search by network also finds records of others.
-    fn is_connected(&self, visit: &Visit) -> bool {
+    pub fn is_connected(&self, visit: &Visit) -> bool {
         let ip = visit.ip.to_canonical();
         self.seen.iter().any(|clue| match clue {
             Clue::Ip(known) => *known == ip,

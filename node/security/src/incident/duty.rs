@@ -299,7 +299,7 @@ mod tests {
         };
         assert!(!has_clock(&attack, false), "no attacker got in");
         assert!(has_clock(&attack, true));
-        assert!(has_clock(&Incident { rule: "A08.tls".to_owned(), ..attack.clone() }, false));
+        assert!(has_clock(&Incident { rule: "A08.device".to_owned(), ..attack.clone() }, false));
         assert!(has_clock(&Incident { category: Category::DataSecurity, ..attack }, false));
     }
 

@@ -243,6 +243,10 @@ impl<'a> RunStep<'a> {
         match state.status {
             StepStatus::Waiting => self.begin_or_skip(),
             _ if self.has_more_targets() => Some(Decision::Propose(RunCommand::Widen { step: self.number })),
+            // Another playbook has done it meanwhile.
+            StepStatus::Asking if is_done_once(self.step().verb) && self.targets().is_empty() => {
+                Some(self.skip(SkipReason::NoTargets))
+            }
             StepStatus::Asking if state.is_approved() => Some(self.begin(state.targets)),
             StepStatus::Asking => (self.now_ms >= state.until_ms).then(|| self.skip(SkipReason::NotApproved)),
             StepStatus::Running if self.now_ms >= state.until_ms => Some(self.fail_attempt()),

@@ -253,6 +253,11 @@ impl Playbook {
         })
     }
 
+    /// True if a person can start it with an incident that no rule has found: its own id is among its triggers.
+    pub fn can_be_declared(&self) -> bool {
+        self.is_triggered_by(&self.id)
+    }
+
     /// True if the playbook handles alerts of the rule.
     pub fn is_triggered_by(&self, rule: &str) -> bool {
         let family = rule.split('.').next().unwrap_or_default();

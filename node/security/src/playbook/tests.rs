@@ -51,7 +51,7 @@ impl Stage {
         stage.commit(found);
         let alarm = Alarm {
             correlation: [1; 16],
-            rule: "A08.tls".to_owned(),
+            rule: "A08.device".to_owned(),
             category: Category::NetworkAttack,
             level: Level::III,
             at_ms: 1,
@@ -131,7 +131,7 @@ fn context() -> Context {
     let values = [
         ("alert.subjects", "alice"),
         ("alert.sessions", "s1"),
-        ("alert.rule", "A08.tls"),
+        ("alert.rule", "A08.device"),
         ("alert.networks", "198.51.100.7"),
         ("trace.cidrs", "198.51.100.0/24"),
     ];

@@ -321,6 +321,15 @@ impl IncidentCase {
         results.filter_map(|given| given.values.get("logins")).any(|logins| !logins.is_empty())
     }
 
+    /// The number of accounts that a stranger got into, as far as rules and searches have found them.
+    pub(super) fn entered_accounts(&self) -> u64 {
+        let results = self.runs.values().flat_map(|run| run.results.values());
+        let of_victims = results.filter(|given| given.values.get("logins").is_some_and(|logins| !logins.is_empty()));
+        let found = of_victims.filter_map(|given| given.values.get("subjects"));
+        let alerted = self.alarms.iter().filter_map(|alarm| alarm.alert.as_ref()?.facts.values.get("alert.entered"));
+        found.chain(alerted).flatten().collect::<BTreeSet<_>>().len() as u64
+    }
+
     /// Runs of the playbook so far.
     pub(super) fn runs_of<'c>(&'c self, playbook: &'c str) -> impl Iterator<Item = (&'c String, &'c PlaybookRun)> {
         self.runs.iter().filter(move |(name, _)| playbook_id(name) == playbook)
@@ -376,6 +385,7 @@ fn alert_values(alert: &Alert) -> BTreeMap<String, Vec<String>> {
         ("severity", one(alert.severity.name())),
         ("app", alert.field_values(Field::App, facts.app.as_deref())),
         ("subjects", alert.subjects()),
+        ("entered", if alert.family() == "A05" { alert.subjects() } else { Vec::new() }),
         ("staff", alert.field_values(Field::Staff, facts.staff.as_deref())),
         ("sessions", alert.field_values(Field::Session, facts.session.as_deref())),
         ("devices", alert.field_values(Field::Device, facts.device.as_deref())),

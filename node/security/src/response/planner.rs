@@ -213,32 +213,29 @@ fn is_step_settled(state: &Step, attempts: u8) -> bool {
     }
 }
 
-/// The impact, as far as the rule tells it. People know more, and grade the incident themselves.
+/// The impact, as far as rules and searches tell it. People know more, and grade the incident themselves.
 fn impact(case: &IncidentCase, inputs: &PlanInputs) -> IncidentImpact {
-    let rule = case.incident.rule.as_str();
-    let is = |family: &str| rule.split('.').next() == Some(family);
     IncidentImpact {
-        subjects: case.incident.subjects,
+        subjects: case.incident.subjects.max(case.entered_accounts()),
         users: inputs.users.values().sum(),
         nodes: inputs.nodes,
-        nodes_compromised: u64::from(is("N02")),
-        key_leaked: is("K01"),
-        cross_tenant: is("D06"),
         ..IncidentImpact::default()
     }
 }
 
-/// Only raises the level, and not if a person has graded the incident since the last alarm.
+/// Only raises the level and the number of people concerned, and not if a person has graded the incident since the last alarm.
 fn grade(case: &IncidentCase, tables: &Tables, inputs: &PlanInputs) -> Option<IncidentCommand> {
     let incident = &case.incident;
-    let grade = tables.levels.grade(incident.internal, &impact(case, inputs));
+    let impact = impact(case, inputs);
+    let grade = tables.levels.grade(incident.internal, &impact);
     let statutory = incident.statutory.into_iter().chain(grade.statutory).min();
-    let graver = grade.internal < incident.internal || statutory != incident.statutory;
+    let graver =
+        grade.internal < incident.internal || statutory != incident.statutory || impact.subjects > incident.subjects;
     (graver && !case.graded_by_person).then(|| IncidentCommand::Grade {
         incident: case.id,
         internal: grade.internal,
         statutory,
-        subjects: incident.subjects,
+        subjects: impact.subjects,
         table: grade.table,
         by: Initiator::Machine,
         reason: Sealed::new(),
@@ -264,16 +261,26 @@ fn advance(case: &IncidentCase, tables: &Tables) -> Option<IncidentCommand> {
     Some(IncidentCommand::Move { incident: case.id, to, by, reason, evidence })
 }
 
-/// True if a containment step was done, and none is pending or has failed.
+/// True if a containment step was done, none is pending or has failed, and no stranger is known to keep a password.
 fn is_contained(case: &IncidentCase, tables: &Tables) -> bool {
     let mut steps = Vec::new();
     for (name, run_state) in &case.runs {
         let Some((run, playbook)) = run_state.run.as_ref().zip(tables.playbook(name)) else { continue };
+        // It is unknown what another release's playbook has left undone.
+        if run.digest != playbook.digest {
+            return false;
+        }
         let contains = run.steps.iter().zip(&playbook.steps).filter(|(_, step)| step.phase == ResponsePhase::Contain);
-        steps.extend(contains.map(|(at, _)| at.status));
+        steps.extend(contains.map(|(at, step)| (step.verb, at.status)));
     }
-    let over = |status: &StepStatus| matches!(status, StepStatus::Done | StepStatus::Skipped(_) | StepStatus::Undone);
-    steps.iter().all(over) && steps.contains(&StepStatus::Done)
+    let is_over = |(verb, status): &(Verb, StepStatus)| match status {
+        StepStatus::Skipped(SkipReason::Condition | SkipReason::NoTargets) | StepStatus::Done | StepStatus::Undone => {
+            true
+        }
+        StepStatus::Skipped(_) => *verb != Verb::PasswordForceReset,
+        _ => false,
+    };
+    steps.iter().all(is_over) && steps.iter().any(|(_, status)| *status == StepStatus::Done)
 }
 
 /// Duties that are new.

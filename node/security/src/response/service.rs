@@ -10,6 +10,7 @@ use tokio::sync::Notify;
 use super::muting::Mutes;
 use super::tables::Tables;
 use crate::detect::attack::AttackKind;
+use crate::detect::file::names_retired_rule;
 use crate::detect::{Mute, Rule, RuleScope, RuleStats, Signal};
 use crate::watch::{Detector, Trials};
 
@@ -81,15 +82,20 @@ impl SecurityService {
     /// True if mutes may have this name: that of a rule, of a family of rules, or of a kind of attack.
     pub fn is_rule(&self, name: &str) -> bool {
         AttackKind::parse(name).is_some()
+            || names_retired_rule(name)
             || self.tables.rules.rules.iter().any(|rule| *rule.id == *name || rule.family() == name)
     }
 
     /// True if there is a rule with exactly this id. Families cannot be put on trial.
     pub fn has_rule(&self, id: &str) -> bool {
-        self.tables.rules.rule(id).is_some()
+        self.tables.rules.rule(id).is_some() || (names_retired_rule(id) && !self.is_family(id))
     }
 
-    /// Queues a signal of a drill.
+    fn is_family(&self, name: &str) -> bool {
+        self.tables.rules.rules.iter().any(|rule| rule.family() == name)
+    }
+
+    /// Queues a signal that has no record: one of a drill, or of what staff does.
     pub fn observe(&self, signal: Signal) {
         self.detector.observe(signal);
     }

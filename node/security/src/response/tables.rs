@@ -70,6 +70,9 @@ impl Tables {
         let mut tables = Self { situation, ..Self::shipped() };
         if let Some(path) = &files.rules {
             tables.rules = Arc::new(Ruleset::parse(&path.display().to_string(), &read(path)?)?);
+            for rule in &tables.rules.retired {
+                tracing::warn!(event = "rule_retired", rule, file = %path.display(), "no node sees what this rule looks for: it is ignored");
+            }
         }
         if let Some(path) = &files.levels {
             tables.levels = Levels::parse(&path.display().to_string(), &read(path)?)?;
@@ -159,7 +162,7 @@ mod tests {
         let signer = ("ann".to_owned(), STANDARD.encode(key.public_key().as_ref()));
         let files = |signers| TableFiles { playbooks: Some(dir.path().to_owned()), signers, ..TableFiles::default() };
         let open = |signers| Tables::open(&files(signers), Situation::default());
-        let text = PLAYBOOK.replace("version = 2", "version = 7");
+        let text = PLAYBOOK.replace("version = 3", "version = 7");
         std::fs::write(dir.path().join("ours.toml"), signed(&text, &key)).unwrap();
         std::fs::write(dir.path().join("notes.txt"), "no playbook").unwrap();
         let tables = open(vec![signer.clone()]).unwrap();
@@ -190,6 +193,16 @@ mod tests {
         assert_ne!(own.digest, shipped.digest);
         let error = open("version = 1\n").unwrap_err().to_string();
         assert!(error.contains("the table has no rules"), "{error}");
+    }
+
+    #[test]
+    fn a_table_that_names_retired_rules_loads_without_them() {
+        let retired = "[[rule]]\nid='D03.ticket'\ntitle='t'\ncategory='VO'\nlevel='III'\nconfidence=0.9\non=['staff_read']\n\
+                       where=['not ticketed']\ngroup_by=['staff']\nwindow='1h'\n[[rule.test]]\ntype='event_count'\nat_least=1\n";
+        let allow = "[[allow]]\nrules=['K01', 'A03']\nowner='ops'\nreason='ours'\n";
+        let own = Ruleset::parse("own", &format!("{}{retired}{allow}", crate::detect::file::SHIPPED)).unwrap();
+        assert_eq!(own.rules, Ruleset::shipped().rules);
+        assert_eq!(Vec::from_iter(own.retired), ["D03.ticket", "K01"]);
     }
 
     #[test]

@@ -4,11 +4,11 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::LazyLock;
 
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, UserId};
+use chat::ids::{AppId, DeviceId, UserId};
 use cluster::process_clock::unix_ms;
 
 use crate::detect::signal::GeoPoint;
-use crate::detect::{Alert, Flag, Flags, Kind, Signal, SignalFacts};
+use crate::detect::{Alert, Flag, Flags, Kind, Ruleset, Signal, SignalFacts};
 use crate::identity::{AuthError, Identity, Refusal, TokenFault};
 use crate::network::Centre;
 use crate::record::{AlertRecord, EndReason, LoginResult, Method, SecurityEvent, SecurityRecord, Visit};
@@ -68,13 +68,14 @@ pub(super) fn of_record(record: &SecurityRecord) -> Option<(&Visit, Signal)> {
             };
             (visit, Kind::ProtocolViolation, about(why))
         }
-        SecurityEvent::Act { visit, operation: RecordedOperation::JoinGroup, object, .. } => {
+        SecurityEvent::Act { visit, operation: RecordedOperation::JoinGroup, object, amount: invitations } => {
             // Other signals name conversations in the same way.
-            (
-                visit,
-                Kind::GroupJoined,
-                SignalFacts { object: Some(format!("g:{object}").into()), ..SignalFacts::default() },
-            )
+            let object = Some(format!("g:{object}").into());
+            let flags = if *invitations > 0 { Flags::default().with(Flag::Expected) } else { Flags::default() };
+            (visit, Kind::GroupJoined, SignalFacts { object, flags, ..SignalFacts::default() })
+        }
+        SecurityEvent::Act { visit, operation: RecordedOperation::AskMailAddress, .. } => {
+            (visit, Kind::SensitiveAct, about("email_change"))
         }
         SecurityEvent::Act { visit, operation: RecordedOperation::RevokeLogins, .. } => {
             (visit, Kind::SensitiveAct, about("device_removed"))
@@ -98,6 +99,16 @@ pub(super) fn of_token(record: &SecurityRecord) -> Option<(&Visit, Signal)> {
     };
     let facts = SignalFacts { session: Some(tag.clone()?), ..with_visit(visit, record.node, SignalFacts::default()) };
     Some((visit, Signal::new(record.time_ms, Kind::SessionUse, facts)))
+}
+
+/// The signal of a login to an account that is only a bait.
+pub(super) fn of_honeytoken<'a>(record: &'a SecurityRecord, rules: &Ruleset) -> Option<(&'a Visit, Signal)> {
+    let SecurityEvent::Login { visit, result: LoginResult::Accepted, .. } = &record.event else { return None };
+    let (app, user) = visit.app.as_ref().zip(visit.user.as_ref())?;
+    rules.is_honeytoken(app.as_str(), user.as_str()).then(|| {
+        let about = SignalFacts { object: Some(format!("{app}/{user}").into()), ..SignalFacts::default() };
+        (visit, Signal::new(record.time_ms, Kind::HoneyToken, with_visit(visit, record.node, about)))
+    })
 }
 
 fn token_fault_reason(fault: TokenFault) -> &'static str {
@@ -158,9 +169,9 @@ fn installed_app(visit: &Visit) -> Option<Box<str>> {
 fn with_visit(visit: &Visit, node: u64, about: SignalFacts) -> SignalFacts {
     let network = visit.network.as_ref();
     let flags = match visit.new_device {
-        Some(true) => Flags::default().with(Flag::NewDevice),
-        Some(false) => Flags::default().with(Flag::KnownDevice),
-        None => Flags::default(),
+        Some(true) => about.flags.with(Flag::NewDevice),
+        Some(false) => about.flags.with(Flag::KnownDevice),
+        None => about.flags,
     };
     SignalFacts {
         app: visit.app.as_ref().map(|app| app.as_str().into()),
@@ -198,6 +209,13 @@ pub fn of_user(kind: Kind, identity: &Identity, ip: IpAddr) -> Signal {
     let app = Some(identity.app.as_str().into());
     let subject = Some(identity.user.as_str().into());
     Signal::new(unix_ms(), kind, SignalFacts { app, subject, ip: Some(ip.to_canonical()), ..SignalFacts::default() })
+}
+
+/// A user says that somebody else was in the account, perhaps on this device.
+pub fn of_denial(identity: &Identity, device: Option<&DeviceId>) -> Signal {
+    let signal = of_user(Kind::LoginDenied, identity, IpAddr::V4(Ipv4Addr::UNSPECIFIED));
+    let device = device.map(|device| device.as_str().into());
+    Signal { facts: SignalFacts { device, ip: None, ..signal.facts }, ..signal }
 }
 
 /// The signal of a notable message. `tag` is that of its text, `flags` are those of its author.

@@ -18,7 +18,7 @@ use node_auth::factor::{FactorAttempt, FactorOwner, FactorRefusal};
 use node_auth::new_password::{NewPasswordError, seal_password};
 use node_auth::{
     AuthError, Authenticator, Identity, Login, LoginExplanation, LoginPurpose, PasswordError, Refusal, TokenFault,
-    explain,
+    devices, explain,
 };
 use node_base::clock::unix_ms;
 use node_base::fresh_read::read_fresh;
@@ -126,8 +126,10 @@ pub(crate) async fn authenticate(
     let deadline = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
     let result = tokio::time::timeout(deadline, services.authenticator.login(auth, device, purpose)).await;
     let check_containment = |login: Login| match services.containments.refusal(&login, device) {
-        // A new password is what the incident asks for.
-        Some(ErrorCode::PasswordResetRequired) if matches!(purpose, LoginPurpose::ChangePassword(_)) => Ok(login),
+        // A new password is what staff, or the user, has asked for.
+        Some(ErrorCode::PasswordResetRequired) if matches!(purpose, LoginPurpose::ChangePassword(who) if !services.containments.is_password_void(who)) => {
+            Ok(login)
+        }
         Some(code) => Err(AuthError::Contained(code)),
         None => Ok(login),
     };
@@ -252,13 +254,13 @@ fn not_recorded(error: NotRecorded) -> LoginRefusal {
     }
 }
 
-/// Returns true if the user has not used this device before, as far as this node knows. `None` if that cannot be read.
+/// Returns true if the user has not used this device before, or not since it was put out, as far as this node knows. `None` if that cannot be read.
 pub(crate) async fn is_new_device(services: &Services, identity: &Identity, device: &DeviceId) -> Option<bool> {
     let Identity { app, user } = identity.clone();
     let device = device.clone();
     let home = services.cluster.home_shard(&app, &user);
     let device_record = services.cluster.reading(home, move |view| query::device(view, &app, &user, &device).ok());
-    device_record.await.flatten().map(|device_record| device_record.is_none())
+    device_record.await.flatten().map(|device_record| !device_record.as_ref().is_some_and(devices::is_known))
 }
 
 /// Adds the name of a directory that does not answer to the message about it. The chat page looks for these words.

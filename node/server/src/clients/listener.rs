@@ -2,6 +2,8 @@
 
 mod cors;
 mod health;
+mod mail_address;
+mod mail_page;
 mod my_data;
 mod polling;
 mod providers;
@@ -105,6 +107,7 @@ pub(crate) fn serve_clients(
                 .configure(providers::routes)
                 .configure(health::routes(&endpoint.services))
                 .configure(unsubscribe::routes(&endpoint.services))
+                .configure(mail_address::routes(&endpoint.services))
                 .configure(transfers::routes)
                 .configure(server_api::routes(endpoint.api.clone()));
             let proxies = endpoint.proxies.clone();

@@ -28,6 +28,7 @@ use crate::messaging::rates::RateLimits;
 use crate::messaging::router::Router;
 use crate::messaging::search::MessageSearch;
 use crate::messaging::usage::UsageCounts;
+use crate::people::access::AccountAccess;
 use crate::people::actions::questions::LoginQuestions;
 use crate::people::containment::Containments;
 use crate::people::later::LaterService;
@@ -59,6 +60,7 @@ pub(crate) struct Services {
     pub detector: Detector,
     /// Protects accounts whose users deny an unusual act.
     pub(crate) login_questions: LoginQuestions,
+    pub(crate) access: AccountAccess,
     /// Encrypts and decrypts texts of users.
     pub texts: Texts,
     pub privacy: PrivacyService,

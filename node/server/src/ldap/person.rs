@@ -10,12 +10,28 @@ const ACCOUNT_EXPIRES: &str = "accountExpires";
 /// OpenLDAP's password policy: the time of a lock, and the times of wrong passwords.
 const LOCKED_TIME: &str = "pwdAccountLockedTime";
 const FAILURE_TIME: &str = "pwdFailureTime";
+/// The same policy's period in which an account is valid.
+const START_TIME: &str = "pwdStartTime";
+const END_TIME: &str = "pwdEndTime";
+/// Unix accounts: the day of the end, since 1970.
+const SHADOW_EXPIRE: &str = "shadowExpire";
+/// Kerberos, as in FreeIPA.
+const PRINCIPAL_EXPIRES: &str = "krbPrincipalExpiration";
 /// 389 Directory Server and FreeIPA.
 const ACCOUNT_LOCK: &str = "nsAccountLock";
 
 /// The attributes that say whether an account is disabled. Servers only return them on request.
-pub(super) const STATUS_ATTRIBUTES: [&str; 5] =
-    [ACCOUNT_CONTROL, ACCOUNT_EXPIRES, LOCKED_TIME, FAILURE_TIME, ACCOUNT_LOCK];
+pub(super) const STATUS_ATTRIBUTES: [&str; 9] = [
+    ACCOUNT_CONTROL,
+    ACCOUNT_EXPIRES,
+    LOCKED_TIME,
+    FAILURE_TIME,
+    START_TIME,
+    END_TIME,
+    SHADOW_EXPIRE,
+    PRINCIPAL_EXPIRES,
+    ACCOUNT_LOCK,
+];
 /// The name of a group, and of a person who has no other.
 pub(super) const COMMON_NAME: &str = "cn";
 
@@ -59,10 +75,24 @@ pub(super) fn is_disabled(entry: &LdapEntry, now_ms: u64) -> bool {
     let flags = entry.text(ACCOUNT_CONTROL).and_then(|text| text.parse::<i64>().ok());
     let end = entry.text(ACCOUNT_EXPIRES).and_then(|text| text.parse::<u64>().ok()).filter(|end| *end != 0);
     let is_locked_by_admin = |time: &str| time.starts_with(PERMANENT_LOCK) || entry.text(FAILURE_TIME).is_none();
+    let has_come = |name| entry.text(name).and_then(generalized_time_ms).map(|at_ms| at_ms <= now_ms.cast_signed());
+    let last_day = entry.text(SHADOW_EXPIRE).and_then(|text| text.parse::<u64>().ok()).filter(|day| *day != 0);
     flags.is_some_and(|flags| flags & DISABLED_FLAG != 0)
         || end.is_some_and(|end| end / 10_000 <= now_ms + MS_FROM_1601_TO_1970)
         || entry.text(LOCKED_TIME).is_some_and(is_locked_by_admin)
         || entry.text(ACCOUNT_LOCK).is_some_and(|text| text.eq_ignore_ascii_case("true"))
+        || has_come(START_TIME) == Some(false)
+        || [END_TIME, PRINCIPAL_EXPIRES].into_iter().any(|name| has_come(name) == Some(true))
+        || last_day.is_some_and(|day| day <= now_ms / 86_400_000)
+}
+
+/// Reads a time of RFC 4517 such as `20231114221320Z`. Minutes and seconds may be missing, and a fraction is ignored.
+fn generalized_time_ms(text: &str) -> Option<i64> {
+    let (time, zone) = text.split_at(text.find(['Z', '+', '-'])?);
+    let whole = time.split(['.', ',']).next()?;
+    let zone = if zone == "Z" { "+0000" } else { zone };
+    let parsed = jiff::Timestamp::strptime("%Y%m%d%H%M%S%z", format!("{whole:0<14}{zone:0<5}"));
+    parsed.ok().map(jiff::Timestamp::as_millisecond)
 }
 
 #[cfg(test)]
@@ -87,6 +117,13 @@ mod tests {
         assert!(!disabled(&[(ACCOUNT_CONTROL, "66048")]) && disabled(&[(ACCOUNT_CONTROL, "514")]));
         for (end, has_ended) in [("0", false), ("9223372036854775807", false), ("132000000000000000", true)] {
             assert_eq!(disabled(&[(ACCOUNT_EXPIRES, end)]), has_ended, "{end}");
+        }
+        for (time, has_come) in [("20231114221320Z", true), ("20231114221321.5Z", false), ("2023111423+01", true)] {
+            let found = [END_TIME, PRINCIPAL_EXPIRES, START_TIME].map(|name| disabled(&[(name, time)]));
+            assert_eq!(found, [has_come, has_come, !has_come], "{time}");
+        }
+        for (day, has_ended) in [("-1", false), ("0", false), ("1", true), ("19675", true), ("19676", false)] {
+            assert_eq!(disabled(&[(SHADOW_EXPIRE, day)]), has_ended, "{day}");
         }
         let failure = (FAILURE_TIME, "20231114221319.5Z");
         assert!(disabled(&[(LOCKED_TIME, "000001010000Z"), failure]) && disabled(&[(LOCKED_TIME, "20231114221320Z")]));

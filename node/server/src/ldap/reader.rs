@@ -156,7 +156,7 @@ impl<'a> LdapReader<'a> {
         let LdapSettings { base, attributes: wanted, .. } = self.settings;
         let LdapAttributes { user, id, name, mail } = wanted;
         let own = [user.as_str(), id.as_str(), name.as_str(), mail.as_str(), COMMON_NAME];
-        let attributes = [own, STATUS_ATTRIBUTES].concat();
+        let attributes = [&own[..], &STATUS_ATTRIBUTES].concat();
         match self.search(&LdapSearch { base, filter, attributes: &attributes, max_entries: 2 }).await? {
             (entries, true) => Ok(entries.first().and_then(|entry| LdapPerson::of(entry, wanted, unix_ms()))),
             _ => Err(self.failure(format!("several entries have the same {user}: narrow the base or the filter"))),

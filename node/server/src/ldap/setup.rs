@@ -39,6 +39,12 @@ impl LdapService {
         for app in owner.app().into_iter().chain(settings.roles.iter().filter_map(|rule| rule.app.as_ref())) {
             metadata::require_app(&meta, app)?;
         }
+        let has_key =
+            query::scim_keys(&meta)?.iter().any(|key| Some(&key.app) == owner.app() && key.directory == settings.id);
+        if has_key && ldap::get(&meta, &owner)?.is_none() {
+            let message = "id: a SCIM key has this directory, and LDAP would undo its changes";
+            return Err(OperatorRefusal::new(ErrorCode::IdConflict, message));
+        }
         let ldap = OpenedLdap { owner, settings };
         let status = self.status_of(&ldap).await;
         status.check().map_err(OperatorRefusal::invalid)?;

@@ -6,8 +6,9 @@
 //! Imports: `messaging` and the modules at the crate's root. No other room.
 //!
 //! Start with `privacy` for requests about personal data, `containment` for what incident response withholds, `notify`
-//! for notices, `search` for finding users by name, `later` for scheduled messages and reminders.
+//! for notices, `access` for who gets into an account, `search` for finding users by name, `later` for scheduled messages and reminders.
 
+pub(crate) mod access;
 pub mod actions;
 pub mod containment;
 pub(crate) mod deferred;

@@ -36,8 +36,8 @@ async fn a_user_adds_the_required_factor_and_then_forgets_the_password() -> Resu
     let recovery = Box::pin(the_app_requires_a_factor(&stage, &visitor)).await?;
     Box::pin(the_password_is_forgotten(&stage, &visitor, &mail, &recovery)).await?;
 
-    let records = done(&["audit", "search", "--config", &stage.config_file(1), "--log", "admin"]).await?;
-    for verb in ["account.add_factor", "account.reset_link", "account.reset_password"] {
+    let records = done(&["audit", "search", "--config", &stage.config_file(1), "--log", "usage"]).await?;
+    for verb in ["add_factor", "ask_reset_link", "reset_password"] {
         ensure!(records.contains(verb), "{verb}: {records}");
     }
     ensure!(stage.incidents(1).await?.is_empty(), "an incident has opened");
@@ -104,8 +104,7 @@ async fn the_password_is_forgotten(
     visitor.refused("POST", RESET, reset(OLD, factor(2)), 403, "bad_credentials").await?;
     let pass = text(&answer["factor"]["code"])?;
     assert_eq!(login_with(stage, 1, "phone", &password("alice", NEW), pass).await?.1["type"], "hello");
-    assert_eq!(mail.recipients(), ["alice@example.org"]);
-    Ok(())
+    until("she is told of the new password", async || Ok(mail.recipients() == ["alice@example.org"; 2])).await
 }
 
 pub(crate) async fn proved_wish(visitor: &HttpBackend, user: &str) -> Result<Value> {
@@ -116,12 +115,16 @@ pub(crate) async fn proved_wish(visitor: &HttpBackend, user: &str) -> Result<Val
     Ok(wish)
 }
 
-fn secret_in(mail: &str) -> Result<String> {
+pub(crate) fn body_of(mail: &str) -> Result<String> {
     let (head, body) = mail.split_once("\n\n").context("a body")?;
-    let body = match head.contains("Content-Transfer-Encoding: base64") {
+    Ok(match head.contains("Content-Transfer-Encoding: base64") {
         true => String::from_utf8(STANDARD.decode(body.replace('\n', ""))?)?,
         false => body.replace("=\n", "").replace("=3D", "="),
-    };
+    })
+}
+
+fn secret_in(mail: &str) -> Result<String> {
+    let body = body_of(mail)?;
     let (_, rest) = body.split_once("/#user=alice&reset=").with_context(|| format!("a link: {body}"))?;
     Ok(rest.split_whitespace().next().context("a secret")?.to_owned())
 }

@@ -111,7 +111,7 @@ async fn with_a_renewal_the_key_from_before_is_refused() -> Result<()> {
 }
 
 /// Gives a node that does not run a certificate of the cluster's authority, valid between these days from now.
-fn certify(stage: &TestStage, node: NodeId, days: Range<i64>) -> Result<()> {
+pub(crate) fn certify(stage: &TestStage, node: NodeId, days: Range<i64>) -> Result<()> {
     let cluster = stage.cluster.dir();
     let signs = KeyPair::from_pem(&std::fs::read_to_string(cluster.join("ca.key"))?)?;
     let authority = Issuer::from_ca_cert_pem(std::str::from_utf8(stage.cluster.ca_pem())?, signs)?;

@@ -68,6 +68,7 @@ async fn a_package_holds_offline_and_every_file_that_is_changed_by_a_bit_is_name
         subjects: 1,
         users: vec!["alice".to_owned()],
         drill: false,
+        playbook: None,
     };
     let admin = stage.cluster.admin(1)?;
     let incident = admin.call(&new).await?.incident.id;

@@ -100,6 +100,7 @@ async fn declare(stage: &TestStage, drill: bool) -> Result<u64> {
         subjects: 1,
         users: vec!["alice".to_owned()],
         drill,
+        playbook: None,
     };
     Ok(stage.cluster.admin(1)?.call(&new).await?.incident.id)
 }

@@ -3,11 +3,12 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
+use chat::containment::Contained;
 use chat::ids::{AppId, ClientMsgId, ConversationId, DeviceId, ShardId, UserId};
 use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::{FollowedThreads, Member};
-use chat::state::{apps, query};
+use chat::state::{apps, containment, query};
 use chat::user::{ItemKey, ItemValue};
 use chat::wire::{Body, EventContent, PushTarget};
 use cluster::{Cluster, ShardView};
@@ -284,15 +285,28 @@ impl Audience {
         message: &UnreadMessage,
     ) -> Result<Option<PushRecipient>, StorageError> {
         let Some(home) = self.home_view(app, user) else { return Ok(None) };
-        let mut devices = devices(&home, &self.texts, app, user)?;
+        let mut devices = self.devices(&home, app, user)?;
         devices.retain(|(_, device)| message.wakes(user, device));
         if devices.is_empty() {
             return Ok(None);
         }
-        let is_deactivated = apps::is_deactivated(&home, app, user);
         let is_muted = self.muted_until_ms(app, user, &message.conversation)? > message.notified_ms;
-        let is_wanted = !is_deactivated? && (message.mentions(user) || !is_muted);
+        let is_wanted = message.mentions(user) || !is_muted;
         Ok(is_wanted.then(|| PushRecipient { user: user.clone(), devices }))
+    }
+
+    /// An account that is locked or deactivated has none: they may be a stranger's.
+    fn devices(
+        &self,
+        home: &ShardView,
+        app: &AppId,
+        user: &UserId,
+    ) -> Result<Vec<(DeviceId, PushTarget)>, StorageError> {
+        let devices = stored_devices(home, &self.texts, app, user)?;
+        let Some(meta) = self.cluster.view(ShardId::META).filter(|_| !devices.is_empty()) else { return Ok(devices) };
+        let lock = containment::get(&meta, &Contained::AccountLocked { app: app.clone(), user: user.clone() })?;
+        let is_out = lock.is_some_and(|lock| lock.until_ms > unix_ms()) || apps::is_deactivated(home, app, user)?;
+        Ok(if is_out { Vec::new() } else { devices })
     }
 
     fn muted_until_ms(&self, app: &AppId, user: &UserId, conversation: &ConversationId) -> Result<u64, StorageError> {
@@ -308,7 +322,7 @@ impl Audience {
         user: &UserId,
     ) -> Result<Vec<(DeviceId, PushTarget)>, StorageError> {
         let home = self.cluster.home_shard(app, user);
-        let read = self.cluster.reading(home, |view| devices(view, &self.texts, app, user));
+        let read = self.cluster.reading(home, |view| self.devices(view, app, user));
         read.await.unwrap_or(Ok(Vec::new()))
     }
 
@@ -464,7 +478,7 @@ pub(super) fn devices_know_threads(
     Ok(!all.is_empty() && all.iter().all(|(device, known)| knows(device, &known.target)))
 }
 
-fn devices(
+fn stored_devices(
     home: &ShardView,
     texts: &Texts,
     app: &AppId,

@@ -3,17 +3,14 @@
 
 use std::sync::Arc;
 
-use actix_web::http::header::{CACHE_CONTROL, ContentType, HeaderName};
-use actix_web::http::{StatusCode, header};
+use actix_web::http::StatusCode;
 use actix_web::{HttpRequest, HttpResponse, web};
 use node_base::net::http::get_or_head;
 use serde::Deserialize;
 
+use super::mail_page::{is_chinese, mail_page};
 use crate::clients::services::Services;
 use crate::people::notify::{UNSUBSCRIBE_PATH, UnsubscribeError};
-
-/// Nothing in the page runs or loads.
-const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'";
 
 #[derive(Deserialize)]
 struct Choice {
@@ -58,11 +55,8 @@ enum UnsubscribePage {
     Later,
 }
 
-/// The language is that of the browser.
 fn page(request: &HttpRequest, step: UnsubscribePage) -> HttpResponse {
-    let language = request.headers().get(header::ACCEPT_LANGUAGE).and_then(|language| language.to_str().ok());
-    let is_chinese = language.is_some_and(|language| language.trim_start().to_ascii_lowercase().starts_with("zh"));
-    let [title, text, button] = match (step, is_chinese) {
+    let words = match (step, is_chinese(request)) {
         (UnsubscribePage::Ask, false) => {
             ["Mail about missed messages", "Do you want no more of these mails?", "No more mails"]
         }
@@ -87,31 +81,5 @@ fn page(request: &HttpRequest, step: UnsubscribePage) -> HttpResponse {
     };
     let again =
         if matches!(step, UnsubscribePage::Off) { r#"<input type="hidden" name="again" value="yes">"# } else { "" };
-    let form = match button {
-        "" => String::new(),
-        button => format!(r#"<form method="post">{again}<button>{button}</button></form>"#),
-    };
-    let language = if is_chinese { "zh" } else { "en" };
-    let html = format!(
-        r#"<!doctype html>
-<html lang="{language}">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width">
-<title>{title}</title>
-<style>
-:root {{ color-scheme: light dark; font: 1rem/1.5 system-ui, sans-serif }}
-body {{ max-width: 30rem; margin: 15vh auto; padding: 0 1rem }}
-button {{ font: inherit; padding: .5rem 1rem }}
-</style>
-<h1>{title}</h1>
-<p>{text}</p>
-{form}
-"#
-    );
-    HttpResponse::build(status)
-        .content_type(ContentType::html())
-        .insert_header((CACHE_CONTROL, "no-store"))
-        .insert_header((HeaderName::from_static("content-security-policy"), POLICY))
-        .insert_header((HeaderName::from_static("referrer-policy"), "no-referrer"))
-        .body(html)
+    mail_page(request, status, words, again)
 }

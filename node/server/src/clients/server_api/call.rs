@@ -42,7 +42,6 @@ use uuid::Uuid;
 
 use super::described_endpoints;
 use super::events;
-use super::for_staff::StaffName;
 use super::problem::ApiProblem;
 use super::users::missing_user;
 use super::wrong_keys::WrongKeys;
@@ -50,6 +49,7 @@ use crate::clients::services::Services;
 use crate::clients::waits;
 use crate::messaging::conversation::{ActionDone, ActionFailure, RequestOrder, new_backend_session};
 use crate::messaging::router::ConversationRequest;
+use crate::people::access::{StaffActor, Takeover};
 use crate::people::privacy::readers::PeopleRead;
 
 /// Number of sessions in the [`RequestOrder`]s of a node's backends. A conversation actor remembers a limited number of
@@ -81,8 +81,8 @@ pub(crate) struct ApiCall {
     pub(super) app: Tenant,
     pub(super) app_record: Arc<App>,
     pub(super) key: KeyId,
-    /// The caller's name in the audit log, if it is a member of staff.
-    pub(super) staff: Option<Arc<str>>,
+    /// `None` for a backend.
+    pub(super) staff: Option<Arc<StaffActor>>,
     /// The request's slot, which [`admit`] holds.
     slot: Weak<Mutex<FairSlot<AppId>>>,
     scopes: Arc<[Scope]>,
@@ -139,6 +139,14 @@ impl Api {
         let ValidKey { id, key, app, app_record, reads_all } = valid;
         let call = ApiCall { reads_all, ..self.new_call(request, app, app_record, id, key.scopes) };
         call.count_use(BackendUse::Request);
+        if self.services.detector.rules().is_honeytoken(call.app.as_str(), call.key.as_str()) {
+            let object = Some(format!("{}/{}", call.app.as_str(), call.key).into());
+            self.services.detector.observe(Signal::new(
+                unix_ms(),
+                Kind::HoneyToken,
+                SignalFacts { object, ..call.facts() },
+            ));
+        }
         admitted.inspect_err(|_| call.count_use(BackendUse::Refusal))?;
         Ok(call)
     }
@@ -194,16 +202,16 @@ impl Api {
     pub(super) async fn staff_call(
         self: &Arc<Self>,
         app: AppId,
-        staff: StaffName<'_>,
+        staff: StaffActor,
         request: &HttpRequest,
     ) -> Result<ApiCall, ApiProblem> {
         let cluster = &self.services.cluster;
         cluster.access_barrier(ShardId::META).await?;
         let meta = cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
         let record = query::app(&meta, &app).map_err(storage_problem)?.ok_or(ErrorCode::AppNotFound)?;
-        let account = KeyId::new(staff.account).map_err(|_| ErrorCode::Forbidden)?;
+        let account = KeyId::new(&*staff.name).map_err(|_| ErrorCode::Forbidden)?;
         let call = self.new_call(request, Tenant::of_staff(app), record, account, Vec::new());
-        Ok(ApiCall { staff: Some(staff.in_audit_log.into()), ..call })
+        Ok(ApiCall { staff: Some(Arc::new(staff)), ..call })
     }
 
     fn new_call(
@@ -434,16 +442,16 @@ impl ApiCall {
         if self.reads_all.is_some() {
             return;
         }
-        let app = Some(self.app.as_str().into());
-        let tag = Some(self.key.as_str().into());
-        let facts = SignalFacts {
-            app,
-            tag,
-            ip: Some(self.from.0.to_canonical()),
-            amount: rows as u64,
-            ..SignalFacts::default()
-        };
+        let facts = SignalFacts { amount: rows as u64, ..self.facts() };
         self.services().detector.observe(Signal::new(unix_ms(), Kind::ExportRows, facts));
+    }
+
+    /// The caller, for detection.
+    fn facts(&self) -> SignalFacts {
+        let name = Some(self.key.as_str().into());
+        let app = Some(self.app.as_str().into());
+        let facts = SignalFacts { app, ip: Some(self.from.0.to_canonical()), ..SignalFacts::default() };
+        if self.staff.is_some() { SignalFacts { staff: name, ..facts } } else { SignalFacts { tag: name, ..facts } }
     }
 
     /// Returns a view of the shard that includes everything committed before the request. Read it on the blocking pool.
@@ -564,6 +572,27 @@ impl ApiCall {
         }
     }
 
+    /// Carries out a change that opens the account. The app's backend owns its accounts, but staff does not.
+    pub(super) async fn change_way_in<T, E: Into<ApiProblem>>(
+        &self,
+        user: &UserId,
+        what: Takeover,
+        change: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, ApiProblem> {
+        let change = Box::pin(async { change.await.map_err(Into::into) });
+        match &self.staff {
+            Some(staff) => {
+                Box::pin(self.services().access.take_over(staff, &self.app.user(user.clone()), what, change)).await
+            }
+            None => change.await,
+        }
+    }
+
+    /// True if the caller must not get a user's login alone.
+    pub(super) fn is_guarded_against(&self) -> bool {
+        self.staff.as_ref().is_some_and(|staff| self.services().access.guards_against(staff))
+    }
+
     /// Ends a required password reset, as the user has a new password.
     pub(super) async fn on_password_set(&self, user: UserId) -> Result<(), ApiProblem> {
         Ok(self.services().containments.lift_password_reset(&self.services().cluster, &self.app.user(user)).await?)
@@ -574,7 +603,7 @@ impl ApiCall {
     pub(super) async fn write_audit_record(&self, verb: &str, subject: &str) -> Result<(), ApiProblem> {
         let administration = Administration {
             act: Uuid::now_v7(),
-            by: self.staff.as_deref().map_or_else(|| self.reader().name(), str::to_owned),
+            by: self.staff.as_ref().map_or_else(|| self.reader().name(), |staff| staff.by.to_string()),
             ip: self.from.0,
             port: self.from.1,
             user_agent: self.user_agent.clone(),

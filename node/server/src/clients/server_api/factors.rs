@@ -12,6 +12,7 @@ use super::call::ApiCall;
 use super::forms::UserName;
 use super::problem::{ApiProblem, Refusals};
 use super::users::existing_user;
+use crate::people::access::Takeover;
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct UserFactors {
@@ -59,6 +60,9 @@ pub(super) async fn reset_factors(call: ApiCall, user: web::Path<UserId>) -> Res
     let user = existing_user(&call, user.into_inner()).await;
     call.account(&user).await?;
     call.write_audit_record("api.user.reset_factors", &format!("user={user}")).await?;
-    let changed = call.services().factors.reset(&FactorOwner::User(call.app.user(user).into())).await?;
+    let factors = &call.services().factors;
+    let owner = FactorOwner::User(call.app.user(user.clone()).into());
+    let changed = factors.read(&owner).await?.is_set()
+        && call.change_way_in(&user, Takeover::Factors, factors.reset(&owner)).await?;
     Ok(web::Json(Done { seq: None, duplicate: !changed }))
 }

@@ -8,6 +8,7 @@ use node_auth::factor::{FactorAttempt, FactorOwner};
 use node_auth::{Identity, LoginPurpose};
 use node_base::apps;
 use security::Visitor;
+use security::usage::RecordedOperation;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -35,7 +36,8 @@ async fn take_step(services: &Services, mut visitor: Visitor, body: FirstFactor)
     let FirstFactor { auth, proof, kind, change } = body;
     match (kind, change) {
         (Some(kind), None) => {
-            let identity = Box::pin(identify(services, &mut visitor, auth, proof, "account.prepare_factor")).await?;
+            let identity =
+                Box::pin(identify(services, &mut visitor, auth, proof, RecordedOperation::PrepareFactor)).await?;
             let name = apps::name(&services.cluster, &identity.app);
             let owner = FactorOwner::User(identity);
             let setup =
@@ -43,7 +45,8 @@ async fn take_step(services: &Services, mut visitor: Visitor, body: FirstFactor)
             Ok(json!({ "setup": setup }))
         }
         (None, Some(change @ (FactorChange::AddCode { .. } | FactorChange::AddPasskey(_)))) => {
-            let identity = Box::pin(identify(services, &mut visitor, auth, proof, "account.add_factor")).await?;
+            let identity =
+                Box::pin(identify(services, &mut visitor, auth, proof, RecordedOperation::AddFactor)).await?;
             let owner = FactorOwner::User(identity);
             let attempt = FactorAttempt { proof: None, origin: visitor.page.as_deref(), device: None };
             let changed = services.factors.change(&owner, &change, &attempt, |_| None).await.map_err(factor_error)?;
@@ -54,13 +57,13 @@ async fn take_step(services: &Services, mut visitor: Visitor, body: FirstFactor)
     }
 }
 
-/// The user with this password, if the user needs a factor and has none. The step is recorded as `verb`.
+/// The user with this password, if the user needs a factor and has none. The step is recorded as `operation`.
 async fn identify(
     services: &Services,
     visitor: &mut Visitor,
     auth: Credentials,
     proof: Option<String>,
-    verb: &str,
+    operation: RecordedOperation,
 ) -> Result<Identity, WireError> {
     if !matches!(auth, Credentials::Password { .. } | Credentials::NewPassword { .. }) {
         return Err(login_error((ErrorCode::InvalidField, "auth: a password is needed")));
@@ -71,7 +74,7 @@ async fn identify(
     let identity: Identity = login.map_err(login_error)?.identity.into();
     credentials::check_factor(services, visitor, (&auth, &device), &identity, None).await.map_err(factor_error)?;
     // Before the last check, whose answer shows that the password was right.
-    sessionless::record(services, visitor, verb, &identity).await?;
+    sessionless::record(services, visitor, operation, &identity).await?;
     if !services.factors.is_required(&identity.app).map_err(plain_error)? {
         return Err(login_error((ErrorCode::Forbidden, "the app requires no second factor: log in, and add it there")));
     }

@@ -10,13 +10,7 @@ use super::call::{Api, ApiCall};
 use super::problem::ApiProblem;
 use super::{devices, factors, groups, memberships, passwords, profiles, reviews, users};
 use crate::clients::services::Services;
-
-/// The names of a member of staff.
-#[derive(Clone, Copy)]
-pub(crate) struct StaffName<'a> {
-    pub(crate) account: &'a str,
-    pub(crate) in_audit_log: &'a str,
-}
+use crate::people::access::StaffActor;
 
 /// Access to the server API for the admin listener. It opens with the client listener. Clones share their state.
 #[derive(Clone, Default)]
@@ -28,12 +22,7 @@ impl StaffApi {
     }
 
     /// Admits a request of staff, whose permission is already checked.
-    pub(crate) async fn admit(
-        &self,
-        app: AppId,
-        staff: StaffName<'_>,
-        request: &HttpRequest,
-    ) -> Result<(), ApiProblem> {
+    pub(crate) async fn admit(&self, app: AppId, staff: StaffActor, request: &HttpRequest) -> Result<(), ApiProblem> {
         let call = self.call(app, staff, request).await?;
         request.extensions_mut().insert(call);
         Ok(())
@@ -42,7 +31,7 @@ impl StaffApi {
     pub(super) async fn call(
         &self,
         app: AppId,
-        staff: StaffName<'_>,
+        staff: StaffActor,
         request: &HttpRequest,
     ) -> Result<ApiCall, ApiProblem> {
         let api = self.0.get().ok_or(ErrorCode::Unavailable)?;

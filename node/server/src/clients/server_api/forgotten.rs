@@ -14,6 +14,7 @@ use node_auth::{AuthError, Authenticator, Caller, Identity, Login, new_password}
 use node_base::apps;
 use node_base::clock::unix_ms;
 use node_base::fresh_read::{read_failure, read_fresh};
+use security::usage::RecordedOperation;
 use security::{LoginOutcome, Visitor};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -23,6 +24,7 @@ use super::passwords::page_link;
 use super::sessionless::{self, attempt_error, factor_error, login_error, plain_error, respond};
 use crate::clients::credentials::{self, AttemptRefusal, LoginRefusal, StatelessChallenge};
 use crate::clients::services::Services;
+use crate::people::notify::NoticeTo;
 
 const NOT_OFFERED: LoginRefusal =
     (ErrorCode::Forbidden, "no passwords are reset by mail here: the app's operator can give you a new one");
@@ -93,10 +95,15 @@ async fn mail_link(services: &Services, visitor: &Visitor, named: Credentials) -
     let named = credentials::find_account(services, named).await.map_err(login_error)?;
     let Some(identity) = Authenticator::claimed_identity(&named) else { return Ok(()) };
     let may_get_one = new_password::may_get_reset_link(&services.cluster, &identity).await.map_err(plain_error)?;
-    if !may_get_one || check_not_held_back(services, &identity).is_err() {
+    if !may_get_one || check_not_held_back(services, &identity).await.is_err() {
         return Ok(());
     }
-    sessionless::record(services, visitor, "account.reset_link", &identity).await?;
+    // After an incident, an address that the account has only just got may be the attacker's.
+    let is_after_incident = services.access.is_secured(&identity).await.map_err(plain_error)?;
+    if is_after_incident && !services.access.has_settled_address(&identity).await.map_err(plain_error)? {
+        return Ok(());
+    }
+    sessionless::record(services, visitor, RecordedOperation::AskResetLink, &identity).await?;
     let until_ms = unix_ms() + limits::RESET_LINK_MS;
     let secret = match new_password::add_reset_link(&services.cluster, &identity).await {
         // Another request was first.
@@ -128,13 +135,18 @@ async fn use_link(services: &Services, visitor: Visitor, body: ResetByLink) -> R
         return Err(login_error((code, ENDED_LINK)));
     }
     check_not_held_back(services, &identity)
+        .await
         .map_err(|code| login_error((code, credentials::refusal_message(AuthError::Contained(code)))))?;
     // Before the factor, so that a weak password does not use up a recovery code.
     let password = credentials::seal_new_password(services, &identity, &new).await.map_err(login_error)?;
     let proved = credentials::check_factor(services, &visitor, (&auth, &device), &identity, factor.as_ref()).await;
     let is_proved = proved.map_err(factor_error)?;
-    sessionless::record(services, &visitor, "account.reset_password", &identity).await?;
+    sessionless::record(services, &visitor, RecordedOperation::ResetPassword, &identity).await?;
+    let notice = services.notifier.prepare(&identity, NoticeTo::Mailbox, "password_changed", Vec::new()).await;
+    let notice = notice.map_err(plain_error)?;
     new_password::use_reset_link(&services.cluster, &identity, &reset, password).await.map_err(plain_error)?;
+    notice.send();
+    services.containments.lift_password_reset(&services.cluster, &identity).await.map_err(plain_error)?;
     let pass = if is_proved { services.factors.pass(&FactorOwner::User(identity)).await } else { None };
     Ok(json!({ "factor": pass }))
 }
@@ -144,11 +156,14 @@ async fn is_allowed(services: &Services, app: &AppId) -> Result<bool, WireError>
     Ok(rules.map_err(plain_error)?.password_reset)
 }
 
-/// What keeps a password out keeps a link out. After an incident, the account's mail address may be the attacker's.
-fn check_not_held_back(services: &Services, identity: &Identity) -> Result<(), ErrorCode> {
+/// What keeps a password out keeps a link out. But a link is the owner's way back into an account that was secured.
+async fn check_not_held_back(services: &Services, identity: &Identity) -> Result<(), ErrorCode> {
     if apps::record(&services.cluster, &identity.app).map_err(read_failure)?.is_none_or(|app| app.frozen) {
         return Err(ErrorCode::AppFrozen);
     }
     let login = Login::of(Caller::new(identity.clone()));
-    services.containments.refusal(&login, &sessionless::no_device()).map_or(Ok(()), Err)
+    match services.containments.refusal(&login, &sessionless::no_device()) {
+        Some(ErrorCode::PasswordResetRequired) if services.access.is_secured(identity).await? => Ok(()),
+        refusal => refusal.map_or(Ok(()), Err),
+    }
 }

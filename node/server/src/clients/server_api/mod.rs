@@ -70,7 +70,7 @@ pub(crate) use call::{Api, app_of};
 pub(crate) use endpoint::Endpoints;
 pub(crate) use files::authenticate_upload;
 pub(crate) use for_staff::StaffApi;
-pub(crate) use for_staff::{StaffName, serve_staff};
+pub(crate) use for_staff::serve_staff;
 pub(crate) use problem::status_of;
 pub(crate) use wrong_keys::WrongKeys;
 

@@ -18,6 +18,7 @@ use super::forms::UserName;
 use super::input::JsonBody;
 use super::problem::{ApiProblem, Refusals};
 use super::users::{check_not_erased, existing_user};
+use crate::people::access::Takeover;
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -44,7 +45,8 @@ pub(super) async fn set_password(
         None => None,
     };
     let identity = call.app.user(user.clone());
-    let duplicate = new_password::change_password(&call.services().cluster, &identity, password, None).await?;
+    let set = new_password::change_password(&call.services().cluster, &identity, password, None);
+    let duplicate = call.change_way_in(&user, Takeover::Password, set).await?;
     call.on_password_set(user).await?;
     Ok(web::Json(Done { seq: None, duplicate }))
 }
@@ -86,6 +88,13 @@ pub(super) async fn reset_password(
     check_not_erased(&call, &user)?;
     call.account(&user).await?;
     // Checked before the old password ends.
+    if call.is_guarded_against() && !(mail && call.services().notifier.sends_mail()) {
+        let message = format!(
+            "your role may only send {user} the link by mail. Without mail, ask somebody with the role app_admin for app {}",
+            call.app.as_str()
+        );
+        return Err(ApiProblem::new(ErrorCode::Forbidden, message));
+    }
     if mail && call.read_home(&user, |home| query::mail_address(home, &call.app, &user)).await?.is_none() {
         return Err(ApiProblem::new(ErrorCode::InvalidField, format!("mail: {user} has no mail address")));
     }
@@ -94,7 +103,9 @@ pub(super) async fn reset_password(
     let until_ms = unix_ms() + limits::FIRST_PASSWORD_MS;
     let sealed = seal_password(&call, &user, &password).await?;
     let identity = call.app.user(user.clone());
-    new_password::set_first_password(&call.services().cluster, &identity, sealed, until_ms).await?;
+    let set = new_password::set_first_password(&call.services().cluster, &identity, sealed, until_ms);
+    let is_mailed = mail && call.services().notifier.sends_mail();
+    call.change_way_in(&user, if is_mailed { Takeover::MailedPassword } else { Takeover::Password }, set).await?;
     call.on_password_set(user.clone()).await?;
     let link = page_link(&call.services().page_url, call.app.as_str(), &user, "password", &password);
     let mut answer =
@@ -108,6 +119,10 @@ pub(super) async fn reset_password(
             Ok(false) => answer.mail_problem = Some("the service sends no mail".to_owned()),
             Err(reason) => answer.mail_problem = Some(reason),
         }
+    }
+    if call.is_guarded_against() {
+        answer.password.clear();
+        answer.link.clear();
     }
     Ok(web::Json(answer))
 }

@@ -22,6 +22,7 @@ use super::call::ApiCall;
 use super::forms::UserName;
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
+use crate::people::access::Takeover;
 use crate::people::notify::address;
 
 pub(super) fn seal_profile(call: &ApiCall, user: &UserId, profile: Profile) -> Result<Profile<SealedText>, ApiProblem> {
@@ -49,8 +50,18 @@ pub(super) async fn store_address(
 ) -> Result<bool, ApiProblem> {
     let accounts = AppAccounts { cluster: &call.services().cluster, texts: &call.services().texts, app: &call.app };
     let plain = address.as_ref().map(|sealed| accounts.texts.open(accounts.app, user, TextKind::MailAddress, sealed));
-    let duplicate = call.change_user(user.clone(), UserCommand::SetMailAddress { address }).await?;
-    if let Some(address) = plain {
+    let set = call.change_user(user.clone(), UserCommand::SetMailAddress { address });
+    let access = &call.services().access;
+    let duplicate = match &call.staff {
+        Some(staff) if access.mail_address(&call.app.user(user.clone())).await? != plain => {
+            if let Some(reason) = access.address_refusal(staff, &call.app).await? {
+                return Err(ApiProblem::new(ErrorCode::Forbidden, reason));
+            }
+            call.change_way_in(user, Takeover::MailAddress, set).await?
+        }
+        _ => set.await?,
+    };
+    if let Some(address) = plain.filter(|_| !call.is_guarded_against()) {
         Box::pin(accounts.vouch_if_named(user, &address)).await?;
     }
     Ok(duplicate)

@@ -9,9 +9,8 @@ use chat::wire::{Credentials, WireError};
 use node_auth::Identity;
 use node_auth::factor::FactorRefusal;
 use security::Visitor;
-use security::record::{Administration, AdministrationResult};
+use security::usage::RecordedOperation;
 use serde_json::Value;
-use uuid::Uuid;
 
 use crate::clients::credentials::{self, AttemptRefusal, LoginRefusal, StatelessChallenge};
 use crate::clients::services::Services;
@@ -45,24 +44,14 @@ pub(super) async fn admit(
     Ok(auth)
 }
 
-/// Records a step before it is taken. Detection does not read these records.
+/// Records a step before it is taken, as an act of the user whom it concerns.
 pub(super) async fn record(
     services: &Services,
     visitor: &Visitor,
-    verb: &str,
-    Identity { app, user }: &Identity,
+    operation: RecordedOperation,
+    identity: &Identity,
 ) -> Result<(), WireError> {
-    let administration = Administration {
-        act: Uuid::now_v7(),
-        by: "a visitor".to_owned(),
-        ip: visitor.ip,
-        port: visitor.port,
-        user_agent: visitor.user_agent.clone(),
-        verb: verb.to_owned(),
-        subject: format!("app={app} user={user}"),
-        result: AdministrationResult::Asked,
-    };
-    let recorded = services.security.administration(administration).await;
+    let recorded = services.security.own_act(visitor, identity, operation.into()).await;
     recorded.map_err(|_| login_error((ErrorCode::Unavailable, "the audit log cannot be written, nothing was done")))
 }
 

@@ -19,17 +19,18 @@ use node_control::users::{ListedAccount, ListedUser, UserList};
 use storage::{StorageError, TextKind};
 
 use super::call::{ApiCall, storage_problem};
-use super::for_staff::{StaffApi, StaffName};
+use super::for_staff::StaffApi;
 use super::passwords::seal_password;
 use super::problem::ApiProblem;
 use super::users::{self, Imported, ImportedUser};
+use crate::people::access::{StaffActor, Takeover};
 
 impl StaffApi {
     /// The account of each listed user, in the order of the list.
     pub(crate) async fn compare_users(
         &self,
         app: AppId,
-        staff: StaffName<'_>,
+        staff: StaffActor,
         request: &HttpRequest,
         list: Vec<ListedUser>,
     ) -> Result<Vec<ListedAccount>, ApiProblem> {
@@ -50,7 +51,7 @@ impl StaffApi {
     pub(crate) async fn import_users(
         &self,
         app: AppId,
-        staff: StaffName<'_>,
+        staff: StaffActor,
         request: &HttpRequest,
         UserList { users: mut list, must_change }: UserList,
     ) -> Result<Imported, ApiProblem> {
@@ -158,7 +159,8 @@ async fn set_temporary_password(call: &ApiCall, user: UserId, password: &str) ->
     let sealed = seal_password(call, &user, password).await?;
     let identity = call.app.user(user.clone());
     let until_ms = unix_ms() + limits::FIRST_PASSWORD_MS;
-    new_password::set_first_password(&call.services().cluster, &identity, sealed, until_ms).await?;
+    let set = new_password::set_first_password(&call.services().cluster, &identity, sealed, until_ms);
+    call.change_way_in(&user, Takeover::Password, set).await?;
     call.on_password_set(user).await
 }
 
@@ -166,6 +168,7 @@ async fn set_temporary_password(call: &ApiCall, user: UserId, password: &str) ->
 async fn set_first_password(call: &ApiCall, user: UserId, password: String) -> Result<(), ApiProblem> {
     call.write_audit_record("api.user.password", &format!("user={user}")).await?;
     let password = Some(seal_password(call, &user, &password).await?);
-    call.change_user(user.clone(), UserCommand::SetPassword { password }).await?;
+    let set = call.change_user(user.clone(), UserCommand::SetPassword { password });
+    call.change_way_in(&user, Takeover::Password, set).await?;
     call.on_password_set(user).await
 }

@@ -1,7 +1,6 @@
 //! Data of the user's account that no other user sees.
 
 use bytestring::ByteString;
-use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::state::{apps, query};
@@ -9,22 +8,23 @@ use chat::wire::{Credentials, OwnedPart, ServerFrame};
 use node_auth::directory::describe_link;
 use node_auth::{Identity, LoginPurpose};
 use node_base::fresh_read::read_fresh;
+use node_base::mail_address;
 use node_base::net::frames::encode;
 use storage::TextKind;
 
-use super::login::submit_command;
 use super::privacy::{account_task, confirm_identity};
 use super::reads::{SessionReader, await_barriers, internal};
 use super::work::{SessionTask, TaskInput};
-use crate::people::notify::address;
 
 pub(super) fn set_mail_address(address: Option<String>, auth: Credentials, proof: Option<String>) -> SessionTask {
     account_task(async move |task| {
         task.check_attempt(&auth, proof).await?;
         let TaskInput { reader, visitor, .. } = task;
         reader.check_not_owned(OwnedPart::MailAddress).await?;
-        confirm_identity(&reader, &auth, visitor, LoginPurpose::Confirm(&reader.caller)).await?;
-        reader.set_mail_address(address).await?;
+        confirm_identity(&reader, &auth, visitor.clone(), LoginPurpose::Confirm(&reader.caller)).await?;
+        let address = address.map(|text| mail_address::read(&text)).transpose().map_err(|_| ErrorCode::InvalidField)?;
+        let address = address.map(|address| address.to_string());
+        Box::pin(reader.services.access.ask_for_address(&reader.caller, &visitor, address)).await?;
         Ok(None)
     })
 }
@@ -59,18 +59,5 @@ impl SessionReader {
 
     fn may_change_mail_address(&self) -> Result<bool, ErrorCode> {
         apps::users_set_mail_address(&self.view(ShardId::META)?, &self.caller.app).map_err(internal)
-    }
-
-    /// Sets or removes the user's mail address. The user has confirmed the request.
-    async fn set_mail_address(&self, text: Option<String>) -> Result<(), ErrorCode> {
-        if !self.may_change_mail_address()? {
-            return Err(ErrorCode::Forbidden);
-        }
-        let Identity { app, user } = &*self.caller;
-        let address =
-            text.map(|text| node_base::mail_address::read(&text)).transpose().map_err(|_| ErrorCode::InvalidField)?;
-        let seal = |address| address::seal(&self.services.texts, app, user, &address);
-        let address = address.map(seal).transpose().map_err(|_| ErrorCode::UserErased)?;
-        submit_command(self.services.clone(), self.caller.clone(), UserCommand::SetMailAddress { address }).await
     }
 }

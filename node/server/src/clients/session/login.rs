@@ -26,6 +26,7 @@ use node_base::clock::unix_ms;
 use node_base::fresh_read::read_failure;
 use node_base::refusal_log;
 use security::detect::{Kind, Signal, SignalFacts};
+use security::usage::RecordedOperation;
 use security::watch::signals;
 use security::{LoginOutcome, Visitor};
 use storage::TextKind;
@@ -58,7 +59,9 @@ pub(super) async fn login(
     if !credentials::check_factor(&services, &visitor, presented, &login.identity, factor.as_deref()).await? {
         Box::pin(credentials::check_required_factor(&services, &visitor, presented, &login.identity)).await?;
     }
+    let mut is_own_change = false;
     if let Credentials::NewPassword { new, .. } = &auth {
+        is_own_change = !passwords::has_first_password(&services, &login.identity).await;
         login = passwords::replace(&services, login, new, &info.device).await?;
     }
     let identity = &login.identity;
@@ -100,6 +103,14 @@ pub(super) async fn login(
     };
     let outcome = LoginOutcome::Accepted { identity, session: &session.simple().to_string() };
     credentials::record_login(&services, &visitor, &auth, outcome).await?;
+    if is_own_change {
+        services.security.act(
+            &visitor,
+            identity,
+            &session.simple().to_string(),
+            RecordedOperation::ChangePassword.into(),
+        );
+    }
     services.usage.add_user(identity);
     let mut stay = match &auth {
         Credentials::Stay { secret, .. } => {
@@ -416,6 +427,7 @@ pub(super) async fn record_device(
 fn is_recent(recorded: &record::Device, (platform, name): (&SealedText, &SealedText), now_ms: u64) -> bool {
     recorded.platform == *platform
         && recorded.name == *name
+        && node_auth::devices::is_known(recorded)
         && now_ms.abs_diff(recorded.last_login_ms) < limits::DEVICE_SEEN_MS
 }
 

@@ -2,7 +2,9 @@
 
 use chat::errors::ErrorCode;
 use chat::ids::DeviceId;
+use chat::state::query;
 use chat::wire::{Credentials, OwnedPart, Password};
+use cluster::ShardView;
 use node_auth::{Identity, Login, LoginPurpose, new_password, password};
 use security::Visitor;
 
@@ -18,6 +20,12 @@ pub(super) fn check_new(old: &str, new: &str) -> Result<(), LoginRefusal> {
         return Err((ErrorCode::WeakPassword, "the new password is the old one: choose another"));
     }
     password::check_new(new).map_err(password_refusal)
+}
+
+/// True if the office has set the user's password, so that the user has to replace it.
+pub(super) async fn has_first_password(services: &Services, Identity { app, user }: &Identity) -> bool {
+    let read = |home: &ShardView| query::first_password(home, app, user).ok().flatten();
+    services.cluster.reading(services.cluster.home_shard(app, user), read).await.flatten().is_some()
 }
 
 /// Replaces the password of a user who logs in with it. The new session is not affected.

@@ -20,7 +20,8 @@ pub(super) async fn admit(
     let (Some(api), Some(caller), Some(app)) = (api, caller, app) else {
         return Ok(request.into_response(unauthorized()));
     };
-    if let Err(problem) = api.admit(app, caller.staff_name(), request.request()).await {
+    let staff = caller.in_app(&app, request.request());
+    if let Err(problem) = api.admit(app, staff, request.request()).await {
         return Ok(request.into_response(problem.error_response()));
     }
     // The server API gets the app from the API key, so its paths do not contain it.

@@ -3,13 +3,16 @@
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
 use chat::app::{AppChange, AppCommand, NewApiKey, Scope};
+use chat::command::Command;
+use chat::containment::{Contained, LoginScope, SecurityCommand};
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, KeyId};
+use chat::ids::{AppId, KeyId, ShardId};
 use chat::limits;
 use chat::provider::ProviderOwner;
 use chat::state::record::{ApiKey, App};
 use chat::state::{apps, query};
 use chat::text;
+use cluster::outcome::propose;
 use cluster::{Cluster, ShardView};
 use node_base::app_key::{self, StoredKey};
 use node_base::apps::quota;
@@ -200,9 +203,27 @@ async fn checked_key(
     Ok(stored)
 }
 
-pub(super) async fn remove_key(node: Data<NodeParts>, key: Path<(AppId, KeyId)>) -> HttpResponse {
+pub(super) async fn remove_key(
+    node: Data<NodeParts>,
+    caller: ReqData<AdminCaller>,
+    key: Path<(AppId, KeyId)>,
+) -> HttpResponse {
     let (app, id) = key.into_inner();
-    respond(change(&node.cluster, app, AppCommand::RemoveTokenKey { id }).await)
+    let removed = async {
+        let changed = change(&node.cluster, app.clone(), AppCommand::RemoveTokenKey { id: id.clone() }).await?;
+        // The key refuses no session that is open already.
+        let what = Contained::LoginsEnded { app, whose: LoginScope::Tokens { key: Some(id), before_ms: None } };
+        let reason = "the key was removed".to_owned();
+        let end = SecurityCommand::Contain { what: what.clone(), for_ms: 1, reason, by: caller.name().to_owned() };
+        // It is released at once: the id may be given to a key again, whose tokens are older.
+        for command in [end, SecurityCommand::Release { what, by: caller.name().to_owned() }] {
+            let ended = propose(&node.cluster, ShardId::META, Command::Security(command)).await;
+            ended
+                .map_err(|code| OperatorRefusal::new(code, "the key is removed, but its sessions go on: repeat it"))?;
+        }
+        Ok::<_, OperatorRefusal>(changed)
+    };
+    respond(removed.await)
 }
 
 pub(super) async fn add_client(node: Data<NodeParts>, app: Path<AppId>, named: Json<NamedClient>) -> HttpResponse {

@@ -18,6 +18,7 @@ use chat::group::GroupChange;
 use chat::ids::{AppId, UserId};
 use chat::limits;
 use chat::wire::FactorChange;
+use node_auth::Identity;
 use node_base::apps::secret::without_api_secrets;
 use node_base::net::http::{replayed, user_in_path};
 use node_base::net::outbound;
@@ -30,6 +31,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;
 
+use super::node_parts::NodeParts;
 use super::server::{AdminShared, refusal_response};
 use super::staff::AdminCaller;
 use crate::people::privacy::readers::{PeopleRead, describe_people};
@@ -176,6 +178,7 @@ fn unlisted_read(endpoint: &Endpoint) -> Option<AuditedAction> {
         Name::set_profile
         | Name::set_mail_address
         | Name::set_password
+        | Name::reset_password
         | Name::deactivate_user
         | Name::activate_user
         | Name::revoke_logins
@@ -226,6 +229,9 @@ async fn record_shown(
     let shown = request.extensions().get::<PeopleRead>().cloned().unwrap_or_default();
     if let Some((app, user)) = user_read_by(endpoint, request) {
         shown.add(&app, &user);
+        if is_listed && result == AdministrationResult::Done {
+            report_read(request, &Identity { app, user });
+        }
     }
     let people = if result == AdministrationResult::Done { shown.take() } else { Vec::new() };
     if shown.without_app() > 0 {
@@ -244,6 +250,14 @@ async fn record_shown(
     // Pages that refresh by themselves show the same again.
     let write = write_read(shared, &read, &people);
     shared.opened_records.record_once((&read, &people), Instant::now(), write).await
+}
+
+/// Tells detection that staff has opened one user's data. A list shows many users at once, and counts by its rows.
+fn report_read(request: &HttpRequest, of: &Identity) {
+    let node = request.app_data::<web::Data<NodeParts>>();
+    if let Some((node, caller)) = node.zip(request.extensions().get::<AdminCaller>()) {
+        node.access.detector().observe_staff(caller.name(), of, false);
+    }
 }
 
 /// Records changes before and after they are done, and reads of personal data. Requests without a valid token are

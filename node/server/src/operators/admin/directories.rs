@@ -7,7 +7,8 @@ use chat::directory::DirectoryCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId};
 use chat::limits;
-use chat::state::query;
+use chat::provider::ProviderOwner;
+use chat::state::{ldap, query};
 use cluster::{Cluster, ShardView};
 use node_auth::directory::directory_command;
 use node_base::apps::secret::ApiSecret;
@@ -46,6 +47,12 @@ async fn add_key(
     if lifetime_ms.is_some_and(|ms| ms == 0 || ms > limits::API_KEY_LIFETIME_MS) {
         let message = format!("lifetime_ms: from 1 to {}", limits::API_KEY_LIFETIME_MS);
         return Err(OperatorRefusal::new(ErrorCode::InvalidField, message));
+    }
+    let ldap = ldap::get(&metadata::read(cluster).await?, &ProviderOwner::App(app.clone()))?;
+    if ldap.is_some_and(|ldap| ldap.id == directory) {
+        let message =
+            format!("directory: {directory} is the app's LDAP directory, which would undo this key's changes");
+        return Err(OperatorRefusal::new(ErrorCode::IdConflict, message));
     }
     let secret =
         ApiSecret::generate().map_err(|_| OperatorRefusal::internal("cannot get random bytes from the system"))?;

@@ -1,10 +1,14 @@
 //! `/v1/exports`: all data of an app, for another cluster. The ledger of disclosures lists exports, and ends them.
 
 use actix_web::{HttpRequest, HttpResponse, web};
+use node_base::apps::quota;
+use node_base::clock::unix_ms;
 use node_control::disclosures::{ErasedQuery, NewExport};
+use security::detect::{Kind, Signal, SignalFacts};
 
 use super::audit_records::record_data_read;
 use super::disclosures::person_name;
+use super::node_parts::NodeParts;
 use super::server::{AdminShared, refusal_response, respond};
 use super::staff::AdminCaller;
 use crate::people::privacy::DisclosureService;
@@ -36,6 +40,7 @@ pub(super) async fn agree(
 pub(super) async fn fetch(
     service: web::Data<DisclosureService>,
     shared: web::Data<AdminShared>,
+    node: web::Data<NodeParts>,
     request: HttpRequest,
     caller: web::ReqData<AdminCaller>,
     number: web::Path<u64>,
@@ -48,6 +53,11 @@ pub(super) async fn fetch(
         let people: Vec<_> = ready.users.iter().map(|user| (app.clone(), user.clone())).collect();
         let subject = format!("disclosure={number} app={app} people={} reason={}", people.len(), ready.request.reason);
         record_data_read(&request, &shared, ("export.copy", &subject), &people).await?;
+        // Its rows are not counted: two people have agreed to it, so it must not pause all copies.
+        let share = people.len() as u64 * 1_000 / quota::users(&node.cluster, app)?.max(1);
+        let staff = Some(caller.name().into());
+        let facts = SignalFacts { app: Some(app.as_str().into()), staff, share, ..SignalFacts::default() };
+        node.access.detector().observe(Signal::new(unix_ms(), Kind::ExportRows, facts));
         service.export(&by, ready).await
     };
     match exported.await {

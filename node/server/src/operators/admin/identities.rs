@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
+use actix_web::{HttpRequest, HttpResponse};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId, UserId};
 use chat::provider::ProviderOwner;
 use chat::state::{ldap, provider, query};
 use chat::{level, limits};
+use node_auth::Identity;
 use node_auth::directory::{AppAccounts, DirectoryError};
 use node_auth::identity::{AccountFacts, Source, read_domain};
 use node_base::metadata;
@@ -19,7 +20,9 @@ use node_control::identities::{
 
 use super::node_parts::NodeParts;
 use super::server::respond;
+use super::staff::AdminCaller;
 use crate::ldap::LdapService;
+use crate::people::access::Takeover;
 use crate::people::privacy::readers::PeopleRead;
 use crate::providers::directory_refusal;
 
@@ -149,6 +152,8 @@ pub(super) async fn link(
     path: Path<(AppId, UserId)>,
     ldap: Data<LdapService>,
     wanted: Json<LinkIdentity>,
+    caller: ReqData<AdminCaller>,
+    request: HttpRequest,
 ) -> HttpResponse {
     let (app, user) = &*path;
     answer(Box::pin(async {
@@ -165,10 +170,16 @@ pub(super) async fn link(
             }
             _ => (Source::Provider, wanted.id.clone()),
         };
-        match Box::pin(accounts.directory(&wanted.directory).link(user, source, &id, wanted.new)).await {
-            Ok(()) | Err(DirectoryError::Unknown) => describe(accounts, user).await,
-            Err(error) => Err(directory_refusal(error)),
-        }
+        let link = Box::pin(async {
+            match accounts.directory(&wanted.directory).link(user, source, &id, wanted.new).await {
+                Err(DirectoryError::Unknown) => Ok(()),
+                linked => linked,
+            }
+        });
+        let identity = Identity { app: app.clone(), user: user.clone() };
+        let staff = caller.in_app(app, &request);
+        node.access.take_over(&staff, &identity, Takeover::Identity, link).await.map_err(directory_refusal)?;
+        describe(accounts, user).await
     }))
     .await
 }
@@ -195,6 +206,8 @@ pub(super) async fn join(
     node: Data<NodeParts>,
     path: Path<(AppId, UserId)>,
     wanted: Json<JoinAccount>,
+    caller: ReqData<AdminCaller>,
+    request: HttpRequest,
 ) -> HttpResponse {
     let (app, user) = &*path;
     answer(Box::pin(async {
@@ -205,7 +218,10 @@ pub(super) async fn join(
         let Some((name, person)) = empty.directory.zip(empty.person).filter(|_| *user != right.user) else {
             return Err(OperatorRefusal::invalid(format!("{user} has no identity that could move to {}", right.user)));
         };
-        Box::pin(accounts.directory(&name).join(&person, &right)).await.map_err(directory_refusal)?;
+        let join = Box::pin(async { accounts.directory(&name).join(&person, &right).await });
+        let identity = Identity { app: app.clone(), user: right.user.clone() };
+        let staff = caller.in_app(app, &request);
+        node.access.take_over(&staff, &identity, Takeover::Identity, join).await.map_err(directory_refusal)?;
         describe(accounts, &right.user).await
     }))
     .await

@@ -37,6 +37,7 @@ use crate::operators::backup_source::BackupService;
 use crate::operators::compaction::CompactionWatch;
 use crate::operators::disk_space::DiskSpaceWatch;
 use crate::operators::importing::ImportService;
+use crate::people::access::AccountAccess;
 use crate::people::later::LaterService;
 use crate::people::notify::Notifier;
 use crate::people::privacy::ClaimsService;
@@ -54,6 +55,7 @@ pub struct NodeParts {
     pub compaction: CompactionWatch,
     pub disk_space: DiskSpaceWatch,
     pub notifier: Notifier,
+    pub access: AccountAccess,
     pub claims: ClaimsService,
     pub texts: Texts,
     pub proxies: Proxies,

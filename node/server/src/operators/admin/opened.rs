@@ -14,10 +14,11 @@ use security::record::{Administration, AdministrationResult};
 use serde::Deserialize;
 
 use super::audit_records::record_data_read;
+use super::node_parts::NodeParts;
 use super::server::{AdminShared, respond};
 use super::staff::{AdminCaller, require_person};
 use crate::people::privacy::readers::describe_people;
-use crate::people::privacy::record_search::{person, redact};
+use crate::people::privacy::record_search::{open_for_staff, person, redact};
 
 /// Number of users whose records one person may read within an hour, on each node, without the approval of another
 /// person.
@@ -115,6 +116,7 @@ pub(super) async fn security_log(
     request: HttpRequest,
     shared: web::Data<AdminShared>,
     caller: web::ReqData<AdminCaller>,
+    node: web::Data<NodeParts>,
     window: web::Query<LogWindow>,
 ) -> HttpResponse {
     let LogWindow { limit, reason } = window.into_inner();
@@ -127,6 +129,7 @@ pub(super) async fn security_log(
         };
         let people: BTreeSet<String> = entries.iter_mut().filter_map(person).collect();
         record_opened(&request, &shared, caller.name(), (entries.len(), people, &reason)).await?;
+        open_for_staff(&node.cluster, &mut entries).await;
         Ok(entries)
     };
     respond(opened.await)

@@ -1,6 +1,6 @@
 //! `/v1/privacy/requests`: users' requests about their data, for the staff that handles them.
 
-use actix_web::{HttpResponse, web};
+use actix_web::{HttpRequest, HttpResponse, web};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
 use node_auth::Identity;
@@ -12,6 +12,8 @@ use uuid::Uuid;
 use super::names::{user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::respond;
+use super::staff::AdminCaller;
+use crate::people::access::Takeover;
 use crate::people::privacy::PrivacyService;
 use crate::people::privacy::correction::CorrectionError;
 use crate::people::privacy::readers::PeopleRead;
@@ -76,11 +78,31 @@ pub(super) async fn correct(
     service: RequestsData,
     of: web::Path<(AppId, UserId, Uuid)>,
     correction: web::Json<Correction>,
+    node: web::Data<NodeParts>,
+    caller: web::ReqData<AdminCaller>,
+    request: HttpRequest,
 ) -> HttpResponse {
     let (app, user, id) = of.into_inner();
-    let corrected = service.correct(&Identity { app, user }, id, correction.into_inner()).await;
+    let staff = caller.in_app(&app, &request);
+    let identity = Identity { app, user };
+    let access = &node.access;
+    let corrected = async {
+        let former = access.mail_address(&identity).await?.unwrap_or_default();
+        let changes_address = correction.mail_address.as_ref().is_some_and(|new| *new != former);
+        let vouches = !access.guards_against(&staff);
+        let correct = Box::pin(service.correct(&identity, id, correction.into_inner(), vouches));
+        if !changes_address {
+            return correct.await;
+        }
+        match access.address_refusal(&staff, &identity.app).await? {
+            Some(reason) => Err(CorrectionError::Forbidden(reason)),
+            None => access.take_over(&staff, &identity, Takeover::MailAddress, correct).await,
+        }
+    };
+    let corrected = Box::pin(corrected).await;
     respond(corrected.map(|answered| answered.item).map_err(|error| match error {
         CorrectionError::Refused(code) => request_refusal(code),
+        CorrectionError::Forbidden(message) => OperatorRefusal::new(ErrorCode::Forbidden, message),
         CorrectionError::Invalid(message) => OperatorRefusal::new(ErrorCode::InvalidField, message),
     }))
 }

@@ -55,7 +55,7 @@ pub(super) async fn preview(
     let mut accounts = Vec::new();
     for batch in list.people.chunks(limits::API_USERS) {
         let users = batch.iter().map(|person| person.listed.clone()).collect();
-        match api.compare_users(AppId::clone(&app), caller.staff_name(), &request, users).await {
+        match api.compare_users(AppId::clone(&app), caller.in_app(&app, &request), &request, users).await {
             Ok(found) => accounts.extend(found),
             Err(problem) => return problem.error_response(),
         }

@@ -14,7 +14,7 @@ pub(super) async fn compare(
     list: web::Json<UserList>,
     request: HttpRequest,
 ) -> HttpResponse {
-    match api.compare_users(app.into_inner(), caller.staff_name(), &request, list.into_inner().users).await {
+    match api.compare_users(app.clone(), caller.in_app(&app, &request), &request, list.into_inner().users).await {
         Ok(accounts) => HttpResponse::Ok().json(accounts),
         Err(problem) => problem.error_response(),
     }
@@ -27,7 +27,7 @@ pub(super) async fn import(
     list: web::Json<UserList>,
     request: HttpRequest,
 ) -> HttpResponse {
-    match api.import_users(app.into_inner(), caller.staff_name(), &request, list.into_inner()).await {
+    match api.import_users(app.clone(), caller.in_app(&app, &request), &request, list.into_inner()).await {
         Ok(imported) => HttpResponse::Ok().json(imported),
         Err(problem) => problem.error_response(),
     }

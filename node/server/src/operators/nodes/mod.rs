@@ -64,6 +64,7 @@ pub struct NodesService {
     admin_token: Zeroizing<String>,
     token_file: PathBuf,
     client_tls: bool,
+    guard_accounts: bool,
     /// This node's own admin listener.
     admin: String,
     losses: AcceptedLosses,
@@ -87,6 +88,7 @@ impl NodesService {
             admin_token: Zeroizing::new(admin_token.to_owned()),
             token_file: config.admin.token_file.clone(),
             client_tls: config.client.tls,
+            guard_accounts: config.admin.guard_accounts,
             admin: config.admin_address(),
             losses: AcceptedLosses::default(),
         }
@@ -182,6 +184,7 @@ impl NodesService {
             certificate,
             members: members.collect(),
             client_tls: self.client_tls,
+            guard_accounts: self.guard_accounts,
             cluster_key: self.cluster_key.reveal(),
             vault: self.vault.contents().reveal(),
             ca_key: Zeroizing::new(authority.private_key()),

@@ -3,14 +3,22 @@
 use chat::containment::{Contained, LogPart, LoginScope, step_name};
 use chat::ids::{AppId, DeviceId, KeyId, NodeId, UserId};
 use chat::limits;
+use node_auth::Identity;
 use security::data::Millis;
 use security::playbook::{Context, EffectKey, PlaybookEffect, Verb};
 use security::response::ActionError;
 
 use super::target::{StepInput, api_key, app, client, conversation, group, key, link, net, node, staff, user};
+use crate::people::access::Intrusion;
+use crate::people::notify::{STRANGER_LOGINS, parse_login};
 
 /// Time for which a node leads nothing after its leadership was moved elsewhere, in milliseconds.
 const REST_MS: u64 = 3_600_000;
+
+/// Rules see an attack within this time, in milliseconds.
+const BEFORE_ALERT_MS: u64 = 3_600_000;
+/// A login has the time of its node, and a device that of its shard's leader. In milliseconds.
+const CLOCKS_APART_MS: u64 = 1_000;
 
 /// The work of a step.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,6 +33,8 @@ pub(super) struct StepPlan {
 pub(super) enum ActionWork {
     /// Containment measures that are in force on every node until they are released or expire.
     Contain { measures: Vec<Contained>, for_ms: u64 },
+    /// The logins of devices that these users have got in the attack end. Only the cluster knows the devices.
+    Evict(Vec<Intrusion>),
     /// These nodes get a new key and certificate.
     Renew(Vec<NodeId>),
     /// Checks that the app has another key for signing tokens than these.
@@ -95,11 +105,34 @@ fn plan_work(input: &StepInput<'_>, ttl_ms: Option<u64>) -> Result<ActionWork, A
         ActionWork::Contain { measures, for_ms }
     };
     match input.action.verb {
+        Verb::SessionKill if input.argument("scope") == Some("intruder") => {
+            // Nobody has looked at it, so an older device is left alone, even if it was at the attacker's address.
+            let from_ms = shortly_before_alerts_ms(input.context);
+            let recent = |(app, user)| {
+                let found = intrusion(Identity { app, user }, input.context);
+                Intrusion { since_ms: found.since_ms.max(from_ms), ..found }
+            };
+            Ok(ActionWork::Evict(input.read_targets(user, recent)?))
+        }
         Verb::KeyRotate => rotate(input),
         Verb::NodeRemove => Ok(ActionWork::Remove(input.read_targets(node, |node| node)?)),
         Verb::LeaderTransfer => Ok(contain(input.read_targets(node, |node| Contained::NodeResting { node })?, REST_MS)),
         _ => Ok(contain(measures(input)?, limits::CONTAINMENT_MS_MAX)),
     }
+}
+
+fn shortly_before_alerts_ms(context: &Context) -> u64 {
+    context.alerts.iter().map(|alert| alert.at_ms).min().unwrap_or_default().saturating_sub(BEFORE_ALERT_MS)
+}
+
+/// The stranger's stay in an account, from the first login that a search has found.
+pub(super) fn intrusion(identity: Identity, context: &Context) -> Intrusion {
+    let results = context.values.iter().filter(|(name, _)| name.rsplit('.').next() == Some(STRANGER_LOGINS));
+    let logins: Vec<_> = results.flat_map(|(_, logins)| logins).filter_map(|login| parse_login(login)).collect();
+    let own = logins.iter().filter(|(user, _)| user == identity.user.as_str()).map(|(_, login)| login.time_ms).min();
+    // A long list of logins was cut, and a rule may know of a login that no search finds.
+    let earliest = || logins.iter().map(|(_, login)| login.time_ms).fold(shortly_before_alerts_ms(context), u64::min);
+    Intrusion { identity, since_ms: own.unwrap_or_else(earliest).saturating_sub(CLOCKS_APART_MS), own_device: None }
 }
 
 /// One line for each verb.
@@ -159,7 +192,9 @@ fn session_measures(input: &StepInput<'_>) -> Result<Vec<Contained>, ActionError
         "session" => input.read_targets(session, end_logins),
         // Tokens name no device, but each login does: the logins of a session's device are one family.
         "device" | "token_family" => input.read_targets(device, end_logins),
-        other => Err(ActionError(format!("scope {other:?}: expected session, device, token_family, user or app"))),
+        other => {
+            Err(ActionError(format!("scope {other:?}: expected session, device, token_family, intruder, user or app")))
+        }
     }
 }
 

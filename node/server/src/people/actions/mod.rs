@@ -15,19 +15,22 @@ mod target;
 
 use std::time::Duration;
 
-use chat::command::{ClusterCommand, Command, Outcome};
-use chat::containment::{Contained, SecurityCommand};
+use chat::command::{ClusterCommand, Command, Outcome, Revoked};
+use chat::containment::{Contained, LoginScope, SecurityCommand};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId, NodeId, ShardId};
 use chat::limits;
 use cluster::Cluster;
 use futures_util::future::BoxFuture;
+use node_auth::Identity;
+use node_auth::ways_in::AccessLoss;
 use node_base::apps;
 use security::playbook::{Context, PlaybookEffect};
 use security::response::{ActionError, Actions, StepResult};
 use tokio::time::{Instant, sleep};
 
 use self::core::{ActionWork, Check, StepPlan};
+use crate::people::access::{AccountAccess, Intrusion};
 use crate::people::actions::rehearsal::Rehearsal;
 use crate::people::actions::remote::{RemoteRequest, RemoteResponse};
 use crate::people::containment::check_quorum;
@@ -47,12 +50,13 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 pub struct ActionRunner {
     cluster: Cluster,
     remote_actions: RemoteActions,
+    access: AccountAccess,
     rehearsal: Rehearsal,
 }
 
 impl ActionRunner {
-    pub fn new(cluster: Cluster, remote_actions: RemoteActions) -> Self {
-        Self { cluster, remote_actions, rehearsal: Rehearsal::default() }
+    pub fn new(cluster: Cluster, remote_actions: RemoteActions, access: AccountAccess) -> Self {
+        Self { cluster, remote_actions, access, rehearsal: Rehearsal::default() }
     }
 
     async fn carry_out(&self, effect: &PlaybookEffect, context: &Context) -> Result<StepResult, ActionError> {
@@ -63,17 +67,73 @@ impl ActionRunner {
             ActionWork::Contain { measures, for_ms } => {
                 let nodes = self.contain(&measures, for_ms, (&reason, &by), undo).await?;
                 if !undo {
+                    self.secure_accounts(&measures, context, (&reason, &by)).await?;
                     self.verify(check, &measures).await?;
                 }
                 let result = if undo { "released" } else { "in force" };
                 format!("{reason}: {} {result} on {nodes} nodes", measures.len())
             }
             _ if undo => format!("{reason}: this cannot be undone"),
+            ActionWork::Evict(intrusions) => {
+                let measures = self.devices_of(&intrusions).await?;
+                self.contain(&measures, 1, (&reason, &by), false).await?;
+                self.secure_accounts(&measures, context, (&reason, &by)).await?;
+                self.verify(check, &measures).await?;
+                format!(
+                    "{reason}: {} devices of {} users are out, and no longer known",
+                    measures.len(),
+                    intrusions.len()
+                )
+            }
             ActionWork::Renew(nodes) => self.renew(&nodes, &by).await?,
             ActionWork::CheckReplaced(keys) => self.check_replaced(&keys)?,
             ActionWork::Remove(nodes) => self.remove(&nodes).await?,
         };
         Ok(StepResult { note, ..StepResult::default() })
+    }
+
+    /// The measures that end the logins of the strangers' devices.
+    async fn devices_of(&self, intrusions: &[Intrusion]) -> Result<Vec<Contained>, ActionError> {
+        let mut measures = Vec::new();
+        for intrusion in intrusions {
+            let Identity { app, user } = &intrusion.identity;
+            let ended =
+                |device| Contained::LoginsEnded { app: app.clone(), whose: LoginScope::Device(user.clone(), device) };
+            measures.extend(self.access.devices_of(intrusion).await.map_err(not_secured)?.into_iter().map(ended));
+        }
+        Ok(measures)
+    }
+
+    /// A measure only refuses logins. This ends what earlier ones have left in the accounts.
+    async fn secure_accounts(
+        &self,
+        measures: &[Contained],
+        context: &Context,
+        author: (&str, &str),
+    ) -> Result<(), ActionError> {
+        let mut intrusions = Vec::new();
+        let mut ended = Vec::new();
+        for measure in measures {
+            let (app, user, which) = match measure.clone() {
+                Contained::LoginsEnded { app, whose: LoginScope::Device(user, device) } => {
+                    (app, user, Revoked::Device(device))
+                }
+                Contained::LoginsEnded { app, whose: LoginScope::User(user) } => (app, user, Revoked::All),
+                Contained::PasswordReset { app, user } => {
+                    ended.push(Contained::LoginsEnded { app: app.clone(), whose: LoginScope::User(user.clone()) });
+                    intrusions.push(core::intrusion(Identity { app, user }, context));
+                    continue;
+                }
+                _ => continue,
+            };
+            self.access.revoke(&Identity { app, user }, which).await.map_err(not_secured)?;
+        }
+        if intrusions.is_empty() {
+            return Ok(());
+        }
+        self.contain(&ended, 1, author, false).await?;
+        Box::pin(self.access.take_back(AccessLoss::Response, &intrusions)).await.map_err(not_secured)?;
+        self.await_session_ends(&ended).await
     }
 
     /// Returns the number of nodes that apply the measures.
@@ -187,6 +247,10 @@ impl ActionRunner {
         }
         Ok(format!("{} nodes leave the cluster permanently", nodes.len()))
     }
+}
+
+fn not_secured(code: ErrorCode) -> ActionError {
+    ActionError(format!("it cannot be checked that the stranger is out of every account: {}", code.name()))
 }
 
 /// A node that does not answer may still have one.

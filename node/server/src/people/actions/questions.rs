@@ -1,30 +1,31 @@
 //! "Was it you?": asks users about unusual acts in their accounts. Who has lost a phone does what a thief would do, so
 //! nothing is held back until the user says no.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 use std::sync::Arc;
 
-use chat::command::{Command, UserCommand};
-use chat::containment::{Contained, SecurityCommand};
+use chat::command::UserCommand;
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, DeviceId, ShardId, UserId};
+use chat::ids::{AppId, DeviceId, UserId};
 use chat::login::LoginCommand;
 use chat::state::query;
 use chat::wire::{LoginQuestion, LoginQuestionKind};
-use cluster::outcome::{propose, propose_for};
+use cluster::outcome::propose_for;
 use cluster::{Cluster, ShardView};
-use security::detect::{Alert, Field, Kind, Signal, SignalFacts};
+use node_auth::ways_in::AccessLoss;
+use node_base::clock::unix_ms;
+use security::detect::{Alert, Field};
 use security::identity::Identity;
 use security::response::AskUser;
 use security::watch::{Detector, signals};
 use storage::{TextKind, Texts};
 use uuid::Uuid;
 
+use crate::people::access::{AccountAccess, Intrusion};
 use crate::people::notify::Notifier;
 
-/// The time in which the user must set a new password after a "no", in milliseconds. After it, the old one is valid
-/// again. It is the longest that the log accepts.
-const RESET_MS: u64 = chat::limits::CONTAINMENT_MS_MAX;
+/// The stranger's login came at most this long before the act in question, in milliseconds.
+const LOGIN_BEFORE_MS: u64 = 3_600_000;
 
 /// An act is found, and the user asked, within this time, in milliseconds.
 const FOUND_WITHIN_MS: u64 = 60_000;
@@ -34,6 +35,7 @@ struct QuestionParts {
     texts: Texts,
     detector: Detector,
     notifier: Notifier,
+    access: AccountAccess,
 }
 
 /// Clones are equal.
@@ -57,7 +59,7 @@ impl UnusualAct {
         let kind = match facts.reason.as_deref() {
             Some("device_removed") => LoginQuestionKind::DevicesLoggedOut,
             Some("password_change") => LoginQuestionKind::PasswordChanged,
-            Some("export") => LoginQuestionKind::DataRequested,
+            Some("export" | "email_change") => LoginQuestionKind::DataRequested,
             _ => LoginQuestionKind::Login,
         };
         // Several nodes may find the same act: they ask the same question.
@@ -69,8 +71,9 @@ impl UnusualAct {
 }
 
 impl LoginQuestions {
-    pub(crate) fn new(cluster: Cluster, texts: Texts, detector: Detector, notifier: Notifier) -> Self {
-        Self(Arc::new(QuestionParts { cluster, texts, detector, notifier }))
+    pub(crate) fn new(cluster: Cluster, texts: Texts, notifier: Notifier, access: AccountAccess) -> Self {
+        let detector = access.detector().clone();
+        Self(Arc::new(QuestionParts { cluster, texts, detector, notifier, access }))
     }
 
     async fn ask_user(&self, act: UnusualAct) -> Result<(), ErrorCode> {
@@ -96,8 +99,7 @@ impl LoginQuestions {
     }
 
     /// The user has answered a question with "no", on the device `from`: ends the sessions of the device in question and
-    /// keeps it out, lets in again those that it has logged out, makes the password useless until a new one is set, and
-    /// tells staff.
+    /// keeps it out, lets in again those that it has logged out, takes back what it has set up, and tells staff.
     pub(crate) async fn on_denied(
         &self,
         identity: &Identity,
@@ -115,6 +117,9 @@ impl LoginQuestions {
         if let Some(device) = device.clone() {
             self.change(app, user, LoginCommand::LogOutDevice { device }).await?;
         }
+        let came_ms = self.first_seen_ms(identity, device.as_ref()).await;
+        let asked_ms = asked.as_ref().map_or_else(unix_ms, |asked| asked.time_ms);
+        let since_ms = came_ms.max(asked_ms.saturating_sub(LOGIN_BEFORE_MS));
         // The devices that the stranger has logged out are the user's.
         let found_ms =
             asked.filter(|asked| asked.kind == LoginQuestionKind::DevicesLoggedOut).map(|asked| asked.time_ms);
@@ -126,15 +131,17 @@ impl LoginQuestions {
                 self.change(app, user, LoginCommand::AllowDevice { device: own }).await?;
             }
         }
-        let what = Contained::PasswordReset { app: app.clone(), user: user.clone() };
-        let reason = "the user says that somebody else was in the account".to_owned();
-        let by = format!("user {user}").chars().take(chat::limits::REASON_BYTES / 4).collect();
-        let contain = SecurityCommand::Contain { what, for_ms: RESET_MS, reason, by };
-        propose(&self.0.cluster, ShardId::META, Command::Security(contain)).await?;
-        let signal = signals::of_user(Kind::LoginDenied, identity, IpAddr::V4(Ipv4Addr::UNSPECIFIED));
-        let device = device.map(|device| device.as_str().into());
-        self.0.detector.observe(Signal { facts: SignalFacts { device, ip: None, ..signal.facts }, ..signal });
+        let intrusion = Intrusion { identity: identity.clone(), since_ms, own_device: Some(from.clone()) };
+        Box::pin(self.0.access.take_back(AccessLoss::Denial, &[intrusion])).await?;
+        self.0.detector.observe(signals::of_denial(identity, device.as_ref()));
         Ok(())
+    }
+
+    /// 0 if it is unknown.
+    async fn first_seen_ms(&self, Identity { app, user }: &Identity, device: Option<&DeviceId>) -> u64 {
+        let read = |view: &ShardView| query::device(view, app, user, device?).ok()?;
+        let stored = self.0.cluster.reading(self.0.cluster.home_shard(app, user), read).await;
+        stored.flatten().map_or(0, |device| device.first_seen_ms)
     }
 }
 
@@ -157,6 +164,7 @@ impl AskUser for LoginQuestions {
 #[cfg(test)]
 mod tests {
     use chat::incident::{Category, Level};
+    use security::detect::SignalFacts;
     use security::detect::alert::{AlertStanding, Severity};
 
     use super::*;

@@ -40,9 +40,12 @@ impl StepReach {
         if let Some(users) = notified_users(effect, &all, cluster)? {
             return Ok(Self { users: Some(users), locks_out: None });
         }
-        let Ok(core::StepPlan { work: ActionWork::Contain { measures, .. }, .. }) = core::plan_step(effect, context)
-        else {
-            return Ok(Self::default());
+        let measures = match core::plan_step(effect, context).map(|plan| plan.work) {
+            Ok(ActionWork::Contain { measures, .. }) => measures,
+            Ok(ActionWork::Evict(intrusions)) => {
+                return Ok(Self { users: Some(intrusions.len() as u64), locks_out: None });
+            }
+            _ => return Ok(Self::default()),
         };
         let locks_out = measures.iter().map(|what| locked_out(&meta, &all, what)).collect::<Result<Vec<_>, _>>()?;
         let mut users = 0;

@@ -44,6 +44,7 @@ impl Rehearsal {
             ActionWork::Contain { measures, for_ms } => (measures, for_ms),
             // The state has nothing to record for these.
             ActionWork::Renew(nodes) | ActionWork::Remove(nodes) => return Ok(result(nodes.len())),
+            ActionWork::Evict(intrusions) => return Ok(result(intrusions.len())),
             ActionWork::CheckReplaced(keys) => return Ok(result(keys.len())),
         };
         let by = core::author_of(&effect.key);

@@ -337,6 +337,12 @@ impl Containments {
         }
     }
 
+    /// True if an incident has made the user's password void. Then it does not even prove who may replace it.
+    pub(crate) fn is_password_void(&self, Identity { app, user }: &Identity) -> bool {
+        let what = Contained::PasswordReset { app: app.clone(), user: user.clone() };
+        self.0.contained.read().span(&what).is_some_and(|span| span.by_playbook)
+    }
+
     /// After a user has set a new password, the old one, which may be known to others, is useless: lifts the demand to
     /// reset it.
     pub(crate) async fn lift_password_reset(&self, cluster: &Cluster, identity: &Identity) -> Result<(), ErrorCode> {

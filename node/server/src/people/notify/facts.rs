@@ -39,12 +39,13 @@ impl IncidentState {
                 }
             }
             IncidentText::Alert(alert) if alert.family() == "A05" => {
-                let Some(user) = alert.facts.subject.as_deref() else { return };
                 let ip = alert.facts.ip.map(|ip| ip.to_string());
                 let place =
                     ip.as_deref().into_iter().chain(alert.facts.country.as_deref()).collect::<Vec<_>>().join(", ");
-                let login = StrangerLogin { time_ms: alert.at_ms, place, is_certain: false };
-                self.logins.entry(user.to_owned()).or_insert(login);
+                for user in alert.subjects() {
+                    let login = StrangerLogin { time_ms: alert.at_ms, place: place.clone(), is_certain: false };
+                    self.logins.entry(user).or_insert(login);
+                }
             }
             IncidentText::Given(given) => {
                 let found = given.values.get(STRANGER_LOGINS).into_iter().flatten();

@@ -10,13 +10,14 @@ use chat::limits;
 use ipnet::IpNet;
 use node_base::clock::unix_ms;
 use security::data::Millis;
-use security::envelope::{Index, Personal, RecordSkeleton, RecordedEvent};
+use security::envelope::{Index, RecordSkeleton, RecordedEvent};
 use security::evidence::age::AgeRecipient;
 use security::evidence::inquiry::Records;
 use security::evidence::{Clue, EvidenceQuery, PackageRequest, Pivot};
 use security::incident::facts::StrangerLogin;
+use security::journal::open_personal;
 use security::playbook::{Context, PlaybookEffect};
-use security::record::{Administration, AdministrationResult, LoginResult, Visit};
+use security::record::{Administration, AdministrationResult, LoginResult, Method, Visit};
 use security::response::words::IncidentText;
 use security::response::{ActionError, StepResult};
 use storage::audit::{self, LogName, Proved};
@@ -38,14 +39,39 @@ const DEFAULT_DEPTH: u32 = 2;
 const DEPTH_MAX: u32 = 4;
 
 /// The result with logins of strangers to users' accounts.
-pub(super) const STRANGER_LOGINS: &str = "logins";
+pub(crate) const STRANGER_LOGINS: &str = "logins";
 
 /// Reads a value of [`STRANGER_LOGINS`]: the user, the time in Unix milliseconds, and the place.
-pub(super) fn parse_login(text: &str) -> Option<(String, StrangerLogin)> {
+pub(crate) fn parse_login(text: &str) -> Option<(String, StrangerLogin)> {
     let mut parts = text.splitn(3, ' ');
     let user = parts.next()?.to_owned();
     let time_ms = parts.next()?.parse().ok()?;
     Some((user, StrangerLogin { time_ms, place: parts.next().unwrap_or_default().to_owned(), is_certain: true }))
+}
+
+/// The first login of each user on a new device: its time and its place.
+struct StrangerLogins {
+    /// Who guesses passwords gets no token by it.
+    only_passwords: bool,
+    first: BTreeMap<String, (u64, String)>,
+}
+
+impl StrangerLogins {
+    /// True if the record shows that its visitor was in the account.
+    fn counts(&self, what: &RecordedEvent) -> bool {
+        match what {
+            RecordedEvent::Login { result: LoginResult::Refused { .. }, .. } => false,
+            RecordedEvent::Login { method: Method::Password | Method::Kept, .. } => true,
+            _ => !self.only_passwords,
+        }
+    }
+
+    fn add(&mut self, visit: &Visit, time_ms: u64) {
+        let Some(user) = visit.user.as_ref().filter(|_| visit.new_device != Some(false)) else { return };
+        if self.first.get(user.as_str()).is_none_or(|(first_ms, _)| time_ms < *first_ms) {
+            self.first.insert(user.to_string(), (time_ms, place(visit)));
+        }
+    }
 }
 
 /// The place of a login, as far as it is known: city, provider, address.
@@ -103,7 +129,9 @@ impl NotifierInner {
             args.get("depth").and_then(|depth| depth.first()?.parse().ok()).unwrap_or(DEFAULT_DEPTH).min(DEPTH_MAX);
         let names_suspects = from.iter().any(|name| matches!(name.as_str(), "subject" | "staff"));
         let mut pivot = Pivot::new(clues(context, &from), names_suspects);
-        let mut logins = BTreeMap::new();
+        let victims = args.get("victims").and_then(|victims| victims.first());
+        let mut logins =
+            StrangerLogins { only_passwords: victims.is_some_and(|of| of == "passwords"), first: BTreeMap::new() };
         let now_ms = unix_ms();
         let mut records_read = 0;
         let mut missing = Vec::new();
@@ -135,30 +163,33 @@ impl NotifierInner {
         }
         let mut values = pivot.results();
         // The search finds accounts that an attacker used: those of victims, if the playbook says so.
-        if args.contains_key("victims") {
+        if victims.is_some() {
             let users = values.get("subjects").into_iter().flatten();
-            let found = users.filter_map(|user| Some(format!("{user} {}", logins.get(user)?)));
-            values.insert(STRANGER_LOGINS.to_owned(), found.collect());
+            let mut found: Vec<_> = users.filter_map(|user| Some((logins.first.get(user)?, user))).collect();
+            // If the list is too long for the incident, the earliest login is kept.
+            found.sort();
+            let found = found.into_iter().map(|((time_ms, place), user)| format!("{user} {time_ms} {place}")).collect();
+            values.insert(STRANGER_LOGINS.to_owned(), found);
         }
         Ok(StepResult { values, note })
     }
 
-    /// Passes the matching logins of all nodes to the pivot, and returns their number. `logins` gets the first one of
-    /// each user on a new device.
+    /// Passes the matching logins of all nodes to the pivot, and returns their number.
     async fn search_logins(
         &self,
         query: &EvidenceQuery,
-        (pivot, logins): (&mut Pivot, &mut BTreeMap<String, String>),
+        (pivot, logins): (&mut Pivot, &mut StrangerLogins),
         missing: &mut Vec<String>,
     ) -> usize {
         let mut records_read = 0;
         let mut observe = |found: Records| {
             records_read += found.records.len();
             let origin = found.anchor.as_ref().map(|anchor| anchor.origin().to_owned()).unwrap_or_default();
-            for (visit, accepted, time_ms) in found.records.iter().filter_map(|one| self.visit(&origin, one)) {
-                pivot.observe(&visit, accepted);
-                if let Some(user) = visit.user.as_ref().filter(|_| accepted && visit.new_device != Some(false)) {
-                    logins.entry(user.to_string()).or_insert_with(|| format!("{time_ms} {}", place(&visit)));
+            for (visit, what, time_ms) in found.records.iter().filter_map(|one| self.visit(&origin, one)) {
+                let is_in = logins.counts(&what);
+                pivot.observe(&visit, is_in);
+                if is_in && pivot.is_connected(&visit) {
+                    logins.add(&visit, time_ms);
                 }
             }
         };
@@ -185,16 +216,12 @@ impl NotifierInner {
         records_read
     }
 
-    /// The decrypted login in a record, whether it was accepted, and its time.
-    fn visit(&self, origin: &str, proved: &Proved) -> Option<(Visit, bool, u64)> {
+    /// The decrypted visit in a record, what happened in it, and its time.
+    fn visit(&self, origin: &str, proved: &Proved) -> Option<(Visit, RecordedEvent, u64)> {
         let record = audit::AuditRecord::read(&proved.skeleton, &proved.blob)?;
         let audit::RecordEntry::Event(facts) = &record.entry else { return None };
-        let accepted = !matches!(
-            RecordSkeleton::decode(facts).ok()?.what,
-            RecordedEvent::Login { result: LoginResult::Refused { .. }, .. }
-        );
-        let plain = audit::open_blob(&self.vault, origin, &record).ok()?;
-        Some((Personal::decode(&plain).ok()?.visit?, accepted, record.time_ms))
+        let what = RecordSkeleton::decode(facts).ok()?.what;
+        Some((open_personal(origin, &record, &self.vault)?.visit?, what, record.time_ms))
     }
 
     /// Records that personal records will be opened. This comes first.

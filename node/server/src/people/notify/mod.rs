@@ -5,12 +5,13 @@
 //! - `mail`, `webhook`, `app`: the three channels. `once`: each notice is sent once, whichever node coordinates.
 //! - `plain`: notices about other subjects than incidents. `requests`: reminders of users' requests about their data.
 //! - [`service`]: the requests of operators. `gather`: evidence of an incident.
-//! - `unsubscribe`: lets users end mails about missed messages.
+//! - `account`: notices about the ways into an account. `unsubscribe`: lets users end mails about missed messages.
 //! - `facts`: the variables of notices and reports. `drafts`: reports that an operator may send after reading.
 //! - `content`: the texts that a step sends. [`approval`]: people approve exactly these texts.
 //!
 //! **This module never sends anything to an authority.**
 
+mod account;
 pub mod address;
 mod app;
 pub mod approval;
@@ -53,8 +54,10 @@ use storage::vault::Vault;
 use tokio::sync::Semaphore;
 
 use crate::messaging::router::Router;
+pub(crate) use account::NoticeTo;
 use app::AppNotices;
 pub(crate) use away::{AwayMailer, MissedMessages};
+pub(crate) use gather::{STRANGER_LOGINS, parse_login};
 use mail::Mailer;
 pub(crate) use mail::try_mail;
 use once::NoticeLedger;

@@ -33,7 +33,7 @@ const MAIL_PATIENCE: Duration = Duration::from_secs(20);
 impl NotifierInner {
     /// Sends a mail that is about no incident. If the server takes long to accept it, the result is unknown here, and
     /// the attempt continues.
-    async fn send_mail(self: &Arc<Self>, to: Address, draft: Draft) -> Result<SendOutcome, SendError> {
+    pub(super) async fn send_mail(self: &Arc<Self>, to: Address, draft: Draft) -> Result<SendOutcome, SendError> {
         let inner = self.clone();
         let sending = tokio::spawn(async move {
             let Some(mail) = &inner.mail else { return Err(SendError::permanent("there is no mail server")) };
@@ -141,7 +141,12 @@ impl NotifierInner {
     }
 
     /// A text for one user, in the user's language.
-    fn render_for(&self, user: &Reader, template: &str, texts: Vec<(&str, String)>) -> Result<Draft, String> {
+    pub(super) fn render_for(
+        &self,
+        user: &Reader,
+        template: &str,
+        texts: Vec<(&str, String)>,
+    ) -> Result<Draft, String> {
         let known = |text: String| if text.is_empty() { Variable::Unknown(text) } else { Variable::Text(text) };
         let mut variables: BTreeMap<_, _> =
             texts.into_iter().map(|(name, text)| (name.to_owned(), known(text))).collect();

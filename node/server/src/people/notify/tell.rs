@@ -10,7 +10,7 @@ use chat::ids::{AppId, ShardId, UserId};
 use chat::limits;
 use chat::state::{apps, query};
 use cluster::ShardView;
-use futures_util::{StreamExt, stream};
+use futures_util::{FutureExt, StreamExt, stream};
 use lettre::Address;
 use security::incident::{Draft, NoticeTexts};
 use security::playbook::{Context, PlaybookEffect, Verb};
@@ -43,19 +43,30 @@ enum NoticeRoute {
     App { app: AppId, user: UserId },
 }
 
+impl NoticeRoute {
+    fn channel(&self) -> &'static str {
+        match self {
+            Self::Mail(_) => "by mail",
+            Self::Webhook { .. } => "by webhook",
+            Self::App { .. } => "in the app",
+        }
+    }
+}
+
 /// Counts the results of a step's notices.
 #[derive(Debug, Default)]
 struct SendCounts {
-    sent: usize,
+    /// By channel.
+    sent: BTreeMap<&'static str, usize>,
     sent_before: usize,
     unknown: usize,
     failed: Vec<SendError>,
 }
 
 impl SendCounts {
-    fn count(&mut self, result: Result<SendOutcome, SendError>) {
+    fn count(&mut self, route: &NoticeRoute, result: Result<SendOutcome, SendError>) {
         match result {
-            Ok(SendOutcome::Sent) => self.sent += 1,
+            Ok(SendOutcome::Sent) => *self.sent.entry(route.channel()).or_default() += 1,
             Ok(SendOutcome::SentBefore) => self.sent_before += 1,
             Ok(SendOutcome::Unknown) => self.unknown += 1,
             Err(missed) => self.failed.push(missed),
@@ -63,15 +74,23 @@ impl SendCounts {
     }
 
     fn add(&mut self, other: Self) {
-        self.sent += other.sent;
+        other.sent.into_iter().for_each(|(channel, sent)| *self.sent.entry(channel).or_default() += sent);
         self.sent_before += other.sent_before;
         self.unknown += other.unknown;
         self.failed.extend(other.failed);
     }
 
+    fn has_reached_anybody(&self) -> bool {
+        !self.sent.is_empty() || self.sent_before + self.unknown > 0
+    }
+
     /// The step is done if no notice needs another attempt and at least one was sent.
     fn into_result(self) -> Result<StepResult, ActionError> {
-        let mut note = format!("{} notices were sent", self.sent);
+        let mut note = format!("{} notices were sent", self.sent.values().sum::<usize>());
+        if !self.sent.is_empty() {
+            let channels: Vec<String> = self.sent.iter().map(|(channel, sent)| format!("{sent} {channel}")).collect();
+            note.push_str(&format!(" ({})", channels.join(", ")));
+        }
         for (count, what) in [
             (self.sent_before, "were sent before"),
             (self.unknown, "may have been sent, and are not sent again"),
@@ -81,7 +100,7 @@ impl SendCounts {
                 note.push_str(&format!(", {count} {what}"));
             }
         }
-        let none_sent = self.sent + self.sent_before + self.unknown == 0;
+        let none_sent = !self.has_reached_anybody();
         let again = self.failed.iter().find(|missed| missed.retry);
         if let Some(missed) = again.or(self.failed.first()) {
             let more = if missed.retry { "; retrying for a day" } else { "" };
@@ -140,11 +159,12 @@ impl NotifierInner {
         draft: &Draft,
         routes: Vec<NoticeRoute>,
     ) -> SendCounts {
-        let sent: Vec<_> = routes.iter().map(|way| self.retry_until(notice, draft, way)).collect();
+        let sent: Vec<_> =
+            routes.iter().map(|way| self.retry_until(notice, draft, way).map(move |result| (way, result))).collect();
         let mut sent = stream::iter(sent).buffer_unordered(limits::NOTIFY_AT_ONCE);
         let mut tally = SendCounts::default();
-        while let Some(result) = sent.next().await {
-            tally.count(result);
+        while let Some((route, result)) = sent.next().await {
+            tally.count(route, result);
         }
         tally
     }
@@ -170,8 +190,7 @@ impl NotifierInner {
             routes.push(NoticeRoute::App { app: app.clone(), user: user.clone() });
         }
         let mut counts = self.send_all(notice, &draft, routes).await;
-        let reached = counts.sent + counts.sent_before + counts.unknown > 0;
-        if !reached && !channels.app && counts.failed.iter().all(|missed| !missed.retry) {
+        if !counts.has_reached_anybody() && !channels.app && counts.failed.iter().all(|missed| !missed.retry) {
             counts = self.send_all(notice, &draft, vec![NoticeRoute::App { app: app.clone(), user }]).await;
         }
         Ok(counts)
@@ -197,7 +216,7 @@ impl NotifierInner {
         Ok(Some(Reader { address, language }))
     }
 
-    /// Sends the notice in the app, and once to each app's backend, which may push it to all users.
+    /// Sends the notice in the app and by mail, and once to each app's backend, which may push it to all users.
     async fn notify_all_users(
         self: &Arc<Self>,
         notice: &IncidentNotice<'_>,
@@ -224,7 +243,8 @@ impl NotifierInner {
                 loop {
                     let app_id = app.clone();
                     let from = after.take();
-                    let read = move |view: &ShardView| readers(view, &app_id, from.as_ref());
+                    let texts = Texts::new(self.vault.clone());
+                    let read = move |view: &ShardView| readers(view, &texts, &app_id, from.as_ref());
                     let page = self.cluster.reading(ShardId(shard), read).await;
                     let page = page
                         .ok_or_else(|| read_error(&"this node does not have the shard"))?
@@ -232,8 +252,10 @@ impl NotifierInner {
                     let Some((last, _)) = page.last() else { break };
                     after = Some(last.clone());
                     let mut by_language: BTreeMap<Option<String>, Vec<NoticeRoute>> = BTreeMap::new();
-                    for (user, language) in page {
-                        by_language.entry(language).or_default().push(NoticeRoute::App { app: app.clone(), user });
+                    for (user, Reader { address, language }) in page {
+                        let routes = by_language.entry(language).or_default();
+                        routes.push(NoticeRoute::App { app: app.clone(), user });
+                        routes.extend(address.filter(|_| self.mail.is_some()).map(NoticeRoute::Mail));
                     }
                     // Each page has its own deadline: an announcement may have very many recipients.
                     let notice = IncidentNotice { deadline: Instant::now() + DEADLINE, ..*notice };
@@ -380,18 +402,22 @@ pub(super) fn language_of(view: &ShardView, app: &AppId, user: &UserId) -> Resul
     Ok(query::consent(view, app, user)?.agreed.map(|agreed| agreed.language))
 }
 
-/// The next users of the app, each with the language.
+/// The next users of the app.
 fn readers(
     view: &ShardView,
+    texts: &Texts,
     app: &AppId,
     after: Option<&UserId>,
-) -> Result<Vec<(UserId, Option<String>)>, StorageError> {
+) -> Result<Vec<(UserId, Reader)>, StorageError> {
     let page = apps::accounts(view, app, after, PAGE_SIZE)?;
-    let with_language = page.items.into_iter().map(|(user, _)| {
-        let language = language_of(view, app, &user)?;
-        Ok((user, language))
+    let read = page.items.into_iter().map(|(user, _)| {
+        let language = language_of(view, app, &user);
+        let sealed = query::mail_address(view, app, &user)?;
+        let address = sealed.and_then(|sealed| super::address::open(texts, app, &user, &sealed));
+        Ok((user, Reader { address, language: language? }))
     });
-    with_language.collect()
+    // Reads all users before an error is returned, so that missing records are requested together.
+    read.collect::<Vec<_>>().into_iter().collect()
 }
 
 /// A notice for one channel and recipient.

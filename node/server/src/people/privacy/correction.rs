@@ -35,6 +35,8 @@ pub struct CorrectableData {
 pub(crate) enum CorrectionError {
     #[error("{0}")]
     Invalid(String),
+    #[error("{0}")]
+    Forbidden(String),
     #[error("the request cannot be answered: {}", _0.name())]
     Refused(ErrorCode),
 }
@@ -68,12 +70,14 @@ impl PrivacyService {
         Ok(CorrectableData { name: self.profile(identity).await?.name, mail_address: address.unwrap_or_default() })
     }
 
-    /// Corrects the data, and answers the user's request with what was changed.
+    /// Corrects the data, and answers the user's request with what was changed. `vouches`: a directory's person may find
+    /// the account by the new address.
     pub(crate) async fn correct(
         &self,
         identity: &Identity,
         id: Uuid,
         mut correction: Correction,
+        vouches: bool,
     ) -> Result<FiledRequest, CorrectionError> {
         let request = self.request(identity, id).await?;
         let is_open = matches!(request.state(), RequestState::Verified | RequestState::Running);
@@ -109,7 +113,7 @@ impl PrivacyService {
             let sealed = address.as_ref().map(|address| address::seal(self.texts(), app, user, address)).transpose();
             let sealed = sealed.map_err(|_| ErrorCode::UserErased)?;
             self.change(identity, UserCommand::SetMailAddress { address: sealed }).await?;
-            if let Some(address) = address {
+            if let Some(address) = address.filter(|_| vouches) {
                 let accounts = AppAccounts { cluster: self.cluster(), texts: self.texts(), app };
                 Box::pin(accounts.vouch_if_named(user, address.as_ref())).await?;
             }

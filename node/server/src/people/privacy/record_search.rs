@@ -1,11 +1,14 @@
 //! Searches a node's audit logs by the subject of the records. Only matching records are opened.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::net::IpAddr;
 use std::path::Path;
 
 use chat::ids::{AppId, NodeId, UserId};
+use cluster::Cluster;
+use node_auth::Identity;
 use security::LoggedRecord;
+use security::consented::load_consent;
 use security::envelope::{Index, Indexed, RecordSkeleton};
 use security::journal;
 use security::record::SecurityEvent;
@@ -46,6 +49,21 @@ pub(crate) struct FoundRecord {
 pub(crate) fn person(entry: &mut LoggedRecord) -> Option<String> {
     let visit = entry.record.event.visit_mut()?;
     Some(format!("{}/{}", visit.app.as_ref()?, visit.user.as_ref()?))
+}
+
+/// Opens the fields that the users of these records have consented to, and still do.
+pub(crate) async fn open_for_staff(cluster: &Cluster, entries: &mut [LoggedRecord]) {
+    let mut consents = HashMap::new();
+    for event in entries.iter_mut().map(|entry| &mut entry.record.event) {
+        let Some((app, user)) = event.visit_mut().and_then(|visit| visit.app.clone().zip(visit.user.clone())) else {
+            continue;
+        };
+        let identity = Identity { app, user };
+        if !consents.contains_key(&identity) {
+            consents.insert(identity.clone(), load_consent(cluster, &identity).await);
+        }
+        event.open_consented(&consents[&identity], "(withdrawn)");
+    }
 }
 
 /// Removes the identity of the user from a record.
@@ -97,7 +115,7 @@ pub(super) struct NodeLogSearch<'a> {
 
 impl NodeLogSearch<'_> {
     /// Returns the newest matching records of all logs, unordered. Blocks on the disk.
-    pub(super) fn find(&self, query: &RecordsQuery, damage: &mut LogDamage) -> Result<Vec<FoundRecord>, ArchiveError> {
+    pub(super) fn find(&self, query: &RecordsQuery, damage: &mut LogDamage) -> Result<Vec<LoggedRecord>, ArchiveError> {
         let indexes = self.required_indexes(query);
         let mut found = Vec::new();
         for log in LogName::ALL.into_iter().filter(|log| query.log.is_none_or(|selected| selected == *log)) {
@@ -122,7 +140,7 @@ impl NodeLogSearch<'_> {
         query: &RecordsQuery,
         indexes: &[Index],
         damage: &mut LogDamage,
-    ) -> Result<Vec<FoundRecord>, ArchiveError> {
+    ) -> Result<Vec<LoggedRecord>, ArchiveError> {
         let directory = LogDirectory::of_node(self.dir, log.as_str())?;
         let origin = audit::origin(self.cluster, self.node, log);
         let mut found = Vec::new();
@@ -140,9 +158,7 @@ impl NodeLogSearch<'_> {
                 }
                 newest.push_back(record);
             }
-            let open = |record: &AuditRecord| {
-                journal::open_record(log, &origin, record, self.vault).map(|it| to_found_record(it, query))
-            };
+            let open = |record: &AuditRecord| journal::open_record(log, &origin, record, self.vault);
             found.extend(newest.iter().rev().filter_map(open));
             if found.len() >= query.limit || last_ms < query.since_ms {
                 break;
@@ -158,7 +174,7 @@ fn is_about(record: &AuditRecord, indexes: &[Index]) -> bool {
     indexes.is_empty() || RecordSkeleton::decode(facts).is_ok_and(matches)
 }
 
-fn to_found_record(mut entry: LoggedRecord, query: &RecordsQuery) -> FoundRecord {
+pub(super) fn to_found_record(mut entry: LoggedRecord, query: &RecordsQuery) -> FoundRecord {
     let person = person(&mut entry).filter(|_| query.opened);
     if !query.opened {
         redact(&mut entry);

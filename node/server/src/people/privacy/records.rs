@@ -10,7 +10,6 @@ use std::time::Duration;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, NodeId, UserId};
 use chat::limits;
-use chat::privacy::FieldGroup;
 use cluster::Cluster;
 use cluster::pending_calls::Questions;
 use futures_util::future::join_all;
@@ -20,9 +19,8 @@ use node_control::privacy::{Instruction, Instructions};
 use security::consented::{Consented, load_consent};
 use security::copies::LogKeeper;
 use security::envelope::{Index, Indexed, RecordSkeleton};
-use security::features::group_of;
 use security::journal;
-use security::record::{ACT_OBJECT, SecurityEvent};
+use security::lifecycle::RecordLifecycle;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use storage::ClusterKey;
@@ -35,16 +33,13 @@ use storage::vault::Vault;
 use tokio::sync::Semaphore;
 
 use super::instructions;
-use super::record_search::{FoundRecord, NodeLogSearch, RecordsQuery};
+use super::record_search::{FoundRecord, NodeLogSearch, RecordsQuery, open_for_staff, to_found_record};
 use crate::peers::Topic;
-
-/// Logs with the actions of users. Findings of rules are only for the security staff.
-const LOGS: [LogName; 2] = [LogName::Login, LogName::Usage];
 
 /// Maximum number of records that a node returns for one search, so that they fit into a message.
 pub(crate) const RECORDS_FOUND: usize = 500;
 
-/// A position in a node's logs. `log` is an index of `LOGS`.
+/// A position in a node's logs. `log` is an index of [`RecordLifecycle::IN_COPY`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RecordCursor {
     log: u8,
@@ -397,11 +392,16 @@ async fn search_logs(
     mut query: RecordsQuery,
 ) -> Option<LogReading<Vec<FoundRecord>>> {
     query.limit = query.limit.min(RECORDS_FOUND);
-    read_logs(logs, cluster, move |logs, source, damage| {
+    let wanted = query.clone();
+    let reading = read_logs(logs, cluster, move |logs, source, damage| {
         let NodeLogs { dir, vault, index, .. } = logs;
-        NodeLogSearch { dir, vault, index, cluster: &source.cluster, node: source.node }.find(&query, damage)
-    })
-    .await
+        NodeLogSearch { dir, vault, index, cluster: &source.cluster, node: source.node }.find(&wanted, damage)
+    });
+    let LogReading { mut found, gaps } = reading.await?;
+    if query.opened {
+        open_for_staff(cluster, &mut found).await;
+    }
+    Some(LogReading { found: found.into_iter().map(|entry| to_found_record(entry, &query)).collect(), gaps })
 }
 
 async fn read_instructions(logs: Arc<NodeLogs>, cluster: &Cluster, app: AppId) -> Option<LogReading<Vec<Instruction>>> {
@@ -466,7 +466,9 @@ impl NodeLogs {
         let index = Index { of: Indexed::User, value };
         let mut page = RecordsPage::default();
         let mut bytes = 0;
-        for (number, log) in (0..).zip(LOGS).filter(|(number, _)| *number >= after.log) {
+        for (number, log) in
+            (0..).zip(RecordLifecycle::IN_COPY.map(RecordLifecycle::log)).filter(|(number, _)| *number >= after.log)
+        {
             let from = if number == after.log { after.sequence } else { 0 };
             let directory = LogDirectory::of_node(&self.dir, log.as_str())?;
             let origin = audit::origin(&source.cluster, source.node, log);
@@ -508,16 +510,6 @@ fn is_about(record: &AuditRecord, index: &Index) -> bool {
 
 /// Returns a record as JSON, opened with the user's keys.
 fn to_json(mut entry: security::LoggedRecord, consented: &Consented) -> String {
-    let open = |group, field: &str, value: &str| consented.open(group, field, value).unwrap_or_default();
-    if let SecurityEvent::Act { object, .. } = &mut entry.record.event {
-        *object = open(FieldGroup::C8, ACT_OBJECT, object);
-    }
-    if let Some(device) = entry.record.event.visit_mut().and_then(|visit| visit.device.as_mut()) {
-        device.features.retain_mut(|feature| {
-            let group = group_of(&feature.name).unwrap_or(FieldGroup::C0);
-            feature.value = open(group, &feature.name, &feature.value);
-            !feature.value.is_empty()
-        });
-    }
+    entry.record.event.open_consented(consented, "");
     serde_json::to_value(&entry).unwrap_or(Value::Null).to_string()
 }

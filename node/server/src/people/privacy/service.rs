@@ -11,16 +11,17 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::privacy::{ConsentChange, FieldGroups, RequestState, Right, RightCommand};
 use chat::sealed::SealedText;
-use chat::state::query;
 use chat::state::record::{Policies, RequestDue, RightRequest};
+use chat::state::{apps, query};
 use chat::wire::privacy::{ConsentState, RightItem};
 use chat::{level, limits};
 use cluster::outcome::{code_of, propose_for};
 use cluster::{Cluster, ShardView};
 use futures_util::future::join_all;
 use node_auth::Identity;
+use node_auth::devices::last_revocation_ms;
 use node_base::access_seal::access_nonce;
-use node_base::clock::unix_ms;
+use node_base::clock::{past_ms, unix_ms};
 use node_control::privacy::Instructions;
 use node_control::receipts::Receipts;
 use storage::{StorageError, TextKind, Texts};
@@ -204,12 +205,27 @@ impl PrivacyService {
         if request.right != Right::Access || !self.has_lasting_links() || self.is_paused(identity) {
             return Ok(None);
         }
-        let valid = request.link.filter(|link| link.until_ms > unix_ms());
+        let ended_ms = self.links_ended_ms(identity).await?;
+        let valid = request.link.filter(|link| link.until_ms > ended_ms);
         match valid {
             Some(link) => Ok(Some((self.link(identity, id, &link.secret), link.until_ms))),
             None if request.is_waiting_copy() => self.new_link(identity, id).await.map(Some),
             None => Ok(None),
         }
+    }
+
+    /// Links that last until this time or less have expired, or are older than a revocation of the user's logins.
+    async fn links_ended_ms(&self, identity: &Identity) -> Result<u64, ErrorCode> {
+        let revoked_ms =
+            self.read_home(identity, |home| last_revocation_ms(home, &identity.app, &identity.user)).await?;
+        Ok(unix_ms().max(past_ms(revoked_ms) + limits::ARCHIVE_LINK_MS))
+    }
+
+    /// True while the user cannot log in. An account that is being erased still gets its copy.
+    async fn is_kept_out(&self, identity: &Identity) -> Result<bool, ErrorCode> {
+        let Identity { app, user } = identity;
+        let is_locked = self.containments.keeps_out(identity);
+        Ok(is_locked || self.read_home(identity, |home| apps::is_deactivated(home, app, user)).await?)
     }
 
     /// True if every node can show a link again. Older releases keep only a hash of it.
@@ -351,14 +367,15 @@ impl PrivacyService {
             request => request?,
         };
         let was_delivered = request.state() == RequestState::Delivered;
-        let link = request.link.filter(|link| link.until_ms > unix_ms());
+        let ended_ms = self.links_ended_ms(&identity).await?;
+        let link = request.link.filter(|link| link.until_ms > ended_ms);
         let is_valid = link.is_some_and(|link| {
             let expected = self.receipts.link_secret(&identity, id, &access_nonce(&self.cluster, &link.secret));
             let is_hashed = verify_slices_are_equal(&link.secret, &hash(&secret)).is_ok();
             is_hashed || verify_slices_are_equal(expected.as_bytes(), secret.as_bytes()).is_ok()
         });
         match is_valid && !self.texts.is_erased(&identity.app, &identity.user) {
-            true if self.is_paused(&identity) => Err(ErrorCode::ExportsPaused),
+            true if self.is_paused(&identity) || self.is_kept_out(&identity).await? => Err(ErrorCode::ExportsPaused),
             true => Ok(OpenedLink { identity, id, was_delivered }),
             false => Err(ErrorCode::NoSuchResource),
         }

@@ -50,6 +50,10 @@ function mailAddress(visit, { mail_address: now, may_change_mail_address: isOwn 
     visit.confirmed(async (auth) => {
       const address = field.value.trim() || undefined;
       await visit.ask({ type: "set_mail_address", address, auth });
+      const stored = (await visit.ask({ type: "get_account" })).mail_address;
+      if (address && stored?.toLowerCase() !== address.toLowerCase()) {
+        return t("Open the link that we have sent there. The address counts from then on.");
+      }
       return t(address ? "Saved. Notices about your account go there." : "Saved. You get no more mail.");
     });
   return form(save, t("Save the address"), make("label", {}, t("My mail address"), field));

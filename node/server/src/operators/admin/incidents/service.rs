@@ -216,11 +216,15 @@ impl IncidentService {
         let subjects = new.subjects.max(new.users.len() as u64);
         let correlation = *new.id.as_bytes();
         let rule = MANUAL_RULE.to_owned();
+        let playbook = new.playbook.as_deref().map(|id| self.declarable(id)).transpose()?;
         let alert = manual_alert(new);
         let at_ms = alert.at_ms;
         let detail = self.words.seal(&IncidentText::Alert(Box::new(alert)));
         let alarm = Alarm { correlation, rule, category, level, at_ms, subjects, drill, detail };
-        let (incident, new) = self.propose(0, IncidentCommand::Raise { alarm }).await?;
+        let (incident, new) = self.propose(0, IncidentCommand::Raise { alarm: alarm.clone() }).await?;
+        if let Some(rule) = playbook {
+            self.propose(0, IncidentCommand::Raise { alarm: Alarm { rule, ..alarm } }).await?;
+        }
         let to = Stage::Declared;
         let by = caller.initiator();
         let evidence = Vec::new();
@@ -232,6 +236,13 @@ impl IncidentService {
         // The coordinator has declared the incident in between. The reason is added to its history anyway.
         let evidence = Vec::new();
         self.change(incident, IncidentCommand::Note { incident, by, text: reason, evidence }).await
+    }
+
+    fn declarable(&self, id: &str) -> Result<String, OperatorRefusal> {
+        let all = self.security.tables().playbooks.iter().filter(|playbook| playbook.can_be_declared());
+        let all: Vec<&str> = all.map(|playbook| playbook.id.as_str()).collect();
+        let found = all.contains(&id).then(|| id.to_owned());
+        found.ok_or_else(|| OperatorRefusal::invalid(format!("playbook: expected one of {}", all.join(", "))))
     }
 
     pub(super) async fn answer(

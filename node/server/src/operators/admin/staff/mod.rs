@@ -15,7 +15,7 @@ use std::sync::Arc;
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::middleware::Next;
-use actix_web::{Error, HttpMessage, web};
+use actix_web::{Error, HttpMessage, HttpRequest, web};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId};
 use chat::incident::Initiator;
@@ -25,11 +25,13 @@ use node_base::clock::unix_ms;
 use node_base::net::http::{AddressSlot, bearer};
 use node_base::operator_error::OperatorRefusal;
 use node_control::endpoints::EndpointName;
+use security::Visitor;
 use security::record::secret_hash;
 
 use super::console::session_token;
 use super::server::{AdminShared, refusal_response, unauthorized};
-use crate::clients::server_api::StaffName;
+use crate::people::access::StaffActor;
+use crate::providers::visitor_of;
 use accounts::StaffLookup;
 pub use accounts::StaffService;
 pub(super) use pass::factor_response;
@@ -81,8 +83,17 @@ impl AdminCaller {
         &self.by
     }
 
-    pub(crate) fn staff_name(&self) -> StaffName<'_> {
-        StaffName { account: &self.name, in_audit_log: &self.by }
+    /// The caller in a request about this app.
+    pub(crate) fn in_app(&self, app: &AppId, request: &HttpRequest) -> StaffActor {
+        let Visitor { ip, port, user_agent, .. } = visitor_of(request);
+        StaffActor {
+            name: self.name.clone(),
+            by: self.by.clone(),
+            from: (ip, port),
+            user_agent,
+            reads_messages: self.is_allowed(&[StaffRole::AppAdmin], Some(app)),
+            resets_passwords: self.has_one_of(&[StaffRole::Security]),
+        }
     }
 
     /// The author for the history of incidents.

@@ -17,6 +17,7 @@ mod own_events;
 mod parts;
 mod pictures;
 mod reading;
+mod reports;
 mod steps;
 mod tables;
 mod votes;

@@ -56,6 +56,8 @@ pub(super) async fn write_part(
             summary.chapters = messages(archives, order, archive, &mut summary.tables).await?;
             let votes = fresh_lines(archives, &order.identity, super::votes::votes).await?;
             add_if_any("votes", "Votes in polls", &votes, order, archive, summary).await?;
+            let reports = fresh_lines(archives, &order.identity, super::reports::reports).await?;
+            add_if_any("reports", "Reports of messages", &reports, order, archive, summary).await?;
             let calls = blocking(archives, &order.identity, super::calls::calls).await?;
             return add_if_any("calls", "Calls", &calls, order, archive, summary).await;
         }

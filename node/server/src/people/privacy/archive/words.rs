@@ -70,7 +70,7 @@ const CHINESE: &[(&str, &str)] = &[
         "提及、隐藏的已读回执以及仅对自己删除的消息的位置。",
     ),
     ("Groups' lists of bans, mutes, invites and requests to join.", "群组的封禁、禁言、邀请和入群申请列表。"),
-    ("Reports, and messages that wait for a moderator.", "举报，以及等待审核的消息。"),
+    ("Messages that wait for a moderator, and the reports of others.", "等待审核的消息，以及他人提交的举报。"),
     ("Choices in secret polls, which only the poll shows to the voter.", "匿名投票中的选择，仅在投票中向投票人显示。"),
     ("Previews of pictures, and files that no message shows now.", "图片的缩略图，以及当前没有消息显示的文件。"),
     ("Older states of this data in backups.", "备份中这些数据的较早状态。"),
@@ -153,6 +153,7 @@ const CHINESE: &[(&str, &str)] = &[
     ("Scheduled messages and reminders", "定时消息与提醒"),
     ("Kept by a legal hold", "因法律保全而保留的内容"),
     ("Votes in polls", "投票记录"),
+    ("Reports of messages", "提交的举报"),
     ("Who looked at the data", "谁查看过数据"),
     // Names of columns.
     ("Account since", "注册时间"),
@@ -300,6 +301,7 @@ const CHINESE: &[(&str, &str)] = &[
     ("the state of an erasure was read", "查看了注销状态"),
     ("a backend read the account", "后端读取了账号"),
     ("messages were sent to a backend", "消息已发送给后端"),
+    ("a way into the account was changed", "账号的登录方式已被更改"),
     ("the data was shown to staff", "数据已向工作人员显示"),
     ("the data was searched", "搜索了数据"),
 ];

@@ -6,17 +6,20 @@ use actix::Arbiter;
 use node_base::apps::quota;
 use security::response::words::IncidentSealer;
 use security::response::{self, ActionDispatcher, DetectionReceiver, Mutes, ResponseParts, SecurityService};
+use storage::WordSealer;
 use storage::audit::BlindIndex;
 
 use super::{Replicas, SharedParts};
 use crate::operators::admin::IncidentService;
 use crate::peers::Topic;
+use crate::people::access::{AccessParts, AccountAccess, ChangeLimiter};
 use crate::people::actions::ActionRunner;
 use crate::people::actions::questions::LoginQuestions;
 
 pub(crate) struct ResponseServices {
     pub(crate) incidents: IncidentService,
     pub(crate) login_questions: LoginQuestions,
+    pub(crate) access: AccountAccess,
     pub(crate) mutes: Mutes,
 }
 
@@ -36,9 +39,22 @@ pub(super) fn start(shared: SharedParts<'_>, detections: DetectionReceiver) -> R
         colleagues.clone(),
         notifier.clone(),
     );
-    let runner = ActionRunner::new(cluster.clone(), colleagues);
-    let login_questions =
-        LoginQuestions::new(cluster.clone(), texts.clone(), replicas.detector.clone(), notifier.clone());
+    let access = AccountAccess::from(AccessParts {
+        cluster: cluster.clone(),
+        texts: texts.clone(),
+        security: security.clone(),
+        detector: replicas.detector.clone(),
+        notifier: notifier.clone(),
+        containments: replicas.containments.clone(),
+        records: replicas.records.clone(),
+        user_search: replicas.user_search.clone(),
+        sealer: WordSealer::new(&stored.keys.cluster),
+        page_url: config.page_url(),
+        guards_accounts: config.admin.guard_accounts,
+        address_changes: ChangeLimiter::default(),
+    });
+    let runner = ActionRunner::new(cluster.clone(), colleagues, access.clone());
+    let login_questions = LoginQuestions::new(cluster.clone(), texts.clone(), notifier.clone(), access.clone());
     let response = ResponseParts {
         cluster: cluster.clone(),
         detector: replicas.detector.clone(),
@@ -55,5 +71,5 @@ pub(super) fn start(shared: SharedParts<'_>, detections: DetectionReceiver) -> R
         ask_user: Arc::new(login_questions.clone()),
     };
     Arbiter::new().spawn_fn(move || response::start(response));
-    ResponseServices { incidents, login_questions, mutes }
+    ResponseServices { incidents, login_questions, access, mutes }
 }

@@ -92,6 +92,7 @@ export const ofOfficers = {
   "Reset the password": "重置密码",
   "Send the link by mail, too": "同时用邮件发送链接",
   "Whom do you mean? Enter the id: {people}": "您指的是谁？请输入标识：{people}",
+  "The link was sent by mail.": "链接已通过邮件发送。",
   "The first password. It is shown this once, and good until {time}:": "初始密码仅显示这一次，有效期至 {time}：",
   "The person can log in again.": "此人可以重新登录。",
   "The person cannot log in any more, and every session ends. Messages and groups stay.":

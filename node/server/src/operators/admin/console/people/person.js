@@ -54,7 +54,11 @@ function reset({ at, app, user }, account) {
       make("p", null, t("Every session ends. The person gets a first password, and has to choose a new one with it.")),
       byMail,
     ],
-    (result) => shown.replaceChildren(firstPassword(result)),
+    // Staff who may not read messages gets no password.
+    (result) =>
+      shown.replaceChildren(
+        result.password ? firstPassword(result) : make("p", null, result.mail_problem ?? t("The link was sent by mail.")),
+      ),
   );
   return fold(t("Reset the password"), form, shown);
 }

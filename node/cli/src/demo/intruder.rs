@@ -1,0 +1,147 @@
+//! A client that guesses the passwords of the sample users, and what the cluster does about it.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::{Duration, Instant};
+
+use campanile_client::{Client, ClientOptions, ConnectError, Events, Tls};
+use chat::ids::{DeviceId, NodeId, UserId};
+use chat::incident::StepStatus;
+use chat::wire::Credentials;
+use node_control::client::AdminClient;
+use node_control::incidents::{IncidentInfo, IncidentView, StepInfo};
+use node_control::local::LocalCluster;
+use security::playbook::Verb;
+use security::playbook::file::ResponsePhase;
+use tokio::net::{TcpListener, TcpSocket};
+use tokio::task::JoinSet;
+
+use super::people::{self, AnyError, DemoUser, main_app};
+
+/// The shipped rule needs 20 names, of which less than a twentieth let the client in.
+const NAMES: usize = 24;
+const RESPONSE: Duration = Duration::from_secs(30);
+const PATIENCE: Duration = Duration::from_secs(2);
+const POLL: Duration = Duration::from_millis(100);
+
+/// It comes from a loopback address of its own, so that a block of it leaves the open tabs alone.
+struct DemoIntruder {
+    url: String,
+    tls: Tls,
+    device: DeviceId,
+    /// Stops the forwarding when it is dropped.
+    _forwarder: JoinSet<()>,
+}
+
+impl DemoIntruder {
+    async fn new(cluster: &LocalCluster, node: NodeId, from: Ipv4Addr) -> Result<Self, AnyError> {
+        let to = cluster.config(node)?.client.listen;
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
+        let url = cluster.client_url(node)?.replace(&to.to_string(), &listener.local_addr()?.to_string());
+        let mut forwarder = JoinSet::new();
+        forwarder.spawn(async move {
+            let mut connections = JoinSet::new();
+            while let Ok((mut client, _)) = listener.accept().await {
+                connections.spawn(async move {
+                    let socket = TcpSocket::new_v4()?;
+                    socket.bind(SocketAddr::from((from, 0)))?;
+                    tokio::io::copy_bidirectional(&mut client, &mut socket.connect(to).await?).await
+                });
+            }
+        });
+        let device = DeviceId::new(format!("intruder-{}", uuid::Uuid::new_v4().simple()))?;
+        Ok(Self { url, tls: Tls::from_ca_pem(cluster.ca_pem())?, device, _forwarder: forwarder })
+    }
+
+    async fn log_in(&self, user: &UserId, password: &str) -> Result<(Client, Events), ConnectError> {
+        let guess = Credentials::Password { app: main_app(), user: user.clone(), password: password.to_owned() };
+        let mut options = ClientOptions::new(vec![self.url.clone()], self.tls.clone(), guess, self.device.clone());
+        options.connect_timeout = PATIENCE;
+        options.request_timeout = PATIENCE;
+        Client::connect(options).await
+    }
+
+    /// Tries the other sample users, and common names. The guesses are too short for passwords, which spares their hashing.
+    async fn guess(&self, victim: &DemoUser) -> Result<(), AnyError> {
+        let samples = people::samples(NAMES).into_iter().map(|sample| Ok(sample.user));
+        let names = samples.chain((1..).map(|number| UserId::new(format!("user{number}")))).take(NAMES);
+        for (number, name) in names.enumerate() {
+            let name = name?;
+            if name != victim.user
+                && let Err(ConnectError::Unreachable { .. }) = self.log_in(&name, &format!("abc{number}")).await
+            {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Runs the attack with this number against a node, and returns a report.
+pub(super) async fn attack(cluster: &LocalCluster, node: NodeId, number: u8) -> Result<String, AnyError> {
+    let from = Ipv4Addr::new(127, 0, 66, number);
+    let intruder = DemoIntruder::new(cluster, node, from).await?;
+    let victim = people::samples(people::TEAM).pop().ok_or("there are no sample users")?;
+    let name = &victim.user;
+    let inside = intruder.log_in(name, &victim.password).await.ok();
+    intruder.guess(&victim).await?;
+    let view = wait_for_response(&cluster.admin(node)?, from).await?;
+
+    let hit = if inside.is_some() { format!("{name}'s password fits") } else { "no password fits".to_owned() };
+    let mut lines = vec![format!("{from} tries passwords on {NAMES} names; {hit}")];
+    let IncidentInfo { id, rule, title, .. } = &view.incident;
+    lines.push(format!("rule {rule}: {title}"));
+    lines.push(format!("incident {id} is open, and its playbook has run:"));
+    lines.extend(containing_steps(&view).filter_map(step_line));
+    if let Some((session, _events)) = inside {
+        let is_inside = session.find_people("a", None).await.is_ok();
+        lines.push(format!("the intruder's session as {name} {}", if is_inside { "goes on" } else { "has ended" }));
+    }
+    let is_refused = intruder.log_in(name, &victim.password).await.is_err();
+    lines.push(format!("its next try, with {name}'s password, is {}", if is_refused { "refused" } else { "accepted" }));
+    lines.push(format!("console: {}/#/incidents/{id}", cluster.admin_url(node)?));
+    lines.push("next: k kills a node · q quits".to_owned());
+    Ok(lines.join("\n").replace('\n', "\n  "))
+}
+
+fn containing_steps(view: &IncidentView) -> impl Iterator<Item = &StepInfo> {
+    view.runs.iter().flat_map(|run| &run.steps).filter(|step| step.phase == Some(ResponsePhase::Contain))
+}
+
+fn step_line(step: &StepInfo) -> Option<String> {
+    let what = match step.verb? {
+        Verb::NetChallenge => "logins from the address need a known device",
+        Verb::NetThrottle => "the address is slowed",
+        Verb::NetBlock => "the address is blocked",
+        Verb::SessionKill => "who got in before the alarm is put out",
+        Verb::PasswordForceReset => "the guessed password becomes void",
+        other => other.name(),
+    };
+    match step.status {
+        StepStatus::Done => Some(format!("  done: {what}")),
+        StepStatus::Asking => Some(format!("  waits for your approval in the console: {what}")),
+        StepStatus::Skipped(_) | StepStatus::Undoing | StepStatus::Undone | StepStatus::UndoFailed => None,
+        StepStatus::Waiting | StepStatus::Running | StepStatus::Failed => Some(format!("  not done: {what}")),
+    }
+}
+
+/// Returns the address's incident once its playbook has done all that needs no person, or after too long a time.
+async fn wait_for_response(admin: &AdminClient, from: Ipv4Addr) -> Result<IncidentView, AnyError> {
+    let deadline = Instant::now() + RESPONSE;
+    loop {
+        let open: Vec<IncidentInfo> = admin.get("/v1/incidents").await?;
+        let is_late = Instant::now() >= deadline;
+        let names_it = |incident: &&IncidentInfo| {
+            incident.addresses.iter().any(|named| named.split('/').next() == Some(&from.to_string()))
+        };
+        if let Some(incident) = open.iter().find(names_it) {
+            let view: IncidentView = admin.get(&format!("/v1/incidents/{}", incident.id)).await?;
+            let is_busy = |step: &StepInfo| matches!(step.status, StepStatus::Waiting | StepStatus::Running);
+            if is_late || !view.runs.is_empty() && !containing_steps(&view).any(is_busy) {
+                return Ok(view);
+            }
+        } else if is_late {
+            return Err("no incident was opened".into());
+        }
+        tokio::time::sleep(POLL).await;
+    }
+}
