@@ -23,6 +23,7 @@ use uuid::Uuid;
 use crate::cluster::certificates::certify;
 
 const PASSWORD: &str = "correct horse";
+const READER: &str = "age1snvutea4dgr6zfsva88wnpu0dpczjzjyz6xeyu0722uf7mk4dapq80hagt";
 /// More than any lowered threshold.
 const MANY: u8 = 5;
 const CARRIER: Ipv4Addr = Ipv4Addr::new(127, 0, 9, 1);
@@ -236,7 +237,7 @@ impl RuleScene {
 
         let pia = Operator::hired(&self.stage, "pia", "privacy", 1).await?;
         let sam = Operator::hired(&self.stage, "sam", "security", 1).await?;
-        pia.does(&["export", "ask", "--reason", "We move on"]).await?;
+        pia.does(&["export", "ask", "--reason", "We move on", "--for-reader", READER]).await?;
         sam.does(&["export", "agree", "1"]).await?;
         pia.does(&["export", "fetch", "1", "--to", &self.stage.cluster.dir().join("export").display().to_string()])
             .await?;

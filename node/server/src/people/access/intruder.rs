@@ -8,12 +8,12 @@ use chat::ids::{DeviceId, ShardId};
 use chat::limits;
 use chat::login::LoginCommand;
 use chat::state::record::Device;
-use chat::state::{apps, containment, factors, query};
+use chat::state::{apps, containment, factors, query, reset_links};
 use cluster::ShardView;
 use cluster::outcome::propose;
 use futures_util::future::join_all;
+use node_auth::Identity;
 use node_auth::ways_in::{AccessLoss, Remedy};
-use node_auth::{Identity, new_password};
 use node_base::clock::unix_ms;
 use node_base::fresh_read::read_fresh;
 use security::Visitor;
@@ -206,8 +206,10 @@ impl AccountAccess {
         let undo_from_ms = unix_ms().saturating_sub(UNDO_MS);
         let is_recent = |at_ms| (undo_from_ms..of.since_ms).contains(&at_ms);
         let is_settled = !history.leading_to(identity, current.as_deref()).iter().any(|change| is_recent(change.at_ms));
-        let by_link =
-            rules.password_reset && is_settled && new_password::may_get_reset_link(&self.0.cluster, identity).await?;
+        // The stranger may have just asked for a link.
+        let after_pause_ms = unix_ms() + limits::RESET_LINK_PAUSE_MS;
+        let may_ask = |home: &ShardView| reset_links::may_add(home, &identity.app, &identity.user, after_pause_ms);
+        let by_link = rules.password_reset && is_settled && self.read_home(identity, may_ask).await?;
         let flag = |is_true: bool| if is_true { "yes".to_owned() } else { String::new() };
         let texts = vec![
             ("by_link", flag(by_link)),

@@ -84,7 +84,7 @@ impl AccountAccess {
         };
         let (has_conversations, is_used) = self.read_home(identity, read).await?;
         // Before the change, so that it goes to the former address. A newcomer's first password is no news.
-        let texts = vec![("way", what.name().to_owned()), ("by", actor.by.to_string())];
+        let texts = vec![("way", what.name().to_owned()), ("by", actor.name.to_string())];
         let notice = match is_used && what != Takeover::MailedPassword {
             true => {
                 Some(Box::pin(self.0.notifier.prepare(identity, NoticeTo::MailboxOrApp, "staff_change", texts)).await?)

@@ -87,7 +87,7 @@ async fn cause(town: &MailTown, loss: AccessLoss, user: &str, thief: &AccountThi
         AccessLoss::Deactivation => {
             town.backend.done("POST", &format!("/v1/users/{user}/deactivate"), None).await.map(drop)
         }
-        AccessLoss::Erasure => town.run(&["user", "erase", user, "--yes"]).await.map(drop),
+        AccessLoss::Erasure => town.erase(user).await,
     }
 }
 
@@ -101,17 +101,27 @@ async fn lift(town: &MailTown, loss: AccessLoss, user: &str) -> Result<bool> {
     Ok(true)
 }
 
-/// Returns the cells of one column that are not as the list says.
-async fn wrong_cells(town: &MailTown, loss: AccessLoss) -> Result<Vec<String>> {
+/// Returns the user of a loss, the thief in the account, and the address from which he came.
+async fn robbed(town: &MailTown, loss: AccessLoss) -> Result<(String, AccountThief, Ipv4Addr)> {
     let user = format!("{loss:?}").to_lowercase();
     let addresses = [1, 2].map(|net| Ipv4Addr::new(127, 0, net, 1 + loss as u8));
     town.add(&user).await?;
     town.come(Ipv4Addr::LOCALHOST, OWN_DEVICE, &password(&user, PASSWORD)).await?;
-    let mut thief = Box::pin(AccountThief::break_in(town, &user, addresses)).await?;
-    let before = thief.ways(town).await?;
-    ensure!(before == WayIn::ALL, "he has only {before:?}");
+    let thief = Box::pin(AccountThief::break_in(town, &user, addresses)).await?;
+    Ok((user, thief, addresses[0]))
+}
 
-    cause(town, loss, &user, &thief, addresses[0]).await?;
+/// Returns the cells of one column that are not as the list says.
+async fn wrong_cells(town: &MailTown, loss: AccessLoss) -> Result<Vec<String>> {
+    let (user, mut thief, from) = robbed(town, loss).await?;
+    thief.get_reset_link(town).await?;
+    // No try uses a way up.
+    for _ in 0..2 {
+        let before = thief.ways(town).await?;
+        ensure!(before == WayIn::ALL, "he has only {before:?}");
+    }
+
+    cause(town, loss, &user, &thief, from).await?;
     until("his session has ended", async || Ok(request(&mut thief.session, json!({"type": "devices"})).await.is_err()))
         .await?;
     let during = thief.ways(town).await?;
@@ -122,15 +132,21 @@ async fn wrong_cells(town: &MailTown, loss: AccessLoss) -> Result<Vec<String>> {
         (false, false) => WayFate::Ends,
     };
     let wrong = WayIn::ALL.into_iter().filter(|way| found(*way) != way.after(loss));
-    let wrong = wrong.map(|way| format!("{way:?} after {loss:?}: {:?}", found(way))).collect();
+    Ok(wrong.map(|way| format!("{way:?} after {loss:?}: {:?}", found(way))).collect())
+}
 
-    if matches!(loss, AccessLoss::Response | AccessLoss::Denial) {
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_owner_gets_back_in_by_a_link_to_her_own_address() -> Result<()> {
+    let town = MailTown::open().await?;
+    for loss in [AccessLoss::Response, AccessLoss::Denial] {
+        let (user, thief, from) = robbed(&town, loss).await?;
+        cause(&town, loss, &user, &thief, from).await?;
         let secret = town.forget_password(&user, &format!("{user}@home.example")).await?;
         assert_eq!(town.use_reset_link(&user, &secret, NEW).await?, "");
         let (_, hello) = town.come(Ipv4Addr::LOCALHOST, OWN_DEVICE, &password(&user, NEW)).await?;
-        ensure!(hello["type"] == "hello", "the owner is back: {hello}");
+        ensure!(hello["type"] == "hello", "{loss:?}: {hello}");
     }
-    Ok(wrong)
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -148,7 +164,7 @@ async fn each_way_in_ends_waits_or_stays_as_the_list_says() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn after_an_erasure_no_log_has_her_address_or_her_browser() -> Result<()> {
+async fn after_an_erasure_no_log_has_her_addresses() -> Result<()> {
     const FROM: Ipv4Addr = Ipv4Addr::new(127, 0, 9, 9);
     let mut town = MailTown::open().await?;
     town.add("wren").await?;
@@ -166,13 +182,17 @@ async fn after_an_erasure_no_log_has_her_address_or_her_browser() -> Result<()> 
 
     let admin = town.stage.cluster.admin(1)?;
     let traces = async || {
-        let records: Value = admin.get("/v1/security/log?limit=1000&reason=tests").await?;
-        let all = records.to_string();
-        anyhow::Ok(["127.0.9.9", "wren@"].map(|trace| all.contains(trace)))
+        let records: Vec<Value> = admin.get("/v1/security/log?limit=1000&reason=tests").await?;
+        let is_hers = |record: &String| record.contains("127.0.9.9") || record.contains("wren@");
+        anyhow::Ok(records.iter().map(Value::to_string).filter(is_hers).collect::<String>())
     };
-    until("the logs have it", async || Ok(traces().await? == [true; 2])).await?;
-    town.run(&["user", "erase", "wren", "--yes"]).await?;
-    until("no log has it", async || Ok(traces().await? == [false; 2])).await
+    until("the logs have it", async || Ok(traces().await?.contains("prepare_factor"))).await?;
+    town.erase("wren").await?;
+    until("the node has destroyed her key", async || Ok(traces().await?.is_empty())).await?;
+    // The first answer is from the node's memory, and this one from its files.
+    let stored = admin.get::<Value>("/v1/security/records?reason=tests&limit=1000").await?.to_string();
+    ensure!(stored.contains("user.erase") && !stored.contains("127.0.9.9") && !stored.contains("wren@"), "{stored}");
+    Ok(())
 }
 
 #[test]

@@ -37,7 +37,7 @@ impl AccountThief {
         let (mut session, hello) = town.come(first, DEVICE, &auth).await?;
         let address = format!("{user}@thief.example");
         succeed(&mut session, json!({"type": "set_mail_address", "address": address, "auth": auth})).await?;
-        anyhow::ensure!(town.address_of(user).await? != address, "an address counts once it is confirmed");
+        anyhow::ensure!(!town.has_thiefs_address(user).await?, "an address counts once it is confirmed");
         town.follow_address_link(&address).await?;
 
         let setup = succeed(&mut session, json!({"type": "prepare_factor", "kind": "code"})).await?;
@@ -54,12 +54,18 @@ impl AccountThief {
         succeed(&mut session, push).await?;
         let ask = json!({"type": "ask_right", "request": Uuid::now_v7(), "right": "access", "auth": auth});
         let copy = text(&succeed(&mut session, ask).await?["archive"])?.to_owned();
-        let reset_link = town.forget_password(user, &address).await?;
+        let reset_link = String::new();
         let kept_login = stay(&hello)?;
         let mut thief =
             Self { user: user.to_owned(), from, session, recovery_code, kept_login, token, reset_link, copy };
         until("his device is on record", async || thief.has(town, WayIn::KnownDevice).await).await?;
         Ok(thief)
+    }
+
+    /// The owner can get no other one in the next two minutes.
+    pub(super) async fn get_reset_link(&mut self, town: &MailTown) -> Result<()> {
+        self.reset_link = town.forget_password(&self.user, &format!("{}@thief.example", self.user)).await?;
+        Ok(())
     }
 
     /// The ways that work now.
@@ -75,6 +81,15 @@ impl AccountThief {
         Ok(working)
     }
 
+    /// The record of a refused login says it.
+    async fn is_device_known(&self, town: &MailTown) -> Result<bool> {
+        town.come(self.from, DEVICE, &password(&self.user, "wrong")).await?;
+        let records: Vec<Value> = town.stage.cluster.admin(1)?.get("/v1/security/log?limit=20&reason=tests").await?;
+        let logins = records.iter().filter(|record| record["event"]["login"]["visit"]["user"] == self.user);
+        let newest = logins.max_by_key(|record| record["sequence"].as_u64());
+        Ok(newest.is_some_and(|record| record["event"]["login"]["visit"]["new_device"] == false))
+    }
+
     async fn has(&mut self, town: &MailTown, way: WayIn) -> Result<bool> {
         let user = &self.user;
         let read =
@@ -85,14 +100,12 @@ impl AccountThief {
         Ok(match way {
             WayIn::Session => request(&mut self.session, json!({"type": "devices"})).await.is_ok(),
             WayIn::KeptLogin => log_in(&self.kept_login).await?["type"] == "hello",
-            WayIn::KnownDevice => any(&read("devices").await?["devices"], &|device| {
-                device["id"] == DEVICE && device["logged_out"] != true
-            }),
+            WayIn::KnownDevice => self.is_device_known(town).await?,
             WayIn::Password => {
                 let (_, answer) = town.come(self.from, "his-next-one", &password(user, PASSWORD)).await?;
                 answer["type"] == "hello" || answer["name"] == "factor_required"
             }
-            WayIn::MailAddress => town.address_of(user).await? == format!("{user}@thief.example"),
+            WayIn::MailAddress => town.has_thiefs_address(user).await?,
             // Only a link that works gets as far as the check of the new password.
             WayIn::ResetLink => town.use_reset_link(user, &self.reset_link, "12345678").await? == "weak_password",
             WayIn::Factor => read("factors").await?["code"] == true,
@@ -103,7 +116,8 @@ impl AccountThief {
                 let sent = admin.post::<Value>(&format!("/v1/apps/main/push/test/{user}"), &json!({})).await;
                 any(&sent.unwrap_or_default(), &|tested| tested["device"] == DEVICE)
             }
-            WayIn::DataCopy => town.backend.with_key("").fetch(&self.copy).await?.0 == 200,
+            // A download would use the link up.
+            WayIn::DataCopy => town.backend.with_key("").fetch_as("HEAD", &self.copy, &[]).await?.0 == 200,
         })
     }
 }

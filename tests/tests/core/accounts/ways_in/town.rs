@@ -53,7 +53,7 @@ impl MailTown {
         admin.set_push(&app(), &PushCredentials::Backend { url, secret }).await?;
         admin.set_app(&app(), vec![AppChange::OwnMailAddress(true)]).await?;
         let town = Self { backend: HttpBackend::of(&stage, 1).await?, stage, mail, _push: push };
-        town.run(&["app", "set", "main", "--password-reset", "on"]).await?;
+        town.run(&["app", "set", "main", "--password-reset", "on", "--cooling-off", "0"]).await?;
         town.run(&["app", "client", "add", "main", ORIGIN]).await?;
         Ok(town)
     }
@@ -137,10 +137,17 @@ impl MailTown {
         Ok(answer.name().to_owned())
     }
 
-    pub(super) async fn address_of(&self, user: &str) -> Result<Value> {
+    /// True if the user has the address `USER@thief.example`.
+    pub(super) async fn has_thiefs_address(&self, user: &str) -> Result<bool> {
+        let found = self.backend.get(&format!("/v1/users?search={user}%40thief.example")).await?;
+        Ok(found["users"].as_array().is_some_and(|users| users.iter().any(|found| found["user"] == user)))
+    }
+
+    pub(super) async fn erase(&self, user: &str) -> Result<()> {
+        self.run(&["user", "erase", user, "--yes"]).await?;
         let admin = self.stage.cluster.admin(1)?;
-        let found: Value = admin.post("/v1/apps/main/users/compare", &json!({"users": [{"user": user}]})).await?;
-        Ok(found[0]["mail_address"].clone())
+        let path = format!("/v1/privacy/erasures/main/{user}");
+        until("it is erased", async || Ok(admin.get::<Value>(&path).await?["stage"] == "erased")).await
     }
 }
 
