@@ -4,6 +4,7 @@
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
 import { conversationOf, peerOf } from "./conversation.js";
+import { restricted } from "./restrictions.js";
 import { shownMessages } from "./shown.js";
 
 /** A node searches for a short time per request. After so many requests the model gets the cursor. */
@@ -151,21 +152,28 @@ export const READING_TOOLS = [listConversations, bounded(readMessages), bounded(
 
 export const SENDING_TOOL = tool({
   name: "send_message",
-  description: "Sends a text in the user's name. Use it only at the user's request.",
+  description:
+    "Sends a text in the user's name. Use it only at the user's request. " +
+    "An answer inherits the readers and the expiry of the message that it answers, unless you set others.",
   input: {
     conversation,
     text: z.string().min(1),
     reply_to: seq.optional().describe("The seq of the message to quote"),
     thread: seq.optional().describe("Answer in the thread that begins at this seq"),
+    only_to: z.array(z.string()).nullish().describe("In a group, the ids of the only other users who can read it"),
+    expires_in_ms: z.int().min(0).nullish().describe("It ends after this time, from a second to a year"),
+    burn: z.boolean().nullish().describe("In a private chat, it ends once it is read"),
+    lift_restrictions: z.boolean().nullish().describe("Inherit neither readers nor expiry. Only if the user says so"),
   },
-  async run({ conversation: id, text, ...place }, { session, signal, user, writable }) {
+  async run({ conversation: id, text, ...chosen }, context) {
+    const { session, signal, user, writable } = context;
     const conversation = conversationOf(id, user);
     if (!writable.includes(conversation)) {
       throw new Error(`Nothing was sent: the user allows sending only to ${writable.join(", ")}.`);
     }
     const peer = peerOf(conversation, user);
     const to = peer ? { user: peer } : { group: conversation.slice(2) };
-    const message = { to, client_msg_id: randomUUID(), ...place };
+    const message = { to, client_msg_id: randomUUID(), ...(await restricted(conversation, chosen, context)) };
     const { seq } = await session.request({ type: "send", body: { kind: "text", text }, ...message }, "ack", signal);
     return { conversation, seq };
   },

@@ -7,9 +7,10 @@ import { createInterface } from "node:readline";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { createClient } from "@campanile/client";
-import { Server } from "@campanile/server";
+import { Server, signToken } from "@campanile/server";
 import { WebSocket } from "ws";
 import { startNode, startWay, until } from "../../js/test/node.js";
+import { runAnswerCases } from "../../node/test/answer-cases.js";
 
 const MAIN = fileURLToPath(new URL("../src/main.js", import.meta.url));
 const CLIENT = fileURLToPath(new URL("client.py", import.meta.url));
@@ -136,6 +137,31 @@ test("Bob's assistant, with the older handshake, sends only where he allows it",
     [`g:${group}`, "bob", "Dictated for all"],
     ["p:bob:carol", "bob", "Dictated for Carol"],
   ]);
+});
+
+test("an answer is as private as its question", async (t) => {
+  const token = signToken({ key: readFileSync(node.token_key_file, "utf8"), app: "main", user: "helper" });
+  const options = [...optionsOf("helper"), "--token-command", `echo ${token}`, "--allow-send", "bob"];
+  let mcp;
+  let group;
+  async function send(conversation, input) {
+    mcp ??= await startMcp(t, "legacy", [...options, "--allow-send", conversation]);
+    group ??= conversation;
+    const { error, seq } = await mcp.call("send_message", { conversation, text: "4711", ...input });
+    if (error) throw new Error(error);
+    return seq;
+  }
+  await runAnswerCases(t, node, {
+    send: ({ chosen, lifts, by = "reply_to" }, { conversation, seq }) =>
+      send(conversation, { [by]: seq, ...chosen, lift_restrictions: lifts }),
+  });
+
+  await t.test("a model's empty values lift nothing, even from a note to oneself", async () => {
+    const note = await send(group, { only_to: ["helper"], expires_in_ms: 600_000 });
+    await send(group, { reply_to: note, only_to: [], expires_in_ms: 0, burn: false });
+    const { messages } = await mcp.call("read_messages", { conversation: group, after: note });
+    assert.deepEqual(messages[0].only_to, ["helper"]);
+  });
 });
 
 test("a wrong option is named", async () => {

@@ -10,6 +10,7 @@ import { Handling } from "./handling.js";
 import { createRequest } from "./http.js";
 import { Message } from "./message.js";
 import { isPressOnQuestion } from "./question.js";
+import { restrictedBySeq } from "./restrictions.js";
 import { Saving } from "./saving.js";
 import { fullPage } from "./search.js";
 import { Sender } from "./sender.js";
@@ -99,7 +100,8 @@ export class Bot {
   }
 
   /**
-   * Sends a message that answers nothing, and resolves to its seq. The bot has to run.
+   * Sends a message, and resolves to its seq. The bot has to run. With `reply_to` or `thread`, it inherits the readers
+   * and the expiry of that message, as `Message.reply` does.
    *
    * @param {{ user: string } | { group: string }} to
    * @param {string | Partial<Body>} content
@@ -107,7 +109,7 @@ export class Bot {
    */
   async send(to, content, more) {
     if (!this.#sender) throw new Error("send: the bot does not run yet");
-    return this.#sender.send(to, content, more);
+    return this.#sender.send(to, content, await restrictedBySeq(this.client, to, more, content));
   }
 
   /**

@@ -4,11 +4,13 @@
 /** @import { DownloadOptions } from "./files.js" */
 /** @import { Idle } from "./handling.js" */
 /** @import { Button } from "./question.js" */
+/** @import { Restrictions } from "./restrictions.js" */
 /** @import { More, Sender } from "./sender.js" */
 import { streamAnswer } from "./answer.js";
 import { answerId, derivedId, questionId } from "./ids.js";
 import { refuseCamelCase } from "./options.js";
 import { answerTo, withdrawOtherVersions } from "./question.js";
+import { refusal, restricted } from "./restrictions.js";
 
 const ASK_TIMEOUT_MS = 15 * 60_000;
 /** The service remembers the id of a question for this long. */
@@ -68,7 +70,7 @@ export class Message {
 
   /**
    * Answers in the same conversation, and in the same thread if there is one. Resolves to the answer's seq.
-   * If this message has `only_to`, only its author gets the answer. `only_to: []` sends it to all members.
+   * It inherits this message's readers and expiry. `only_to: []`, `expires_in_ms: 0` and `burn: false` lift them.
    *
    * Its id is made of this message: if the handler runs again after a crash, no second answer is sent. The result is
    * `undefined` if the first one had another text.
@@ -78,7 +80,7 @@ export class Message {
    * @returns {Promise<number | undefined>}
    */
   async reply(content, more) {
-    return this.#send(this.#id(this.#replies++), content, this.#restricted(more));
+    return this.#send(this.#id(this.#replies++), content, this.#restricted(more, content));
   }
 
   /**
@@ -108,18 +110,22 @@ export class Message {
 
   /**
    * Asks with buttons, and resolves to the id of the first one that the user presses. The result is `undefined` after the
-   * timeout or a stop, and if the user of a private chat writes something else.
+   * timeout, a stop or the question's expiry, and if the user of a private chat writes something else.
    *
    * @param {string} step Names the question among those of this handler, which finds it again after a restart.
    * @param {string} text
    * @param {Button[]} buttons
-   * @param {{ user?: string, timeoutMs?: number }} [options] By default, the author of this message has 15 minutes.
+   * @param {{ user?: string, timeoutMs?: number } & Restrictions} [options] By default, the author of this message has 15 minutes.
    * @returns {Promise<string | undefined>}
    */
-  async ask(step, text, buttons, { user = this.from, timeoutMs = ASK_TIMEOUT_MS } = {}) {
+  async ask(step, text, buttons, { user = this.from, timeoutMs = ASK_TIMEOUT_MS, ...rest } = {}) {
     if (!Array.isArray(buttons) || !buttons.length || !buttons.every((button) => button?.id && button.text))
       throw new TypeError("ask: expected a step, a text and buttons, each with an id and a text");
     if (!(timeoutMs > 0 && timeoutMs <= ASK_TIMEOUT_MS_MAX)) throw new RangeError("timeoutMs: expected 1 ms to 7 days");
+    refuseCamelCase(rest);
+    const more = this.#restricted({ only_to: rest.only_to, expires_in_ms: rest.expires_in_ms, burn: rest.burn });
+    if (more.burn) throw refusal("invalid_field", "ask: buttons that burn end before the press; pass burn: false");
+    if (Array.isArray(more.only_to)) more.only_to = [...new Set([...more.only_to, user])];
     // One press would approve both.
     if (this.#steps.has(step)) throw new TypeError(`ask: the step "${step}" was already asked; give each its own name`);
     this.#steps.add(step);
@@ -129,15 +135,14 @@ export class Message {
     const content = [user, text, ...buttons.flatMap((button) => [button.id, button.text])];
     const id = questionId(this.#id("ask", step), content, this.seq);
     await withdrawOtherVersions(client, this.event, id);
-    const seq = await this.#send(id, { kind: "buttons", text, buttons }, this.#restricted({}, user));
+    const seq = await this.#send(id, { kind: "buttons", text, buttons }, more);
     if (!seq) return undefined;
     return this.#idle((signal) => answerTo(client, { conversation, seq, buttons, user, timeoutMs }, signal));
   }
 
-  /** An answer would reveal a restricted message to the rest of the group. @param {More} [more] */
-  #restricted(more = {}, user = this.from) {
-    if (!this.event.only_to?.length) return more;
-    return { ...more, only_to: more.only_to ?? [...new Set([this.from, user])] };
+  /** @param {More} [more] @param {string | Partial<Body>} [content] */
+  #restricted(more, content) {
+    return restricted(this.event, this.#sender.client.user, more, content);
   }
 
   get #to() {

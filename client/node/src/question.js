@@ -25,7 +25,8 @@ import { derivedId, isOtherVersion, isQuestionId } from "./ids.js";
  */
 function verdict({ conversation, seq, buttons, user }, deadline, event) {
   if (event.time_ms > deadline) return {};
-  if ((event.event === "edited" || event.event === "recalled") && event.target === seq) return {};
+  const isClosing = event.event === "edited" || event.event === "recalled" || event.event === "expired";
+  if (isClosing && event.target === seq) return {};
   const isDeparture = event.event === "left" || event.event === "kicked" || event.event === "banned";
   if (isDeparture && event.user === user) return {};
   if (event.event !== "message" || event.from !== user) return undefined;
@@ -43,7 +44,7 @@ export async function answerTo(client, question, signal) {
   const { conversation, seq, timeoutMs } = question;
   const asked = await messageAt(client, conversation, seq);
   if (!asked) return undefined;
-  const deadline = asked.time_ms + timeoutMs;
+  const deadline = Math.min(asked.time_ms + timeoutMs, asked.expires_ms ?? Number.POSITIVE_INFINITY);
   let wake = () => {};
   const onAbort = () => wake();
   const unsubscribe = client.on("event", (event) => {

@@ -31,6 +31,7 @@ from .link import Link
 from .message import Message, read_message
 from .progress import Event
 from .question import is_press_on_question
+from .restrictions import restricted_by_seq
 from .saving import Saving
 from .search import Search
 from .slots import Idle
@@ -166,10 +167,19 @@ class Bot:
         """Returns the message's seq once it is on the disks of a majority.
 
         ``to`` is ``{"user": …}`` or ``{"group": …}``. ``more`` are further fields of ``send``, such as ``thread``.
+        With ``reply_to`` or ``thread``, it inherits that message's readers and expiry, as :meth:`Message.reply` does.
 
         ``file`` is a path, bytes or a file object. Its caption is ``content`` then, and ``name`` what it is called if
         it has no name of its own. ``thumbnail`` is as in :meth:`Server.send`.
         """
+        fields = await restricted_by_seq(self._link, to, more, content)
+        upload = {"file": file, "name": name, "thumbnail": thumbnail, "on_progress": on_progress}
+        return await self._send(to, content, client_msg_id=client_msg_id, **upload, **fields)
+
+    async def _send(self, to: Mapping[str, str], content: str | Mapping[str, Any], **more: Any) -> int:
+        file, name, thumbnail, on_progress, client_msg_id = (
+            more.pop(option, None) for option in ("file", "name", "thumbnail", "on_progress", "client_msg_id")
+        )
         uploaded = None if file is None else await self._files.upload(file, name, thumbnail, on_progress)
         body = body_of(content, uploaded)
         message = {"type": "send", "to": to, "client_msg_id": client_msg_id or new_id(), "body": body, **more}
@@ -216,7 +226,7 @@ class Bot:
             return
         if await is_press_on_question(self._link, event):
             return
-        message = read_message(event, self.send, self._files.download, self._link, idle)
+        message = read_message(event, self._send, self._files.download, self._link, idle)
         try:
             await self._handler(message)
         except Exception:

@@ -19,6 +19,7 @@ from .files import Progress
 from .ids import answer_id, derived_id, question_id
 from .link import Link
 from .question import Question, answer_to, withdraw_other_versions
+from .restrictions import refusal, restricted
 from .slots import Idle
 
 # The service remembers the id of a question for this long.
@@ -80,7 +81,7 @@ class Message:
     ) -> int | None:
         """Answers in the same conversation, and in the same thread if there is one. Returns the answer's seq.
 
-        If this message has ``only_to``, only its author gets the answer. ``only_to=[]`` sends it to all members.
+        It inherits this message's readers and expiry. ``only_to=[]``, ``expires_in_ms=0`` and ``burn=False`` lift them.
 
         Its id is made of this message: if the handler runs again after a crash, no second answer is sent. The result
         is ``None`` if the first one had another text.
@@ -88,7 +89,8 @@ class Message:
         ``file`` is a path, bytes or a file object. Its caption is ``content`` then. ``more`` are further arguments of
         :meth:`Bot.send`, such as ``name``, and fields of ``send``, such as ``mentions``.
         """
-        return await self._reply(self._id(next(self._replies)), content, {"file": file, **self._restricted(more)})
+        more = self._restricted({"file": file, **more}, content)
+        return await self._reply(self._id(next(self._replies)), content, more)
 
     async def stream(self, parts: Parts, **more: Any) -> Streamed:
         """Shows an answer while it is written, and then sends it as :meth:`reply` does.
@@ -119,16 +121,26 @@ class Message:
         *,
         user: str | None = None,
         timeout_seconds: float = 15 * 60,
+        only_to: Sequence[str] | None = None,
+        expires_in_ms: int | None = None,
+        burn: bool | None = None,
     ) -> str | None:
         """Asks with buttons, and returns the ``id`` of the first one that ``user`` presses: by default, the author.
 
-        The result is ``None`` after the timeout or a stop, and if the user of a private chat writes something else.
-        ``step`` names the question among those of this handler, which finds it again after a restart.
+        The result is ``None`` after the timeout, a stop or the question's expiry, and if the user of a private chat
+        writes something else. ``step`` names the question among those of this handler, which finds it again after a
+        restart. The question is restricted as in :meth:`reply`.
         """
         if not buttons or not all(isinstance(one, Mapping) and one.get("id") and one.get("text") for one in buttons):
             raise TypeError("ask: expected a step, a text and buttons, each with an id and a text")
         if not 0 < timeout_seconds <= _ASK_SECONDS_MAX:
             raise ValueError("timeout_seconds: expected more than 0, and at most 7 days")
+        user = user or self.from_
+        more = self._restricted({"only_to": only_to, "expires_in_ms": expires_in_ms, "burn": burn})
+        if "burn" in more:
+            raise refusal("invalid_field", "ask: buttons that burn end before the press; pass burn=False")
+        if "only_to" in more and user not in more["only_to"]:
+            more["only_to"] = [*more["only_to"], user]
         # One press would approve both.
         if step in self._steps:
             raise ValueError(f"ask: the step {step!r} was already asked; give each its own name")
@@ -137,11 +149,10 @@ class Message:
         offered = [one["id"] for one in buttons]
         if self.stopped:
             return None
-        user = user or self.from_
         content = [user, text, *offered, *(one["text"] for one in buttons)]
         client_msg_id = question_id(self._id("ask", step), content, self.seq)
         await withdraw_other_versions(self._bot_link(), self.event, client_msg_id)
-        seq = await self._reply(client_msg_id, body, self._restricted({}, user))
+        seq = await self._reply(client_msg_id, body, more)
         if seq is None:
             return None
         with self._idle():
@@ -152,11 +163,10 @@ class Message:
             raise RuntimeError("only a message of a running bot can stream or ask")
         return self._link
 
-    def _restricted(self, more: dict[str, Any], user: str | None = None) -> dict[str, Any]:
-        """An answer would reveal a restricted message to the rest of the group."""
-        if not self.event.get("only_to") or more.get("only_to") is not None:
-            return more
-        return {**more, "only_to": sorted({self.from_, user or self.from_})}
+    def _restricted(self, more: dict[str, Any], content: object = "") -> dict[str, Any]:
+        # A message that a test has built may have a partial event, and no link.
+        question = {"from": self.from_, "time_ms": self.time_ms, **self.event}
+        return restricted(question, self._link.user if self._link else None, more, content)
 
     @property
     def _to(self) -> Mapping[str, str]:

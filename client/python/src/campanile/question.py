@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -27,7 +28,7 @@ class Question:
 
     def verdict(self, event: Event, deadline_ms: float) -> tuple[bool, str | None]:
         """Whether this event ends the question, and the button if it answers it."""
-        is_closed = event["event"] in ("edited", "recalled") and event["target"] == self.seq
+        is_closed = event["event"] in ("edited", "recalled", "expired") and event["target"] == self.seq
         has_left = event["event"] in ("left", "kicked", "banned") and event["user"] == self.user
         if is_closed or has_left or event["time_ms"] > deadline_ms:
             return True, None
@@ -50,7 +51,7 @@ async def answer_to(link: Link, question: Question) -> str | None:
     asked = await message_at(link, question.conversation, question.seq)
     if asked is None:
         return None
-    deadline_ms = asked["time_ms"] + question.timeout_seconds * 1_000
+    deadline_ms = min(asked["time_ms"] + question.timeout_seconds * 1_000, asked.get("expires_ms") or math.inf)
     woken = asyncio.Event()
 
     def hear(frame: Frame) -> None:
