@@ -17,7 +17,7 @@ use crate::webhook::WebhookCommand;
 /// The level of clusters without a stored level, and of releases that do not report one.
 pub const OLDEST: u16 = 1;
 /// The highest level that this release supports. It supports all lower ones too.
-pub const NEWEST: u16 = 7;
+pub const NEWEST: u16 = 8;
 /// The highest level that a release has. A new log command, and any change in what `apply` decides or writes, needs the
 /// next one.
 pub const CLOSED: u16 = 7;
@@ -131,6 +131,9 @@ pub const CALLS: u16 = 7;
 /// From this level on, groups can be live rooms.
 pub const LIVE_ROOMS: u16 = 7;
 
+/// From this level on, a playbook can take "contained" back.
+pub const CONTAINED_IS_CHECKED: u16 = 8;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -221,6 +224,10 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  live rooms; \
                  old history moves into segment files, and backups are incremental; \
                  the key file has pages, groups have an index by author, and the search keeps its signatures in files",
+    },
+    FeatureLevel {
+        level: 8,
+        description: "a contained incident is declared again while a stranger may be in an account",
     },
 ];
 

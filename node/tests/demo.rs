@@ -93,9 +93,11 @@ async fn the_first_link_opens_the_team_and_goes_on_when_its_node_is_killed() {
     let everybody = alice.find_people("o", None).await.unwrap();
     assert!(everybody.iter().any(|person| person.profile.name == "Bob Okafor"), "{everybody:?}");
 
-    let attacked = terminal.press("a", "next:");
-    for wanted in ["erin's password fits", "rule A03.ip", "session as erin has ended", "is refused", "/#/incidents/"] {
-        assert!(attacked.contains(wanted), "{wanted} is not in {attacked}");
+    // The second attack joins the incident of the first.
+    for attacked in [(); 2].map(|()| terminal.press("a", "next:")) {
+        for wanted in ["erin's password fits", "rule A03.ip", "as erin has ended", "is refused", "/#/incidents/"] {
+            assert!(attacked.contains(wanted), "{wanted} is not in {attacked}");
+        }
     }
     alice.send_text(Target::Group(group), "nothing noticed").await.unwrap();
 

@@ -131,7 +131,9 @@ fn no_single_bit_costs_more_than_a_block_and_a_cut_file_keeps_its_beginning() {
     for from_end in (1..9_000).step_by(450) {
         let mut bytes = whole.clone();
         bytes[whole.len() - from_end] ^= 1;
-        assert!(lost_keys(&bytes) <= 40, "{from_end}");
+        let lost = lost_keys(&bytes);
+        // A block has at most this many keys, with those that it removes.
+        assert!(lost <= 60, "{from_end}: {lost}");
     }
     assert!(lost_keys(&whole[..whole.len() / 2]) < KEYS as usize * 6 / 10);
 }

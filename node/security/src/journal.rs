@@ -21,7 +21,7 @@ use super::message::{MissedGap, SecurityLog};
 use super::network::Networks;
 use super::record::{LoggedRecord, SecurityEvent, SecurityRecord};
 use super::witness::Peers;
-use super::{Hook, SecurityParts, lifecycle, start};
+use super::{Hook, SecurityParts, erased, start};
 
 /// Retention of each log in days. Older records are removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -147,7 +147,7 @@ impl LogJournal for AuditJournal {
     }
 
     fn is_erased(&self, event: &SecurityEvent) -> bool {
-        lifecycle::is_erased(event, self.logs.vault())
+        erased::is_erased(event, self.logs.vault())
     }
 
     fn sizes(&self) -> [u64; LogName::ALL.len()] {
@@ -305,7 +305,7 @@ pub fn open_record(log: LogName, origin: &str, record: &audit::AuditRecord, vaul
 /// Opens the sealed part of a record.
 pub fn open_personal(origin: &str, record: &audit::AuditRecord, vault: &Vault) -> Option<Personal> {
     let personal = Personal::decode(&audit::open_blob(vault, origin, record).ok()?).ok()?;
-    (!lifecycle::is_erased_visitor(&personal.by, &personal.object, vault)).then_some(personal)
+    (!erased::is_erased_visitor(&personal.by, &personal.object, vault)).then_some(personal)
 }
 
 #[cfg(test)]

@@ -26,6 +26,7 @@ mod cosign;
 pub mod data;
 pub mod detect;
 pub mod envelope;
+mod erased;
 pub mod evidence;
 pub mod features;
 pub mod graded;

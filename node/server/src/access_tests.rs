@@ -215,6 +215,7 @@ const ADMIN_ROUTES: &str = "operators/admin/routes.rs";
 const HANDLERS: &[(&str, usize, usize)] = &[
     ("clients/listener.rs", 1, 0),
     ("clients/listener/health.rs", 1, 0),
+    ("clients/listener/mail_address.rs", 2, 0),
     ("clients/listener/my_data.rs", 3, 0),
     ("clients/listener/polling.rs", 2, 0),
     ("clients/listener/providers.rs", 5, 0),

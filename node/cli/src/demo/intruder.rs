@@ -19,6 +19,7 @@ use super::people::{self, AnyError, DemoUser, main_app};
 
 /// The shipped rule needs 20 names, of which less than a twentieth let the client in.
 const NAMES: usize = 24;
+const RULE: &str = "A03.ip";
 const RESPONSE: Duration = Duration::from_secs(30);
 const PATIENCE: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(100);
@@ -82,9 +83,24 @@ pub(super) async fn attack(cluster: &LocalCluster, node: NodeId, number: u8) -> 
     let intruder = DemoIntruder::new(cluster, node, from).await?;
     let victim = people::samples(people::TEAM).pop().ok_or("there are no sample users")?;
     let name = &victim.user;
+    let admin = cluster.admin(node)?;
+    let evicted_before = incident(&admin).await?.as_ref().and_then(last_eviction);
     let inside = intruder.log_in(name, &victim.password).await.ok();
     intruder.guess(&victim).await?;
-    let view = wait_for_response(&cluster.admin(node)?, from).await?;
+    // A later attack joins the incident, whose steps are done already.
+    let is_answered = |view: &IncidentView| {
+        let is_busy = |step: &StepInfo| matches!(step.status, StepStatus::Waiting | StepStatus::Running);
+        let is_new = inside.is_none() || last_eviction(view) != evicted_before;
+        !view.runs.is_empty() && !containing_steps(view).any(is_busy) && is_new
+    };
+    let deadline = Instant::now() + RESPONSE;
+    let view = loop {
+        match incident(&admin).await? {
+            Some(view) if is_answered(&view) || Instant::now() >= deadline => break view,
+            None if Instant::now() >= deadline => return Err("no incident was opened".into()),
+            _ => tokio::time::sleep(POLL).await,
+        }
+    };
 
     let hit = if inside.is_some() { format!("{name}'s password fits") } else { "no password fits".to_owned() };
     let mut lines = vec![format!("{from} tries passwords on {NAMES} names; {hit}")];
@@ -124,24 +140,16 @@ fn step_line(step: &StepInfo) -> Option<String> {
     }
 }
 
-/// Returns the address's incident once its playbook has done all that needs no person, or after too long a time.
-async fn wait_for_response(admin: &AdminClient, from: Ipv4Addr) -> Result<IncidentView, AnyError> {
-    let deadline = Instant::now() + RESPONSE;
-    loop {
-        let open: Vec<IncidentInfo> = admin.get("/v1/incidents").await?;
-        let is_late = Instant::now() >= deadline;
-        let names_it = |incident: &&IncidentInfo| {
-            incident.addresses.iter().any(|named| named.split('/').next() == Some(&from.to_string()))
-        };
-        if let Some(incident) = open.iter().find(names_it) {
-            let view: IncidentView = admin.get(&format!("/v1/incidents/{}", incident.id)).await?;
-            let is_busy = |step: &StepInfo| matches!(step.status, StepStatus::Waiting | StepStatus::Running);
-            if is_late || !view.runs.is_empty() && !containing_steps(&view).any(is_busy) {
-                return Ok(view);
-            }
-        } else if is_late {
-            return Err("no incident was opened".into());
-        }
-        tokio::time::sleep(POLL).await;
-    }
+/// Changes each time that the playbook puts somebody out.
+fn last_eviction(view: &IncidentView) -> Option<u64> {
+    containing_steps(view).filter(|step| step.verb == Some(Verb::SessionKill)).map(|step| step.until_ms).max()
+}
+
+/// The newest open incident about guessed passwords.
+async fn incident(admin: &AdminClient) -> Result<Option<IncidentView>, AnyError> {
+    let open: Vec<IncidentInfo> = admin.get("/v1/incidents").await?;
+    let Some(id) = open.iter().filter(|incident| incident.rule == RULE).map(|incident| incident.id).max() else {
+        return Ok(None);
+    };
+    Ok(Some(admin.get(&format!("/v1/incidents/{id}")).await?))
 }

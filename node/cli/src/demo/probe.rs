@@ -83,9 +83,10 @@ impl ShardProbe {
         let first = cluster.nodes()[0];
         let admin = cluster.admin(first)?;
         add_app(&admin).await?;
-        let reason = "the demo's check for lost messages writes faster than people do".to_owned();
-        let value = Some(probe_user().to_string());
-        admin.call(&NewMute { rule: "B01".to_owned(), value, for_ms: MUTE_MS, reason }).await?;
+        for rule in ["B01", "D01"].map(str::to_owned) {
+            let reason = "the demo's check for lost messages writes and reads more than people do".to_owned();
+            admin.call(&NewMute { rule, value: Some(probe_user().to_string()), for_ms: MUTE_MS, reason }).await?;
+        }
         let peers = peer_per_shard(cluster.config(first)?.cluster.shards);
         let accounts: Vec<_> =
             peers.values().map(|peer| NewUser { app: probe_app(), user: peer.clone(), password: None }).collect();

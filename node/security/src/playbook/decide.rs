@@ -16,6 +16,13 @@ use super::file::{Playbook, PlaybookStep};
 use crate::action::{Action, Verb};
 use crate::detect::condition::ConditionValue;
 
+/// The result of a search with the logins of strangers to users' accounts: `USER TIME PLACE`.
+pub const STRANGER_LOGINS: &str = "logins";
+/// A result with this name says that a search could not read all logs.
+pub const INCOMPLETE: &str = "incomplete";
+/// The longest pause before such a search is repeated, in milliseconds.
+const SEARCH_AGAIN_MS: u64 = 3_600_000;
+
 /// What one alert of the incident says.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct AlertFacts {
@@ -49,6 +56,8 @@ pub struct Context {
     pub alerts: Vec<Arc<AlertFacts>>,
     /// For each step the targets on which it has acted, each with the time.
     pub covered: BTreeMap<u16, BTreeMap<String, u64>>,
+    /// The searches that are to be repeated.
+    pub incomplete: BTreeSet<u16>,
     /// A step that has acted is decided again for later alerts, but only after this pause, in milliseconds. None: never.
     pub widen_after_ms: Option<u64>,
 }
@@ -284,6 +293,7 @@ impl<'a> RunStep<'a> {
             return false;
         }
         match state.status {
+            StepStatus::Done if self.is_search_due() => true,
             // Without this, an earlier release has done it, and it is unknown on what.
             StepStatus::Done => self.context.covered.contains_key(&self.number) && !self.targets().is_empty(),
             StepStatus::Asking => self.targets().len() > state.targets as usize,
@@ -303,9 +313,28 @@ impl<'a> RunStep<'a> {
                 let over_ms = covered_ms.saturating_add(ttl_ms);
                 over_ms <= self.now_ms && self.last_alert_ms(target) >= over_ms
             }
-            (Some(_), None) => false,
+            (Some(covered_ms), None) => self.is_entered_since(target, *covered_ms),
         });
         targets
+    }
+
+    /// The pauses double, so that a node that stays away does not fill the history.
+    fn is_search_due(&self) -> bool {
+        let since_ms = self.state().since_ms;
+        let pause_ms = since_ms.saturating_sub(self.context.alerts.first().map_or(0, |alert| alert.at_ms));
+        self.context.incomplete.contains(&self.number) && self.now_ms >= since_ms + pause_ms.min(SEARCH_AGAIN_MS)
+    }
+
+    /// True if the step puts strangers out, and one has got into this user's account again.
+    fn is_entered_since(&self, user: &String, since_ms: u64) -> bool {
+        let results = self.context.values.iter().filter(|(name, _)| name.rsplit('.').next() == Some(STRANGER_LOGINS));
+        let time_ms =
+            |login: &String| login.strip_prefix(user)?.strip_prefix(' ')?.split(' ').next()?.parse::<u64>().ok();
+        let names_user =
+            |alert: &&Arc<AlertFacts>| alert.values.get("alert.entered").is_some_and(|all| all.contains(user));
+        let alerted = self.context.alerts.iter().filter(names_user).map(|alert| alert.at_ms);
+        matches!(self.step().verb, Verb::SessionKill | Verb::PasswordForceReset)
+            && results.flat_map(|(_, logins)| logins).filter_map(time_ms).chain(alerted).any(|at_ms| at_ms > since_ms)
     }
 
     /// A search follows the addresses of the alerts.

@@ -190,18 +190,22 @@ fn a_dry_run_resolves_and_nothing_else() {
 #[test]
 fn a_coordinator_lost_between_any_two_steps_leaves_each_done_once() {
     for crash_at in 0..60 {
-        let mut stage = Stage::new(takeover(), context());
+        let mut context = context();
+        // With this rule, each step is needed.
+        context.values.insert("alert.rule".to_owned(), vec!["A05.ip".to_owned()]);
+        context.values.insert("alert.entered".to_owned(), vec!["alice".to_owned()]);
+        let mut stage = Stage::new(takeover(), context);
         stage.advance(crash_at);
         // Another coordinator takes over.
         stage.advance(usize::MAX);
         let run = stage.run_state();
-        let asked = stage.step("block");
-        assert_eq!(asked.status, StepStatus::Asking, "it waits for approval");
-        for (step, at) in stage.playbook.steps.iter().zip(&run.steps).filter(|(step, _)| step.id != "block") {
+        let gated = ["block", "reset"];
+        assert_eq!(gated.map(|id| stage.step(id).status), [StepStatus::Asking; 2], "they wait for approval");
+        for (step, at) in stage.playbook.steps.iter().zip(&run.steps).filter(|(step, _)| !gated.contains(&&*step.id)) {
             assert_eq!((at.status, at.attempt), (StepStatus::Done, 1), "{} after {crash_at}", step.id);
         }
         // The new coordinator may have executed the running effect again with the same key. It counts once.
-        assert_eq!(stage.executions.len(), run.steps.len() - 1);
+        assert_eq!(stage.executions.len(), run.steps.len() - gated.len());
         assert!(stage.executions.values().filter(|times| **times > 1).count() <= 1, "{:?}", stage.executions);
     }
 }

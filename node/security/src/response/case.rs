@@ -16,7 +16,7 @@ use super::words::{IncidentSealer, IncidentText};
 use crate::detect::attack::AttackKind;
 use crate::detect::signal::AsnKind;
 use crate::detect::{Alert, Field, Flag, SignalFacts};
-use crate::playbook::decide::{AlertFacts, merged_values};
+use crate::playbook::decide::{AlertFacts, INCOMPLETE, STRANGER_LOGINS, merged_values};
 use crate::playbook::{Context, Playbook};
 
 /// Lines per read.
@@ -37,6 +37,8 @@ pub(super) struct PlaybookRun {
     results: BTreeMap<u16, StepResult>,
     /// For each step the targets on which it has acted, each with the time.
     pub(super) covered: BTreeMap<u16, BTreeMap<String, u64>>,
+    /// The searches that could not read all logs the last time.
+    pub(super) incomplete: BTreeSet<u16>,
     /// The incident's level when each step was done.
     pub(super) levels: BTreeMap<u16, Level>,
     /// The time of its last change, Unix milliseconds.
@@ -106,6 +108,8 @@ pub(super) struct PlanInputs {
     pub(super) dispensable: BTreeSet<String>,
     /// The cluster's log may have commands that widen steps.
     pub(super) widens: bool,
+    /// A playbook may take the stage "contained" back.
+    pub(super) declares_again: bool,
     /// Addresses and users that staff has found innocent of a kind of attack. Nothing is done about them.
     pub(super) innocent: BTreeSet<(AttackKind, String)>,
 }
@@ -243,6 +247,8 @@ impl IncidentCase {
                 if let Some(IncidentText::Given(given)) = sealer.open(&sealed) {
                     let covered = given.values.get(COVERED).into_iter().flatten().map(|target| (target.clone(), at_ms));
                     run.covered.entry(step).or_default().extend(covered);
+                    run.incomplete.remove(&step);
+                    run.incomplete.extend(given.values.contains_key(INCOMPLETE).then_some(step));
                     let earlier = run.results.remove(&step).unwrap_or_default();
                     run.results.insert(step, after_earlier(earlier, given));
                 }
@@ -308,6 +314,7 @@ impl IncidentCase {
             false_alarm: crate::response::planner::is_false_alarm(self.incident.stage),
             alerts: facts,
             covered: run.map(|run| run.covered.clone()).unwrap_or_default(),
+            incomplete: run.map(|run| run.incomplete.clone()).unwrap_or_default(),
             widen_after_ms: pause_ms.filter(|_| inputs.widens && !self.incident.stage.is_over()),
         }
     }
@@ -318,13 +325,14 @@ impl IncidentCase {
             return true;
         }
         let results = self.runs.values().flat_map(|run| run.results.values());
-        results.filter_map(|given| given.values.get("logins")).any(|logins| !logins.is_empty())
+        results.filter_map(|given| given.values.get(STRANGER_LOGINS)).any(|logins| !logins.is_empty())
     }
 
     /// The number of accounts that a stranger got into, as far as rules and searches have found them.
     pub(super) fn entered_accounts(&self) -> u64 {
         let results = self.runs.values().flat_map(|run| run.results.values());
-        let of_victims = results.filter(|given| given.values.get("logins").is_some_and(|logins| !logins.is_empty()));
+        let of_victims =
+            results.filter(|given| given.values.get(STRANGER_LOGINS).is_some_and(|logins| !logins.is_empty()));
         let found = of_victims.filter_map(|given| given.values.get("subjects"));
         let alerted = self.alarms.iter().filter_map(|alarm| alarm.alert.as_ref()?.facts.values.get("alert.entered"));
         found.chain(alerted).flatten().collect::<BTreeSet<_>>().len() as u64

@@ -273,6 +273,7 @@ impl Coordinator {
         let dispensable = nodes.into_iter().filter(|_| all_connected).map(|(node, _)| node.to_string()).collect();
         state.inputs.dispensable = dispensable;
         state.inputs.widens = query::level(meta)? >= level::ONE_ATTACK;
+        state.inputs.declares_again = query::level(meta)? >= level::CONTAINED_IS_CHECKED;
         // Other mutes are of single rules.
         let judged = self.mutes.all()?.into_iter();
         state.inputs.innocent = judged.filter_map(|mute| AttackKind::parse(&mute.rule).zip(mute.value)).collect();

@@ -65,7 +65,7 @@ pub(super) fn plan(
     let mut steps = Vec::new();
     let mut started = Vec::new();
     if !case.incident.stage.is_over() {
-        let own = [grade(case, tables, inputs), advance(case, tables), add_duties(case, tables)];
+        let own = [grade(case, tables, inputs), advance(case, tables, inputs), add_duties(case, tables)];
         steps.extend(own.into_iter().flatten().map(PlannedStep::Propose));
         steps.extend(warn(case, tables, executed, now_ms));
         steps.extend(page_again(case, tables, executed));
@@ -244,7 +244,7 @@ fn grade(case: &IncidentCase, tables: &Tables, inputs: &PlanInputs) -> Option<In
 
 /// Declares incidents above the lowest level if the confidence is high enough, and detects that they are contained.
 /// Stops once a person has changed the stage.
-fn advance(case: &IncidentCase, tables: &Tables) -> Option<IncidentCommand> {
+fn advance(case: &IncidentCase, tables: &Tables, inputs: &PlanInputs) -> Option<IncidentCommand> {
     let incident = &case.incident;
     let to = match incident.stage {
         _ if case.moved_by_person => return None,
@@ -253,6 +253,7 @@ fn advance(case: &IncidentCase, tables: &Tables) -> Option<IncidentCommand> {
         }
         // No playbook knows what contains an incident that a person has reported, such as a stolen laptop.
         Stage::Declared if incident.rule != MANUAL_RULE && is_contained(case, tables) => Stage::Contained,
+        Stage::Contained if inputs.declares_again && may_be_inside(case, tables) => Stage::Declared,
         _ => return None,
     };
     let by = Initiator::Machine;
@@ -261,7 +262,7 @@ fn advance(case: &IncidentCase, tables: &Tables) -> Option<IncidentCommand> {
     Some(IncidentCommand::Move { incident: case.id, to, by, reason, evidence })
 }
 
-/// True if a containment step was done, none is pending or has failed, and no stranger is known to keep a password.
+/// True if a containment step was done, none is pending or has failed, and no stranger may be in an account.
 fn is_contained(case: &IncidentCase, tables: &Tables) -> bool {
     let mut steps = Vec::new();
     for (name, run_state) in &case.runs {
@@ -271,16 +272,27 @@ fn is_contained(case: &IncidentCase, tables: &Tables) -> bool {
             return false;
         }
         let contains = run.steps.iter().zip(&playbook.steps).filter(|(_, step)| step.phase == ResponsePhase::Contain);
-        steps.extend(contains.map(|(at, step)| (step.verb, at.status)));
+        steps.extend(contains.map(|(at, _)| at.status));
     }
-    let is_over = |(verb, status): &(Verb, StepStatus)| match status {
-        StepStatus::Skipped(SkipReason::Condition | SkipReason::NoTargets) | StepStatus::Done | StepStatus::Undone => {
-            true
-        }
-        StepStatus::Skipped(_) => *verb != Verb::PasswordForceReset,
-        _ => false,
-    };
-    steps.iter().all(is_over) && steps.iter().any(|(_, status)| *status == StepStatus::Done)
+    let is_over =
+        |status: &StepStatus| matches!(status, StepStatus::Done | StepStatus::Skipped(_) | StepStatus::Undone);
+    steps.iter().all(is_over) && steps.contains(&StepStatus::Done) && !may_be_inside(case, tables)
+}
+
+/// True if a stranger knows a password that still works, or if a search for such logins could not read all logs.
+fn may_be_inside(case: &IncidentCase, tables: &Tables) -> bool {
+    case.runs.iter().any(|(name, run_state)| {
+        let known =
+            run_state.run.as_ref().zip(tables.playbook(name)).filter(|(run, playbook)| run.digest == playbook.digest);
+        let mut steps = known.iter().flat_map(|(run, playbook)| run.steps.iter().zip(&playbook.steps));
+        let is_open = |status| match status {
+            StepStatus::Skipped(why) => !matches!(why, SkipReason::Condition | SkipReason::NoTargets),
+            // A waiting step may have no target.
+            other => !matches!(other, StepStatus::Waiting | StepStatus::Done | StepStatus::Undone),
+        };
+        !run_state.incomplete.is_empty()
+            || steps.any(|(at, step)| step.verb == Verb::PasswordForceReset && is_open(at.status))
+    })
 }
 
 /// Duties that are new.

@@ -185,6 +185,10 @@ const FILES: &[(&[&str], [&str; 4])] = &[
         &["security/response/tables.rs"],
         ["rules and playbooks", "an operator", "read whole", "errors prevent the start"],
     ),
+    (
+        &["control/losses.rs"],
+        ["notes of lost data", "the node, and `node repair`", "read whole", "accepted losses in the admin log"],
+    ),
     (&["security/network.rs"], ["GeoIP databases", "an operator", "read whole", "errors prevent the start"]),
     (
         &[

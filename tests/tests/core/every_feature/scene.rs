@@ -197,7 +197,7 @@ pub(super) fn plain(text: &str) -> Value {
 
 /// A user who is logged in.
 pub(super) struct SceneUser<'a> {
-    scene: &'a Scene,
+    pub(super) scene: &'a Scene,
     name: String,
     pub(super) raw: Raw,
 }

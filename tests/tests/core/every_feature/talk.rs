@@ -12,6 +12,7 @@ use tests::{until, user};
 use uuid::Uuid;
 
 use super::scene::{Scene, SceneUser, plain};
+use crate::accounts::password_reset::body_of;
 
 /// She writes no marked word, reads all groups, and is never erased.
 pub(super) const WITNESS: &str = "cara";
@@ -116,7 +117,17 @@ async fn account(user: &mut SceneUser<'_>) -> Result<()> {
         {"type": "block", "user": "eve"},
         {"type": "join", "group": CLUB, "text": "<JoinRequest>"},
     ]))
-    .await
+    .await?;
+    let visitor = user.scene.backend()?.with_key("");
+    let is_confirmed = async || {
+        for mail in user.scene.mail.texts().iter().filter_map(|mail| body_of(mail).ok()) {
+            if let Some(code) = mail.split_once("/mail/address/").and_then(|(_, rest)| rest.split_whitespace().next()) {
+                visitor.fetch_as("POST", &format!("/mail/address/{code}"), &[]).await?;
+            }
+        }
+        Ok(user.does(json!({"type": "get_account"})).await?["mail_address"].is_string())
+    };
+    Box::pin(until("the address is confirmed", is_confirmed)).await
 }
 
 async fn own_group(user: &mut SceneUser<'_>, party: &Party) -> Result<()> {

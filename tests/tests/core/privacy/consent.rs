@@ -54,16 +54,15 @@ async fn only_what_was_agreed_to_is_kept_and_a_no_is_a_no_on_every_node() -> Res
     let there = comes(&stage, "alice", "laptop", 2).await?;
     let (names, text) = kept(&stage, "alice", 2).await?;
     ensure!(names == ["app_version", "model", "network"], "{names:?}");
-    ensure!(
-        !text.contains("Pixel") && !text.contains("casa"),
-        "what may be refused stands there for all to read: {text}"
-    );
+    ensure!(text.contains("Pixel"), "staff reads what she has agreed to: {text}");
 
     // One call, on another node than the next login, and than a session that goes on.
     let withdrawn = there.withdraw_consent(vec![C5]).await?;
     ensure!(withdrawn.collected == [FieldGroup::C0, FieldGroup::C1, C2, C8], "{withdrawn:?}");
     drop(comes(&stage, "alice", "tablet", 3).await?);
     ensure!(kept(&stage, "alice", 3).await?.0 == ["app_version", "model"]);
+    let (_, earlier) = kept(&stage, "alice", 2).await?;
+    ensure!(!earlier.contains("wifi") && earlier.contains("(withdrawn)"), "{earlier}");
     the_session_keeps_to_it(&stage, &alice).await?;
 
     // All of it.

@@ -109,7 +109,10 @@ async fn a_user_opens_the_copy_of_her_data_and_finds_who_looked_at_it() -> Resul
     }
     ensure!(text(&files, "files/beach.jpg")? == "Holidays <2026>" && text(&files, "files/Flüge_ 1.pdf")? == "a ticket");
     ensure!(files.keys().filter(|path| path.starts_with("files/")).count() == 3, "{:?}", files.keys());
-    ensure!(index.contains("Who looked at the data</a></span><span>1 record"), "the correction: {index}");
+    ensure!(
+        index.contains("Who looked at the data</a></span><span>2 records"),
+        "the correction, and its new address: {index}"
+    );
 
     // An officer reads her logins, and the next copy says so. What staff wrote about it is only for staff.
     sam.does(&["audit", "read", "--reason", "ticket 77"]).await?;

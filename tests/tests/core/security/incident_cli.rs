@@ -104,7 +104,10 @@ async fn an_incident_goes_from_its_declaration_to_its_end_by_what_the_screen_say
     std::fs::write(&photo, "evidence")?;
     ann.does(&["incident", "note", "1", "called the hoster", "--evidence", &photo.display().to_string()]).await?;
     let view = ann.asks(&["incident", "show", "1"]).await?;
-    let last = view["lines"].as_array().and_then(|lines| lines.last()).context("lines")?;
+    let last = view["lines"]
+        .as_array()
+        .and_then(|lines| lines.iter().rfind(|line| line["by"]["Person"].is_string()))
+        .context("lines")?;
     // sha256sum says so of the file.
     assert_eq!(last["evidence"][0], "ee8250fb76e094b34b471f13a73dbbe51d1ae142e9df59d7c0d31ec20f0a0a8e");
     assert_eq!((&last["words"]["text"], &last["by"]["Person"]), (&"called the hoster".into(), &"ann".into()));
@@ -172,7 +175,7 @@ async fn a_step_that_waits_is_approved_by_two_people_and_not_by_root() -> Result
     // Plays a drill whose playbook asks for approvals.
     let drill = ["incident", "drill", "--playbook", "pb.tenant_breach", "--keep", "--wait", "30s"];
     let ended = campanile(&ann.with(&drill)).await?;
-    ensure!(ended.out.contains("pb.tenant_breach  found"), "{ended:?}");
+    ensure!(ended.out.contains("pb.tenant_breach  opened"), "{ended:?}");
     let waits = async || Ok(ann.does(&["incident", "show", "1"]).await?.contains("WAITS FOR APPROVAL"));
     until("a step waits for people", waits).await?;
     let shown = ann.does(&["incident", "show", "1"]).await?;

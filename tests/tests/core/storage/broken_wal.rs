@@ -69,7 +69,7 @@ async fn a_flipped_byte_of_the_write_ahead_log_is_named_and_nothing_is_served() 
         };
         let place = format!("{name} is corrupt: at byte {offset}: frame {number} should begin there; {wrong}");
         ensure!(tail.contains(&place), "{place}\nnot in\n{tail}");
-        ensure!(tail.contains("next: ") && tail.contains("campanile node remove 1"), "{tail}");
+        ensure!(tail.contains("next: ") && tail.contains("restore a backup"), "{tail}");
         flip(&file, offset + at)?;
     }
     stage.cluster.start(1)?;

@@ -66,7 +66,7 @@ fn page(request: &HttpRequest, step: AddressPage) -> HttpResponse {
         (Done(Confirm), false) => ["Confirmed", "Notices about your account go to this address now.", ""],
         (Ask(Undo), false) => [
             "Was it not you?",
-            "Your former address is restored, all devices are logged out, and the password no longer works.",
+            "The button gives the account this mailbox's address back, logs all devices out, and ends the password.",
             "Undo the change",
         ],
         (Done(Undo), false) => ["Undone", "Everybody is logged out. A mail tells you how to get in again.", ""],

@@ -95,6 +95,14 @@ pub(super) async fn reset_password(
         );
         return Err(ApiProblem::new(ErrorCode::Forbidden, message));
     }
+    if call.is_guarded_against() && !call.services().access.has_settled_address(&call.app.user(user.clone())).await? {
+        let message = format!(
+            "the mail address of {user} was changed in the last seven days, or that cannot be checked now, so it may be a \
+             stranger's: ask somebody with the role app_admin for app {}",
+            call.app.as_str()
+        );
+        return Err(ApiProblem::new(ErrorCode::Forbidden, message));
+    }
     if mail && call.read_home(&user, |home| query::mail_address(home, &call.app, &user)).await?.is_none() {
         return Err(ApiProblem::new(ErrorCode::InvalidField, format!("mail: {user} has no mail address")));
     }

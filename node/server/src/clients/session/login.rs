@@ -284,8 +284,7 @@ pub(super) async fn change_account(
     };
     let denied = match &command {
         UserCommand::Login { command: LoginCommand::Answer { id, mine: true } } => {
-            // A thief would say yes.
-            if asked_device(&services, &caller, *id).await.as_ref() == Some(&*own) {
+            if !services.login_questions.may_confirm(&caller, &own, *id).await? {
                 return Err(ErrorCode::Forbidden);
             }
             None
@@ -298,13 +297,6 @@ pub(super) async fn change_account(
         services.login_questions.on_denied(&caller, &own, question).await?;
     }
     submit_command(services, caller, command).await
-}
-
-/// The device that a question to the user is about, as far as this node knows.
-async fn asked_device(services: &Services, Identity { app, user }: &Identity, question: Uuid) -> Option<DeviceId> {
-    let home = services.cluster.home_shard(app, user);
-    let asked = services.cluster.reading(home, |view| query::asked_logins(view, app, user).ok()).await.flatten()?;
-    asked.into_iter().find(|(id, _)| *id == question)?.1.device
 }
 
 /// Submits a command about the user's own account.

@@ -116,7 +116,6 @@ pub(super) async fn security_log(
     request: HttpRequest,
     shared: web::Data<AdminShared>,
     caller: web::ReqData<AdminCaller>,
-    node: web::Data<NodeParts>,
     window: web::Query<LogWindow>,
 ) -> HttpResponse {
     let LogWindow { limit, reason } = window.into_inner();
@@ -129,7 +128,9 @@ pub(super) async fn security_log(
         };
         let people: BTreeSet<String> = entries.iter_mut().filter_map(person).collect();
         record_opened(&request, &shared, caller.name(), (entries.len(), people, &reason)).await?;
-        open_for_staff(&node.cluster, &mut entries).await;
+        if let Some(node) = request.app_data::<web::Data<NodeParts>>() {
+            open_for_staff(&node.cluster, &mut entries).await;
+        }
         Ok(entries)
     };
     respond(opened.await)

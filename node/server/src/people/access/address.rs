@@ -134,7 +134,13 @@ impl AccountAccess {
             }
         }
         let change = AddressChange { at_ms: unix_ms(), former, new };
-        let mut texts = self.link_texts(identity, UNDO_MS, LinkedAct::Undo { changed_ms: change.at_ms });
+        // An address whose own arrival can still be undone may be a stranger's, whom the owner now puts out.
+        let history =
+            AddressHistory::read(&self.0.records, Some(identity), change.at_ms.saturating_sub(UNDO_MS)).await?;
+        let is_doubtful = history.leading_to(identity, change.former.as_deref()).iter().any(|one| one.former.is_some());
+        let undo = LinkedAct::Undo { changed_ms: change.at_ms };
+        let mut texts =
+            if is_doubtful { vec![("link", String::new())] } else { self.link_texts(identity, UNDO_MS, undo) };
         texts.push(("address", change.new.clone().unwrap_or_default()));
         let notice = self.0.notifier.prepare(identity, NoticeTo::Mailbox, "address_changed", texts).await?;
         self.0.security.own_act(visitor, identity, change.record()).await.map_err(|_| ErrorCode::Unavailable)?;

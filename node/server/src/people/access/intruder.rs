@@ -86,17 +86,19 @@ impl AccountAccess {
         // The stranger is out before the history is read, so nothing is added to it afterwards.
         let unread = AddressHistory::default();
         for some in intrusions.chunks(AT_ONCE) {
-            results.extend(join_all(some.iter().map(|one| self.apply(&first, one, &unread))).await);
+            results.extend(join_all(some.iter().map(|one| self.apply(loss, &first, one, &unread))).await);
         }
         let since_ms = intrusions.iter().map(|one| one.since_ms).fold(unix_ms().saturating_sub(UNDO_MS), u64::min);
         let only = if let [only] = intrusions { Some(&only.identity) } else { None };
         let history = AddressHistory::read(&self.0.records, only, since_ms).await?;
-        let finish = async |one| {
-            let changed = self.apply(&later, one, &history).await?;
-            self.check_secured(loss, one, &history).await?;
+        let finish = async |one: &Intrusion| {
+            let replaced = self.mail_address(&one.identity).await?;
+            let changed = self.apply(loss, &later, one, &history).await?;
+            // A request of the stranger that was under way may have set a new password.
+            self.password_hold(&one.identity).await?.ok_or(ErrorCode::Unavailable)?;
             // Who has denied an act is there, and sees what to do.
-            if loss != AccessLoss::Denial {
-                self.tell_secured(one, &changed, &history).await?;
+            if one.own_device.is_none() {
+                self.tell_secured(one, &changed, &history, replaced).await?;
             }
             Ok(changed)
         };
@@ -109,11 +111,13 @@ impl AccountAccess {
     /// Returns the remedies that have found something of the stranger's.
     async fn apply(
         &self,
+        loss: AccessLoss,
         remedies: &[Remedy],
         intrusion: &Intrusion,
         history: &AddressHistory,
     ) -> Result<Vec<Remedy>, ErrorCode> {
         let Intrusion { identity, own_device, .. } = intrusion;
+        let since_ms = intrusion.since_ms;
         let mut changed = Vec::new();
         for remedy in remedies {
             match remedy {
@@ -127,7 +131,10 @@ impl AccountAccess {
                     }
                 }
                 Remedy::RestoreAddress => {
-                    changed.extend(self.restore_address(intrusion, history).await?.then_some(*remedy))
+                    // A search may miss his first visit, and no owner is there to say which address is hers.
+                    let undo_from_ms = unix_ms().saturating_sub(UNDO_MS);
+                    let since_ms = if loss == AccessLoss::Response { since_ms.min(undo_from_ms) } else { since_ms };
+                    changed.extend(self.restore_address(identity, since_ms, history).await?.then_some(*remedy))
                 }
                 Remedy::RemoveFactors => changed.extend(self.remove_factors(intrusion).await?.then_some(*remedy)),
             }
@@ -154,11 +161,15 @@ impl AccountAccess {
         propose(&self.0.cluster, ShardId::META, Command::Security(contain)).await.map(drop)
     }
 
-    async fn restore_address(&self, intrusion: &Intrusion, history: &AddressHistory) -> Result<bool, ErrorCode> {
-        let identity = &intrusion.identity;
+    async fn restore_address(
+        &self,
+        identity: &Identity,
+        since_ms: u64,
+        history: &AddressHistory,
+    ) -> Result<bool, ErrorCode> {
         let current = self.mail_address(identity).await?;
         let changes = history.leading_to(identity, current.as_deref());
-        let Some(first) = changes.into_iter().find(|change| change.at_ms >= intrusion.since_ms) else {
+        let Some(first) = changes.into_iter().find(|change| change.at_ms >= since_ms) else {
             return Ok(false);
         };
         self.store_address(identity, first.former.as_deref()).await?;
@@ -181,31 +192,22 @@ impl AccountAccess {
         }
     }
 
-    /// A request of the stranger that was under way may have set a new password.
-    async fn check_secured(&self, loss: AccessLoss, of: &Intrusion, history: &AddressHistory) -> Result<(), ErrorCode> {
-        let may_change = |meta: &ShardView| apps::users_set_mail_address(meta, &of.identity.app);
-        let is_address_unsure = history.has_gaps && read_fresh(&self.0.cluster, ShardId::META, may_change).await?;
-        let is_void = self.password_hold(&of.identity).await?.is_some();
-        // An owner cannot wait for a node to come back. A playbook tries again, and staff sees that it has failed.
-        if is_void && !(is_address_unsure && loss == AccessLoss::Response) {
-            Ok(())
-        } else {
-            Err(ErrorCode::Unavailable)
-        }
-    }
-
+    /// `replaced` is the address before the remedies.
     async fn tell_secured(
         &self,
         of: &Intrusion,
         changed: &[Remedy],
         history: &AddressHistory,
+        replaced: Option<String>,
     ) -> Result<(), ErrorCode> {
         let identity = &of.identity;
         let rules = read_fresh(&self.0.cluster, ShardId::META, |meta| apps::logins(meta, &identity.app)).await?;
         let current = self.mail_address(identity).await?;
         let undo_from_ms = unix_ms().saturating_sub(UNDO_MS);
-        let is_recent = |at_ms| (undo_from_ms..of.since_ms).contains(&at_ms);
-        let is_settled = !history.leading_to(identity, current.as_deref()).iter().any(|change| is_recent(change.at_ms));
+        let chain = history.leading_to(identity, current.as_deref());
+        let is_restored = changed.contains(&Remedy::RestoreAddress);
+        let is_settled = !chain.iter().any(|change| (undo_from_ms..of.since_ms).contains(&change.at_ms));
+        let factors = self.read_home(identity, |home| factors::of_user(home, &identity.app, &identity.user)).await?;
         // The stranger may have just asked for a link.
         let after_pause_ms = unix_ms() + limits::RESET_LINK_PAUSE_MS;
         let may_ask = |home: &ShardView| reset_links::may_add(home, &identity.app, &identity.user, after_pause_ms);
@@ -213,10 +215,22 @@ impl AccountAccess {
         let flag = |is_true: bool| if is_true { "yes".to_owned() } else { String::new() };
         let texts = vec![
             ("by_link", flag(by_link)),
-            ("address_restored", flag(changed.contains(&Remedy::RestoreAddress))),
+            ("address_restored", flag(is_restored)),
+            ("factor_stays", flag(of.next_edit(&factors).is_some())),
             ("factors_removed", flag(changed.contains(&Remedy::RemoveFactors))),
         ];
+        let without_flags = texts.iter().map(|(name, _)| (*name, String::new())).collect();
         self.0.notifier.prepare(identity, NoticeTo::Mailbox, "account_secured", texts).await?.send();
+        // An address from before the stranger's known login may be the owner's, who then needs the office.
+        let was_earlier =
+            history.leading_to(identity, replaced.as_deref()).last().is_some_and(|last| last.at_ms < of.since_ms);
+        if let Some(replaced) = replaced.filter(|_| is_restored && was_earlier) {
+            self.0
+                .notifier
+                .prepare(identity, NoticeTo::Address(replaced), "account_secured", without_flags)
+                .await?
+                .send();
+        }
         Ok(())
     }
 

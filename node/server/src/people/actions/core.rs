@@ -5,12 +5,13 @@ use chat::ids::{AppId, DeviceId, KeyId, NodeId, UserId};
 use chat::limits;
 use node_auth::Identity;
 use security::data::Millis;
+use security::playbook::decide::STRANGER_LOGINS;
 use security::playbook::{Context, EffectKey, PlaybookEffect, Verb};
 use security::response::ActionError;
 
 use super::target::{StepInput, api_key, app, client, conversation, group, key, link, net, node, staff, user};
 use crate::people::access::Intrusion;
-use crate::people::notify::{STRANGER_LOGINS, parse_login};
+use crate::people::notify::parse_login;
 
 /// Time for which a node leads nothing after its leadership was moved elsewhere, in milliseconds.
 const REST_MS: u64 = 3_600_000;

@@ -1,6 +1,7 @@
 //! "Was it you?": asks users about unusual acts in their accounts. Who has lost a phone does what a thief would do, so
 //! nothing is held back until the user says no.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -9,11 +10,13 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, DeviceId, UserId};
 use chat::login::LoginCommand;
 use chat::state::query;
+use chat::state::record::AskedLogin;
 use chat::wire::{LoginQuestion, LoginQuestionKind};
 use cluster::outcome::propose_for;
 use cluster::{Cluster, ShardView};
 use node_auth::ways_in::AccessLoss;
 use node_base::clock::unix_ms;
+use node_base::fresh_read::read_fresh;
 use security::detect::{Alert, Field};
 use security::identity::Identity;
 use security::response::AskUser;
@@ -117,7 +120,9 @@ impl LoginQuestions {
         if let Some(device) = device.clone() {
             self.change(app, user, LoginCommand::LogOutDevice { device }).await?;
         }
-        let came_ms = self.first_seen_ms(identity, device.as_ref()).await;
+        let devices = self.devices(identity).await?;
+        let came_ms = device.as_ref().and_then(|device| devices.get(device)).copied().unwrap_or_default();
+        let is_owner = asked.as_ref().is_some_and(|asked| speaks_for_owner(&devices, from, asked));
         let asked_ms = asked.as_ref().map_or_else(unix_ms, |asked| asked.time_ms);
         let since_ms = came_ms.max(asked_ms.saturating_sub(LOGIN_BEFORE_MS));
         // The devices that the stranger has logged out are the user's.
@@ -131,18 +136,44 @@ impl LoginQuestions {
                 self.change(app, user, LoginCommand::AllowDevice { device: own }).await?;
             }
         }
-        let intrusion = Intrusion { identity: identity.clone(), since_ms, own_device: Some(from.clone()) };
+        // A stranger may answer too. Then nobody stays in, and the owner comes back by the restored address.
+        let intrusion = Intrusion { identity: identity.clone(), since_ms, own_device: is_owner.then(|| from.clone()) };
         Box::pin(self.0.access.take_back(AccessLoss::Denial, &[intrusion])).await?;
         self.0.detector.observe(signals::of_denial(identity, device.as_ref()));
         Ok(())
     }
 
-    /// 0 if it is unknown.
-    async fn first_seen_ms(&self, Identity { app, user }: &Identity, device: Option<&DeviceId>) -> u64 {
-        let read = |view: &ShardView| query::device(view, app, user, device?).ok()?;
-        let stored = self.0.cluster.reading(self.0.cluster.home_shard(app, user), read).await;
-        stored.flatten().map_or(0, |device| device.first_seen_ms)
+    /// True unless the device may be the stranger's, who would say yes.
+    pub(crate) async fn may_confirm(
+        &self,
+        identity: &Identity,
+        from: &DeviceId,
+        question: Uuid,
+    ) -> Result<bool, ErrorCode> {
+        let Identity { app, user } = identity;
+        let read = |view: &ShardView| query::asked_logins(view, app, user);
+        let asked = read_fresh(&self.0.cluster, self.0.cluster.home_shard(app, user), read).await?;
+        let devices = self.devices(identity).await?;
+        Ok(asked.iter().all(|(id, asked)| *id != question || speaks_for_owner(&devices, from, asked)))
     }
+
+    /// The time at which each device was first seen.
+    async fn devices(&self, Identity { app, user }: &Identity) -> Result<BTreeMap<DeviceId, u64>, ErrorCode> {
+        let read = |view: &ShardView| query::devices(view, app, user);
+        let devices = read_fresh(&self.0.cluster, self.0.cluster.home_shard(app, user), read).await?;
+        Ok(devices.into_iter().map(|(id, device)| (id, device.first_seen_ms)).collect())
+    }
+}
+
+/// A stranger can make up any number of devices. So the one that answers must have been there before the one in question,
+/// and for more than an hour if any device has.
+fn speaks_for_owner(first_seen_ms: &BTreeMap<DeviceId, u64>, from: &DeviceId, asked: &AskedLogin) -> bool {
+    let came_ms = asked.device.as_ref().and_then(|device| first_seen_ms.get(device)).copied().unwrap_or(asked.time_ms);
+    let is_old = |seen_ms: &u64| seen_ms + LOGIN_BEFORE_MS < asked.time_ms;
+    first_seen_ms.get(from).is_some_and(|seen_ms| {
+        asked.device.as_ref() != Some(from)
+            && (is_old(seen_ms) || *seen_ms < came_ms && !first_seen_ms.values().any(is_old))
+    })
 }
 
 impl AskUser for LoginQuestions {
@@ -209,6 +240,25 @@ mod tests {
         assert_eq!((question.device, question.id), (DeviceId::new("new-phone").ok(), ask().id));
         let other = Alert { at_ms: alert.at_ms + 1, ..alert };
         assert_ne!(UnusualAct::of(&other, |_| None).unwrap().question.id, question.id, "another act");
+    }
+
+    #[test]
+    fn only_a_device_from_before_the_stranger_speaks_for_the_owner() {
+        let id = |name: &str| DeviceId::new(name).unwrap();
+        let time_ms = 2 * LOGIN_BEFORE_MS;
+        let kind = LoginQuestionKind::Login;
+        let asked = AskedLogin { kind, time_ms, device: Some(id("asked")), place: Default::default(), mine: None };
+        let speakers = |devices: &[(&'static str, u64)]| {
+            let seen = devices.iter().map(|(name, ago_ms)| (id(name), time_ms - ago_ms)).collect();
+            devices
+                .iter()
+                .map(|(name, _)| *name)
+                .filter(|name| speaks_for_owner(&seen, &id(name), &asked))
+                .collect::<Vec<_>>()
+        };
+        let recent = [("earlier", 30), ("asked", 20), ("later", 10)];
+        assert_eq!(speakers(&recent), ["earlier"]);
+        assert_eq!(speakers(&[&recent[..], &[("old", time_ms)]].concat()), ["old"]);
     }
 
     #[test]

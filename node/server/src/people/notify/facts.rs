@@ -10,12 +10,13 @@ use node_base::clock::display_utc;
 use security::incident::case::is_run_of;
 use security::incident::facts::{IncidentFacts, ServiceFacts, StrangerLogin, TextPurpose};
 use security::incident::template::Variable;
+use security::playbook::decide::STRANGER_LOGINS;
 use security::playbook::{Context, EffectKey, Verb};
 use security::response::words::IncidentText;
 use security::response::{ActionError, MANUAL_RULE};
 
 use super::NotifierInner;
-use super::gather::{STRANGER_LOGINS, parse_login};
+use super::gather::parse_login;
 
 /// An incident in the cluster's state.
 pub(super) struct IncidentState {

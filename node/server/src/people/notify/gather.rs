@@ -1,6 +1,7 @@
 //! Collects the evidence of an incident, and searches for other activity of the attacker.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::time::Duration;
 
 use chat::command::ClusterCommand;
@@ -16,6 +17,7 @@ use security::evidence::inquiry::Records;
 use security::evidence::{Clue, EvidenceQuery, PackageRequest, Pivot};
 use security::incident::facts::StrangerLogin;
 use security::journal::open_personal;
+use security::playbook::decide::{INCOMPLETE, STRANGER_LOGINS};
 use security::playbook::{Context, PlaybookEffect};
 use security::record::{Administration, AdministrationResult, LoginResult, Method, Visit};
 use security::response::words::IncidentText;
@@ -38,9 +40,6 @@ const DEFAULT_DEPTH: u32 = 2;
 /// Maximum number of steps from clue to clue.
 const DEPTH_MAX: u32 = 4;
 
-/// The result with logins of strangers to users' accounts.
-pub(crate) const STRANGER_LOGINS: &str = "logins";
-
 /// Reads a value of [`STRANGER_LOGINS`]: the user, the time in Unix milliseconds, and the place.
 pub(crate) fn parse_login(text: &str) -> Option<(String, StrangerLogin)> {
     let mut parts = text.splitn(3, ' ');
@@ -49,11 +48,14 @@ pub(crate) fn parse_login(text: &str) -> Option<(String, StrangerLogin)> {
     Some((user, StrangerLogin { time_ms, place: parts.next().unwrap_or_default().to_owned(), is_certain: true }))
 }
 
-/// The first login of each user on a new device: its time and its place.
+/// The first login of each user from each address on a new device: its time and its place.
+#[derive(Default)]
 struct StrangerLogins {
     /// Who guesses passwords gets no token by it.
     only_passwords: bool,
-    first: BTreeMap<String, (u64, String)>,
+    first: BTreeMap<(String, IpAddr), (u64, String)>,
+    /// Users who came from the same addresses on their own devices.
+    on_known_devices: BTreeSet<UserId>,
 }
 
 impl StrangerLogins {
@@ -67,9 +69,12 @@ impl StrangerLogins {
     }
 
     fn add(&mut self, visit: &Visit, time_ms: u64) {
-        let Some(user) = visit.user.as_ref().filter(|_| visit.new_device != Some(false)) else { return };
-        if self.first.get(user.as_str()).is_none_or(|(first_ms, _)| time_ms < *first_ms) {
-            self.first.insert(user.to_string(), (time_ms, place(visit)));
+        let Some(user) = &visit.user else { return };
+        let key = (user.to_string(), visit.ip);
+        if visit.new_device == Some(false) {
+            self.on_known_devices.insert(user.clone());
+        } else if self.first.get(&key).is_none_or(|(first_ms, _)| time_ms < *first_ms) {
+            self.first.insert(key, (time_ms, place(visit)));
         }
     }
 }
@@ -131,7 +136,7 @@ impl NotifierInner {
         let mut pivot = Pivot::new(clues(context, &from), names_suspects);
         let victims = args.get("victims").and_then(|victims| victims.first());
         let mut logins =
-            StrangerLogins { only_passwords: victims.is_some_and(|of| of == "passwords"), first: BTreeMap::new() };
+            StrangerLogins { only_passwords: victims.is_some_and(|of| of == "passwords"), ..StrangerLogins::default() };
         let now_ms = unix_ms();
         let mut records_read = 0;
         let mut missing = Vec::new();
@@ -164,12 +169,20 @@ impl NotifierInner {
         let mut values = pivot.results();
         // The search finds accounts that an attacker used: those of victims, if the playbook says so.
         if victims.is_some() {
-            let users = values.get("subjects").into_iter().flatten();
-            let mut found: Vec<_> = users.filter_map(|user| Some((logins.first.get(user)?, user))).collect();
+            let users = values.get("subjects").cloned().unwrap_or_default();
+            let of_victims = logins.first.iter().filter(|((user, _), _)| users.contains(user));
+            let mut found: Vec<_> = of_victims.map(|((user, _), login)| (login, user)).collect();
             // If the list is too long for the incident, the earliest login is kept.
             found.sort();
             let found = found.into_iter().map(|((time_ms, place), user)| format!("{user} {time_ms} {place}")).collect();
             values.insert(STRANGER_LOGINS.to_owned(), found);
+            values.extend((!missing.is_empty()).then(|| (INCOMPLETE.to_owned(), vec!["yes".to_owned()])));
+            let spared = logins.on_known_devices.iter().filter(|user| !users.contains(&user.to_string())).count();
+            if spared > 0 {
+                note.push_str(&format!(
+                    "; {spared} users came from there on devices that they had before, and are left alone"
+                ));
+            }
         }
         Ok(StepResult { values, note })
     }
@@ -186,6 +199,10 @@ impl NotifierInner {
             records_read += found.records.len();
             let origin = found.anchor.as_ref().map(|anchor| anchor.origin().to_owned()).unwrap_or_default();
             for (visit, what, time_ms) in found.records.iter().filter_map(|one| self.visit(&origin, one)) {
+                // The end of a session does not say whether its device was the user's own.
+                if logins.only_passwords && !matches!(what, RecordedEvent::Login { .. }) {
+                    continue;
+                }
                 let is_in = logins.counts(&what);
                 pivot.observe(&visit, is_in);
                 if is_in && pivot.is_connected(&visit) {

@@ -57,7 +57,7 @@ use crate::messaging::router::Router;
 pub(crate) use account::NoticeTo;
 use app::AppNotices;
 pub(crate) use away::{AwayMailer, MissedMessages};
-pub(crate) use gather::{STRANGER_LOGINS, parse_login};
+pub(crate) use gather::parse_login;
 use mail::Mailer;
 pub(crate) use mail::try_mail;
 use once::NoticeLedger;

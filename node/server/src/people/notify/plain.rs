@@ -210,13 +210,16 @@ impl Notifier {
             LoginQuestionKind::PasswordChanged => "password",
             LoginQuestionKind::DataRequested => "data",
         };
-        let device = question.device.as_ref().and_then(|device| inner.device_name(app, user, device));
+        // The app's messages outlast an erasure, so only a mail has the device and the place.
+        let is_mailed = reader.address.is_some() && inner.mail.is_some();
+        let device =
+            question.device.as_ref().filter(|_| is_mailed).and_then(|device| inner.device_name(app, user, device));
         let texts = vec![
             ("app", inner.config.service.clone()),
             ("kind", kind.to_owned()),
             ("time", display_utc(question.time_ms)),
             ("device", device.unwrap_or_default()),
-            ("place", question.place.clone().unwrap_or_default()),
+            ("place", question.place.clone().filter(|_| is_mailed).unwrap_or_default()),
         ];
         let draft = inner.render_for(&reader, "login_question", texts)?;
         let sent = match reader.address.filter(|_| inner.mail.is_some()) {

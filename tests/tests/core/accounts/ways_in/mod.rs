@@ -8,6 +8,7 @@ use std::fmt::Write;
 use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result, ensure};
+use chat::incident::Stage;
 use node_auth::ways_in::{AccessLoss, WayFate, WayIn, WayWords};
 use serde_json::{Value, json};
 use tests::cli::Operator;
@@ -23,7 +24,8 @@ const OWN_DEVICE: &str = "own-phone";
 
 /// The thief tries stolen passwords from the address of his login, and an officer approves the playbook's reset.
 async fn respond(town: &MailTown, user: &str, from: Ipv4Addr) -> Result<()> {
-    for number in 0..24 {
+    // Fewer than a twentieth of the logins may succeed.
+    for number in 0..44 {
         // A blocked address may not even connect.
         drop(town.come(from, "a-machine", &password(&format!("name{number}"), &format!("x{number}"))).await);
     }
@@ -34,13 +36,12 @@ async fn respond(town: &MailTown, user: &str, from: Ipv4Addr) -> Result<()> {
     })
     .await?;
     let incident = asking.context("an incident")?;
-    ensure!(incident.contained_ms.is_none(), "it is not contained while he knows the password");
-    let officer = Operator::hired(&town.stage, "olga", "security", 1).await?;
+    let is_at =
+        async |stage| Ok(town.stage.incidents(1).await?.iter().any(|one| one.id == incident.id && one.stage == stage));
+    until("it is not contained while he knows the password", async || is_at(Stage::Declared).await).await?;
+    let officer = Operator::hired(&town.stage, &format!("officer{}", from.octets()[3]), "security", 1).await?;
     officer.does(&["incident", "approve", &incident.id.to_string(), "reset", "--reason", "he was inside"]).await?;
-    until("it is contained", async || {
-        Ok(town.stage.incidents(1).await?.iter().any(|one| one.id == incident.id && one.contained_ms.is_some()))
-    })
-    .await?;
+    until("it is contained", async || is_at(Stage::Contained).await).await?;
     town.mail_with(&format!("{user}@home.example"), "Forgot").await.map(drop)
 }
 
@@ -146,6 +147,53 @@ async fn the_owner_gets_back_in_by_a_link_to_her_own_address() -> Result<()> {
         let (_, hello) = town.come(Ipv4Addr::LOCALHOST, OWN_DEVICE, &password(&user, NEW)).await?;
         ensure!(hello["type"] == "hello", "{loss:?}: {hello}");
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_second_wave_into_the_same_account_is_answered_again_and_a_colleague_is_left_alone() -> Result<()> {
+    let town = MailTown::open().await?;
+    town.add("vic").await?;
+    town.add("ina").await?;
+    let (mut laptop, _) = town.come(Ipv4Addr::LOCALHOST, "laptop", &password("ina", PASSWORD)).await?;
+    until(
+        "it is known",
+        async || Ok(request(&mut laptop, json!({"type": "devices"})).await?["devices"][0].is_object()),
+    )
+    .await?;
+    for (wave, known) in [(1, PASSWORD), (2, NEW)] {
+        let from = Ipv4Addr::new(127, 0, 3, wave);
+        drop(town.come(from, "laptop", &password("ina", PASSWORD)).await?);
+        let (mut thief, hello) = town.come(from, &format!("strange{wave}"), &password("vic", known)).await?;
+        ensure!(hello["type"] == "hello", "{hello}");
+        Box::pin(respond(&town, "vic", from)).await?;
+        ensure!(request(&mut thief, json!({"type": "devices"})).await.is_err(), "wave {wave}: he is inside");
+        let (_, again) = town.come(Ipv4Addr::LOCALHOST, "another", &password("vic", known)).await?;
+        assert_eq!(again["name"], "password_reset_required", "wave {wave}");
+        town.backend.done("PUT", "/v1/users/vic/password", Some(json!({"password": NEW}))).await?;
+    }
+    succeed(&mut laptop, json!({"type": "devices"})).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_address_of_an_earlier_visit_is_taken_back_and_gets_no_link() -> Result<()> {
+    let town = MailTown::open().await?;
+    let auth = password("vic", PASSWORD);
+    town.add("vic").await?;
+    let (mut session, _) = town.come(Ipv4Addr::new(127, 0, 4, 1), "first", &auth).await?;
+    for address in ["vic@first.example", "vic@thief.example"] {
+        succeed(&mut session, json!({"type": "set_mail_address", "address": address, "auth": auth})).await?;
+        town.follow_address_link(address).await?;
+    }
+    let told = town.mail_with("vic@first.example", "no longer to this address").await?;
+    ensure!(!told.contains("/mail/address/"), "a stranger's address cannot undo a change: {told}");
+    let desk = Operator::hired(&town.stage, "sam", "security", 1).await?;
+    desk.is_refused(&["user", "reset", "vic", "--mail"], 5, "last seven days").await?;
+
+    let from = Ipv4Addr::new(127, 0, 4, 2);
+    town.come(from, "second", &auth).await?;
+    Box::pin(respond(&town, "vic", from)).await?;
+    ensure!(!town.has_thiefs_address("vic").await?);
     Ok(())
 }
 

@@ -37,7 +37,7 @@ async fn the_help_desk_cannot_take_an_account_and_an_admin_not_unnoticed() -> Re
     let takeovers =
         readers["reads"].as_array().into_iter().flatten().filter(|read| read.to_string().contains("takeover"));
     assert_eq!(takeovers.count(), 2, "{readers}");
-    Ok(())
+    town.run(&["policy", "verify"]).await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

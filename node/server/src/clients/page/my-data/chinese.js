@@ -20,7 +20,8 @@ export const chinese = {
   "A device logged in with your account.": "有一台设备登录了您的账号。",
   "A device logged out other devices of yours.": "有一台设备将您的其他设备登出。",
   "Your password was changed.": "您的密码已被修改。",
-  "Somebody asked for a copy of your data, or for another change of it.": "有人申请了您的数据副本或其他数据操作。",
+  "Somebody asked for a copy of your data, or for another mail address.":
+    "有人申请了您的数据副本，或申请更改邮箱地址。",
   "Yes, it was me": "是我",
   "No, it was not": "不是我",
   "Good. Nothing else is to be done.": "好的，无需其他操作。",
@@ -34,7 +35,8 @@ export const chinese = {
   "My mail address": "我的邮箱地址",
   "My mail address: {address}": "我的邮箱地址：{address}",
   "Save the address": "保存地址",
-  "Open the link that we have sent there. The address counts from then on.": "请打开我们发送到该地址的链接，此后该地址才会生效。",
+  "Open the link that we have sent there. The address counts from then on.":
+    "请打开我们发送到该地址的链接，此后该地址才会生效。",
   "Saved. Notices about your account go there.": "已保存。有关账号的通知会发送到该地址。",
   "Saved. You get no more mail.": "已保存。您不会再收到邮件。",
   "My password": "我的密码",

@@ -14,7 +14,7 @@ const ACTS = {
   login: "A device logged in with your account.",
   devices_logged_out: "A device logged out other devices of yours.",
   password_changed: "Your password was changed.",
-  data_requested: "Somebody asked for a copy of your data, or for another change of it.",
+  data_requested: "Somebody asked for a copy of your data, or for another mail address.",
 };
 
 /**

@@ -8,8 +8,9 @@ use chat::ids::ShardId;
 use chat::incident::{Alarm, Category, IncidentCommand, Level};
 use node_base::clock::unix_ms;
 use node_base::operator_error::OperatorRefusal;
-use node_control::incidents::{Drill, DrillResult};
+use node_control::incidents::{Drill, DrillResult, NewIncident};
 use security::detect::RuleScope;
+use security::detect::Flag;
 use security::detect::drill::{DrillNamespace, rule_for, signals};
 use security::playbook::Playbook;
 use security::response::words::IncidentText;
@@ -78,10 +79,24 @@ impl super::IncidentService {
         }
         let mut correlation = [0; 16];
         correlation.copy_from_slice(&blake3::hash(format!("drill {}", drill.drill).as_bytes()).as_bytes()[..16]);
-        let detail = self.words.seal(&IncidentText::Text(format!("drill {}", drill.drill)));
         let category = Category::Other;
         let level = Level::III;
         let subjects = 1;
+        let name = format!("drill-{}", drill.drill);
+        let declared = NewIncident {
+            id: uuid::Uuid::from_bytes(correlation),
+            category,
+            level,
+            reason: format!("drill {}", drill.drill),
+            subjects,
+            users: vec![format!("{name}-victim")],
+            app: Some(name),
+            drill: true,
+            playbook: None,
+        };
+        let mut alert = super::service::manual_alert(declared);
+        alert.facts.flags = alert.facts.flags.with(Flag::Drill);
+        let detail = self.words.seal(&IncidentText::Alert(Box::new(alert)));
         let alarm = Alarm { correlation, rule: rule.clone(), category, level, at_ms, subjects, drill: true, detail };
         let command =
             Command::Cluster(ClusterCommand::Incident { command: Box::new(IncidentCommand::Raise { alarm }) });

@@ -407,7 +407,7 @@ fn for_clients(words: IncidentText) -> IncidentText {
 }
 
 /// An alert as a rule would have raised it. Evidence and notices depend on it.
-fn manual_alert(new: NewIncident) -> Alert {
+pub(super) fn manual_alert(new: NewIncident) -> Alert {
     let NewIncident { category, level, app, users, reason, .. } = new;
     let subject = users.first().map(|user| user.as_str().into());
     Alert {

@@ -55,9 +55,11 @@ function reset({ at, app, user }, account) {
       byMail,
     ],
     // Staff who may not read messages gets no password.
-    (result) =>
+    (/** @type {any} */ result) =>
       shown.replaceChildren(
-        result.password ? firstPassword(result) : make("p", null, result.mail_problem ?? t("The link was sent by mail.")),
+        result.password
+          ? firstPassword(result)
+          : make("p", null, result.mail_problem ?? t("The link was sent by mail.")),
       ),
   );
   return fold(t("Reset the password"), form, shown);

@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::{Evidence, evidence, nothing_yet};
 
 /// The ends of the names of actions that have only one record: reads, counts, logins and logouts.
-const RECORDED_ONCE: [&str; 13] = [
+const RECORDED_ONCE: [&str; 14] = [
     ".read",
     ".list",
     ".export",
@@ -23,6 +23,7 @@ const RECORDED_ONCE: [&str; 13] = [
     "export.copy",
     "provider.login",
     "provider.logout",
+    "user.takeover",
     "security.read_blocks",
 ];
 
