@@ -3,6 +3,7 @@
 
 mod conversation;
 mod imported;
+mod reach;
 mod reserve;
 
 use bytes::Bytes;
@@ -43,6 +44,7 @@ pub use crate::wire::{ReadAudience, Revoked};
 pub use conversation::{
     ConversationAction, ConversationCommand, Form, PlainBody, PlainForm, SealTexts, SealedForm, ThreadChange,
 };
+pub use reach::{Reach, ReadText};
 
 /// The payload of one log entry: commands of many conversations, and the time at which they are applied.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -140,6 +140,16 @@ pub fn code_hash(code: &str) -> [u8; 32] {
     blake3::derive_key("campanile group invite code", code.as_bytes())
 }
 
+/// The id by which lists name an invite.
+pub fn invite_id(hash: &[u8; 32]) -> String {
+    blake3::Hash::from_bytes(*hash).to_hex().to_string()
+}
+
+/// The hash of the code that an [`invite_id`] stands for.
+pub fn invite_hash(id: &str) -> Option<[u8; 32]> {
+    blake3::Hash::from_hex(id.trim()).ok().map(Into::into)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

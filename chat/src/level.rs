@@ -227,7 +227,9 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
     },
     FeatureLevel {
         level: 8,
-        description: "a contained incident is declared again while a stranger may be in an account",
+        description: "a contained incident is declared again while a stranger may be in an account; \
+                 an invite ends with its maker's rights, and does not let a removed member back in; \
+                 a report makes no member of a live room, and its writers leave when the group closes",
     },
 ];
 
@@ -264,7 +266,12 @@ pub(crate) mod since {
     pub(crate) const WIDE_ID_PAGES: u16 = 6;
     /// An import says who owns a group that came without an owner, which may be nobody.
     pub(crate) const IMPORTS_NAME_OWNERS: u16 = 7;
+    /// Invites, and the places of visitors in live rooms, end with the access that they came from.
+    pub(crate) const ACCESS_ENDS: u16 = 8;
 }
+
+/// From this level on, the app itself can revoke invites.
+pub const APP_REVOKES_INVITES: u16 = since::ACCESS_ENDS;
 
 /// Returns true if the log of a cluster at `level` may have the command.
 pub fn is_allowed(command: &Command, level: u16) -> bool {

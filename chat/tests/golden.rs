@@ -69,7 +69,7 @@ use chat::state::record::{
     AppDirectory, AppIds, AppMailAddresses, AppReceipts, AskedLogin, DevicePlace, FirstPassword, HiddenRead,
     LoggedOutDevice, ReadPrivacy, Spelling,
 };
-use chat::state::record::{Ballot, FindableGroup, FindableHead, PollDue, StoredPoll};
+use chat::state::record::{Ballot, ClosedInvites, FindableGroup, FindableHead, PollDue, StoredPoll};
 use chat::user::{AccountKind, Contact, ContactState, ItemKey, ItemValue, Marks, Profile, Strangers, UserSettings};
 use chat::webhook::{NewWebhook, WebhookCommand, WebhookOff, WebhookOptions};
 use chat::wire::{Audience, ReadAudience};
@@ -230,6 +230,7 @@ fn records_of_the_conversations_shard() {
     state("group_settings", settings());
     state("nickname", Nickname { nickname: sealed("Bobby") });
     state("muted_leaver", MutedLeaver { until_ms: u64::MAX });
+    state("closed_invites", ClosedInvites::new(vec![[7; 8]]));
     state("ban", Ban { until_ms: TIME_MS, by: user("alice") });
     state("join_request", JoinRequest { time_ms: TIME_MS, text: sealed("please") });
     state("invite", Invite { by: user("alice"), expires_ms: TIME_MS, uses: 300 });

@@ -299,34 +299,12 @@ impl<F: Form> ConversationCommand<F> {
 
     /// Returns true if other users see something new from the actor.
     pub fn is_visible_to_others(&self) -> bool {
-        if let Self::Call { command } = self {
-            // A user who may not speak can still hang up.
-            return matches!(command, CallCommand::Answer { .. });
-        }
-        !matches!(
-            self,
-            Self::Leave
-                | Self::MarkRead { .. }
-                | Self::SetLive { rate: None }
-                | Self::MarkDelivered { .. }
-                | Self::DeleteForMe { .. }
-                | Self::Recall { .. }
-                | Self::RemoveContact
-                | Self::Block { .. }
-                | Self::ForgetMember
-                | Self::Unlist { .. }
-                | Self::Report { .. }
-                | Self::EndHold { .. }
-                | Self::EndReport { .. }
-                | Self::MarkReadFor { .. }
-                | Self::Thread { .. }
-        )
+        self.reach() == super::Reach::Shows
     }
 
     /// Returns true if the command only moves a read or delivery position.
     pub fn is_receipt(&self) -> bool {
-        matches!(self, Self::MarkRead { .. } | Self::MarkReadFor { .. } | Self::MarkDelivered { .. })
-            || matches!(self, Self::Thread { change: ThreadChange::Read { .. }, .. })
+        self.reach() == super::Reach::Receipt
     }
 
     /// Returns true for an answer in a thread, and for a change of a member's part in one.
@@ -351,6 +329,7 @@ impl<F: Form> ConversationCommand<F> {
                 | Self::Ban { .. }
                 | Self::AnswerJoin { .. }
                 | Self::SetRole { .. }
+                | Self::ChangeGroup { change: GroupChange::Join(_) }
                 | Self::ForgetMember
         )
     }

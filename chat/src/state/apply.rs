@@ -92,7 +92,8 @@ fn apply_to_conversation<V: View>(
 ) -> ApplyResult<Outcome, V> {
     match dispatch(overlay, scope, command) {
         Err(ApplyError::Rejected(ErrorCode::NotAMember)) if command.admits_to_live_room() => {
-            live::admit(overlay, scope, |overlay| dispatch(overlay, scope, command))
+            let is_report = matches!(command, ConversationCommand::Report { .. });
+            live::admit(overlay, scope, is_report, |overlay| dispatch(overlay, scope, command))
         }
         result => result,
     }

@@ -180,6 +180,10 @@ pub(crate) fn muted_leaver(app: &AppId, conversation: &ConversationId, user: &Us
     of_app(app, Space::MutedLeaver, &[ConversationPart::new(conversation).get()], user.as_str().as_bytes())
 }
 
+pub(crate) fn closed_invites(app: &AppId, conversation: &ConversationId, user: &UserId) -> Bytes {
+    of_app(app, Space::ClosedInvites, &[ConversationPart::new(conversation).get()], user.as_str().as_bytes())
+}
+
 pub(crate) fn live_room(app: &AppId, conversation: &ConversationId) -> Bytes {
     of_app(app, Space::LiveRoom, &[], ConversationPart::new(conversation).get())
 }

@@ -12,8 +12,8 @@ use crate::sealed::SealedText;
 use crate::state::groups::moderation;
 use crate::state::key;
 use crate::state::record::{
-    Account, App, Ban, Conversation, Device, IdWindow, JoinRequest, LastSeen, Member, Nickname, OutboxHead, Privacy,
-    Record,
+    Account, App, Ban, Conversation, Device, IdWindow, Invite, JoinRequest, LastSeen, Member, Nickname, OutboxHead,
+    Privacy, Record,
 };
 use crate::state::view::{Delta, View};
 use crate::wire::Audience;
@@ -290,6 +290,28 @@ pub fn outbox<V: View>(view: &V, limit: usize) -> Result<Vec<(u64, Owed)>, V::Er
         items.push((number, change));
     }
     Ok(items)
+}
+
+/// The invites of a group that have not expired, with the hashes of their codes.
+pub fn invites<V: View>(
+    view: &V,
+    app: &AppId,
+    group: &ConversationId,
+    now_ms: u64,
+) -> Result<Vec<([u8; 32], Invite)>, V::Error> {
+    let stored = view.scan(&key::invites(app, group), None, limits::GROUP_INVITES)?;
+    let invites = stored.iter().filter_map(|(key, invite)| Some((*key.last_chunk()?, Invite::from_bytes(invite))));
+    Ok(invites.filter(|(_, invite)| invite.expires_ms > now_ms).collect())
+}
+
+/// The user who made the invite with this code.
+pub fn invite_maker<V: View>(
+    view: &V,
+    app: &AppId,
+    group: &ConversationId,
+    code: &[u8; 32],
+) -> Result<Option<UserId>, V::Error> {
+    Ok(load::<V, Invite>(view, &key::invite(app, group, code))?.map(|invite| invite.by))
 }
 
 /// Returns true if `delta` changed the outbox. The shard's leader then delivers new items.

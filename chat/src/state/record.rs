@@ -187,6 +187,20 @@ pub struct MutedLeaver {
     pub until_ms: u64,
 }
 
+/// The invites that a group had when a member was removed. They do not let that user back in.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ClosedInvites {
+    /// The ends of their codes' hashes.
+    pub codes: Vec<[u8; 8]>,
+}
+
+impl ClosedInvites {
+    pub fn new(codes: Vec<[u8; 8]>) -> Self {
+        Self { codes }
+    }
+}
+
 /// A ban. The maximum value stands for a permanent one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ban {
@@ -567,6 +581,7 @@ stored! {
     } => MEMBERS;
     Nickname in Nickname: MEMBERSHIP { nickname: G3 } => MEMBERS.preserved();
     MutedLeaver in MutedLeaver: MODERATION { until_ms: G2 } => MODERATION;
+    ClosedInvites in ClosedInvites: MODERATION { codes: G2 } => MODERATION;
     Ban in Ban: MODERATION { until_ms: G2, by: G3 } => BANS;
     JoinRequest in JoinRequest: MODERATION { time_ms: G2, text: G4 } => MODERATION.preserved();
     Invite in Invite: MODERATION { by: G3, expires_ms: G1, uses: G1 } => MODERATION.erased(Stays);

@@ -26,6 +26,12 @@ pub fn read(url: &str) -> Result<(&'static str, Vec<u8>), PictureError> {
     Ok((media_type, bytes))
 }
 
+/// Checks a picture, and returns it without what it says about its origin.
+pub fn cleaned(url: &str) -> Result<String, PictureError> {
+    let (media_type, bytes) = read(url)?;
+    Ok(format!("data:{media_type};base64,{}", STANDARD.encode(crate::picture_metadata::without_metadata(&bytes))))
+}
+
 /// True if the `avatar` of an import is to be stored as an uploaded picture. One that fits stays an address.
 pub fn is_imported(avatar: &str) -> bool {
     avatar.len() > limits::PROFILE_AVATAR_BYTES && read(avatar).is_ok()

@@ -92,6 +92,18 @@ pub(crate) enum GroupSubcommand {
         #[arg(value_parser = ["member", "admin", "owner"])]
         role: String,
     },
+    /// List a group's invitation links
+    Invites {
+        #[command(flatten)]
+        target: GroupTarget,
+    },
+    /// Revoke an invitation link. Those who have joined by it stay
+    Revoke {
+        #[command(flatten)]
+        target: GroupTarget,
+        /// Its id in `group invites`
+        invite: String,
+    },
     /// Give a group another name
     Rename {
         #[command(flatten)]

@@ -41,6 +41,19 @@ pub(super) async fn run(command: GroupSubcommand) -> Result<(), CommandFailure> 
             admin.set_role(&target.app, &group, &user, &json!({ "role": role })).await?;
             done(&target, &group, &format!("has {user} as {role}"))
         }
+        GroupSubcommand::Invites { target } => {
+            let (admin, group) = find(&target).await?;
+            let page = admin.list_invites(&target.app, &group).await?;
+            target.at.print(&page, || invites_text(page.clone()))
+        }
+        GroupSubcommand::Revoke { target, invite } => {
+            let (admin, group) = find(&target).await?;
+            if admin.revoke_invite(&target.app, &group, &invite).await?["duplicate"] == true {
+                let list = format!("campanile group invites{} --app {} {group}", target.at.options(), target.app);
+                return Err(wrong_argument("the group has no such link".to_owned()).next(list));
+            }
+            done(&target, &group, "lets nobody in by that link")
+        }
         GroupSubcommand::Rename { target, name } => {
             let (admin, group) = find(&target).await?;
             admin.change_group(&target.app, &group, &json!({ "change": { "name": name } })).await?;
@@ -103,6 +116,17 @@ fn text(value: &Value) -> String {
         Value::Bool(true) => "yes".to_owned(),
         other => other.to_string(),
     }
+}
+
+fn invites_text(mut page: Value) -> String {
+    for invite in page["invites"].as_array_mut().into_iter().flatten() {
+        invite["until"] = node_base::clock::display_utc(invite["expires_ms"].as_u64().unwrap_or_default()).into();
+        // A link without a limit counts down from the largest number.
+        if invite["uses"].as_u64() > Some(u64::from(u32::MAX / 2)) {
+            invite["uses"] = "no limit".into();
+        }
+    }
+    page_text(&page, "invites", &["invite", "by", "until", "uses"])
 }
 
 /// A table of a page's items. The first field is their id.

@@ -143,6 +143,7 @@ mod security {
     mod officers;
     mod one_attack;
     mod places;
+    mod side_doors;
     mod signals;
 }
 

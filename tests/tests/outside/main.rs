@@ -17,6 +17,7 @@ mod services {
     mod notices;
     mod reader;
     mod shell;
+    mod virus_scan;
 }
 
 mod system {

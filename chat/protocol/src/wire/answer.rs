@@ -393,6 +393,8 @@ server_frames! {
         #[serde(flatten)]
         error: WireError,
     },
+    /// The response to `invites`.
+    Invites if "latest" { re: u64, group: GroupId, invites: Vec<group::ListedInvite> },
 }
 
 fn first_seq() -> u64 {

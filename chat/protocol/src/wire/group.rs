@@ -87,3 +87,25 @@ pub struct Ban {
     pub until_ms: Option<u64>,
     pub by: UserId,
 }
+
+/// An invite that has not expired.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct ListedInvite {
+    /// Its id, which lets nobody in.
+    pub invite: String,
+    pub by: UserId,
+    pub expires_ms: u64,
+    /// The remaining number of uses.
+    pub uses: u32,
+    /// Present if the request had it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<String>,
+}
+
+impl ListedInvite {
+    pub fn new(invite: String, by: UserId, expires_ms: u64, uses: u32) -> Self {
+        Self { invite, by, expires_ms, uses, code: None }
+    }
+}

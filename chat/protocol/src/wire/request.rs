@@ -604,6 +604,15 @@ requests! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         count: Option<u32>,
     },
+    /// Lists a group's invites: all for its admins, and their own for other members.
+    Invites if "latest" = "invites" -> "invites", Groups {
+        group: GroupId,
+        /// Codes that the client knows. The service keeps only hashes, and says which invites they belong to.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        codes: Vec<String>,
+    },
+    /// Revokes an invite by its `invite` in that list.
+    EndInvite if "latest" = "end_invite" -> "ack", Groups { group: GroupId, invite: String },
 }
 
 pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{findable, writers};
+use super::{findable, members, writers};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
@@ -127,6 +127,9 @@ pub(crate) fn change<V: View>(
     require(settings.join == JoinMode::Open || !settings.is_live(), ErrorCode::LiveNeedsOpenGroup)?;
     require(settings.attributes.len() <= limits::ATTRIBUTES, ErrorCode::LimitReached)?;
     require(settings.permissions.len() <= limits::PERMISSION_SETS, ErrorCode::LimitReached)?;
+    if matches!(change, GroupChange::Join(mode) if *mode != JoinMode::Open) {
+        conversation = members::dismiss_writers(overlay, scope, conversation)?;
+    }
     if let GroupChange::Name(name) = change {
         changed = conversation.name.as_ref() != Some(name);
         conversation.name = Some(name.clone());

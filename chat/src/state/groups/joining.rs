@@ -1,5 +1,6 @@
 //! Joining a group without an existing member: join requests and invites.
 
+use super::admission::{self, valid_invite};
 use super::group::{self, require_group};
 use super::members::add_member;
 use super::{moderation, writers};
@@ -10,7 +11,6 @@ use crate::group::JoinMode;
 use crate::ids::UserId;
 use crate::level::since;
 use crate::limits;
-use crate::permission::Permission;
 use crate::sealed::{SealedText, Words};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
 use crate::state::record::{Conversation, Invite, JoinRequest, Record};
@@ -44,7 +44,7 @@ pub(crate) fn join<V: View>(
         valid_invite(overlay, scope, code)?;
     }
     require(!settings.dissolved, ErrorCode::GroupDissolved)?;
-    require(!moderation::is_banned(overlay, scope, scope.actor)?, ErrorCode::Banned)?;
+    admission::require_admissible(overlay, scope, scope.actor)?;
     require(settings.holds(conversation.members + 1), ErrorCode::LimitReached)?;
     match invite {
         Some(code) => use_invite(overlay, scope, code)?,
@@ -106,7 +106,7 @@ pub(crate) fn answer<V: View>(
         overlay.remove(key);
         return Ok(done(false));
     }
-    require(!moderation::is_banned(overlay, scope, user)?, ErrorCode::Banned)?;
+    admission::require_admissible(overlay, scope, user)?;
     require(settings.holds(conversation.members + 1), ErrorCode::LimitReached)?;
     add_with_event(overlay, scope, conversation, user, 0)
 }
@@ -120,24 +120,22 @@ pub(crate) fn add_invite<V: View>(
 ) -> ApplyResult<Outcome, V> {
     require_group(scope)?;
     require((1..=limits::INVITE_LIFE_MS_MAX).contains(&life_ms) && uses > 0, ErrorCode::InvalidField)?;
-    let (_, actor) = sequence::require_member(overlay, scope)?;
-    let settings = group::open_settings(overlay, scope)?;
-    let permitted = settings.grants(scope.actor, Permission::Invite);
-    require(permitted || actor.role >= settings.rights.invite, ErrorCode::Forbidden)?;
+    sequence::require_member(overlay, scope)?;
+    group::open_settings(overlay, scope)?;
+    require(admission::may_add(overlay, scope, scope.actor)?, ErrorCode::Forbidden)?;
     let key = key::invite(scope.app, scope.conversation, code);
     if overlay.load::<Invite>(&key)?.is_some() {
         return Ok(done(true));
     }
     let now_ms = overlay.time_ms;
-    let mut invites = overlay.scan(&key::invites(scope.app, scope.conversation), limits::GROUP_INVITES)?;
-    invites.retain(|(key, invite)| {
-        let is_valid = Invite::from_bytes(invite).expires_ms > now_ms;
-        if !is_valid {
-            overlay.remove(key.clone());
+    let mut working = 0;
+    for (key, invite) in overlay.scan(&key::invites(scope.app, scope.conversation), limits::GROUP_INVITES)? {
+        match admission::works(overlay, scope, &Invite::from_bytes(&invite))? {
+            true => working += 1,
+            false => overlay.remove(key),
         }
-        is_valid
-    });
-    require(invites.len() < limits::GROUP_INVITES, ErrorCode::LimitReached)?;
+    }
+    require(working < limits::GROUP_INVITES, ErrorCode::LimitReached)?;
     overlay.store(key, &Invite { by: scope.actor.clone(), expires_ms: now_ms.saturating_add(life_ms), uses });
     Ok(done(false))
 }
@@ -155,15 +153,6 @@ pub(crate) fn revoke_invite<V: View>(
     require(actor.role >= Role::Admin || invite.by == *scope.actor, ErrorCode::Forbidden)?;
     overlay.remove(key);
     Ok(done(false))
-}
-
-fn valid_invite<V: View>(
-    overlay: &Overlay<'_, V>,
-    scope: &CommandScope<'_>,
-    code: &[u8; 32],
-) -> ApplyResult<Invite, V> {
-    let invite = overlay.load::<Invite>(&key::invite(scope.app, scope.conversation, code))?;
-    invite.filter(|invite| invite.expires_ms > overlay.time_ms).ok_or(ApplyError::Rejected(ErrorCode::InviteInvalid))
 }
 
 fn use_invite<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandScope<'_>, code: &[u8; 32]) -> ApplyResult<(), V> {

@@ -1,16 +1,17 @@
 //! Starts and ends live rooms, and admits the users who write in them.
 
-use super::{group, moderation, writers};
+use super::{admission, group, writers};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
 use crate::group::{GroupChange, JoinMode};
+use crate::level::since;
 use crate::limits;
 use crate::live::LIVE_ATTRIBUTE;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
 use crate::state::record::{JoinRequest, LiveRoom, Member, MutedLeaver};
 use crate::state::view::View;
-use crate::state::{key, sequence};
+use crate::state::{key, outbox, sequence};
 
 pub(crate) fn set<V: View>(
     overlay: &mut Overlay<'_, V>,
@@ -49,22 +50,28 @@ pub(crate) fn newcomer<V: View>(overlay: &Overlay<'_, V>, scope: &CommandScope<'
     let room = room.ok_or(ApplyError::Rejected(ErrorCode::NotAMember))?;
     let conversation = sequence::conversation(overlay, scope)?.filter(|conversation| conversation.members > 0);
     let conversation = conversation.ok_or(ApplyError::Rejected(ErrorCode::NotAMember))?;
-    require(!moderation::is_banned(overlay, scope, scope.actor)?, ErrorCode::Banned)?;
+    admission::require_admissible(overlay, scope, scope.actor)?;
     let muted: Option<MutedLeaver> = overlay.load(&key::muted_leaver(scope.app, scope.conversation, scope.actor))?;
     let muted_until_ms = muted.map_or(0, |muted| muted.until_ms);
     // The user can reply to all that viewers have seen, and report it.
     Ok(Member { muted_until_ms, ..Member::new(Role::Member, room.from_seq, conversation.head) })
 }
 
-/// Applies a command as if its actor were a member, and makes the actor one if the command has an effect.
+/// Applies a command as if its actor were a member, and makes the actor one if the command has an effect. The
+/// list of members would give a reporter away, so she only gets the hidden entry by which an erasure finds the room.
 pub(crate) fn admit<'v, V: View>(
     overlay: &mut Overlay<'v, V>,
     scope: &CommandScope<'_>,
+    is_report: bool,
     apply: impl FnOnce(&mut Overlay<'v, V>) -> ApplyResult<Outcome, V>,
 ) -> ApplyResult<Outcome, V> {
     require(sequence::member(overlay, scope, scope.actor)?.is_none(), ErrorCode::NotAMember)?;
     overlay.newcomer = Some(newcomer(overlay, scope)?);
     let result = apply(overlay).and_then(|outcome| match outcome {
+        Outcome::Applied { duplicate: false, .. } if is_report && overlay.level >= since::ACCESS_ENDS => {
+            let (conversation, _) = sequence::require_member(overlay, scope)?;
+            outbox::push_list_change(overlay, scope, scope.actor, conversation.head, false).map(|()| outcome)
+        }
         Outcome::Applied { duplicate: false, .. } => store_newcomer(overlay, scope).map(|()| outcome),
         _ => Ok(outcome),
     });

@@ -1,9 +1,12 @@
 //! Updates the records when a user becomes a member or stops being one. The caller appends the event.
 
-use super::{findable, group, writers};
-use crate::event::Role;
+use super::{admission, findable, group, writers};
+use crate::errors::ErrorCode;
+use crate::event::{Event, Role};
 use crate::ids::UserId;
-use crate::state::overlay::{ApplyResult, CommandScope, Overlay};
+use crate::level::since;
+use crate::state::key::Space;
+use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
 use crate::state::record::{Conversation, HiddenRead, JoinRequest, Member, MutedLeaver, Nickname};
 use crate::state::threads::following;
 use crate::state::view::View;
@@ -65,6 +68,7 @@ pub(crate) fn remove_member<V: View>(
     if overlay.load::<HiddenRead>(&hidden_read_key)?.is_some() {
         overlay.remove(hidden_read_key);
     }
+    admission::close_invites(overlay, scope, user)?;
     writers::unmark(overlay, scope, user)?;
     following::leave_all(overlay, scope, user)?;
     overlay.remove(key::member(scope.app, scope.conversation, user));
@@ -74,4 +78,31 @@ pub(crate) fn remove_member<V: View>(
     }
     outbox::remove_unlisted(overlay, scope, user)?;
     outbox::push_list_change(overlay, scope, user, conversation.head + 1, false)
+}
+
+/// Writers that one command removes.
+pub(super) const WRITERS_AT_ONCE: usize = 500;
+
+/// Those who only wrote in a live room leave before the group closes. If there are too many for one command, it is
+/// refused for now, and its repetition goes on.
+pub(crate) fn dismiss_writers<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    mut conversation: Conversation,
+) -> ApplyResult<Conversation, V> {
+    if overlay.level < since::ACCESS_ENDS {
+        return Ok(conversation);
+    }
+    let prefix = key::all_in(scope.app, scope.conversation, Space::LiveWriter);
+    let writers = overlay.scan(&prefix, WRITERS_AT_ONCE + 1)?;
+    for (key, _) in writers.iter().take(WRITERS_AT_ONCE) {
+        let Some(user) = str::from_utf8(&key[prefix.len()..]).ok().and_then(|id| UserId::new(id).ok()) else {
+            continue;
+        };
+        remove_member(overlay, &CommandScope { actor: &user, ..*scope }, &mut conversation, &user)?;
+        sequence::append(overlay, scope, conversation, Event::Left { user })?;
+        conversation = sequence::conversation(overlay, scope)?.ok_or(ApplyError::Rejected(ErrorCode::NotAMember))?;
+    }
+    require(writers.len() <= WRITERS_AT_ONCE, ErrorCode::Overloaded)?;
+    Ok(conversation)
 }

@@ -2,13 +2,12 @@
 
 use super::group::{self, other_users, require_group};
 use super::members::{add_member, remove_member};
-use super::{moderation, writers};
+use super::{admission, moderation, writers};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
 use crate::ids::UserId;
 use crate::limits;
-use crate::permission::Permission;
 use crate::sealed::{SealedText, Words};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
 use crate::state::record::Nickname;
@@ -35,14 +34,13 @@ pub(crate) fn invite<V: View>(
     require_group(scope)?;
     require(!users.is_empty(), ErrorCode::InvalidField)?;
     require(users.len() <= limits::INVITE_USERS, ErrorCode::LimitReached)?;
-    let (mut conversation, actor) = sequence::require_member(overlay, scope)?;
+    let (mut conversation, _) = sequence::require_member(overlay, scope)?;
     let settings = group::open_settings(overlay, scope)?;
-    let permitted = settings.grants(scope.actor, Permission::Invite);
-    require(permitted || actor.role >= settings.rights.invite, ErrorCode::Forbidden)?;
+    require(admission::may_add(overlay, scope, scope.actor)?, ErrorCode::Forbidden)?;
     let mut new = Vec::new();
     for user in other_users(scope, users) {
         if sequence::member(overlay, scope, &user)?.is_none() || writers::is_writer(overlay, scope, &user)? {
-            require(!moderation::is_banned(overlay, scope, &user)?, ErrorCode::Banned)?;
+            admission::require_admissible(overlay, scope, &user)?;
             new.push(user);
         }
     }

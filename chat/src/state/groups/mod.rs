@@ -1,5 +1,6 @@
 //! Members of conversations and their permissions: groups, and pairs of users.
 
+pub(crate) mod admission;
 pub(crate) mod findable;
 pub(crate) mod group;
 pub(crate) mod joining;

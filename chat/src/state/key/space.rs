@@ -32,6 +32,7 @@ pub(crate) enum Space {
     JoinRequest = 21,
     Invite = 22,
     MutedLeaver = 23,
+    ClosedInvites = 253,
     LastSeen = 24,
     Privacy = 25,
     CrowdedList = 26,

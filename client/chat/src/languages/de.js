@@ -651,7 +651,8 @@ export default {
   "No limit": "Unbegrenzt",
   Revoke: "Widerrufen",
   "Revoke for good?": "Endgültig widerrufen?",
-  "Until {time} · Uses in all: {uses}": "Bis {time} · Nutzungen insgesamt: {uses}",
+  "Until {time} · Uses left: {uses}": "Bis {time} · Verbleibende Nutzungen: {uses}",
+  "Link of {name}": "Link von {name}",
   "This group has too many links. Revoke one first.": "Diese Gruppe hat zu viele Links. Widerrufen Sie zuerst einen.",
   "This link is for another group.": "Dieser Link gehört zu einer anderen Gruppe.",
   "Valid for": "Gültigkeit",
@@ -659,8 +660,8 @@ export default {
   "Invitation links": "Einladungslinks",
   "Everybody who has the link and an account here can join.": "Wer den Link und hier ein Konto hat, kann beitreten.",
   "Make a link": "Link erstellen",
-  "Only this browser lists your links, while you are logged in.":
-    "Nur dieser Browser zeigt Ihre Links, solange Sie angemeldet sind.",
+  "A link can be copied only in the browser that made it.":
+    "Ein Link lässt sich nur in dem Browser kopieren, der ihn erstellt hat.",
   "Revoke another link": "Anderen Link widerrufen",
   "Paste the link": "Link einfügen",
   "Log in to see your invitation.": "Melden Sie sich an, um Ihre Einladung zu sehen.",

@@ -639,7 +639,8 @@ export default {
   "No limit": "No limit",
   Revoke: "Revoke",
   "Revoke for good?": "Revoke for good?",
-  "Until {time} · Uses in all: {uses}": "Until {time} · Uses in all: {uses}",
+  "Until {time} · Uses left: {uses}": "Until {time} · Uses left: {uses}",
+  "Link of {name}": "Link of {name}",
   "This group has too many links. Revoke one first.": "This group has too many links. Revoke one first.",
   "This link is for another group.": "This link is for another group.",
   "Valid for": "Valid for",
@@ -648,8 +649,7 @@ export default {
   "Everybody who has the link and an account here can join.":
     "Everybody who has the link and an account here can join.",
   "Make a link": "Make a link",
-  "Only this browser lists your links, while you are logged in.":
-    "Only this browser lists your links, while you are logged in.",
+  "A link can be copied only in the browser that made it.": "A link can be copied only in the browser that made it.",
   "Revoke another link": "Revoke another link",
   "Paste the link": "Paste the link",
   "Log in to see your invitation.": "Log in to see your invitation.",

@@ -649,7 +649,8 @@ export default {
   "No limit": "Sin límite",
   Revoke: "Revocar",
   "Revoke for good?": "¿Revocar para siempre?",
-  "Until {time} · Uses in all: {uses}": "Hasta: {time} · Usos en total: {uses}",
+  "Until {time} · Uses left: {uses}": "Hasta {time} · Usos restantes: {uses}",
+  "Link of {name}": "Enlace de {name}",
   "This group has too many links. Revoke one first.": "Este grupo tiene demasiados enlaces. Revoca uno primero.",
   "This link is for another group.": "Este enlace es de otro grupo.",
   "Valid for": "Válido durante",
@@ -658,8 +659,8 @@ export default {
   "Everybody who has the link and an account here can join.":
     "Cualquiera que tenga el enlace y una cuenta aquí puede unirse.",
   "Make a link": "Crear un enlace",
-  "Only this browser lists your links, while you are logged in.":
-    "Solo este navegador muestra tus enlaces, mientras dure tu sesión.",
+  "A link can be copied only in the browser that made it.":
+    "Un enlace solo se puede copiar en el navegador que lo creó.",
   "Revoke another link": "Revocar otro enlace",
   "Paste the link": "Pega el enlace",
   "Log in to see your invitation.": "Inicia sesión para ver tu invitación.",

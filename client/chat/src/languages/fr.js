@@ -654,7 +654,8 @@ export default {
   "No limit": "Illimité",
   Revoke: "Révoquer",
   "Revoke for good?": "Révoquer définitivement ?",
-  "Until {time} · Uses in all: {uses}": "Jusqu’au {time} · Utilisations au total : {uses}",
+  "Until {time} · Uses left: {uses}": "Jusqu’à {time} · Utilisations restantes : {uses}",
+  "Link of {name}": "Lien de {name}",
   "This group has too many links. Revoke one first.": "Ce groupe a trop de liens. Révoquez-en un d’abord.",
   "This link is for another group.": "Ce lien concerne un autre groupe.",
   "Valid for": "Valable pendant",
@@ -663,8 +664,8 @@ export default {
   "Everybody who has the link and an account here can join.":
     "Toute personne ayant le lien et un compte ici peut rejoindre le groupe.",
   "Make a link": "Créer un lien",
-  "Only this browser lists your links, while you are logged in.":
-    "Seul ce navigateur affiche vos liens, tant que votre session est ouverte.",
+  "A link can be copied only in the browser that made it.":
+    "Un lien ne peut être copié que dans le navigateur qui l’a créé.",
   "Revoke another link": "Révoquer un autre lien",
   "Paste the link": "Collez le lien",
   "Log in to see your invitation.": "Connectez-vous pour voir votre invitation.",

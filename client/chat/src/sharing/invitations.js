@@ -1,5 +1,5 @@
 // @ts-check
-// Makes and revokes a group's invitation links. The service keeps only hashes of their codes, so this device remembers the links.
+// Makes, lists and revokes a group's invitation links. The service keeps only hashes of their codes, so this device remembers those.
 
 import { select } from "../dialogs/access.js";
 import { withAnswer } from "../dialogs/answers.js";
@@ -8,12 +8,14 @@ import { twoSteps } from "../dialogs/members.js";
 import { make, tell } from "../dom.js";
 import { form, idField } from "../forms.js";
 import { number, t } from "../language.js";
+import { nameOf } from "../people.js";
 import { dueText, durationText, HOUR_MS } from "../schedule/times.js";
 import { refusal } from "../words.js";
 import { invitationIn, invitationLink } from "./addresses.js";
 import { copyLink, linkField } from "./copy-link.js";
 
-/** @typedef {{ group: string, code: string, until: number, uses: number }} MadeLink */
+/** @typedef {{ group: string, code: string, until: number }} MadeLink */
+/** @typedef {{ invite: string, by: string, expires_ms: number, uses: number, code?: string }} ListedInvite */
 
 const CODE_BYTES = 16;
 const WEEK_HOURS = 7 * 24;
@@ -25,8 +27,8 @@ const USES = [1, 10, 100, UNLIMITED];
 const newCode = () =>
   Array.from(crypto.getRandomValues(new Uint8Array(CODE_BYTES)), (byte) => byte.toString(16).padStart(2, "0")).join("");
 
-/** @param {number} uses */
-const usesText = (uses) => (uses === UNLIMITED ? t("No limit") : number(uses));
+/** Each use counts down, also from the largest number. @param {number} uses */
+const usesText = (uses) => (uses > UNLIMITED / 2 ? t("No limit") : number(uses));
 
 /**
  * @param {import("@campanile/client").ChatClient} client @param {string} id
@@ -38,32 +40,40 @@ export function showInvitations(client, id, { dialog, base, kept }) {
   /** Of all groups. @type {MadeLink[]} */
   let links = [];
 
-  /** Another tab may have made links, and a browser may refuse to keep any. @param {(links: MadeLink[]) => MadeLink[]} change */
-  function update(change) {
-    links = change(kept.get("invitations") ?? links).filter(({ until }) => until > Date.now());
+  /** Another tab may have made links, and a browser may refuse to keep any. @param {MadeLink[]} added */
+  async function update(added = []) {
+    links = [...added, ...(kept.get("invitations") ?? links)].filter(({ until }) => until > Date.now());
     kept.set("invitations", links);
-    list.replaceChildren(...links.filter((link) => link.group === group).map(row));
+    const codes = links.filter((link) => link.group === group).map(({ code }) => code);
+    /** @type {{ invites: ListedInvite[] }} */
+    const { invites } = await client.request({ type: "invites", group, codes });
+    const place = (/** @type {ListedInvite} */ { code }) => (code ? codes.indexOf(code) : codes.length);
+    list.replaceChildren(...invites.sort((one, other) => place(one) - place(other)).map(row));
   }
 
-  /** @param {string} code */
-  async function revoke(code) {
-    await client.request({ type: "revoke_invite", group, code });
-    update((all) => all.filter((link) => link.code !== code));
+  /** @param {{ type: "revoke_invite", code: string } | { type: "end_invite", invite: string }} request */
+  async function revoke(request) {
+    await client.request({ group, ...request });
+    await update();
     life.focus();
     tell(refusal({ name: "invite_invalid" }));
   }
 
-  /** @param {MadeLink} made */
-  function row({ code, until, uses }) {
-    const link = invitationLink(base, { group, code, name: client.getConversation(id).title });
-    const copy = make(
-      "button",
-      { className: "quiet", type: "button", onclick: () => copyLink(dialog, link) },
-      t("Copy link"),
+  /** @param {ListedInvite} listed */
+  function row({ invite, by, expires_ms, uses, code }) {
+    const link = code && invitationLink(base, { group, code, name: client.getConversation(id).title });
+    const copy =
+      link &&
+      make("button", { className: "quiet", type: "button", onclick: () => copyLink(dialog, link) }, t("Copy link"));
+    const end = twoSteps(t("Revoke"), t("Revoke for good?"), () =>
+      revoke({ type: "end_invite", invite }).catch((error) => tell(refusal(error))),
     );
-    const end = twoSteps(t("Revoke"), t("Revoke for good?"), () => revoke(code).catch((error) => tell(refusal(error))));
-    const limits = t("Until {time} · Uses in all: {uses}", { time: dueText(until, Date.now()), uses: usesText(uses) });
-    return make("li", {}, linkField(link), make("small", {}, limits), make("div", { className: "buttons" }, copy, end));
+    const limits = t("Until {time} · Uses left: {uses}", {
+      time: dueText(expires_ms, Date.now()),
+      uses: usesText(uses),
+    });
+    const what = link ? linkField(link) : make("b", {}, t("Link of {name}", { name: nameOf(client, by) }));
+    return make("li", {}, what, make("small", {}, limits), make("div", { className: "buttons" }, copy, end));
   }
 
   const life = select(Object.fromEntries(LIFE_HOURS.map((hours) => [hours, durationText(hours)])), `${WEEK_HOURS}`);
@@ -76,7 +86,7 @@ export function showInvitations(client, id, { dialog, base, kept }) {
         ? { sentence: t("This group has too many links. Revoke one first.") }
         : error;
     });
-    update((all) => [{ ...made, until: Date.now() + lifeMs }, ...all]);
+    await update([{ group, code: made.code, until: Date.now() + lifeMs }]);
     list.querySelector("button").focus();
   }
 
@@ -85,11 +95,11 @@ export function showInvitations(client, id, { dialog, base, kept }) {
     const invitation = invitationIn(pasted.value);
     if (!invitation) throw { sentence: t("This is not a complete invitation link.") };
     if (invitation.group !== group) throw { sentence: t("This link is for another group.") };
-    await revoke(invitation.code);
+    await revoke({ type: "revoke_invite", code: invitation.code });
     pasted.value = "";
   }
 
-  update((all) => all);
+  update().catch((error) => tell(refusal(error)));
   const earlier = make("p", { hidden: true }, t("New members can also read all earlier messages."));
   withAnswer(client, { type: "group", group }, ({ history }) => {
     earlier.hidden = history !== "all";
@@ -102,7 +112,7 @@ export function showInvitations(client, id, { dialog, base, kept }) {
     earlier,
     form(add, t("Make a link"), make("div", { className: "side-by-side" }, limits)),
     list,
-    make("small", {}, t("Only this browser lists your links, while you are logged in.")),
+    make("small", {}, t("A link can be copied only in the browser that made it.")),
     make(
       "details",
       { className: "other-link" },

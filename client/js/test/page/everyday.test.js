@@ -84,11 +84,22 @@ async function inviteByLink({ hers, his, nina, omar }) {
   await hers.getByLabel("Paste the link").fill(revoked);
   await keys(hers, "Enter");
   await hers.locator(".invitations li").waitFor({ state: "detached" });
+  await nina.request({
+    type: "add_invite",
+    group: id.slice(2),
+    code: crypto.randomUUID(),
+    life_ms: 3_600_000,
+    uses: 7,
+  });
   await hers.getByLabel("Number of uses").selectOption("1");
   await press(hers, "Make a link");
   await press(hers, "Copy link");
   const link = await clipboard(hers, "invite=");
   await inspect(hers, "invitation links");
+  const foreign = hers.locator(".invitations li", { hasText: "Uses left: 7" });
+  await press(foreign, "Revoke");
+  await press(foreign, "Revoke for good?");
+  await foreign.waitFor({ state: "detached" });
 
   await his.goto(revoked);
   await see(his, "Log in to see your invitation.");

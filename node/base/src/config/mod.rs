@@ -64,6 +64,7 @@ pub struct NodeConfig {
     pub storage: StorageSection,
     /// `None` if files of messages stay on the nodes' disks.
     pub bucket: Option<BucketSection>,
+    pub scan: ScanSection,
     pub retention: RetentionSection,
     pub rates: RatesSection,
     pub keys: KeysSection,
@@ -74,6 +75,17 @@ pub struct NodeConfig {
     pub log: LogSection,
     #[serde(default)]
     pub apps: Vec<AppSection>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ScanSection {
+    /// The path of ClamAV's socket, or its `HOST:PORT`. Empty if files are not scanned.
+    #[serde(deserialize_with = "values::trimmed")]
+    pub clamd: String,
+    /// Larger files are refused, because clamd would call them clean unseen.
+    #[serde(deserialize_with = "values::size")]
+    pub max_size: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]

@@ -15,6 +15,7 @@ mod outbound;
 mod proxies;
 mod resources;
 mod running;
+mod scanner;
 mod secrets;
 
 use std::io;
@@ -136,6 +137,7 @@ pub(super) async fn examine(path: &Path) -> Result<Examination, CommandFailure> 
     findings.extend(network::judge_addresses(&config, &network::node_addresses(&config, peers)));
     findings.extend(proxies::judge(&config, node.as_ref().and_then(|answers| answers.status.shared_address.as_ref())));
     findings.extend(proxies::judge_rates(&config));
+    findings.extend(Box::pin(scanner::examine(&config.scan)).await);
     findings.extend(secrets::judge_guard(&config));
     findings.extend(copies::judge_leaving(peers.unwrap_or_default(), &shown));
     findings.extend(resources(&config, node.as_ref(), pid));

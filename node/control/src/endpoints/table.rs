@@ -369,6 +369,12 @@ endpoints! {
     /// sets a role. Command: `group role`
     PUT "/v1/apps/{app}/groups/{group}/members/{user}/role" set_role(app, group, user) json: Value => Value,
         [Security, AppAdmin], Change("group.role", "app={app} group={group} user={user} .role");
+    /// its invitation links. Command: `group invites`
+    GET "/v1/apps/{app}/groups/{group}/invites" list_invites(app, group) => Value,
+        [Security, Privacy, AppAdmin], Read("group.read", "app={app} group={group}");
+    /// revokes one. Command: `group revoke`
+    DELETE "/v1/apps/{app}/groups/{group}/invites/{invite}" revoke_invite(app, group, invite) => Value,
+        [Security, AppAdmin], Change("group.revoke", "app={app} group={group} invite={invite}");
     /// held and reported messages
     GET "/v1/apps/{app}/reviews" list_reviews(app) query: Value => Value, [AppAdmin], Read("review.read", "app={app}");
     /// approves one

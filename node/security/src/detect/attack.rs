@@ -34,7 +34,7 @@ impl AttackKind {
             "A01" | "A02" | "A03" | "A04" | "A05" | "A06" | "A07" | "A08" | "A11" => Self::Accounts,
             "A09" => Self::Tokens,
             "A10" => Self::SignUps,
-            "B01" | "B02" | "B03" => Self::Messages,
+            "B01" | "B02" | "B03" | "B06" => Self::Messages,
             "B04" | "B05" => Self::Floods,
             "D01" | "D02" | "D04" | "D07" => Self::Copies,
             "N01" => Self::Peers,

@@ -82,6 +82,8 @@ named! {
         Alert = "alert",
         /// A user says that another person did something in the user's name. `device`: the one that did it.
         LoginDenied = "login_denied",
+        /// The scanner has found a virus in a file that the user wanted to send.
+        VirusFound = "virus_found",
     }
 }
 
@@ -118,6 +120,7 @@ impl Kind {
             | Self::ExportRows
             | Self::LoginDenied
             | Self::HoneyToken
+            | Self::VirusFound
             | Self::Alert => &[],
             Self::NodeIntegrity | Self::KeyMisuse | Self::KeyUsed | Self::TenantMismatch | Self::Egress => return None,
         })

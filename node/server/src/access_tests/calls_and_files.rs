@@ -83,6 +83,10 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
             &[("backends/webhooks/receiver.rs", 1), ("backends/webhooks/service.rs", 1)],
             ["webhooks of apps", staff, &webhooks, "`webhook.add`, and the list of deliveries"],
         ),
+        call(
+            &[("clamd.rs", 1)],
+            ["the virus scanner", "an operator, in `[scan]`", "120 s, 512 bytes of the answer", "`file.virus`"],
+        ),
         call(&[("messaging/filters/hook.rs", 1)], ["message hooks", staff, &hook, "`filter.set`"]),
         call(
             &[("backends/push/carriers.rs", 2)],

@@ -108,6 +108,8 @@ DELETE /v1/apps/{app}/groups/{group}/members/{user}  security app_admin
 GET    /v1/apps/{app}/groups/{group}           security privacy app_admin
 DELETE /v1/apps/{app}/groups/{group}           security app_admin
 GET    /v1/apps/{app}/groups/{group}/members   security privacy app_admin
+GET    /v1/apps/{app}/groups/{group}/invites   security privacy app_admin
+DELETE /v1/apps/{app}/groups/{group}/invites/{invite}  security app_admin
 PUT    /v1/apps/{app}/groups/{group}/members/{user}/role  security app_admin
 GET    /v1/apps/{app}/reviews                  app_admin
 POST   /v1/apps/{app}/reviews/{review}/approve app_admin

@@ -30,7 +30,8 @@ const CARRIER: Ipv4Addr = Ipv4Addr::new(127, 0, 9, 1);
 const OTHER_NETWORK: Ipv4Addr = Ipv4Addr::new(127, 0, 9, 2);
 
 /// Rules whose event another test makes, with its file below `tests/tests`.
-const ELSEWHERE: [(&str, &str); 13] = [
+const ELSEWHERE: [(&str, &str); 14] = [
+    ("B06", "outside/services/virus_scan.rs"),
     ("A06", "core/security/places.rs"),
     ("B03.mentions", "core/security/signals.rs"),
     ("N01.probe", "core/security/signals.rs"),

@@ -4,7 +4,7 @@
 //! - `problem`: errors as HTTP responses. `uses`: records whose data the responses show.
 //! - `users`, `passwords`, `devices`, `factors`, `profiles`, `memberships`, `shelves`, `messages`, `polls`, `search`, `threads`,
 //!   `events`, `files`, `reviews`, `groups`, `moderation`, `settings`, `scheduled`, `broadcasts`, `privacy`, `hang_up`,
-//!   `live`: the endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
+//!   `live`, `invites`: the endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
 //! - `account`, `forgotten`, `first_factor`: requests of users who cannot open a session. They have no key, name their
 //!   app, and share `sessionless`.
 //! - `scim`: SCIM under `/scim/v2`, which shares the keys and their limits.
@@ -28,6 +28,7 @@ mod forms;
 mod groups;
 mod hang_up;
 mod input;
+mod invites;
 mod live;
 mod memberships;
 mod messages;
@@ -178,6 +179,8 @@ endpoints! {
     groups::add_members,
     groups::remove_member,
     groups::set_role,
+    invites::list_invites,
+    invites::revoke_invite,
     memberships::user_groups,
     memberships::user_conversations,
     shelves::set_shelf,

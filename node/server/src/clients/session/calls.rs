@@ -9,11 +9,12 @@ use chat::call::{CallMode, CallPhase, Seat};
 use chat::command::{ConversationAction, PlainBody};
 use chat::errors::ErrorCode;
 use chat::ids::{ClientMsgId, ConversationId, GroupId, UserId};
-use chat::state::query;
 use chat::state::record::{OpenCall, StoredCall};
+use chat::state::{apps, query};
 use chat::wire::{CallSupport, ReadMode, ServerFrame, SignalBody, WireEvent};
 use chat::{level, limits};
 use node_auth::Identity;
+use node_base::fresh_read::read_fresh;
 use node_base::net::frames::encode;
 
 use super::reads::{SessionReader, await_barriers, internal, read_all, within_deadline};
@@ -68,6 +69,13 @@ pub(super) async fn prepare(reader: SessionReader, start: CallStart) -> Result<C
     let services = &reader.services;
     support(services)?;
     let (are_strangers, is_repeated) = within_deadline(async {
+        let Identity { app, user } = &*reader.caller;
+        let callee = conversation.peer_of(user).ok_or(ErrorCode::NotAMember)?;
+        let home = reader.cluster.home_shard(app, callee);
+        // Nobody would answer.
+        if read_fresh(&reader.cluster, home, |view| apps::is_deactivated(view, app, callee)).await? {
+            return Err(ErrorCode::NotAccepted);
+        }
         // A contact who was removed a moment ago must not learn an address.
         reader.await_shards(std::slice::from_ref(&conversation), ReadMode::Linearizable).await?;
         let read = move |reader: &SessionReader| {

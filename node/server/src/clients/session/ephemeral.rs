@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, ConversationId, UserId};
-use chat::state::query;
+use chat::hold::Holdable;
+use chat::ids::{AppId, ConversationId, ShardId, UserId};
+use chat::state::{containment, query};
 use chat::wire::{ReadMode, ServerFrame};
 use chat::{level, limits};
 use cluster::ShardView;
@@ -58,13 +59,28 @@ async fn stream(reader: &SessionReader, conversation: ConversationId, part: Stre
     let mut encoded = frame(part.text.clone());
     check_recipients(reader, &conversation, Some(encoded.len())).await?;
     let is_self_chat = matches!(&conversation, ConversationId::Private(one, other) if one == other);
-    if !is_self_chat && let Some(filters) = filters(reader).await?.filter(|filters| filters.searches_texts()) {
+    let filters = if is_self_chat { None } else { filters(reader).await? };
+    let holds = containment::legal_holds(&reader.view(ShardId::META)?).map_err(internal)?;
+    let is_held =
+        holds.covering(&app, Holdable::Content { author: &user, conversation: Some(&conversation) }).is_some();
+    let is_too_long = part.offset.saturating_add(part.text.len() as u64) > limits::TEXT_BYTES as u64;
+    // A hook judges, and a hold keeps, only whole messages. Readers wait for the message.
+    if is_held || is_too_long || filters.as_ref().is_some_and(|filters| filters.has_hook()) {
+        return Ok(());
+    }
+    let filters = filters.filter(|filters| filters.searches_texts());
+    let restraint = reader.services.containments.restraint(&reader.caller, 0);
+    if filters.is_some() || !restraint.blocked_hosts().is_empty() {
         // The part could complete a word that readers see. They wait for the message, as after any missed part.
         let (Some(before), Some(link)) = (&part.before, StreamLink::of(&user, &part)) else {
             return Ok(());
         };
         let mut text = part.text.clone();
-        filters.check_part(before, &mut text).map_err(|_| ErrorCode::MessageRefused)?;
+        if restraint.blocked_hosts().in_text(&[before.as_str(), &text].concat()) {
+            return Err(ErrorCode::LinkBlocked);
+        }
+        let checked = filters.map_or(Ok(()), |filters| filters.check_part(before, &mut text));
+        checked.map_err(|_| ErrorCode::MessageRefused)?;
         encoded = frame(text);
         // Older nodes would pass the link on to their clients.
         if reader.cluster.level() >= level::LINKED_STREAMS {

@@ -1,14 +1,16 @@
 //! Requests about a group that need more than its actor: those with a name, and reads.
 
+use std::collections::HashMap;
+
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::event::Role;
-use chat::group::{GroupChange, GroupKind};
+use chat::group::{GroupChange, GroupKind, code_hash, invite_hash, invite_id};
 use chat::ids::{ConversationId, GroupId, UserId};
 use chat::limits;
 use chat::permission::Permission;
 use chat::state::{query, record};
-use chat::wire::group::{Ban, GroupInfo, JoinRequest};
+use chat::wire::group::{Ban, GroupInfo, JoinRequest, ListedInvite};
 use chat::wire::{Member, ReadMode, ServerFrame};
 use cluster::ShardView;
 use node_auth::Identity;
@@ -112,6 +114,32 @@ pub(super) fn bans(group: GroupId, after: Option<UserId>, limit: Option<usize>) 
         Ok(encode(&ServerFrame::Bans { re, group, bans: bans.collect(), more: page.more }))
     });
     Ok(PageRead { viewed: None, ..page })
+}
+
+pub(super) fn invites(group: GroupId, codes: Vec<String>) -> PageRead {
+    let page = PageRead::of_conversation(group.into(), ReadMode::Linearizable, move |reader, re, conversation| {
+        let Identity { app, user } = &*reader.caller;
+        let view = reader.view(reader.shard(conversation))?;
+        let role = query::role(&view, app, conversation, user).map_err(internal)?.ok_or(ErrorCode::NotAMember)?;
+        let codes: HashMap<_, _> = codes.iter().map(|code| (code_hash(code), code)).collect();
+        let mut invites = Vec::new();
+        for (hash, invite) in query::invites(&view, app, conversation, unix_ms()).map_err(internal)? {
+            if role >= Role::Admin || invite.by == *user {
+                let by = reader.services.texts.shown_id(app, invite.by);
+                let mut listed = ListedInvite::new(invite_id(&hash), by, invite.expires_ms, invite.uses);
+                listed.code = codes.get(&hash).copied().cloned();
+                invites.push(listed);
+            }
+        }
+        Ok(encode(&ServerFrame::Invites { re, group, invites }))
+    });
+    PageRead { viewed: None, ..page }
+}
+
+pub(super) fn end_invite(id: &str) -> Checked<ConversationAction> {
+    let code =
+        invite_hash(id).ok_or_else(|| RequestRefusal::invalid("invite: it is an id from the list of invites"))?;
+    Ok(ConversationAction::RevokeInvite { code })
 }
 
 /// The view of the group, if the user may moderate it.

@@ -14,12 +14,12 @@ use super::login;
 use super::reads::{SessionReader, await_barriers, internal};
 use super::work::{Checked, PageRead, RequestRefusal, SessionTask, TaskInput};
 
-fn check(url: &str) -> Checked<()> {
-    node_base::picture::read(url).map(drop).map_err(|error| RequestRefusal::invalid(format!("picture: {error}")))
+fn cleaned(url: &str) -> Checked<String> {
+    node_base::picture::cleaned(url).map_err(|error| RequestRefusal::invalid(format!("picture: {error}")))
 }
 
 pub(super) fn set_own(url: String) -> Checked<SessionTask> {
-    check(&url)?;
+    let url = cleaned(&url)?;
     let task = SessionTask::new(async move |TaskInput { reader, .. }| {
         let Identity { app, user } = &*reader.caller;
         if apps::profiles_by(&reader.view(ShardId::META)?, app).map_err(internal)? == ProfilesBy::App {
@@ -36,8 +36,7 @@ pub(super) fn set_own(url: String) -> Checked<SessionTask> {
 }
 
 pub(super) fn set_of_group(picture: String) -> Checked<ConversationAction> {
-    check(&picture)?;
-    Ok(ConversationAction::SetPicture { picture })
+    Ok(ConversationAction::SetPicture { picture: cleaned(&picture)? })
 }
 
 pub(super) fn get(of: Target) -> PageRead {

@@ -195,6 +195,8 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
             act(group, A::AddInvite { code: code_hash(&code), life_ms, uses })
         }
         R::RevokeInvite { group, code } => act(group, A::RevokeInvite { code: code_hash(&code) }),
+        R::Invites { group, codes } => Page(groups::invites(group, codes)),
+        R::EndInvite { group, invite } => act(group, groups::end_invite(&invite)?),
         R::Kick { group, user } => act(group, A::Kick { user }),
         R::SetRole { group, user, role } => act(group, A::SetRole { user, role }),
         R::Ban { group, user, duration_ms } => act(group, A::Ban { user, duration_ms }),

@@ -84,6 +84,13 @@ impl FileResolver {
         }
         // Two addresses may stand for the same file.
         let files: BTreeMap<Uuid, FileKey> = files_by_address.values().map(|file| (file.id, file.clone())).collect();
+        let sender = Identity { app: self.key.app.clone(), user: self.author.clone() };
+        for file in files.values() {
+            let refusal = Box::pin(self.files.scan_refusal(file, &sender)).await;
+            if let Some(words) = refusal.map_err(|failure| ActionFailure::Rejected(failure.into()))? {
+                return Err(ActionFailure::Refused(words.as_str().into()));
+            }
+        }
         for id in files.keys() {
             let conversation = self.key.conversation.clone();
             let author = self.author.clone();

@@ -5,6 +5,7 @@
 //! node leads the shard. [`message`]: the messages to the actor. `core`: the decisions. `checks`: reads before a
 //! proposal. `receipts`: who learns that a member has read messages. `live_rate`: the rate of a live room.
 
+mod admission;
 mod attach;
 mod checks;
 pub(crate) mod core;

@@ -6,9 +6,8 @@ use std::sync::Arc;
 
 use chat::app::is_system;
 use chat::body::open_body;
-use chat::command::{ConversationAction, PlainBody};
+use chat::command::{ConversationAction, PlainBody, ReadText};
 use chat::errors::ErrorCode;
-use chat::group::GroupChange;
 use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::state::query;
 use cluster::Cluster;
@@ -19,8 +18,8 @@ use super::live_rate::LiveRate;
 use super::message::is_backend_session;
 use super::target::TargetEvent;
 use super::{
-    ActionAnswer, ActionDone, ActionFailure, ActorRequest, AnswerSender, ConversationKey, RequestOrder, checks,
-    receipts, threads,
+    ActionAnswer, ActionDone, ActionFailure, ActorRequest, AnswerSender, ConversationKey, RequestOrder, admission,
+    checks, receipts, threads,
 };
 use crate::messaging::files::FileService;
 use crate::messaging::filters::{AppFilters, FilterVerdict, MessageDraft, MessageFilters, TextRefused};
@@ -106,6 +105,7 @@ impl MessagePreparer {
     pub(super) fn is_needed(&self, author: &UserId, action: &ConversationAction) -> bool {
         TargetEvent::of(&self.key.conversation, author, action).is_some()
             || has_files(action)
+            || admission::needs_check(author, action)
             || threads::is_answer(action)
             || self.is_filtered(author, action)
     }
@@ -113,8 +113,8 @@ impl MessagePreparer {
     /// The filters do not get notes to oneself, nor messages of the app itself.
     fn is_filtered(&self, author: &UserId, action: &ConversationAction) -> bool {
         let is_self_chat = matches!(&self.key.conversation, ConversationId::Private(one, other) if one == other);
-        let has_text = is_message(action) || has_other_text(action);
-        has_text && !is_self_chat && !is_system(author) && self.filters.may_apply(&self.key.app)
+        let may_apply = !is_self_chat && !is_system(author) && self.filters.may_apply(&self.key.app);
+        may_apply && (is_message(action) || action.clone().read_text().is_some())
     }
 
     pub(super) async fn prepare(self, request: ActorRequest) -> PreparedRequest {
@@ -124,6 +124,13 @@ impl MessagePreparer {
             && let Err(failure) = Box::pin(target.check(&self.cluster, &self.history, &self.key, &actor, order)).await
         {
             return PreparedRequest::Answer(reply, self.find_sent(&actor, id).ok_or(failure));
+        }
+        // Whom a backend puts into a group is the app's decision, in whichever user's name it acts.
+        if admission::needs_check(&actor, &action)
+            && !is_backend_session(order.session)
+            && let Err(failure) = Box::pin(admission::check(&self.cluster, &self.key, &actor, &action)).await
+        {
+            return PreparedRequest::Answer(reply, Err(failure));
         }
         if threads::is_answer(&action)
             && let Err(failure) =
@@ -266,38 +273,12 @@ fn is_message(action: &ConversationAction) -> bool {
     )
 }
 
-/// Returns true for the actions that [`filter_other_text`] may change or refuse.
-fn has_other_text(action: &ConversationAction) -> bool {
-    matches!(
-        action,
-        ConversationAction::CreateGroup { .. }
-            | ConversationAction::ChangeGroup { .. }
-            | ConversationAction::SetNickname { .. }
-            | ConversationAction::Join { .. }
-            | ConversationAction::AskContact { .. }
-            | ConversationAction::React { .. }
-    )
-}
-
-/// Filters a text that other users read outside of messages. Reports are left out: they quote what they report.
+/// Filters a text that other users read outside of messages.
 fn filter_other_text(filters: &AppFilters, action: &mut ConversationAction) -> Result<(), TextRefused> {
-    match action {
-        ConversationAction::CreateGroup { name: text, .. }
-        | ConversationAction::ChangeGroup { change: GroupChange::Name(text) | GroupChange::Announcement(text) }
-        | ConversationAction::SetNickname { nickname: Some(text) }
-        | ConversationAction::Join { text, .. }
-        | ConversationAction::AskContact { text } => filters.check_text(text),
-        ConversationAction::ChangeGroup { change: GroupChange::Attribute { value: Some(text), .. } } => {
-            filters.check_data(text)
-        }
-        // A masked reaction could not be removed with the text that set it.
-        ConversationAction::React { reaction, on: true, .. } => {
-            let mut masked = reaction.clone();
-            filters.check_text(&mut masked)?;
-            if masked == *reaction { Ok(()) } else { Err(TextRefused) }
-        }
-        _ => Ok(()),
-    }
+    let Some(ReadText { text, is_data, is_exact, .. }) = action.read_text() else { return Ok(()) };
+    let written = text.clone();
+    if is_data { filters.check_data(text) } else { filters.check_text(text) }?;
+    if is_exact && *text != written { Err(TextRefused) } else { Ok(()) }
 }
 
 fn with_body(mut action: ConversationAction, changed: PlainBody) -> ConversationAction {

@@ -33,6 +33,7 @@ mod plan;
 mod reading;
 mod recent_barriers;
 mod rights;
+mod scanning;
 mod schedule;
 mod small_copies;
 mod spreading;
@@ -74,6 +75,7 @@ pub(crate) use peers::FilesMessage;
 use peers::{FileRequest, FileResponse, RequestContext};
 use recent_barriers::RecentBarriers;
 pub(crate) use rights::{MessageFile, file_for, may_use};
+pub(crate) use scanning::VirusScan;
 use spreading::PendingBatches;
 use sweeping::blocking;
 pub(crate) use sweeping::run as sweep;
@@ -126,6 +128,7 @@ struct ServiceInner {
     has_space: HasSpace,
     active_uploads: ActiveUploads,
     bucket: Option<Bucket>,
+    scan: Option<VirusScan>,
     /// Files that this node is to move to the bucket.
     offload_queue: OffloadQueue,
     figures: ComparedFigures,
@@ -141,7 +144,7 @@ impl FileService {
         store: FileStore,
         data_dir: &Path,
         key: &ClusterKey,
-        (has_space, bucket): (HasSpace, Option<Bucket>),
+        (has_space, bucket, scan): (HasSpace, Option<Bucket>, Option<VirusScan>),
         cluster: StartedCluster,
     ) -> std::io::Result<Self> {
         let threads = FileThreads::start()?;
@@ -156,6 +159,7 @@ impl FileService {
             has_space,
             active_uploads: ActiveUploads::default(),
             bucket,
+            scan,
             offload_queue: OffloadQueue::default(),
             figures: ComparedFigures::default(),
             missing: MissingList::open(data_dir),

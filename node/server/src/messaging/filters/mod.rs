@@ -263,6 +263,11 @@ impl AppFilters {
         Self { stored, ready }
     }
 
+    /// True if the app's backend judges messages.
+    pub(crate) fn has_hook(&self) -> bool {
+        self.ready.iter().any(|(.., rule)| matches!(rule, ReadyRule::Hook(_)))
+    }
+
     /// True if there are filters for words or links.
     pub(crate) fn searches_texts(&self) -> bool {
         self.ready.iter().any(|(.., rule)| matches!(rule, ReadyRule::Words(_) | ReadyRule::Links(_)))

@@ -237,6 +237,8 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         | Name::add_members
         | Name::remove_member
         | Name::set_role
+        | Name::list_invites
+        | Name::revoke_invite
         | Name::list_reviews
         | Name::approve_review
         | Name::end_review => return None,

@@ -143,7 +143,8 @@ impl ItemSealer {
         present: &BTreeSet<UserId>,
     ) -> Result<(), Destroyed> {
         let avatar = group.settings.attributes.get(AVATAR);
-        let Some(url) = avatar.filter(|url| self.has_pictures && picture::is_imported(url)) else { return Ok(()) };
+        let avatar = avatar.filter(|url| self.has_pictures && picture::is_imported(url));
+        let Some(url) = &avatar.and_then(|url| picture::cleaned(url).ok()) else { return Ok(()) };
         let uploader = match &group.picture_by {
             Some(user) => present.get(user).ok_or(Destroyed)?.clone(),
             None => reserved_user(SYSTEM),

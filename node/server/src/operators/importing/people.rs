@@ -323,6 +323,7 @@ impl ImportService {
         self.add_note(app, plan.note_id, user, &note).await?;
         let is_active = !person.deactivated;
         let picture = picture.filter(|_| self.cluster.level() >= level::PICTURES);
+        let picture = picture.and_then(|url| node_base::picture::cleaned(&url).ok());
         let command = match picture.and_then(|url| texts.seal(app, user, TextKind::Picture(None), &url).ok()) {
             Some(picture) => {
                 ImportCommand::AccountWithPicture { user: user.clone(), profile, mail_address, is_active, picture }

@@ -469,7 +469,8 @@ mod tests {
         assert_eq!(contained.restraint(&identity("ann")), Restraint::default());
         contained.insert(Contained::AccountReadOnly { app: app(), user: user("eve") }, until(10));
         let eve = contained.restraint(&identity("eve"));
-        assert_eq!(eve.forbids(&group, &ConversationAction::Leave), Some(ErrorCode::AccountReadOnly));
+        assert_eq!(eve.forbids(&group, &ConversationAction::Dissolve), Some(ErrorCode::AccountReadOnly));
+        assert_eq!(eve.forbids(&group, &ConversationAction::Block { on: true }), None);
         assert_eq!(eve.forbids(&group, &ConversationAction::MarkRead { seq: 1 }), None);
     }
 

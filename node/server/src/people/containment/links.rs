@@ -38,14 +38,10 @@ impl BlockedHosts {
             ConversationAction::Send { body, .. }
             | ConversationAction::Edit { body, .. }
             | ConversationAction::EditWithMentions { body, .. } => self.in_body(body.kind, &body.bytes),
-            ConversationAction::AskContact { text }
-            | ConversationAction::Join { text, .. }
-            | ConversationAction::CreateGroup { name: text, .. } => self.in_text(text),
-            ConversationAction::SetNickname { nickname: Some(text) } => self.in_text(text),
             ConversationAction::ChangeGroup { change } => {
                 self.in_json(&serde_json::to_value(change).unwrap_or_default())
             }
-            _ => false,
+            other => other.clone().read_text().is_some_and(|read| self.in_text(read.text)),
         }
     }
 

@@ -3,6 +3,7 @@
 //!
 //! Sessions compare a version number: as long as it is the same, no measure has changed.
 
+mod calls;
 mod core;
 mod links;
 mod restraint;
@@ -24,7 +25,7 @@ use cluster::outcome::propose;
 use node_auth::{Identity, Login, SignedToken};
 use node_base::clock::unix_ms;
 use node_base::log_level;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use security::SecurityLog;
 use tokio::sync::Notify;
 
@@ -54,6 +55,10 @@ struct ContainmentShared {
     log: SecurityLog,
     /// Notified when a measure may concern this node itself.
     node_changed: Notify,
+    /// Users whose calls are to be ended.
+    silenced: Mutex<Vec<Identity>>,
+    /// The same, if they turn out to be deactivated.
+    logged_out: Mutex<Vec<Identity>>,
 }
 
 /// Checks that the cluster can do without the node: it is isolated only if a majority of all nodes remains connected.
@@ -88,6 +93,8 @@ impl Containments {
             rates,
             log,
             node_changed: Notify::new(),
+            silenced: Mutex::default(),
+            logged_out: Mutex::default(),
         }))
     }
 
@@ -123,6 +130,12 @@ impl Containments {
     /// registered. `until_ms`: measures against earlier sessions end those that began by then.
     fn enforce(&self, measure: &Contained, until_ms: u64, by_step: bool) {
         let sessions = &self.0.sessions;
+        if let Contained::AccountLocked { app, user }
+        | Contained::AccountMuted { app, user }
+        | Contained::AccountReadOnly { app, user } = measure
+        {
+            self.0.silenced.lock().push(Identity { app: app.clone(), user: user.clone() });
+        }
         match measure {
             Contained::AccountLocked { app, user } => {
                 sessions.end_revoked(&Identity { app: app.clone(), user: user.clone() }, &Revoked::All);
@@ -301,6 +314,11 @@ impl Containments {
         Ok(())
     }
 
+    /// All logins of the user have ended.
+    pub(crate) fn on_logged_out(&self, user: Identity) {
+        self.0.logged_out.lock().push(user);
+    }
+
     /// Runs until the node stops.
     pub async fn run(self, cluster: Cluster) {
         let mut clock = tokio::time::interval(CHECK_INTERVAL);
@@ -317,6 +335,11 @@ impl Containments {
             if !expired.is_empty() {
                 self.bump_version();
                 expired.iter().for_each(|what| self.lift(what));
+            }
+            let silenced = std::mem::take(&mut *self.0.silenced.lock());
+            let logged_out = std::mem::take(&mut *self.0.logged_out.lock());
+            if !silenced.is_empty() || !logged_out.is_empty() {
+                tokio::spawn(calls::end_calls(cluster.clone(), silenced, logged_out));
             }
             checks = checks.wrapping_add(1);
             if checks.is_multiple_of(CHECKS_PER_SWEEP) && cluster.leader(ShardId::META) == Some(cluster.node()) {

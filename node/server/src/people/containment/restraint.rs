@@ -5,7 +5,7 @@ use chat::ids::ConversationId;
 
 use super::core::Quarantined;
 use super::links::BlockedHosts;
-use chat::command::ConversationAction;
+use chat::command::{ConversationAction, Reach};
 
 /// Actions that a logged-in user may not do.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -46,20 +46,16 @@ impl Restraint {
 
     /// The error if the user may not do this in the conversation.
     pub(crate) fn forbids(&self, conversation: &ConversationId, action: &ConversationAction) -> Option<ErrorCode> {
-        if self.read_only.is_some() && !action.is_receipt() {
-            return Some(ErrorCode::AccountReadOnly);
-        }
-        if self.app_read_only.is_some() && !action.is_receipt() {
-            return Some(ErrorCode::AppReadOnly);
-        }
-        if self.muted.is_some() && action.is_visible_to_others() {
-            return Some(ErrorCode::AccountMuted);
-        }
-        if self.quarantined.contains_key(conversation)
-            && !action.is_receipt()
-            && !matches!(action, ConversationAction::Leave)
+        // Each restriction, and the most that it allows. None refuses a user's own protection.
+        let restrictions = [
+            (self.read_only.is_some(), Reach::Recalls, ErrorCode::AccountReadOnly),
+            (self.app_read_only.is_some(), Reach::Protects, ErrorCode::AppReadOnly),
+            (self.muted.is_some(), Reach::Private, ErrorCode::AccountMuted),
+            (self.quarantines(conversation), Reach::Moderates, ErrorCode::GroupQuarantined),
+        ];
+        if let Some((.., code)) = restrictions.into_iter().find(|(applies, most, _)| *applies && action.reach() > *most)
         {
-            return Some(ErrorCode::GroupQuarantined);
+            return Some(code);
         }
         self.blocked_hosts.in_action(action).then_some(ErrorCode::LinkBlocked)
     }

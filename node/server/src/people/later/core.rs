@@ -49,12 +49,14 @@ pub(super) fn is_tried_again(error: ErrorCode, since_ms: u64, now_ms: u64) -> bo
 
 /// The text of the notice to the owner. It says nothing about the item, because it is sealed with the app's key and
 /// would outlive the owner's erasure.
-pub(super) fn notice(has_failed: bool, is_chinese: bool) -> &'static str {
-    match (has_failed, is_chinese) {
-        (false, false) => "⏰ Reminder",
-        (false, true) => "⏰ 提醒",
-        (true, false) => "⚠️ A scheduled message was not sent.",
-        (true, true) => "⚠️ 一条定时消息未能发送。",
+pub(super) fn notice(error: Option<ErrorCode>, is_chinese: bool) -> &'static str {
+    match (error, is_chinese) {
+        (None, false) => "⏰ Reminder",
+        (None, true) => "⏰ 提醒",
+        (Some(ErrorCode::HeldForReview), false) => "⏳ A scheduled message arrives once a moderator has approved it.",
+        (Some(ErrorCode::HeldForReview), true) => "⏳ 一条定时消息将在审核通过后送达。",
+        (Some(_), false) => "⚠️ A scheduled message was not sent.",
+        (Some(_), true) => "⚠️ 一条定时消息未能发送。",
     }
 }
 

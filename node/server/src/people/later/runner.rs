@@ -304,6 +304,8 @@ impl LaterService {
         let notified = self.notify(item).await;
         match notified {
             Err(failure) if is_tried_again(failure, since_ms, item.now_ms()?) => Ok(()),
+            // The review has the message now. It has not failed.
+            _ if error == Some(ErrorCode::HeldForReview) => self.remove(item).await,
             // A user who cannot be told finds the item in the list.
             _ => self.advance(item, LaterStage::Ended { error }).await,
         }
@@ -392,7 +394,7 @@ impl LaterService {
         self.check_account(owner).await?;
         let consent = self.read_home(owner, |home| query::consent(home, app, user)).await?;
         let language = consent.agreed.and_then(|agreed| Language::of_tag(&agreed.language));
-        let text = notice(stored.stage.error().is_some(), language == Some(Language::Chinese)).to_owned();
+        let text = notice(stored.stage.error(), language == Some(Language::Chinese)).to_owned();
         let caller = Caller::service(app.clone());
         let conversation = ConversationId::private(caller.user.clone(), user.clone());
         let mentions = Mentions { users: vec![user.clone()], ..Mentions::default() };

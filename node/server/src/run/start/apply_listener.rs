@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytestring::ByteString;
+use chat::command::Revoked;
 use chat::event::{Committed, SequencedEvent};
 use chat::ids::ShardId;
 use cluster::AppliedEvents;
@@ -44,7 +45,11 @@ impl cluster::ApplyListener for NodeListener {
         for event in events.iter() {
             match event {
                 Committed::LoginsRevoked { app, user, which } => {
-                    self.sessions.end_revoked(&Identity { app: app.clone(), user: user.clone() }, which);
+                    let user = Identity { app: app.clone(), user: user.clone() };
+                    self.sessions.end_revoked(&user, which);
+                    if *which == Revoked::All {
+                        self.containments.on_logged_out(user);
+                    }
                 }
                 Committed::SessionBegan { app, user, device, session, platform, policy } => {
                     let user = Identity { app: app.clone(), user: user.clone() };

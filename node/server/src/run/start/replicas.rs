@@ -153,7 +153,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         store,
         &config.node.data_dir,
         &keys.cluster,
-        (has_space.clone(), bucket),
+        (has_space.clone(), bucket, crate::messaging::files::VirusScan::of(&config.scan, &security, &detector)),
         started_cluster.clone(),
     )
     .context("cannot start the thread for files")?;

@@ -1,4 +1,4 @@
-import "./page/kit-QJEYYUZ6.js";
-import "./page/chunk-MSVZDZZH.js";
-import "./page/chunk-IQD2W47A.js";
+import "./page/kit-4CGZBV6U.js";
+import "./page/chunk-47QP6JYR.js";
+import "./page/chunk-NUXCLORU.js";
 import "./page/chunk-HYIF45QB.js";

@@ -1,17 +1,11 @@
 //! The start of a call. The shell decides its mode, and then it goes the way of a message.
 
-use chat::call::CallCommand;
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::ids::ConversationId;
 
 use super::{SessionCore, SessionEffect};
 use crate::clients::session::calls::{CallStart, StartRefusal};
-
-/// Even a user who may only read can stop a call.
-pub(super) fn hangs_up(action: &ConversationAction) -> bool {
-    matches!(action, ConversationAction::Call { command: CallCommand::Decline { .. } | CallCommand::End { .. } })
-}
 
 impl SessionCore {
     pub(super) fn start_call(&mut self, re: u64, start: CallStart) {

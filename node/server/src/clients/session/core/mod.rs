@@ -464,9 +464,7 @@ impl SessionCore {
         action: ConversationAction,
         predecessor: Option<ClientMsgId>,
     ) {
-        if let Some(code) = self.restraint.forbids(&conversation, &action)
-            && !calls::hangs_up(&action)
-        {
+        if let Some(code) = self.restraint.forbids(&conversation, &action) {
             return self.refuse_contained(now_ms, re, code, Some(&conversation));
         }
         if self.pending.misses_predecessor(&action, predecessor) {

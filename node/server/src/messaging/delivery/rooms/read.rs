@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat::app::deleted_user;
+use chat::containment::Contained;
 use chat::errors::ErrorCode;
 use chat::event::{Event, SequencedEvent};
-use chat::ids::{AppId, ConversationId, GroupId, UserId};
-use chat::state::query;
+use chat::ids::{AppId, ConversationId, GroupId, ShardId, UserId};
+use chat::state::{containment, query};
 use chat::wire::{EventContent, WatchedRoom, WireEvent};
 use chat::{limits, live};
+use cluster::Cluster;
 use node_base::clock::unix_ms;
 use serde::{Deserialize, Serialize};
 
@@ -54,6 +56,15 @@ pub(super) struct RoomReader<'a> {
     pub(super) key: &'a RoomKey,
 }
 
+impl RoomKey {
+    /// Viewers take a quarantined room for one that has ended.
+    pub(super) fn is_quarantined(&self, cluster: &Cluster) -> bool {
+        let what = Contained::GroupQuarantined { app: self.app.clone(), conversation: self.group.into() };
+        let measure = cluster.view_here(ShardId::META).and_then(|meta| containment::get(&meta, &what).ok()?);
+        measure.is_some_and(|measure| measure.until_ms > unix_ms())
+    }
+}
+
 impl RoomReader<'_> {
     /// Blocks on storage. `None` among the newcomers stands for all guests.
     pub(super) fn read(
@@ -65,6 +76,9 @@ impl RoomReader<'_> {
         let conversation = ConversationId::from(*group);
         let cluster = self.history.cluster();
         let view = cluster.view(cluster.conversation_shard(app, &conversation)).ok_or(HistoryError::NoShard)?;
+        if self.key.is_quarantined(cluster) {
+            return Ok(RoomReading::default());
+        }
         // The head is read first. If the room is live after that, no event up to the head follows its end.
         let record = query::conversation(&view, app, &conversation)?;
         // A group ends when its last member leaves.

@@ -173,7 +173,8 @@ impl WorkerRoom {
             tokio::select! {
                 _ = changes.changed() => progress.is_behind = true,
                 () = self.wake_reader.notified() => {}
-                () = sleep_until(began + COUNTS_INTERVAL) => {}
+                // No event tells of a quarantine.
+                () = sleep_until(began + COUNTS_INTERVAL) => progress.is_behind = self.key.is_quarantined(self.history.cluster()),
             }
         }
         self.publish(&mut progress, false);

@@ -5,6 +5,7 @@ import { blocksOf } from "./blocks.js";
 import { badge, make, section, table } from "./dom.js";
 import { deed, field, fold, quoted } from "./forms.js";
 import { ACCESS, addMembers, changeMember, groupSettings, newGroup } from "./groups/forms.js";
+import { invitesOf } from "./groups/invites.js";
 import { paged } from "./paging.js";
 import { after, appChoice, apps, called, findGroups, personLink } from "./people/find.js";
 import { number, t, time } from "./words.js";
@@ -105,9 +106,10 @@ async function one(app, id, redraw) {
     const { members, more } = await get(`${at}/members?limit=500${after(last?.user)}`);
     return { items: /** @type {any[]} */ (members), more };
   };
-  const [group, first, held] = await Promise.all([
+  const [group, first, { invites }, held] = await Promise.all([
     get(at),
     read(undefined),
+    get(`${at}/invites`),
     may("GET", "/containments") ? get("/containments") : undefined,
   ]);
   const members = first.items;
@@ -150,6 +152,7 @@ async function one(app, id, redraw) {
           members.map(({ user }) => user),
         ),
     ),
+    isOpen && invitesOf(shown, invites),
     isOpen &&
       section(
         t("Settings"),

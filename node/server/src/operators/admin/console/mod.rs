@@ -51,6 +51,7 @@ const FILES: Assets = texts![
     "forms.js",
     "groups.js",
     "groups/forms.js",
+    "groups/invites.js",
     "history.js",
     "incident.js",
     "incident/actions.js",

@@ -102,6 +102,7 @@ export const ofStaff = {
   "incident.take": "合并事件",
   "incident.free": "解除事件的限制",
   "incident.reopen": "重新处理事件",
+  "file.virus": "在文件中发现病毒",
   "user.takeover": "更改了账号的登录方式",
   "response.read": "在响应中看到用户数据",
   "api.use": "使用服务端 API",

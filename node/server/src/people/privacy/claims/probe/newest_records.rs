@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::{Evidence, evidence, nothing_yet};
 
 /// The ends of the names of actions that have only one record: reads, counts, logins and logouts.
-const RECORDED_ONCE: [&str; 14] = [
+const RECORDED_ONCE: [&str; 15] = [
     ".read",
     ".list",
     ".export",
@@ -21,6 +21,7 @@ const RECORDED_ONCE: [&str; 14] = [
     "disclosure.copy",
     "evidence.snapshot",
     "export.copy",
+    "file.virus",
     "provider.login",
     "provider.logout",
     "user.takeover",

@@ -1,0 +1,155 @@
+//! What each command does to others. Restrictions, filters, blocked hosts and blocks work from these declarations, so a
+//! new command does not compile without them.
+
+use super::conversation::{ConversationAction, ConversationCommand, Form, ThreadChange};
+use crate::call::CallCommand;
+use crate::group::GroupChange;
+use crate::ids::UserId;
+use crate::poll::PollCommand;
+
+/// A restriction allows all commands up to one of these.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Reach {
+    /// It moves a read or delivery position.
+    Receipt,
+    /// It protects the actor, and destroys nothing.
+    Protects,
+    /// It takes a message away.
+    Recalls,
+    /// It takes rights or access away from others.
+    Moderates,
+    /// It changes only what the actor sees.
+    Private,
+    /// Others see something new from the actor.
+    Shows,
+}
+
+/// A text outside of a message's body that others read.
+#[derive(Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ReadText<'a> {
+    pub text: &'a mut String,
+    /// It is for programs, and may be an address.
+    pub is_data: bool,
+    /// It is removed again by the same text, so it cannot be masked.
+    pub is_exact: bool,
+}
+
+impl<F: Form> ConversationCommand<F> {
+    pub fn reach(&self) -> Reach {
+        match self {
+            Self::MarkRead { .. }
+            | Self::MarkReadFor { .. }
+            | Self::MarkDelivered { .. }
+            | Self::Thread { change: ThreadChange::Read { .. }, .. } => Reach::Receipt,
+            Self::Leave
+            | Self::Block { on: true }
+            | Self::Report { .. }
+            | Self::RemoveContact
+            | Self::AnswerContact { accept: false }
+            | Self::Call { command: CallCommand::Decline { .. } | CallCommand::End { .. } } => Reach::Protects,
+            Self::Recall { .. } => Reach::Recalls,
+            Self::Kick { .. }
+            | Self::Ban { .. }
+            | Self::Mute { .. }
+            | Self::RevokeInvite { .. }
+            | Self::AnswerJoin { accept: false, .. }
+            | Self::Pin { on: false, .. }
+            | Self::SetLive { rate: None } => Reach::Moderates,
+            Self::Block { on: false }
+            | Self::DeleteForMe { .. }
+            | Self::Thread { change: ThreadChange::Follow | ThreadChange::Leave, .. }
+            | Self::ForgetMember
+            | Self::Unlist { .. }
+            | Self::EndHold { .. }
+            | Self::EndReport { .. }
+            | Self::Call { command: CallCommand::Due { .. } }
+            | Self::Poll { command: PollCommand::Due { .. } } => Reach::Private,
+            Self::Send { .. }
+            | Self::Hold { .. }
+            | Self::Edit { .. }
+            | Self::EditWithMentions { .. }
+            | Self::CreateGroup { .. }
+            | Self::Join { .. }
+            | Self::Invite { .. }
+            | Self::SetRole { .. }
+            | Self::ChangeGroup { .. }
+            | Self::Unban { .. }
+            | Self::Unmute { .. }
+            | Self::SetNickname { .. }
+            | Self::AnswerJoin { accept: true, .. }
+            | Self::AddInvite { .. }
+            | Self::Dissolve
+            | Self::React { .. }
+            | Self::Pin { on: true, .. }
+            | Self::AskContact { .. }
+            | Self::AnswerContact { accept: true }
+            | Self::Poll { command: PollCommand::Vote { .. } | PollCommand::Close { .. } }
+            | Self::SetPicture { .. }
+            | Self::Call { command: CallCommand::Answer { .. } | CallCommand::Renew { .. } }
+            | Self::SetLive { rate: Some(_) } => Reach::Shows,
+        }
+    }
+
+    /// The users whom the command puts into a group without asking them.
+    pub fn added_users(&self) -> &[UserId] {
+        if let Self::CreateGroup { members: users, .. } | Self::Invite { users } = self { users } else { &[] }
+    }
+}
+
+impl ConversationAction {
+    /// A report has none: it quotes what it reports, and only moderators read it.
+    pub fn read_text(&mut self) -> Option<ReadText<'_>> {
+        let prose = |text| ReadText { text, is_data: false, is_exact: false };
+        match self {
+            Self::CreateGroup { name: text, .. }
+            | Self::ChangeGroup { change: GroupChange::Name(text) | GroupChange::Announcement(text) }
+            | Self::SetNickname { nickname: Some(text) }
+            | Self::Join { text, .. }
+            | Self::AskContact { text } => Some(prose(text)),
+            Self::ChangeGroup { change: GroupChange::Attribute { value: Some(text), .. } } => {
+                Some(ReadText { is_data: true, ..prose(text) })
+            }
+            Self::React { reaction, on: true, .. } => Some(ReadText { is_exact: true, ..prose(reaction) }),
+            Self::Send { .. }
+            | Self::Hold { .. }
+            | Self::Edit { .. }
+            | Self::EditWithMentions { .. }
+            | Self::ChangeGroup { .. }
+            | Self::SetNickname { nickname: None }
+            | Self::React { on: false, .. }
+            | Self::Report { .. }
+            | Self::Leave
+            | Self::Invite { .. }
+            | Self::Kick { .. }
+            | Self::SetRole { .. }
+            | Self::MarkRead { .. }
+            | Self::MarkReadFor { .. }
+            | Self::MarkDelivered { .. }
+            | Self::Ban { .. }
+            | Self::Unban { .. }
+            | Self::Mute { .. }
+            | Self::Unmute { .. }
+            | Self::AnswerJoin { .. }
+            | Self::AddInvite { .. }
+            | Self::RevokeInvite { .. }
+            | Self::Dissolve
+            | Self::Recall { .. }
+            | Self::Pin { .. }
+            | Self::AnswerContact { .. }
+            | Self::RemoveContact
+            | Self::Block { .. }
+            | Self::DeleteForMe { .. }
+            | Self::ForgetMember
+            | Self::Unlist { .. }
+            | Self::EndHold { .. }
+            | Self::EndReport { .. }
+            | Self::Thread { .. }
+            | Self::Poll { .. }
+            | Self::SetPicture { .. }
+            | Self::Call { .. }
+            | Self::SetLive { .. } => None,
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Who may come into a group, and who may bring others in. A right that was passed on is checked when it is used.
+
+use super::{group, moderation, writers};
+use crate::errors::ErrorCode;
+use crate::ids::UserId;
+use crate::level::since;
+use crate::limits;
+use crate::permission::Permission;
+use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
+use crate::state::record::{ClosedInvites, Invite, Record};
+use crate::state::view::View;
+use crate::state::{key, sequence};
+
+/// Every way into an existing group asks this.
+pub(crate) fn require_admissible<V: View>(
+    overlay: &Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    user: &UserId,
+) -> ApplyResult<(), V> {
+    require(!moderation::is_banned(overlay, scope, user)?, ErrorCode::Banned)
+}
+
+/// True if the user may add members now.
+pub(crate) fn may_add<V: View>(
+    overlay: &Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    user: &UserId,
+) -> ApplyResult<bool, V> {
+    if sequence::is_app_outside(scope, user) {
+        return Ok(true);
+    }
+    let Some(member) = sequence::member(overlay, scope, user)? else { return Ok(false) };
+    if overlay.level >= since::ACCESS_ENDS && writers::is_writer(overlay, scope, user)? {
+        return Ok(false);
+    }
+    let settings = group::settings(overlay, scope)?;
+    Ok(settings.grants(user, Permission::Invite) || member.role >= settings.rights.invite)
+}
+
+/// True if the invite can still let somebody in.
+pub(crate) fn works<V: View>(
+    overlay: &Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    invite: &Invite,
+) -> ApplyResult<bool, V> {
+    Ok(invite.expires_ms > overlay.time_ms
+        && (overlay.level < since::ACCESS_ENDS || may_add(overlay, scope, &invite.by)?))
+}
+
+/// The invite with this code, if it lets the actor in.
+pub(crate) fn valid_invite<V: View>(
+    overlay: &Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    code: &[u8; 32],
+) -> ApplyResult<Invite, V> {
+    let invite = overlay.load::<Invite>(&key::invite(scope.app, scope.conversation, code))?;
+    let invite = invite.ok_or(ApplyError::Rejected(ErrorCode::InviteInvalid))?;
+    let closed = overlay.load::<ClosedInvites>(&key::closed_invites(scope.app, scope.conversation, scope.actor))?;
+    let is_closed = closed.is_some_and(|closed| closed.codes.iter().any(|end| code.ends_with(end)));
+    require(!is_closed && works(overlay, scope, &invite)?, ErrorCode::InviteInvalid)?;
+    Ok(invite)
+}
+
+/// A member goes: her invites end. If another one has removed her, she cannot return by the group's other ones.
+pub(crate) fn close_invites<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    user: &UserId,
+) -> ApplyResult<(), V> {
+    if overlay.level < since::ACCESS_ENDS {
+        return Ok(());
+    }
+    let mut codes = Vec::new();
+    for (key, invite) in overlay.scan(&key::invites(scope.app, scope.conversation), limits::GROUP_INVITES)? {
+        match Invite::from_bytes(&invite).by == *user {
+            true => overlay.remove(key),
+            false => codes.extend(key.last_chunk().copied()),
+        }
+    }
+    if user != scope.actor && !codes.is_empty() {
+        overlay.store(key::closed_invites(scope.app, scope.conversation, user), &ClosedInvites { codes });
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+#[path = "admission_tests.rs"]
+mod tests;

@@ -1,0 +1,66 @@
+//! The parts of an admission that other shards know. `chat/src/state/groups/admission_tests.rs` has those of the group's own.
+
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+use tests::TestStage;
+use tests::http::HttpBackend;
+use uuid::Uuid;
+
+use super::{DoorUser, block, staff};
+
+async fn makes_link(user: &mut DoorUser, group: Uuid) -> Result<Value> {
+    let code = Uuid::now_v7();
+    user.does(json!({"type": "add_invite", "group": group, "code": code, "life_ms": 3_600_000, "uses": 9})).await?;
+    Ok(json!({"type": "join", "group": group, "invite": code}))
+}
+
+#[tokio::test]
+async fn a_link_ends_with_its_makers_access_or_at_the_word_of_an_admin_or_of_staff() -> Result<()> {
+    let stage = TestStage::start(1, 2).await?;
+    let backend = HttpBackend::of(&stage, 1).await?;
+    let mut owner = DoorUser::new(&stage, "owner").await?;
+    for end in ["locked", "deactivated", "removed", "admin", "staff", "backend"] {
+        let mut maker = DoorUser::new(&stage, end).await?;
+        let group = owner.creates("work", &[end]).await?;
+        let owners = makes_link(&mut owner, group).await?;
+        let link = makes_link(&mut maker, group).await?;
+        let own =
+            maker.does(json!({"type": "invites", "group": group, "codes": [link["invite"], owners["invite"]]})).await?;
+        ensure!(
+            own["invites"].as_array().map(Vec::len) == Some(1) && own["invites"][0]["code"] == link["invite"],
+            "{own}"
+        );
+        let id = own["invites"][0]["invite"].as_str().unwrap_or_default();
+        let all = owner.does(json!({"type": "invites", "group": group})).await?.to_string();
+        ensure!(all.contains(id) && !all.contains("code"), "{all}");
+        ensure!(staff(&stage, &format!("group invites {group}")).await?.contains(id));
+        let mut guest = DoorUser::new(&stage, &format!("guest-{end}")).await?;
+        ensure!(guest.asks(json!({"type": "join", "group": group, "invite": id})).await?["name"] == "invite_invalid");
+        match end {
+            "locked" => block(&stage, "--user locked").await?,
+            "deactivated" => drop(staff(&stage, "user deactivate deactivated").await?),
+            "removed" => drop(staff(&stage, &format!("group remove {group} removed")).await?),
+            "admin" => drop(owner.does(json!({"type": "end_invite", "group": group, "invite": id})).await?),
+            "staff" => drop(staff(&stage, &format!("group revoke {group} {id}")).await?),
+            _ => drop(backend.done("DELETE", &format!("/v1/groups/{group}/invites/{id}"), None).await?),
+        }
+        let refused = guest.asks(link).await?;
+        ensure!(refused["name"] == "invite_invalid", "{end}: {refused}");
+        guest.does(owners).await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_group_that_two_share_outlasts_a_block_and_the_app_can_still_add() -> Result<()> {
+    let stage = TestStage::start(1, 2).await?;
+    let mut ann = DoorUser::new(&stage, "ann").await?;
+    let mut eve = DoorUser::new(&stage, "eve").await?;
+    let group = eve.creates("work", &["ann"]).await?;
+    ann.does(json!({"type": "block", "user": "eve"})).await?;
+    eve.says(&json!({"group": group}), "to all").await?;
+    ann.hears("to all").await?;
+    ann.does(json!({"type": "leave", "group": group})).await?;
+    ensure!(eve.asks(json!({"type": "invite", "group": group, "users": ["ann"]})).await?["name"] == "not_accepted");
+    staff(&stage, &format!("group add {group} ann")).await.map(drop)
+}
