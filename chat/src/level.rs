@@ -229,6 +229,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
         level: 8,
         description: "a contained incident is declared again while a stranger may be in an account; \
                  an invite ends with its maker's rights, and does not let a removed member back in; \
+                 a muted member sets no nickname and adds nobody; \
                  a report makes no member of a live room, and its writers leave when the group closes",
     },
 ];

@@ -90,6 +90,7 @@ fn apply_to_conversation<V: View>(
     scope: &CommandScope<'_>,
     command: &ConversationCommand,
 ) -> ApplyResult<Outcome, V> {
+    moderation::require_not_muted(overlay, scope, command)?;
     match dispatch(overlay, scope, command) {
         Err(ApplyError::Rejected(ErrorCode::NotAMember)) if command.admits_to_live_room() => {
             let is_report = matches!(command, ConversationCommand::Report { .. });

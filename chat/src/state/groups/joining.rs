@@ -212,8 +212,8 @@ mod tests {
             let g = group(1);
             let members = users(&["bob"]);
             shard.act("owner", &g, CreateGroup { name: "Team".into(), members, kind: GroupKind::Work });
-            shard.act("owner", &g, AddInvite { code: [1; 32], life_ms: 60_000, uses: 9 });
             shard.act("owner", &g, ConversationCommand::Ban { user: user("bob"), duration_ms: None });
+            shard.act("owner", &g, AddInvite { code: [1; 32], life_ms: 60_000, uses: 9 });
             assert_eq!(shard.act("bob", &g, with(1)), rejected(ErrorCode::Banned), "a valid invite gets the reason");
             let banned = shard.act("bob", &g, with(2));
             shard.act("owner", &g, ConversationCommand::Dissolve);

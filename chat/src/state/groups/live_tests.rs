@@ -74,7 +74,7 @@ fn only_the_owner_of_an_open_group_makes_it_live() {
 }
 
 #[test]
-fn a_first_message_or_report_makes_an_unlisted_member_whom_an_erasure_finds() {
+fn a_first_message_makes_an_unlisted_member_and_an_erasure_finds_reporters_too() {
     let mut shard = live();
     shard.act("sue", ROOM, ChangeGroup { change: GroupChange::History(Visibility::SinceJoin) });
     assert_eq!(shard.act("sue", ROOM, send(1, "welcome")), ok(4));
@@ -83,9 +83,9 @@ fn a_first_message_or_report_makes_an_unlisted_member_whom_an_erasure_finds() {
     assert_eq!(shard.act("eve", ROOM, Report { seq: 5, text: SealedText::default() }), ok(0));
     let ConversationCommand::Send { client_msg_id, digest, body, relations } = send(1, "rude") else { panic!() };
     assert_eq!(shard.act("ian", ROOM, Hold { client_msg_id, digest, body, relations, filter: "f".into() }), ok(0));
-    assert_eq!((shard.head(ROOM), members(&shard)), (5, 5));
+    assert_eq!((shard.head(ROOM), members(&shard)), (5, 4));
     for name in ["bob", "eve", "ian"] {
-        assert!(is_writer(&shard, name) && !is_listed(&mut shard, name));
+        assert!(is_writer(&shard, name) == (name != "eve") && !is_listed(&mut shard, name));
         assert!(query::conversations_that_know(&shard.state, &app(), &user(name)).unwrap().contains(ROOM));
         shard.act(name, ROOM, ForgetMember);
         assert!(!is_writer(&shard, name));

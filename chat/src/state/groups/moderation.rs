@@ -3,11 +3,12 @@
 use super::group::{self, require_group};
 use super::members::remove_member;
 use super::pair;
-use crate::command::Outcome;
+use crate::command::{ConversationCommand, Outcome};
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
 use crate::group::GroupSettings;
 use crate::ids::{ConversationId, UserId};
+use crate::level::since;
 use crate::limits;
 use crate::permission::Permission;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
@@ -17,6 +18,27 @@ use crate::state::{key, sequence};
 
 /// The end time of a permanent mute or ban.
 const FOREVER: u64 = u64::MAX;
+
+/// A muted member shows the group nothing new. Messages have their own check, which comes after that for repetitions.
+pub(crate) fn require_not_muted<V: View>(
+    overlay: &Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    command: &ConversationCommand,
+) -> ApplyResult<(), V> {
+    let takes_back = matches!(
+        command,
+        ConversationCommand::React { on: false, .. } | ConversationCommand::SetNickname { nickname: None }
+    );
+    if command.client_msg_id().is_some()
+        || takes_back
+        || !command.is_visible_to_others()
+        || overlay.level < since::ACCESS_ENDS
+    {
+        return Ok(());
+    }
+    let member = sequence::member(overlay, scope, scope.actor)?;
+    require(member.is_none_or(|member| member.muted_until_ms <= overlay.time_ms), ErrorCode::Muted)
+}
 
 /// Returns the reason why the member may not send now, for messages as well as for signals. `settings` are those of a
 /// group, if it has any.

@@ -107,9 +107,10 @@ fn no_stage_is_jumped_and_machines_only_find_and_contain() {
             assert_eq!(go(&mut copy, 1, to, person("eve")) == ok(0), legal, "{at:?} to {to:?}");
             let mut copy = Shard { state: meta.state.clone(), index: meta.index };
             let forward = to > at && matches!(to, Stage::Triage | Stage::Declared | Stage::Contained);
+            let is_second_wave = (at, to) == (Stage::Contained, Stage::Declared);
             assert_eq!(
                 go(&mut copy, 1, to, Initiator::Machine) == ok(0),
-                legal && forward,
+                legal && forward || is_second_wave,
                 "{at:?} to {to:?} by itself"
             );
         }

@@ -15,7 +15,6 @@ use chat::wire::{LoginQuestion, LoginQuestionKind};
 use cluster::outcome::propose_for;
 use cluster::{Cluster, ShardView};
 use node_auth::ways_in::AccessLoss;
-use node_base::clock::unix_ms;
 use node_base::fresh_read::read_fresh;
 use security::detect::{Alert, Field};
 use security::identity::Identity;
@@ -111,23 +110,20 @@ impl LoginQuestions {
     ) -> Result<(), ErrorCode> {
         let Identity { app, user } = identity;
         let home = self.0.cluster.home_shard(app, user);
-        let read = |view: &ShardView| {
-            Some((query::asked_logins(view, app, user).ok()?, query::logged_out_devices(view, app, user).ok()?))
-        };
-        let (asked, logged_out) = self.0.cluster.reading(home, read).await.flatten().ok_or(ErrorCode::Unavailable)?;
-        let asked = asked.into_iter().find(|(id, _)| *id == question).map(|(_, asked)| asked);
-        let device = asked.as_ref().and_then(|asked| asked.device.clone()).filter(|device| device != from);
+        let read =
+            |view: &ShardView| Ok((query::asked_logins(view, app, user)?, query::logged_out_devices(view, app, user)?));
+        let (asked, logged_out) = read_fresh(&self.0.cluster, home, read).await?;
+        let (_, asked) = asked.into_iter().find(|(id, _)| *id == question).ok_or(ErrorCode::NoSuchResource)?;
+        let device = asked.device.clone().filter(|device| device != from);
         if let Some(device) = device.clone() {
             self.change(app, user, LoginCommand::LogOutDevice { device }).await?;
         }
         let devices = self.devices(identity).await?;
         let came_ms = device.as_ref().and_then(|device| devices.get(device)).copied().unwrap_or_default();
-        let is_owner = asked.as_ref().is_some_and(|asked| speaks_for_owner(&devices, from, asked));
-        let asked_ms = asked.as_ref().map_or_else(unix_ms, |asked| asked.time_ms);
-        let since_ms = came_ms.max(asked_ms.saturating_sub(LOGIN_BEFORE_MS));
+        let is_owner = speaks_for_owner(&devices, from, &asked);
+        let since_ms = came_ms.max(asked.time_ms.saturating_sub(LOGIN_BEFORE_MS));
         // The devices that the stranger has logged out are the user's.
-        let found_ms =
-            asked.filter(|asked| asked.kind == LoginQuestionKind::DevicesLoggedOut).map(|asked| asked.time_ms);
+        let found_ms = (asked.kind == LoginQuestionKind::DevicesLoggedOut).then_some(asked.time_ms);
         // Detection sees the request, so the question can get into the log before the logout.
         let period = found_ms.map(|ms| ms.saturating_sub(FOUND_WITHIN_MS)..=ms + chat::limits::REQUEST_TIMEOUT_MS);
         for (own, at_ms) in logged_out {

@@ -14,9 +14,9 @@ use super::{DoorUser, SETTINGS, block, staff};
 /// A mark has a word that a filter knows, a host that can be blocked, and the request and field that it stands in.
 const MARK: &str = "zzmark https://evil.example/";
 /// These concern the connection itself.
-const OF_SESSION: [&str; 4] = ["login", "resume", "refresh", "logout"];
+const OF_SESSION: [&str; 5] = ["login", "resume", "refresh", "logout", "revoke_logins"];
 /// These would take away what the other requests need.
-const LAST: [&str; 9] = ["mute", "set_role", "recall", "kick", "ban", "block", "dissolve", "leave", "revoke_logins"];
+const LAST: [&str; 8] = ["mute", "set_role", "recall", "kick", "ban", "block", "dissolve", "leave"];
 const CODE: &str = "q7Xz0bN4tGm2Vw9KcR1s5A";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,16 +58,22 @@ impl Guard {
         let is_profile = seen.starts_with("text set_profile");
         match self {
             Self::Nothing => true,
-            Self::Blocked | Self::Stranger | Self::Removed | Self::Banned => is_profile,
-            Self::MutedInGroup | Self::Quarantine => is_profile || TAKES_AWAY.contains(&seen),
-            Self::Muted | Self::ReadOnly => TAKES_AWAY.contains(&seen),
-            Self::Filter => !is_text || seen.starts_with("text signal") || seen == "text set_profile/profile/avatar",
+            Self::Blocked => is_profile || seen == "event recalled",
+            Self::Stranger | Self::Removed | Self::Banned => is_profile,
+            Self::MutedInGroup | Self::Quarantine => is_profile || UNRESTRICTED.contains(&seen),
+            Self::Muted | Self::ReadOnly => UNRESTRICTED.contains(&seen),
+            Self::Filter => {
+                !is_text || UNFILTERED.iter().any(|data| seen.starts_with(data) && !seen.ends_with("/text"))
+            }
             Self::BlockedHost => !is_text,
         }
     }
 }
 
-const TAKES_AWAY: [&str; 2] = ["event recalled", "event left"];
+/// Receipts and remedies.
+const UNRESTRICTED: [&str; 5] = ["read_moved", "delivered_moved", "event recalled", "event left", "event banned"];
+/// Data for programs, which no client shows.
+const UNFILTERED: [&str; 3] = ["text signal", "text set_profile/profile/avatar", "text send/body/button"];
 
 /// The example of each request, from the files that protect the protocol's form.
 fn examples() -> Result<Vec<Value>> {
@@ -235,7 +241,7 @@ async fn seen_despite(stage: &TestStage, guard: Guard) -> Result<BTreeSet<String
     }
     for frame in flush(&mut clerk, &mut ann, office).await? {
         seen.extend(marks_in(&frame));
-        let kind = [&frame["type"], &frame["kind"]].into_iter().filter_map(Value::as_str);
+        let kind = [&frame["type"], &frame["event"]].into_iter().filter_map(Value::as_str);
         seen.insert(kind.collect::<Vec<_>>().join(" "));
     }
     Ok(seen)
@@ -248,7 +254,6 @@ async fn no_request_goes_round_a_guard() -> Result<()> {
     for guard in Guard::ALL {
         let seen = seen_despite(&stage, guard).await?;
         if guard == Guard::Nothing {
-            println!("{seen:#?}");
             for way in
                 ["send/body/text", "stream/text", "create_group/name", "set_nickname/nickname", "ask_contact/text"]
             {
