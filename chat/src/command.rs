@@ -322,6 +322,12 @@ pub enum UserCommand {
     SetPicture {
         picture: SealedText,
     },
+    /// Feature level 8: the hashes of the addresses in the device's push target, by which their next owner finds it.
+    #[cfg(feature = "latest")]
+    IndexPush {
+        device: DeviceId,
+        addresses: Vec<[u8; 16]>,
+    },
 }
 
 /// Changes of a user's marks on a conversation. Fields that are none stay unchanged.
@@ -445,6 +451,8 @@ impl Command {
                     remark.len() + tags.iter().map(|tag| tag.len() + 4).sum::<usize>() + IDS
                 }
                 UserCommand::SetMailAddress { address } => address.as_ref().map_or(0, SealedText::len),
+                #[cfg(feature = "latest")]
+                UserCommand::IndexPush { addresses, .. } => IDS + 16 * addresses.len(),
                 UserCommand::SetPush { target, .. } => IDS + target.as_ref().map_or(0, SealedText::len),
                 UserCommand::Mark { change, .. } => change.draft.as_ref().map_or(0, SealedText::len) + IDS,
             },

@@ -229,7 +229,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
         level: 8,
         description: "a contained incident is declared again while a stranger may be in an account; \
                  an invite ends with its maker's rights, and does not let a removed member back in; \
-                 a muted member sets no nickname and adds nobody; \
+                 a push address has one owner; a muted member sets no nickname and adds nobody; \
                  a report makes no member of a live room, and its writers leave when the group closes",
     },
 ];
@@ -270,6 +270,9 @@ pub(crate) mod since {
     /// Invites, and the places of visitors in live rooms, end with the access that they came from.
     pub(crate) const ACCESS_ENDS: u16 = 8;
 }
+
+/// From this level on, a push address has one owner.
+pub const PUSH_OWNERS: u16 = 8;
 
 /// From this level on, the app itself can revoke invites.
 pub const APP_REVOKES_INVITES: u16 = since::ACCESS_ENDS;
@@ -384,6 +387,8 @@ pub fn required_level(command: &Command) -> u16 {
             UserCommand::Login { command } => command.required_level(),
             UserCommand::SetReadPrivacy { .. } | UserCommand::Arrange { .. } => 6,
             UserCommand::SetPicture { .. } => PICTURES,
+            #[cfg(feature = "latest")]
+            UserCommand::IndexPush { .. } => PUSH_OWNERS,
         },
         Command::Conversation { command, .. } => required_level_in_conversation(command),
         Command::FromBackend { command, .. } => required_level_in_conversation(command).max(6),

@@ -69,7 +69,9 @@ use chat::state::record::{
     AppDirectory, AppIds, AppMailAddresses, AppReceipts, AskedLogin, DevicePlace, FirstPassword, HiddenRead,
     LoggedOutDevice, ReadPrivacy, Spelling,
 };
-use chat::state::record::{Ballot, ClosedInvites, FindableGroup, FindableHead, PollDue, StoredPoll};
+use chat::state::record::{
+    Ballot, ClosedInvites, FindableGroup, FindableHead, PollDue, PushAddresses, PushOwner, StoredPoll,
+};
 use chat::user::{AccountKind, Contact, ContactState, ItemKey, ItemValue, Marks, Profile, Strangers, UserSettings};
 use chat::webhook::{NewWebhook, WebhookCommand, WebhookOff, WebhookOptions};
 use chat::wire::{Audience, ReadAudience};
@@ -231,6 +233,10 @@ fn records_of_the_conversations_shard() {
     state("nickname", Nickname { nickname: sealed("Bobby") });
     state("muted_leaver", MutedLeaver { until_ms: u64::MAX });
     state("closed_invites", ClosedInvites::new(vec![[7; 8]]));
+    let mut addresses = PushAddresses::default();
+    addresses.addresses.push([7; 16]);
+    state("push_addresses", addresses);
+    state("push_owner", PushOwner::new(user("alice"), device()));
     state("ban", Ban { until_ms: TIME_MS, by: user("alice") });
     state("join_request", JoinRequest { time_ms: TIME_MS, text: sealed("please") });
     state("invite", Invite { by: user("alice"), expires_ms: TIME_MS, uses: 300 });

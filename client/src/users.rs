@@ -101,7 +101,12 @@ impl Client {
 
     /// Sets the push target of this device, for messages while the app is closed. `None` removes it.
     pub async fn set_push(&self, push: Option<PushTarget>) -> Result<(), RequestError> {
-        self.done(Request::SetPush { push }).await
+        self.done(Request::SetPush {
+            push,
+            #[cfg(feature = "latest")]
+            shared: false,
+        })
+        .await
     }
 
     /// Returns the user's own data that has changed since version `after`. 0 returns all of it.

@@ -18,7 +18,7 @@ pub struct SlowMailServer {
     pub port: u16,
     pause: Duration,
     recipients: Arc<Mutex<Vec<String>>>,
-    texts: Arc<Mutex<Vec<String>>>,
+    texts: Arc<Mutex<Vec<(String, String)>>>,
 }
 
 impl SlowMailServer {
@@ -42,6 +42,11 @@ impl SlowMailServer {
 
     /// Each mail with its headers, as it came but for the line ends.
     pub fn texts(&self) -> Vec<String> {
+        self.addressed_texts().into_iter().map(|(_, text)| text).collect()
+    }
+
+    /// The same, each behind its recipient.
+    pub fn addressed_texts(&self) -> Vec<(String, String)> {
         self.texts.lock().map(|texts| texts.clone()).unwrap_or_default()
     }
 
@@ -75,7 +80,7 @@ impl SlowMailServer {
                             line => text.push(line),
                         }
                     }
-                    self.texts.lock().ok().context("a test failed")?.push(text.join("\n"));
+                    self.texts.lock().ok().context("a test failed")?.push((recipient.clone(), text.join("\n")));
                     if recipient != SLOW_RECIPIENT {
                         sleep(self.pause).await;
                     }

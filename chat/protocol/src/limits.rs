@@ -852,6 +852,8 @@ pub const PUSH_MEMBERS: u64 = 1_000;
 /// The delay of push notifications if the user is online on another device and may read the message there, in
 /// milliseconds.
 pub const PUSH_READ_MS: u64 = 3_000;
+/// The time that a connected device has to show that its app runs, before it is notified too.
+pub const PUSH_AWAKE_MS: u64 = 6_000;
 /// Notifications that wait to be withdrawn because the message was read on another device.
 pub const PUSH_READS: usize = 10_000;
 /// The age after which no push notification is sent for a message, and retries end, in milliseconds (an hour).

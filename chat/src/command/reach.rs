@@ -3,7 +3,8 @@
 
 use super::conversation::{ConversationAction, ConversationCommand, Form, ThreadChange};
 use crate::call::CallCommand;
-use crate::group::GroupChange;
+use crate::event::Role;
+use crate::group::{GroupChange, JoinMode};
 use crate::ids::UserId;
 use crate::poll::PollCommand;
 
@@ -15,7 +16,7 @@ pub enum Reach {
     Receipt,
     /// It protects the actor, and destroys nothing.
     Protects,
-    /// It takes a message away.
+    /// It takes away what was shown or handed out.
     Recalls,
     /// It takes rights or access away from others.
     Moderates,
@@ -49,11 +50,15 @@ impl<F: Form> ConversationCommand<F> {
             | Self::RemoveContact
             | Self::AnswerContact { accept: false }
             | Self::Call { command: CallCommand::Decline { .. } | CallCommand::End { .. } } => Reach::Protects,
-            Self::Recall { .. } => Reach::Recalls,
+            Self::Recall { .. }
+            | Self::React { on: false, .. }
+            | Self::SetNickname { nickname: None }
+            | Self::RevokeInvite { .. } => Reach::Recalls,
             Self::Kick { .. }
             | Self::Ban { .. }
             | Self::Mute { .. }
-            | Self::RevokeInvite { .. }
+            | Self::SetRole { role: Role::Member | Role::Owner, .. }
+            | Self::ChangeGroup { change: GroupChange::Join(JoinMode::Invite) | GroupChange::Findable(false) }
             | Self::AnswerJoin { accept: false, .. }
             | Self::Pin { on: false, .. }
             | Self::SetLive { rate: None } => Reach::Moderates,
@@ -92,8 +97,11 @@ impl<F: Form> ConversationCommand<F> {
         }
     }
 
-    /// The users whom the command puts into a group without asking them.
+    /// The users whom the command puts into a group without asking them. A role makes a member of a live room's writer.
     pub fn added_users(&self) -> &[UserId] {
+        if let Self::SetRole { user, role: Role::Admin | Role::Owner } = self {
+            return std::slice::from_ref(user);
+        }
         if let Self::CreateGroup { members: users, .. } | Self::Invite { users } = self { users } else { &[] }
     }
 }

@@ -91,7 +91,7 @@ pub use thread::{
 };
 pub use user::{
     Items, account_kind, deleted, expired, hidden_read, hidden_reads, item, items, mail_address, mail_addresses,
-    mailed_ms, mentions_after, message_mentions, pair, pushes,
+    mailed_ms, mentions_after, message_mentions, pair, push_addresses, push_owners, pushes,
 };
 
 pub fn account<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Option<Account>, V::Error> {

@@ -89,8 +89,8 @@ pub use review::{AppFilter, HeldFromBackend, HeldMessage, MessageReport, OpenRep
 pub use staff::{ClosedStaff, RetiredRoot, RootSecrets, StaffAccount, StaffLogouts};
 pub use thread::{FollowedThread, FollowedThreads, ThreadAnswer, ThreadFollower, ThreadHead, ThreadRun};
 pub use user::{
-    Burning, Deleted, Expiring, ItemPlace, ItemsHead, MailedUser, Mentioned, MessageMentions, Pair, PushRegistration,
-    StoredItem,
+    Burning, Deleted, Expiring, ItemPlace, ItemsHead, MailedUser, Mentioned, MessageMentions, Pair, PushAddresses,
+    PushOwner, PushRegistration, StoredItem,
 };
 
 /// A user of an app.

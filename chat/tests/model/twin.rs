@@ -436,6 +436,7 @@ impl Twin {
                 | UserCommand::SetSettings { .. }
                 | UserCommand::DescribeContact { .. }
                 | UserCommand::SetPush { .. }
+                | UserCommand::IndexPush { .. }
                 | UserCommand::Later { .. }
                 | UserCommand::Mailed { .. }
                 | UserCommand::Login { .. }

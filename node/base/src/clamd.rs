@@ -72,11 +72,17 @@ fn verdict(answer: &str) -> Option<ScanVerdict> {
 
 /// The settings with which [`admits_its_limits`] is true.
 pub const NEEDED_SETTINGS: &str =
-    "in clamd.conf, set AlertExceedsMax yes, and both MaxFileSize and MaxScanSize to 100M";
+    "in clamd.conf, set AlertExceedsMax yes, AlertEncrypted yes, and both MaxFileSize and MaxScanSize to 100M";
 
-/// With its default settings, clamd calls an archive clean of which it has read only the beginning.
+/// With its default settings, clamd calls an archive clean that it cannot decrypt, or has not read to its end.
 pub async fn admits_its_limits(address: &str) -> io::Result<bool> {
-    Ok(scan(address, stream::iter([oversized_archive().map(Bytes::from)])).await? != ScanVerdict::Clean)
+    const ENCRYPTED: u8 = 1;
+    for probe in [oversized_archive()?, archive(ENCRYPTED, &[7; 64], 52)] {
+        if scan(address, stream::iter([Ok(probe.into())])).await? == ScanVerdict::Clean {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// A zip file of 1 MB that unpacks to 1,000 MiB. A writer of archives would take seconds to compress that.
@@ -86,14 +92,18 @@ fn oversized_archive() -> io::Result<Vec<u8>> {
     piece.write_all(&vec![0; 1 << 20])?;
     piece.flush()?;
     let packed = [&piece.get_ref().repeat(MIB as usize)[..], b"\x03\0"].concat();
+    Ok(archive(0, &packed, MIB << 20))
+}
+
+fn archive(flags: u8, packed: &[u8], unpacked_bytes: u32) -> Vec<u8> {
     let length = |bytes: &[u8]| (bytes.len() as u32).to_le_bytes();
     // Version, flags, method, time and checksum; both sizes; the lengths of the name and of extra fields.
     let fields =
-        [&b"\x14\0\0\0\x08\0"[..], &[0; 8], &length(&packed), &(MIB << 20).to_le_bytes(), b"\x01\0\0\0"].concat();
-    let file = [&b"PK\x03\x04"[..], &fields, b"a", &packed].concat();
+        [&[20, 0, flags, 0, 8, 0][..], &[0; 8], &length(packed), &unpacked_bytes.to_le_bytes(), b"\x01\0\0\0"].concat();
+    let file = [&b"PK\x03\x04"[..], &fields, b"a", packed].concat();
     let directory = [&b"PK\x01\x02\x14\0"[..], &fields, &[0; 14], b"a"].concat();
     let end = [&b"PK\x05\x06\0\0\0\0\x01\0\x01\0"[..], &length(&directory), &length(&file), &[0; 2]].concat();
-    Ok([file, directory, end].concat())
+    [file, directory, end].concat()
 }
 
 /// EICAR's harmless test file, which every scanner finds. It is stored backwards, so that none finds it in this program.

@@ -1,6 +1,6 @@
 //! Removes what a picture says about its origin, such as the place where it was taken. The pixels stay as they are.
 
-/// Returns the picture without Exif, XMP, IPTC and texts. What cannot be parsed is kept.
+/// Returns the picture with only its pixels, colours and direction. What cannot be parsed is kept.
 pub(crate) fn without_metadata(image: &[u8]) -> Vec<u8> {
     match image {
         [0x89, b'P', b'N', b'G', ..] => png(image),
@@ -9,17 +9,17 @@ pub(crate) fn without_metadata(image: &[u8]) -> Vec<u8> {
     }
 }
 
-/// Appends the chunks in `rest`, except those whose names are `dropped`. `measure` gives a chunk's name and its bytes.
+/// Appends the chunks in `rest` whose names are `needed`. `measure` gives a chunk's name and its bytes.
 fn keep_chunks(
     mut kept: Vec<u8>,
     mut rest: &[u8],
-    dropped: &[&[u8; 4]],
+    needed: &[&[u8; 4]],
     measure: impl Fn([u8; 4], [u8; 4]) -> ([u8; 4], u64),
 ) -> Vec<u8> {
     while let ([first, second, ..], _) = rest.as_chunks() {
         let (name, bytes) = measure(*first, *second);
         let (chunk, behind) = rest.split_at(usize::try_from(bytes).unwrap_or(usize::MAX).min(rest.len()));
-        if !dropped.contains(&&name) {
+        if needed.contains(&&name) {
             kept.extend(chunk);
         }
         rest = behind;
@@ -31,7 +31,9 @@ fn keep_chunks(
 fn png(image: &[u8]) -> Vec<u8> {
     let (signature, chunks) = image.split_at(image.len().min(8));
     let measure = |length, name| (name, u64::from(u32::from_be_bytes(length)) + 12);
-    keep_chunks(signature.to_vec(), chunks, &[b"eXIf", b"tEXt", b"zTXt", b"iTXt"], measure)
+    let pixels = [b"IHDR", b"PLTE", b"IDAT", b"IEND", b"tRNS", b"acTL", b"fcTL", b"fdAT"];
+    let colours = [b"gAMA", b"cHRM", b"sRGB", b"iCCP", b"cICP", b"sBIT", b"bKGD", b"pHYs"];
+    keep_chunks(signature.to_vec(), chunks, &[pixels, colours].concat(), measure)
 }
 
 fn webp(image: &[u8]) -> Vec<u8> {
@@ -41,7 +43,8 @@ fn webp(image: &[u8]) -> Vec<u8> {
         return image.to_vec();
     }
     let measure = |name, length| (name, u64::from(u32::from_le_bytes(length)).next_multiple_of(2) + 8);
-    let mut kept = keep_chunks(image[..12].to_vec(), &image[12..], &[b"EXIF", b"XMP "], measure);
+    let needed = [b"VP8X", b"VP8 ", b"VP8L", b"ALPH", b"ANIM", b"ANMF", b"ICCP"];
+    let mut kept = keep_chunks(image[..12].to_vec(), &image[12..], &needed, measure);
     let bytes = kept.len() as u32 - 8;
     kept[4..8].copy_from_slice(&bytes.to_le_bytes());
     kept[20] &= !HAS_EXIF_OR_XMP;
@@ -62,8 +65,9 @@ fn jpeg(mut rest: &[u8]) -> Vec<u8> {
         let (segment, behind) = rest.split_at(bytes.min(rest.len()));
         match segment {
             [0xff, 0xe1, _, _, data @ ..] => kept.extend(orientation(data).into_iter().flat_map(orientation_segment)),
-            // IPTC, comments, and the list of further pictures.
-            [0xff, 0xed | 0xfe, ..] | [0xff, 0xe2, _, _, b'M', b'P', b'F', ..] => {}
+            // JFIF, the colour profile, and Adobe's colour transform. All other application data and comments go.
+            [0xff, 0xe0 | 0xee, ..] | [0xff, 0xe2, _, _, b'I', b'C', b'C', ..] => kept.extend(segment),
+            [0xff, 0xe1..=0xef | 0xfe, ..] => {}
             _ => kept.extend(segment),
         }
         rest = behind;
@@ -104,7 +108,7 @@ mod tests {
         let segment = |marker: u8, data: &[u8]| [&[0xff, marker, 0, 2 + data.len() as u8], data].concat();
         let exif = [EXIF, b"II*\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0\x06\0\0\0", PLACE].concat();
         let pixels = [segment(0xda, b"scan"), vec![1, 0xff, 0, 2, 0xff, 0xd0, 3, 0xff, 0xd9]].concat();
-        let jpeg = [vec![0xff, 0xd8], segment(0xe1, &exif), segment(0xed, PLACE), pixels.clone(), PLACE.to_vec()];
+        let jpeg = [vec![0xff, 0xd8], segment(0xe1, &exif), segment(0xeb, PLACE), pixels.clone(), PLACE.to_vec()];
         let png = |name: &[u8], data: &[u8]| [&(data.len() as u32).to_be_bytes(), name, data, b"sum!"].concat();
         let [start, end] = [b"\x89PNG\r\n\x1a\n".to_vec(), png(b"IDAT", b"pixels")];
         let riff = |name: &[u8], data: &[u8]| [name, &(data.len() as u32).to_le_bytes(), data].concat();
@@ -114,7 +118,7 @@ mod tests {
         };
         [
             (jpeg.concat(), [vec![0xff, 0xd8], orientation_segment(6), pixels].concat()),
-            ([start.clone(), png(b"eXIf", PLACE), end.clone(), png(b"iTXt", PLACE)].concat(), [start, end].concat()),
+            ([start.clone(), png(b"eXIf", PLACE), end.clone(), png(b"caBX", PLACE)].concat(), [start, end].concat()),
             (webp(0x18, &riff(b"EXIF", PLACE)), webp(0x10, b"")),
         ]
     }

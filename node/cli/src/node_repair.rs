@@ -32,9 +32,7 @@ pub(super) fn run(args: &RepairArgs) -> Result<(), CommandFailure> {
             texts: &Texts::new(vault.clone()),
             backup: backup.as_ref(),
             accepted_ms: args.accept_loss.then(unix_ms),
-            announce: &|lost| {
-                backup_lacks::event_lines(lost).into_iter().for_each(|line| eprint(format!("giving up {line}")))
-            },
+            announce: &|lost| backup_lacks::event_lines(lost).for_each(|line| eprint(format!("giving up {line}"))),
         };
         let cluster = config.cluster.id.clone();
         let logs =

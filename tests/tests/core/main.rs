@@ -22,6 +22,7 @@ mod backends {
     mod lock_screens;
     mod push;
     mod server_api;
+    mod sleeping_phones;
     mod to_everyone;
     mod webhooks;
 }

@@ -15,6 +15,7 @@ mod services {
     mod moving_in;
     mod night;
     mod notices;
+    mod old_tls;
     mod reader;
     mod shell;
     mod virus_scan;

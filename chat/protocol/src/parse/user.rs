@@ -17,7 +17,7 @@ pub(super) fn check(request: &Request) -> Result<(), Problem> {
         Request::DescribeContact { remark, tags, .. } => in_field("remark", check_remark(remark, tags))?,
         Request::Stream { text, .. } => in_field("text", text::check_long(text, limits::STREAM_BYTES))?,
         Request::LinkPreview { url } => in_field("url", text::check_long(url, limits::PREVIEW_URL_BYTES))?,
-        Request::SetPush { push: Some(push) } => match push.problem() {
+        Request::SetPush { push: Some(push), .. } => match push.problem() {
             Some(message) => return Err(Problem::Field { field: "push", message: message.to_owned() }),
             None => return Ok(()),
         },

@@ -391,7 +391,12 @@ requests! {
     /// sends a message with it.
     Upload = "upload" -> "file_address", Messages { size: u64 },
     /// Registers this device for push notifications, or removes it.
-    SetPush = "set_push" -> "done", Account { push: Option<PushTarget> },
+    SetPush = "set_push" -> "done", Account {
+        push: Option<PushTarget>,
+        /// The app has several accounts at once, so other users keep this address.
+        #[serde(default, skip_serializing_if = "is_default")]
+        shared if "latest": bool,
+    },
     /// Reports a message to the app's moderators. `text` is the reason.
     Report = "report" -> "ack", Messages {
         conversation: ConversationId,

@@ -57,7 +57,10 @@ pub(crate) fn valid_invite<V: View>(
     let invite = invite.ok_or(ApplyError::Rejected(ErrorCode::InviteInvalid))?;
     let closed = overlay.load::<ClosedInvites>(&key::closed_invites(scope.app, scope.conversation, scope.actor))?;
     let is_closed = closed.is_some_and(|closed| closed.codes.iter().any(|end| code.ends_with(end)));
-    require(!is_closed && works(overlay, scope, &invite)?, ErrorCode::InviteInvalid)?;
+    let maker = sequence::member(overlay, scope, &invite.by)?;
+    let is_muted = maker.is_some_and(|maker| maker.muted_until_ms > overlay.time_ms);
+    let rests = is_muted && overlay.level >= since::ACCESS_ENDS;
+    require(!is_closed && !rests && works(overlay, scope, &invite)?, ErrorCode::InviteInvalid)?;
     Ok(invite)
 }
 

@@ -78,6 +78,18 @@ fn a_link_works_only_while_its_maker_may_add_members() {
 }
 
 #[test]
+fn a_link_rests_while_its_maker_is_muted_and_does_not_outlast_a_ban_after_leaving() {
+    let mut shard = team(Shard::upgraded());
+    shard.act("owner", &group(1), Mute { user: user("eve"), duration_ms: None });
+    assert_eq!(shard.act("dave", &group(1), by_link(2)), rejected(ErrorCode::InviteInvalid));
+    shard.act("owner", &group(1), Unmute { user: user("eve") });
+    assert!(is_done(shard.act("dave", &group(1), by_link(2))));
+    shard.act("eve", &group(1), Leave);
+    shard.act("owner", &group(1), Ban { user: user("eve"), duration_ms: Some(1) });
+    assert_eq!(shard.act("eve", &group(1), by_link(1)), rejected(ErrorCode::InviteInvalid));
+}
+
+#[test]
 fn a_log_of_level_7_applies_as_before() {
     let mut shard = Shard::default();
     shard.one(Command::Upgrade { level: 7 });

@@ -2,7 +2,7 @@
 
 use super::group::{self, require_group};
 use super::members::remove_member;
-use super::pair;
+use super::{admission, pair};
 use crate::command::{ConversationCommand, Outcome};
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
@@ -25,12 +25,10 @@ pub(crate) fn require_not_muted<V: View>(
     scope: &CommandScope<'_>,
     command: &ConversationCommand,
 ) -> ApplyResult<(), V> {
-    let takes_back = matches!(
-        command,
-        ConversationCommand::React { on: false, .. } | ConversationCommand::SetNickname { nickname: None }
-    );
+    // Nobody outranks herself, so the answer to an `unmute` stays that it is forbidden.
+    let is_unmute = matches!(command, ConversationCommand::Unmute { user } if user == scope.actor);
     if command.client_msg_id().is_some()
-        || takes_back
+        || is_unmute
         || !command.is_visible_to_others()
         || overlay.level < since::ACCESS_ENDS
     {
@@ -193,8 +191,9 @@ pub(crate) fn ban<V: View>(
         }
     }
     overlay.store(key, &Ban { until_ms, by: scope.actor.clone() });
-    if member.is_some() {
-        remove_member(overlay, scope, &mut conversation, user)?;
+    match member {
+        Some(_) => remove_member(overlay, scope, &mut conversation, user)?,
+        None => admission::close_invites(overlay, scope, user)?,
     }
     let event = Event::Banned { user: user.clone(), until_ms: finite(until_ms), by: scope.actor.clone() };
     sequence::append(overlay, scope, conversation, event).map(made)

@@ -33,6 +33,8 @@ pub(crate) enum Space {
     Invite = 22,
     MutedLeaver = 23,
     ClosedInvites = 253,
+    PushAddresses = 250,
+    PushOwner = 251,
     LastSeen = 24,
     Privacy = 25,
     CrowdedList = 26,

@@ -125,6 +125,19 @@ pub(crate) fn push(app: &AppId, user: &UserId, device: &DeviceId) -> Bytes {
     of_app(app, Space::Push, &[user.as_str().as_bytes()], device.as_str().as_bytes())
 }
 
+/// Without a device, the prefix of all.
+pub(crate) fn push_addresses(app: &AppId, user: &UserId, device: &[u8]) -> Bytes {
+    of_app(app, Space::PushAddresses, &[user.as_str().as_bytes()], device)
+}
+
+pub(crate) fn push_owners(app: &AppId, address: &[u8; 16]) -> Bytes {
+    of_app(app, Space::PushOwner, &[address], b"")
+}
+
+pub(crate) fn push_owner(app: &AppId, address: &[u8; 16], user: &UserId, device: &[u8]) -> Bytes {
+    of_app(app, Space::PushOwner, &[address, user.as_str().as_bytes()], device)
+}
+
 /// Metadata shard.
 pub(crate) fn app_push(app: &AppId) -> Bytes {
     of_app(app, Space::AppPush, &[], b"")

@@ -109,10 +109,14 @@ fn remove<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, user: &UserId) -> 
     let mut removed = 0;
     let requests = key::requests(app, user);
     let later_items = key::later::items(app, user);
+    let push_addresses = key::push_addresses(app, user, b"");
     for prefix in declared::user_prefixes(app, user).into_iter().chain([key::account_events(app, user)]) {
         for (key, value) in overlay.scan(&prefix, limits::ERASED_AT_ONCE - removed)? {
             if prefix == requests {
                 requests::remove_due(overlay, app, &key, &prefix, &RightRequest::from_bytes(&value));
+            }
+            if prefix == push_addresses {
+                crate::state::users::push::unindex(overlay, app, user, &key[prefix.len()..])?;
             }
             if prefix == later_items {
                 later::remove_due(overlay, app, user, (&key[..], &value[..]));

@@ -9,7 +9,7 @@ use crate::sealed::SealedText;
 use crate::state::key;
 use crate::state::record::{
     Deleted, HiddenRead, ItemPlace, ItemsHead, KindOfAccount, MailAddress, MailedUser, Mentioned, MessageMentions,
-    Pair, PushRegistration, Record, StoredItem,
+    Pair, PushAddresses, PushOwner, PushRegistration, Record, StoredItem,
 };
 use crate::state::view::View;
 use crate::user::{AccountKind, Item, ItemKey, ItemValue};
@@ -112,6 +112,23 @@ pub fn pushes<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Vec<(Devi
         Some((DeviceId::new(super::load::last_part(key, &prefix)?).ok()?, PushRegistration::from_bytes(value)))
     };
     Ok(records.iter().filter_map(parse).collect())
+}
+
+/// The hashes of the addresses by which the device can be found.
+pub fn push_addresses<V: View>(
+    view: &V,
+    app: &AppId,
+    user: &UserId,
+    device: &DeviceId,
+) -> Result<Vec<[u8; 16]>, V::Error> {
+    let stored: Option<PushAddresses> = load(view, &key::push_addresses(app, user, device.as_str().as_bytes()))?;
+    Ok(stored.unwrap_or_default().addresses)
+}
+
+/// The devices of this shard's users that have registered the address with this hash.
+pub fn push_owners<V: View>(view: &V, app: &AppId, address: &[u8; 16]) -> Result<Vec<PushOwner>, V::Error> {
+    let records = view.scan(&key::push_owners(app, address), None, crate::limits::USER_DEVICES)?;
+    Ok(records.iter().map(|(_, owner)| PushOwner::from_bytes(owner)).collect())
 }
 
 /// The changes of a user's items since a version.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::Original;
 use crate::event::Mentions;
-use crate::ids::UserId;
+use crate::ids::{DeviceId, UserId};
 use crate::push::AppPush;
 use crate::sealed::SealedText;
 use crate::state::key::Space;
@@ -116,6 +116,27 @@ pub struct PushRegistration {
     pub since_ms: u64,
 }
 
+/// The hashes of the addresses in a device's push target. Each has a [`PushOwner`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PushAddresses {
+    pub addresses: Vec<[u8; 16]>,
+}
+
+/// A device that has registered the address whose hash is in the key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PushOwner {
+    pub user: UserId,
+    pub device: DeviceId,
+}
+
+impl PushOwner {
+    pub fn new(user: UserId, device: DeviceId) -> Self {
+        Self { user, device }
+    }
+}
+
 /// The time when a user last got a mail about missed messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MailedUser {
@@ -124,6 +145,8 @@ pub struct MailedUser {
 
 stored! {
     PushRegistration in Push: DEVICE { target: G3, since_ms: G2 } => PUSH.preserved();
+    PushAddresses in PushAddresses: DEVICE { addresses: G2 } => USER_INDEX.erased(ByUserPrefix);
+    PushOwner in PushOwner: DEVICE { user: G3, device: G2 } => USER_INDEX.erased(ByOwnRule);
     MailedUser in MailedUser: PRESENCE { at_ms: G2 } => PREFERENCES;
     AppPush in AppPush: APP { carriers: G1, web_key: G1, texts: G1, mail: G1 } => APP_SETTINGS;
     Expiring in Expiring: MESSAGE { original: G3 } => MESSAGE_TRACES;

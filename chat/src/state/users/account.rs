@@ -58,6 +58,8 @@ pub(crate) fn apply<V: View>(
         UserCommand::Later { command } => later::apply(work, app, user, command),
         UserCommand::Mailed { at_ms } => push::set_mailed(work, app, user, *at_ms),
         UserCommand::SetPush { device, target } => push::register(work, app, user, device, target.as_ref()),
+        #[cfg(feature = "latest")]
+        UserCommand::IndexPush { device, addresses } => push::index(work, app, user, device, addresses),
         UserCommand::Login { command } => login::apply(work, app, user, command),
         UserCommand::SetReadPrivacy { read } => login::set_read_privacy(work, app, user, *read),
     }

@@ -1,5 +1,7 @@
 //! Push targets of devices (home shard), and the push carriers of apps (metadata shard).
 
+use bytes::Bytes;
+
 use crate::command::{Outcome, Revoked};
 use crate::errors::ErrorCode;
 use crate::ids::{AppId, DeviceId, UserId};
@@ -8,7 +10,7 @@ use crate::push::{AppPush, PushCarrier, PushCommand};
 use crate::sealed::SealedText;
 use crate::state::key;
 use crate::state::overlay::{ApplyResult, Overlay, done, require};
-use crate::state::record::{Account, MailedUser, PushRegistration, Record};
+use crate::state::record::{Account, MailedUser, PushAddresses, PushRegistration, Record};
 use crate::state::view::View;
 
 pub(crate) fn register<V: View>(
@@ -23,7 +25,7 @@ pub(crate) fn register<V: View>(
     let stored: Option<PushRegistration> = work.load(&key)?;
     let Some(target) = target else {
         if stored.is_some() {
-            work.remove(key);
+            remove(work, app, user, key)?;
         }
         return Ok(done(stored.is_none()));
     };
@@ -38,6 +40,50 @@ pub(crate) fn register<V: View>(
     Ok(done(false))
 }
 
+/// Replaces the entries of the device in the index of addresses.
+#[cfg(feature = "latest")]
+pub(crate) fn index<V: View>(
+    work: &mut Overlay<'_, V>,
+    app: &AppId,
+    user: &UserId,
+    device: &DeviceId,
+    addresses: &[[u8; 16]],
+) -> ApplyResult<Outcome, V> {
+    // A logout may have come between.
+    if work.load::<PushRegistration>(&key::push(app, user, device))?.is_none() {
+        return Ok(done(true));
+    }
+    let name = device.as_str().as_bytes();
+    unindex(work, app, user, name)?;
+    for address in addresses {
+        let owner = crate::state::record::PushOwner::new(user.clone(), device.clone());
+        work.store(key::push_owner(app, address, user, name), &owner);
+    }
+    work.store(key::push_addresses(app, user, name), &PushAddresses { addresses: addresses.to_vec() });
+    Ok(done(false))
+}
+
+pub(crate) fn unindex<V: View>(
+    work: &mut Overlay<'_, V>,
+    app: &AppId,
+    user: &UserId,
+    device: &[u8],
+) -> ApplyResult<(), V> {
+    let key = key::push_addresses(app, user, device);
+    if let Some(PushAddresses { addresses }) = work.load(&key)? {
+        addresses.iter().for_each(|address| work.remove(key::push_owner(app, address, user, device)));
+        work.remove(key);
+    }
+    Ok(())
+}
+
+/// Removes the registration with this key.
+fn remove<V: View>(work: &mut Overlay<'_, V>, app: &AppId, user: &UserId, key: Bytes) -> ApplyResult<(), V> {
+    unindex(work, app, user, &key[key::pushes(app, user).len()..])?;
+    work.remove(key);
+    Ok(())
+}
+
 /// Removes the oldest registration at the limit.
 fn remove_oldest<V: View>(work: &mut Overlay<'_, V>, app: &AppId, user: &UserId) -> ApplyResult<(), V> {
     let all = work.scan(&key::pushes(app, user), limits::USER_DEVICES)?;
@@ -47,7 +93,7 @@ fn remove_oldest<V: View>(work: &mut Overlay<'_, V>, app: &AppId, user: &UserId)
     let oldest =
         all.into_iter().min_by_key(|(place, value)| (PushRegistration::from_bytes(value).since_ms, place.clone()));
     if let Some((place, _)) = oldest {
-        work.remove(place);
+        remove(work, app, user, place)?;
     }
     Ok(())
 }
@@ -63,7 +109,7 @@ pub(crate) fn remove_revoked<V: View>(
     for (key, _) in work.scan(&prefix, limits::USER_DEVICES)? {
         let device = key.get(prefix.len()..).and_then(|id| DeviceId::new(std::str::from_utf8(id).ok()?).ok());
         if device.is_none_or(|device| which.ends(&device)) {
-            work.remove(key);
+            remove(work, app, user, key)?;
         }
     }
     Ok(())

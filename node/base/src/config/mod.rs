@@ -147,6 +147,7 @@ pub struct ListenerSection {
     pub listen: SocketAddr,
     /// Only loopback addresses may be served without TLS.
     pub tls: bool,
+    pub tls12: bool,
     pub certificate: PathBuf,
     pub private_key: PathBuf,
     /// The address for clients, if it differs from the one that the node listens on: `wss://chat.example.org`.

@@ -275,12 +275,13 @@ fn read(certificate: &Path, private_key: &Path) -> Result<ReadCertificate, TlsFi
     Ok(ReadCertificate { chain, key, hash })
 }
 
-/// TLS 1.3 only. Resumption tickets do not survive a restart: clients then do a full handshake.
-pub fn server_config(certificate: Arc<LiveCertificate>) -> ServerConfig {
+/// TLS 1.3, and 1.2 if it is asked for. Resumption tickets do not survive a restart: clients then do a full handshake.
+pub fn server_config(certificate: Arc<LiveCertificate>, tls12: bool) -> ServerConfig {
+    let versions = [&rustls::version::TLS13, &rustls::version::TLS12];
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     ServerConfig::builder_with_provider(provider)
-        .with_protocol_versions(&[&rustls::version::TLS13])
-        .expect("the provider has TLS 1.3")
+        .with_protocol_versions(if tls12 { &versions } else { &versions[..1] })
+        .expect("the provider has both versions")
         .with_no_client_auth()
         .with_cert_resolver(certificate)
 }

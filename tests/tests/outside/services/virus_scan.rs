@@ -62,15 +62,13 @@ async fn only_files_that_were_scanned_whole_and_are_clean_are_sent() -> Result<(
     let to = json!({"user": "ann"});
     let marked = [content(300_000, 1), test_file()].concat();
     let beyond_the_limit = zipped(&[vec![0; 3 * MIB], test_file()].concat())?;
-    for (file, words) in [
-        (marked.clone(), "has a virus"),
-        (zipped(&marked)?, "has a virus"),
-        (content(MIB + 1, 2), "too large"),
-        (beyond_the_limit, "cannot be checked"),
-    ] {
+    for (file, words) in
+        [(marked.clone(), "has a virus"), (zipped(&marked)?, "has a virus"), (beyond_the_limit, "cannot be checked")]
+    {
         let url = brought(&files, &mut eve, &file).await?;
         is_refused(&ask(&mut eve, 1, message(&to, &url)).await?, words)?;
     }
+    ensure!(ask(&mut eve, 1, json!({"type": "upload", "size": MIB + 1})).await?["name"] == "file_too_large");
     let url = place(&mut eve, marked.len()).await?;
     let offset = files.patch(&url, 0, &marked[..marked.len() - 30]).await?.offset()?;
     client(&stage, 2)?.patch(&url, offset, &marked[usize::try_from(offset)?..]).await?;
@@ -89,11 +87,12 @@ async fn only_files_that_were_scanned_whole_and_are_clean_are_sent() -> Result<(
         json!({"type": "send", "to": to, "client_msg_id": Uuid::now_v7(), "body": {"kind": "text", "text": "Hello"}});
     ensure!(ask(&mut eve, 1, text).await?["seq"] == 1);
     doctor_says(&stage, "no file can be sent").await?;
-    // These are clamd's defaults, with which it passes an archive that is too large for it.
-    let mut careless = start_clamd(dir.path(), "").await?;
-    ensure!(ask(&mut eve, 1, clean.clone()).await?["name"] == "unavailable");
-    doctor_says(&stage, "AlertExceedsMax").await?;
-    careless.kill().await?;
+    for forgotten in ["AlertExceedsMax yes", "AlertEncrypted yes"] {
+        let mut careless = start_clamd(dir.path(), &limits.replace(forgotten, "")).await?;
+        ensure!(ask(&mut eve, 1, clean.clone()).await?["name"] == "unavailable");
+        doctor_says(&stage, forgotten).await?;
+        careless.kill().await?;
+    }
     let _clamd = start_clamd(dir.path(), limits).await?;
     ensure!(ask(&mut eve, 1, clean).await?["seq"] == 2);
     Ok(())

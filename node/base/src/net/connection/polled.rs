@@ -80,6 +80,8 @@ struct PollingPump {
     /// Taken from the queue, and not yet in a response.
     taken: VecDeque<ByteString>,
     close: Option<CloseCode>,
+    /// The session wants a sign of life, so the waiting `receive` ends and the client sends the next one.
+    is_pinged: bool,
     sending: Option<(Bytes, Reply)>,
     receiving: Option<(Pin<Box<Sleep>>, Reply)>,
     /// Runs once the session has ended.
@@ -96,6 +98,7 @@ pub async fn serve_polling(queue: OutgoingQueue, session: Recipient<Inbound>, mu
         next_out: 0,
         taken: VecDeque::new(),
         close: None,
+        is_pinged: false,
         sending: None,
         receiving: None,
         linger: None,
@@ -179,7 +182,8 @@ impl PollingPump {
         if self.taken.is_empty() && self.close.is_none() {
             self.take(context);
         }
-        if self.taken.is_empty() && self.close.is_none() && timer.as_mut().poll(context).is_pending() {
+        let is_pinged = std::mem::take(&mut self.is_pinged);
+        if self.taken.is_empty() && self.close.is_none() && !is_pinged && timer.as_mut().poll(context).is_pending() {
             self.receiving = Some((timer, reply));
             return;
         }
@@ -203,10 +207,10 @@ impl PollingPump {
         let _ = reply.send(PollingAnswer::Frames(body.into()));
     }
 
-    /// Pings are dropped: every `receive` is a sign of life.
     fn take(&mut self, context: &Context<'_>) {
         let (taken, notify_session) = self.queue.take(now_ms(), context.waker());
         self.taken.extend(taken.frames);
+        self.is_pinged |= taken.ping;
         self.close = self.close.or(taken.close);
         if notify_session {
             self.wake_session();

@@ -32,8 +32,8 @@ fn alert_for(call: &ShownCall, now_ms: u64) -> Option<CallAlert> {
     }
 }
 
-/// A suspended app counts as connected until its heartbeat is overdue, so phones are told all the same. PushKit keeps
-/// an app awake, which then learns of the answer by its connection.
+/// Phones do not wait until their connection has turned out to be asleep. PushKit keeps an app awake, which then learns
+/// of the answer by its connection.
 fn reaches_connected(alert: CallAlert, carrier: PushCarrier, has_call_token: bool) -> bool {
     carrier != PushCarrier::Web && !(alert == CallAlert::Stopped && has_call_token)
 }
@@ -91,10 +91,21 @@ impl PushSink {
         for (device, target) in devices {
             let call_token = tokens.get(&device).cloned();
             let is_connected = connected.get(&to.1).is_some_and(|connected| connected.contains(&device));
-            if !is_connected || reaches_connected(alert, target.carrier, call_token.is_some()) {
-                let notification = Notification { call_token, ..notification.clone() };
-                let author = is_shown.then_some(&message.from);
-                self.notifier.send_to_devices(&to, author, notice.clone(), vec![(device, target)], notification).await;
+            let is_told = !is_connected || reaches_connected(alert, target.carrier, call_token.is_some());
+            let notification = Notification { call_token, ..notification.clone() };
+            let author = is_shown.then(|| message.from.clone());
+            let notifier = self.notifier.clone();
+            let to = to.clone();
+            let notice = notice.clone();
+            let tell = async move {
+                if is_told || notifier.turns_out_asleep(&to.0, &to.1, &device).await {
+                    notifier.send_to_devices(&to, author.as_ref(), notice, vec![(device, target)], notification).await;
+                }
+            };
+            if is_told {
+                tell.await;
+            } else if alert != CallAlert::Stopped {
+                actix::spawn(tell);
             }
         }
         Ok(())

@@ -31,6 +31,8 @@ pub(super) const TTL_S: u64 = 24 * 3_600;
 /// Time for which a signed token is used, in seconds. Shorter than every carrier's maximum, and longer than Apple's
 /// minimum.
 pub(super) const TOKEN_S: u64 = 40 * 60;
+/// iOS makes an app ring for each push by PushKit, also for a call that has ended meanwhile.
+const PUSH_KIT_TTL_S: u64 = 5;
 /// The name of this token in the cache. The other tokens have the addresses of push services as names.
 const FCM_TOKEN: &str = "fcm";
 const FCM_SCOPE: &str = "https://www.googleapis.com/auth/firebase.messaging";
@@ -246,7 +248,11 @@ impl Carriers {
         let token = apple.token(credentials)?;
         let is_read = notification.kind == NotificationKind::Read;
         // Apple keeps one notification for a device that is off. One that removes another must not take its place.
-        let expires_s = if is_read { 0 } else { unix_ms() / 1_000 + notification.kind.ttl_s() };
+        let expires_s = match to {
+            _ if is_read => 0,
+            AppleToken::PushKit(_) => unix_ms() / 1_000 + notification.kind.ttl_s().min(PUSH_KIT_TTL_S),
+            AppleToken::Device(_) => unix_ms() / 1_000 + notification.kind.ttl_s(),
+        };
         let (push_type, topic, aps) = match to {
             AppleToken::PushKit(_) => ("voip", format!("{topic}.voip"), json!({})),
             AppleToken::Device(_) => (if is_read { "background" } else { "alert" }, topic.clone(), aps(notification)),
@@ -259,7 +265,15 @@ impl Carriers {
             (HeaderName::from_static("apns-collapse-id"), &notification.topic),
             (HeaderName::from_static("apns-expiration"), &expires_s.to_string()),
         ])?;
-        let body = json!({ "aps": aps, "campanile": to_base64(sealed) });
+        let mut body = json!({ "aps": aps, "campanile": to_base64(sealed) });
+        // CallKit needs these before the app has a connection. They name nobody.
+        if let AppleToken::PushKit(_) = to {
+            let content = &notification.content;
+            body["call"] = json!({
+                "topic": notification.topic, "seq": content["seq"], "video": content["call"]["video"] == true,
+                "until_ms": notification.kind.rings_until_ms(),
+            });
+        }
         let url = format!("{server}/3/device/{device}");
         let response = post(&apple.outbound, &url, headers, to_json(&body)).await?;
         let reply: Value = serde_json::from_slice(&response.body).unwrap_or_default();
@@ -276,7 +290,9 @@ impl Carriers {
             // The server is being replaced: another one answers at once.
             (_, "Shutdown") => PushOutcome::retry(format!("{} is shutting down", host_in_url(server))),
             (status, _) => match outcome_of(&response, server) {
-                PushOutcome::Retry { reason, after: None } if status.is_server_error() => {
+                PushOutcome::Retry { reason, after: None }
+                    if status.is_server_error() && notification.kind.rings_until_ms().is_none() =>
+                {
                     PushOutcome::Retry { reason, after: Some(APPLE_ERROR_PAUSE) }
                 }
                 outcome => outcome,

@@ -1,4 +1,4 @@
-//! Finds the devices on which users are connected, on all nodes. Messages that are read there need no notification.
+//! Finds the devices on which users are connected and awake, on all nodes. Messages that are read there need no notification.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;

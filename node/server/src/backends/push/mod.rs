@@ -1,4 +1,4 @@
-//! Push notifications for devices without a connection. The node that leads a conversation notifies the members who
+//! Push notifications for devices whose app does not run. The node that leads a conversation notifies the members who
 //! have not read a message.
 //!
 //! - `sink`: notifies users of new messages. `audience`: the recipients of a message.
@@ -50,7 +50,7 @@ use storage::{Texts, WordSealer};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use crate::backends::app_events::{AppEvents, EventNotifier};
 use crate::keys_gone::{KeyDependent, KeysGone};
@@ -400,6 +400,12 @@ impl PushNotifier {
             Notification { topic, content, title: String::new(), badge: None, unread: None, kind, call_token: None };
         // One attempt: the devices keep nothing that is only known from this.
         join_all(devices.iter().map(|(_, target)| carriers.carriers.send(target, &notification))).await;
+    }
+
+    /// For a device that was connected a moment ago.
+    async fn turns_out_asleep(&self, app: &AppId, user: &UserId, device: &DeviceId) -> bool {
+        sleep(Duration::from_millis(limits::PUSH_AWAKE_MS)).await;
+        self.absent_devices(app, user).await.iter().any(|(absent, _)| absent == device)
     }
 
     /// Returns the devices of a user that are not connected.

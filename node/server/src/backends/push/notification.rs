@@ -122,7 +122,8 @@ pub(super) fn aps(notification: &Notification) -> Value {
         // Neither a sound nor a lit screen.
         _ => aps["interruption-level"] = json!("passive"),
     }
-    if let Some(badge) = notification.badge {
+    // A push for the background may have nothing else.
+    if let Some(badge) = notification.badge.filter(|_| kind != NotificationKind::Read) {
         aps["badge"] = json!(badge);
     }
     aps
@@ -139,7 +140,7 @@ pub(super) fn fcm_message(to: &PushTarget, notification: &Notification, sealed: 
         "data": { "type": kind.name(), "topic": topic, "campanile": to_base64(sealed) },
         // Firebase lowers the priority of apps whose urgent messages show nothing.
         "android": {
-            "priority": if is_read { "NORMAL" } else { "HIGH" },
+            "priority": if is_read || *kind == NotificationKind::Call(CallAlert::Stopped) { "NORMAL" } else { "HIGH" },
             "ttl": if is_read { "0s".to_owned() } else { format!("{}s", kind.ttl_s()) },
         },
         // iPhones ignore data in the background, so they get a notification that an extension can change.

@@ -1,10 +1,11 @@
 //! Notifies users of an app's new messages.
 
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use chat::feed::{FeedItem, account_at};
-use chat::ids::{AppId, UserId};
+use chat::ids::{AppId, DeviceId, UserId};
 use chat::limits;
 use futures_util::future::{join, join_all};
 use serde_json::json;
@@ -38,8 +39,15 @@ pub(super) struct PushSink {
     pub(super) app: AppId,
 }
 
-/// A message as it is once its recipients had time to read it. None if it was removed. Recipients share it.
-type MessageLater = Arc<OnceCell<Option<Arc<UnreadMessage>>>>;
+/// What the recipients of a message share while they have time to read it.
+#[derive(Default)]
+struct MessageLater {
+    /// The message as it is afterwards. None if it was removed.
+    message: OnceCell<Option<Arc<UnreadMessage>>>,
+    /// The users who were connected, and the devices on which their apps have turned out to run.
+    connected: Vec<UserId>,
+    awake: OnceCell<HashMap<UserId, HashSet<DeviceId>>>,
+}
 
 impl PushSink {
     pub(super) async fn follow(self) {
@@ -95,23 +103,28 @@ impl PushSink {
             join(inner.connected.devices_of(&self.app, &users), inner.audience.origin(&self.app, &message.from)).await;
         let origin = Arc::new(origin);
         let with_badge = recipients.len() <= MAX_BADGE_RECIPIENTS;
-        let later = MessageLater::default();
+        let later =
+            Arc::new(MessageLater { connected: connected.keys().cloned().collect(), ..MessageLater::default() });
         let mut tasks = Vec::new();
         for mut recipient in recipients {
             let connected_devices = connected.get(&recipient.user);
-            recipient.devices.retain(|(device, _)| connected_devices.is_none_or(|there| !there.contains(device)));
-            if recipient.devices.is_empty() {
-                continue;
-            }
             let is_connected = connected_devices.is_some();
+            let may_sleep = connected_devices
+                .is_some_and(|there| recipient.devices.iter().any(|(device, _)| there.contains(device)));
             let sink = self.clone();
             let message = message.clone();
             let origin = origin.clone();
             let later = later.clone();
             // A separate task, so that a slow recipient does not delay the others.
             let notifying = actix::spawn(async move {
+                if may_sleep {
+                    sink.keep_sleeping(&mut recipient, &later).await;
+                } else if is_connected {
+                    sleep(Duration::from_millis(limits::PUSH_READ_MS)).await;
+                }
                 let message = match is_connected {
-                    true => sink.await_reading(&message, &recipient.user, &later).await,
+                    _ if recipient.devices.is_empty() => None,
+                    true => sink.unless_read(&message, &recipient.user, &later).await,
                     false => Some(message),
                 };
                 if let Some(message) = message {
@@ -124,15 +137,21 @@ impl PushSink {
         let _ = timeout(START_TIMEOUT, join_all(tasks)).await;
     }
 
-    /// Waits until a user who is connected on another device had time to read the message there. Returns the message as
-    /// it is then, unless the user has read it or it was removed.
-    async fn await_reading(
+    /// Waits, and takes the devices whose apps run from the recipient. An open socket alone shows nothing.
+    async fn keep_sleeping(&self, recipient: &mut PushRecipient, later: &MessageLater) {
+        sleep(Duration::from_millis(limits::PUSH_AWAKE_MS)).await;
+        let awake = later.awake.get_or_init(|| self.notifier.0.connected.devices_of(&self.app, &later.connected)).await;
+        let awake = awake.get(&recipient.user);
+        recipient.devices.retain(|(device, _)| awake.is_none_or(|awake| !awake.contains(device)));
+    }
+
+    /// Returns the message as it is now, unless the user has read it or it was removed.
+    async fn unless_read(
         &self,
         message: &Arc<UnreadMessage>,
         user: &UserId,
         later: &MessageLater,
     ) -> Option<Arc<UnreadMessage>> {
-        sleep(Duration::from_millis(limits::PUSH_READ_MS)).await;
         let audience = &self.notifier.0.audience;
         if audience.has_read(&self.app, user, &message.conversation, message.seq).await {
             return None;
@@ -140,7 +159,7 @@ impl PushSink {
         if message.later_id.is_some() {
             return Some(message.clone());
         }
-        later.get_or_init(|| self.read_again(message)).await.clone()
+        later.message.get_or_init(|| self.read_again(message)).await.clone()
     }
 
     async fn read_again(&self, message: &Arc<UnreadMessage>) -> Option<Arc<UnreadMessage>> {

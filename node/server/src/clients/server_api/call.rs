@@ -544,6 +544,12 @@ impl ApiCall {
             Uuid::from_u128(self.api.session_base.as_u128().wrapping_add(u128::from(ticket % ORDER_SESSIONS)));
         let order = RequestOrder { session, ticket, after: None };
         let user = self.app.user(actor);
+        // A restriction holds against the user, whoever passes her words on.
+        if !chat::app::is_system(&user.user)
+            && let Some(code) = self.services().containments.restraint(&user, 0).forbids(&conversation, &action)
+        {
+            return Err(code.into());
+        }
         let request = ConversationRequest { caller: user.clone(), conversation: conversation.clone(), action, order };
         let failure = match self.services().router.request(request, self.deadline).await {
             Ok(done) => return Ok(done),

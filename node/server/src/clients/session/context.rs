@@ -247,6 +247,9 @@ impl SessionContext {
     /// Returns false once the session has ended.
     pub(super) fn tick(self: &Rc<Self>) -> bool {
         let queue = self.connection.queue.clone();
+        if self.user.borrow().as_ref().is_some_and(|user| user.slot.awake.tick(now_ms(), queue.last_received_ms())) {
+            queue.ping();
+        }
         self.step(|core, now| core.tick(now, queue.last_received_ms(), queue.stalled_ms(now)));
         if self.is_stopping.get() {
             self.wake_actor();

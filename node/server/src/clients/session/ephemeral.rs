@@ -65,9 +65,7 @@ async fn stream(reader: &SessionReader, conversation: ConversationId, part: Stre
         holds.covering(&app, Holdable::Content { author: &user, conversation: Some(&conversation) }).is_some();
     let is_too_long = part.offset.saturating_add(part.text.len() as u64) > limits::TEXT_BYTES as u64;
     // A hook judges, and a hold keeps, only whole messages. Readers wait for the message.
-    if is_held || is_too_long || filters.as_ref().is_some_and(|filters| filters.has_hook()) {
-        return Ok(());
-    }
+    let waits = is_held || is_too_long || filters.as_ref().is_some_and(|filters| filters.has_hook());
     let filters = filters.filter(|filters| filters.searches_texts());
     let restraint = reader.services.containments.restraint(&reader.caller, 0);
     if filters.is_some() || !restraint.blocked_hosts().is_empty() {
@@ -87,7 +85,9 @@ async fn stream(reader: &SessionReader, conversation: ConversationId, part: Stre
             encoded = link.attach(&encoded);
         }
     }
-    reader.services.router.broadcast_ephemeral(app, conversation, Some(user), encoded);
+    if !waits {
+        reader.services.router.broadcast_ephemeral(app, conversation, Some(user), encoded);
+    }
     Ok(())
 }
 

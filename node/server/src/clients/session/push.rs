@@ -2,9 +2,15 @@
 
 use chat::command::UserCommand;
 use chat::errors::ErrorCode;
+use chat::ids::ShardId;
+use chat::level;
 use chat::state::query;
 use chat::wire::PushTarget;
+use cluster::ShardView;
+use cluster::outcome::propose_for;
+use futures_util::future::try_join_all;
 use node_auth::Identity;
+use node_base::fresh_read::read_fresh;
 use serde_json::{Map, Value, json};
 use storage::TextKind;
 
@@ -13,14 +19,18 @@ use super::work::{SessionTask, TaskInput, TaskResult};
 use super::{login, user_data};
 
 const CALL_TOKEN: &str = "call_token";
+const SHARED: &str = "shared";
 
-pub(super) fn set(target: Option<PushTarget>) -> SessionTask {
+pub(super) fn set(target: Option<PushTarget>, shared: bool) -> SessionTask {
     let task = SessionTask::new(async move |TaskInput { reader, .. }| {
         let Some(target) = target else { return store(&reader, None).await };
         let mut target = json!(target);
         // The badge counts answers as the device's app does.
         if reader.knows_threads {
             target["threads"] = true.into();
+        }
+        if shared {
+            target[SHARED] = true.into();
         }
         // Apple renews the two tokens at different times.
         if let Some(token) = stored(&reader).await?.and_then(|mut stored| stored.remove(CALL_TOKEN)) {
@@ -61,8 +71,40 @@ async fn store(reader: &SessionReader, target: Option<Value>) -> TaskResult {
     let Identity { app, user } = &*reader.caller;
     let device = &*reader.device;
     let seal = |target: Value| reader.services.texts.seal(app, user, TextKind::Push(device), &target.to_string());
-    let target = target.map(seal).transpose().map_err(|_| ErrorCode::UserErased)?;
-    let command = UserCommand::SetPush { device: device.clone(), target };
-    login::submit_command(reader.services.clone(), reader.caller.clone(), command).await?;
+    let sealed = target.clone().map(seal).transpose().map_err(|_| ErrorCode::UserErased)?;
+    let submit = |command| login::submit_command(reader.services.clone(), reader.caller.clone(), command);
+    let taken = match target {
+        Some(target) if reader.cluster.level() >= level::PUSH_OWNERS => take_over(reader, &target).await?,
+        _ => None,
+    };
+    submit(UserCommand::SetPush { device: device.clone(), target: sealed }).await?;
+    if let Some(addresses) = taken {
+        submit(UserCommand::IndexPush { device: device.clone(), addresses }).await?;
+    }
     Ok(None)
+}
+
+/// Ends the registrations of the addresses' earlier owners: a phone was handed on, or its app was installed anew.
+/// Returns the hashes of the addresses, unless the device has them already.
+async fn take_over(reader: &SessionReader, target: &Value) -> Result<Option<Vec<[u8; 16]>>, ErrorCode> {
+    let Identity { app, user } = &*reader.caller;
+    let cluster = &reader.cluster;
+    let hash = |token: &str| blake3::derive_key("campanile push address", token.as_bytes()).first_chunk().copied();
+    let addresses: Vec<[u8; 16]> =
+        ["token", CALL_TOKEN].iter().filter_map(|field| hash(target[field].as_str()?)).collect();
+    let own = |home: &ShardView| query::push_addresses(home, app, user, &reader.device);
+    if read_fresh(cluster, cluster.home_shard(app, user), own).await? == addresses {
+        return Ok(None);
+    }
+    let owners = |view: &ShardView| {
+        addresses.iter().map(|address| query::push_owners(view, app, address)).collect::<Result<Vec<_>, _>>()
+    };
+    let found = try_join_all((1..=cluster.shards()).map(|shard| read_fresh(cluster, ShardId(shard), owners))).await?;
+    for owner in found.into_iter().flatten().flatten() {
+        let stays = if owner.user == *user { owner.device == *reader.device } else { target[SHARED] == true };
+        if !stays {
+            propose_for(cluster, app, &owner.user, UserCommand::SetPush { device: owner.device, target: None }).await?;
+        }
+    }
+    Ok(Some(addresses))
 }

@@ -255,7 +255,7 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
         R::Sync { after, limit, list } => Page(user_reads::sync(after, limit, list)?),
         R::SetProfile { profile } => Task(user_data::set_profile(profile)?),
         R::SetSettings { settings } => Task(user_data::set_settings(settings)),
-        R::SetPush { push } => Task(push::set(push)),
+        R::SetPush { push, shared } => Task(push::set(push, shared)),
         R::SetCallPush { token } => Task(push::set_call_token(token)),
         R::SetPrivacy { last_seen, online, read } => Task(user_data::set_privacy(last_seen, online, read)),
         R::GetPrivacy => Page(PageRead::new(SessionReader::privacy)),

@@ -4,6 +4,7 @@ use chat::app::is_system;
 use chat::command::ConversationAction;
 use chat::containment::Contained;
 use chat::errors::ErrorCode;
+use chat::event::Role;
 use chat::ids::{ConversationId, ShardId, UserId};
 use chat::state::{apps, containment, query};
 use cluster::{Cluster, ShardView};
@@ -28,7 +29,9 @@ pub(super) async fn check(
     if let ConversationAction::Join { invite: Some(code), .. } = action {
         return check_invite(cluster, key, code).await;
     }
-    try_join_all(action.added_users().iter().map(|user| check_accepts(cluster, key, actor, user))).await.map(drop)
+    let makes_owner = matches!(action, ConversationAction::SetRole { role: Role::Owner, .. });
+    let checks = action.added_users().iter().map(|user| check_accepts(cluster, key, actor, user, makes_owner));
+    try_join_all(checks).await.map(drop)
 }
 
 async fn read<T>(
@@ -45,6 +48,7 @@ async fn check_accepts(
     group: &ConversationKey,
     actor: &UserId,
     user: &UserId,
+    makes_owner: bool,
 ) -> Result<(), ActionFailure> {
     let app = &group.app;
     let private = ConversationId::private(actor.clone(), user.clone());
@@ -54,6 +58,8 @@ async fn check_accepts(
         Ok((is_blocked?, has_written))
     };
     let accepted = match read(cluster, cluster.conversation_shard(app, &private), of_pair).await? {
+        // An owner cannot leave.
+        (true, _) if makes_owner => return Err(ActionFailure::Rejected(ErrorCode::NotAccepted)),
         (true, _) => Err(ActionFailure::Rejected(ErrorCode::NotAccepted)),
         (false, true) => Ok(()),
         (false, false) => {
@@ -61,11 +67,14 @@ async fn check_accepts(
             checks::check_peer_accepts(cluster.clone(), key, actor.clone(), user.clone(), false).await
         }
     };
-    if accepted != Err(ActionFailure::Rejected(ErrorCode::NotAccepted)) {
+    if !matches!(accepted, Err(ActionFailure::Rejected(_))) {
         return accepted;
     }
     // A repetition, or a list that names a member, adds nobody.
-    let is_member = |view: &ShardView| Ok(query::member(view, app, &group.conversation, user)?.is_some());
+    let is_member = |view: &ShardView| {
+        let is_writer = query::is_live_writer(view, app, &group.conversation, user)?;
+        Ok(!is_writer && query::member(view, app, &group.conversation, user)?.is_some())
+    };
     if read(cluster, cluster.conversation_shard(app, &group.conversation), is_member).await? {
         Ok(())
     } else {
@@ -73,16 +82,22 @@ async fn check_accepts(
     }
 }
 
-/// An invite does not work while its maker's account is locked or deactivated.
+/// An invite does not work while its maker's account is restricted or deactivated.
 async fn check_invite(cluster: &Cluster, key: &ConversationKey, code: &[u8; 32]) -> Result<(), ActionFailure> {
     let ConversationKey { app, conversation } = key;
     let maker = |view: &ShardView| query::invite_maker(view, app, conversation, code);
     let Some(user) = read(cluster, cluster.conversation_shard(app, conversation), maker).await? else { return Ok(()) };
     let is_deactivated =
         read(cluster, cluster.home_shard(app, &user), |home| apps::is_deactivated(home, app, &user)).await?;
-    let lock = Contained::AccountLocked { app: app.clone(), user };
-    let lock = read(cluster, ShardId::META, |meta| containment::get(meta, &lock)).await?;
-    match is_deactivated || lock.is_some_and(|lock| lock.until_ms > unix_ms()) {
+    let restrictions = [
+        Contained::AccountLocked { app: app.clone(), user: user.clone() },
+        Contained::AccountMuted { app: app.clone(), user: user.clone() },
+        Contained::AccountReadOnly { app: app.clone(), user: user.clone() },
+        Contained::PasswordReset { app: app.clone(), user },
+    ];
+    let in_force = |meta: &ShardView| restrictions.iter().map(|what| containment::get(meta, what)).collect();
+    let in_force: Vec<_> = read(cluster, ShardId::META, in_force).await?;
+    match is_deactivated || in_force.iter().flatten().any(|measure| measure.until_ms > unix_ms()) {
         true => Err(ActionFailure::Rejected(ErrorCode::InviteInvalid)),
         false => Ok(()),
     }

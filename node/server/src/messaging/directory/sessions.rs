@@ -1,5 +1,6 @@
 //! Counts the connections of this node, by address and by user. A slot is freed when its guard is dropped.
 
+mod awake;
 mod guests;
 
 use std::cell::Cell;
@@ -18,11 +19,13 @@ use cluster::Listening;
 use ipnet::IpNet;
 use node_auth::{Identity, SignedToken};
 use node_base::apps::clients::is_denied;
+use node_base::clock::now_ms;
 use node_base::net::http::AddressSlot;
 use parking_lot::Mutex;
 use security::addresses::Proxies;
 use uuid::Uuid;
 
+use self::awake::AwakeCheck;
 use self::guests::GuestSessions;
 pub(crate) use self::guests::GuestSlot;
 use crate::keys_gone::{KeyDependent, KeysGone};
@@ -66,6 +69,7 @@ struct SessionEntry {
     /// node is older: this node receives the beginnings in the order of the log.
     has_begun: bool,
     end_code: Arc<AtomicU16>,
+    awake: Arc<AwakeCheck>,
 }
 
 impl SessionEntry {
@@ -131,6 +135,7 @@ pub(crate) struct UserSlot {
     user: Identity,
     number: u64,
     end_code: Arc<AtomicU16>,
+    pub(crate) awake: Arc<AwakeCheck>,
     /// Brings events about the user to this node, wherever the user's home shard is.
     listening: Option<Listening>,
 }
@@ -224,16 +229,19 @@ impl SessionRegistry {
         }
         let number = info.number;
         let end_code = Arc::new(AtomicU16::new(NO_END));
-        entries.push(SessionEntry { info, has_begun: false, end_code: end_code.clone() });
-        Some(UserSlot { counts: self.0.clone(), user: user.clone(), number, end_code, listening: None })
+        let awake = Arc::<AwakeCheck>::default();
+        entries.push(SessionEntry { info, has_begun: false, end_code: end_code.clone(), awake: awake.clone() });
+        Some(UserSlot { counts: self.0.clone(), user: user.clone(), number, end_code, awake, listening: None })
     }
 
-    /// The devices with which these users are connected to this node.
+    /// The devices with which these users are connected to this node. A device that is asleep is missing from the
+    /// answers that follow some seconds after this one.
     pub(crate) fn devices_of(&self, app: &AppId, users: &[UserId]) -> Vec<(UserId, DeviceId)> {
         let all = self.0.users.lock();
         let of_user = |user: &UserId| {
             let entries = all.get(&Identity { app: app.clone(), user: user.clone() });
-            entries.into_iter().flatten().map(|entry| (user.clone(), entry.info.device.clone())).collect::<Vec<_>>()
+            let awake = entries.into_iter().flatten().filter(|entry| entry.awake.ask(now_ms()));
+            awake.map(|entry| (user.clone(), entry.info.device.clone())).collect::<Vec<_>>()
         };
         users.iter().flat_map(of_user).collect()
     }

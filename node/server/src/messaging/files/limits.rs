@@ -31,7 +31,7 @@ impl FileService {
         }
         let meta = cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
         let limits = apps::file_limits(&meta, &identity.app).map_err(|_| ErrorCode::Internal)?;
-        if size > limits.file_bytes || limits.file_bytes == 0 {
+        if size > limits.file_bytes || limits.file_bytes == 0 || self.is_too_large_to_scan(size) {
             return Err(ErrorCode::FileTooLarge);
         }
         let used = self.used_space(identity, RESPONSE_TIMEOUT).await;

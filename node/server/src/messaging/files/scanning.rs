@@ -26,6 +26,8 @@ const SCANS_AT_ONCE: usize = 4;
 const SCAN_TIMEOUT: Duration = Duration::from_secs(120);
 /// A scan may outlast its request. The sender's repetition then finds the verdict among so many.
 const REMEMBERED: usize = 1_024;
+/// After this time, a forwarded file meets newer signatures.
+const REMEMBERED_FOR: Duration = Duration::from_secs(120);
 /// How long the scanner is trusted to keep its settings.
 const TRUSTED_FOR: Duration = Duration::from_secs(600);
 
@@ -34,7 +36,7 @@ pub(crate) struct VirusScan {
     security: SecurityLog,
     detector: Detector,
     turns: Semaphore,
-    verdicts: Mutex<VecDeque<(Uuid, ScanVerdict)>>,
+    verdicts: Mutex<VecDeque<(Uuid, Instant, ScanVerdict)>>,
     settings_checked: Mutex<Option<Instant>>,
 }
 
@@ -52,7 +54,9 @@ impl VirusScan {
     }
 
     fn remembered(&self, file: Uuid) -> Option<ScanVerdict> {
-        self.verdicts.lock().iter().find(|(known, _)| *known == file).map(|(_, verdict)| verdict.clone())
+        let verdicts = self.verdicts.lock();
+        let found = verdicts.iter().find(|(known, at, _)| *known == file && at.elapsed() < REMEMBERED_FOR);
+        found.map(|(.., verdict)| verdict.clone())
     }
 
     async fn check_settings(&self) -> io::Result<()> {
@@ -83,7 +87,7 @@ impl VirusScan {
         }
         let mut verdicts = self.verdicts.lock();
         verdicts.truncate(REMEMBERED - 1);
-        verdicts.push_front((key.id, verdict.clone()));
+        verdicts.push_front((key.id, Instant::now(), verdict.clone()));
         Ok(verdict)
     }
 
@@ -100,11 +104,18 @@ impl VirusScan {
             subject: format!("app={} user={} file={file} signature={name:?}", sender.app, sender.user),
             result: AdministrationResult::Done,
         };
-        self.security.administration(finding).await.map_err(|_| FileFailure::Unavailable)
+        self.security
+            .data_read(finding, &[(sender.app.clone(), sender.user.clone())])
+            .await
+            .map_err(|_| FileFailure::Unavailable)
     }
 }
 
 impl FileService {
+    pub(super) fn is_too_large_to_scan(&self, size: u64) -> bool {
+        self.0.scan.as_ref().is_some_and(|scan| size > scan.settings.max_size)
+    }
+
     /// Returns the words for the sender if the file must not be sent.
     pub(crate) async fn scan_refusal(&self, key: &FileKey, sender: &Identity) -> Result<Option<String>, FileFailure> {
         let Some(scan) = &self.0.scan else { return Ok(None) };

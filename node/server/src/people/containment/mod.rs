@@ -29,6 +29,7 @@ use parking_lot::{Mutex, RwLock};
 use security::SecurityLog;
 use tokio::sync::Notify;
 
+use self::calls::Silenced;
 use self::core::ContainedSet;
 pub(crate) use self::core::ContainmentSpan;
 pub(crate) use self::links::BlockedHosts;
@@ -55,10 +56,7 @@ struct ContainmentShared {
     log: SecurityLog,
     /// Notified when a measure may concern this node itself.
     node_changed: Notify,
-    /// Users whose calls are to be ended.
-    silenced: Mutex<Vec<Identity>>,
-    /// The same, if they turn out to be deactivated.
-    logged_out: Mutex<Vec<Identity>>,
+    silenced: Mutex<Vec<Silenced>>,
 }
 
 /// Checks that the cluster can do without the node: it is isolated only if a majority of all nodes remains connected.
@@ -94,7 +92,6 @@ impl Containments {
             log,
             node_changed: Notify::new(),
             silenced: Mutex::default(),
-            logged_out: Mutex::default(),
         }))
     }
 
@@ -130,11 +127,9 @@ impl Containments {
     /// registered. `until_ms`: measures against earlier sessions end those that began by then.
     fn enforce(&self, measure: &Contained, until_ms: u64, by_step: bool) {
         let sessions = &self.0.sessions;
-        if let Contained::AccountLocked { app, user }
-        | Contained::AccountMuted { app, user }
-        | Contained::AccountReadOnly { app, user } = measure
-        {
-            self.0.silenced.lock().push(Identity { app: app.clone(), user: user.clone() });
+        // A call can begin after logins were ended, so such a measure counts only at the moment when it is taken.
+        if until_ms == u64::MAX || !matches!(measure, Contained::LoginsEnded { .. }) {
+            self.0.silenced.lock().extend(Silenced::by(measure));
         }
         match measure {
             Contained::AccountLocked { app, user } => {
@@ -316,7 +311,7 @@ impl Containments {
 
     /// All logins of the user have ended.
     pub(crate) fn on_logged_out(&self, user: Identity) {
-        self.0.logged_out.lock().push(user);
+        self.0.silenced.lock().push(Silenced::IfDeactivated(user));
     }
 
     /// Runs until the node stops.
@@ -337,9 +332,8 @@ impl Containments {
                 expired.iter().for_each(|what| self.lift(what));
             }
             let silenced = std::mem::take(&mut *self.0.silenced.lock());
-            let logged_out = std::mem::take(&mut *self.0.logged_out.lock());
-            if !silenced.is_empty() || !logged_out.is_empty() {
-                tokio::spawn(calls::end_calls(cluster.clone(), silenced, logged_out));
+            if !silenced.is_empty() {
+                tokio::spawn(calls::end_calls(cluster.clone(), silenced));
             }
             checks = checks.wrapping_add(1);
             if checks.is_multiple_of(CHECKS_PER_SWEEP) && cluster.leader(ShardId::META) == Some(cluster.node()) {

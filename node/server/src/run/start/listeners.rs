@@ -97,7 +97,7 @@ impl NodeListeners {
             node_reports: replicas.node_reports.clone(),
             staff_api: people.clone(),
         };
-        let tls = tls::server_config(replicas.peer_certificate.clone());
+        let tls = tls::server_config(replicas.peer_certificate.clone(), false);
         let server = admin::serve(config.admin.listen, tls, &token, services)
             .with_context(|| format!("cannot listen for operators on {}", config.admin.listen))?;
         Ok(Self { operators: spawn(server), clients: None, people, node, serving })
@@ -159,7 +159,7 @@ impl NodeListeners {
         let fan_out = replicas.delivery.clone();
         let history = parts.history.clone();
         let floor = move || WorkerContext::open(&fan_out, history.clone());
-        let mut tls = tls::server_config(replicas.client_certificate.clone());
+        let mut tls = tls::server_config(replicas.client_certificate.clone(), config.client.tls12);
         tls.alpn_protocols = vec![b"http/1.1".to_vec()];
         if let Some(public) = &self.node.public_certificate {
             public.add_to(&mut tls);

@@ -104,7 +104,7 @@ impl MailTown {
     }
 
     pub(super) fn mails(&self, to: &str) -> Result<Vec<String>> {
-        let all = self.mail.recipients().into_iter().zip(self.mail.texts());
+        let all = self.mail.addressed_texts().into_iter();
         all.filter(|(recipient, _)| recipient == to).map(|(_, text)| body_of(&text)).collect()
     }
 

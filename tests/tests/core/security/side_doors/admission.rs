@@ -19,7 +19,7 @@ async fn a_link_ends_with_its_makers_access_or_at_the_word_of_an_admin_or_of_sta
     let stage = TestStage::start(1, 2).await?;
     let backend = HttpBackend::of(&stage, 1).await?;
     let mut owner = DoorUser::new(&stage, "owner").await?;
-    for end in ["locked", "deactivated", "removed", "admin", "staff", "backend"] {
+    for end in ["locked", "muted", "read-only", "deactivated", "removed", "admin", "staff", "backend"] {
         let mut maker = DoorUser::new(&stage, end).await?;
         let group = owner.creates("work", &[end]).await?;
         let owners = makes_link(&mut owner, group).await?;
@@ -38,6 +38,7 @@ async fn a_link_ends_with_its_makers_access_or_at_the_word_of_an_admin_or_of_sta
         ensure!(guest.asks(json!({"type": "join", "group": group, "invite": id})).await?["name"] == "invite_invalid");
         match end {
             "locked" => block(&stage, "--user locked").await?,
+            "muted" | "read-only" => block(&stage, &format!("--user {end} --how {end}")).await?,
             "deactivated" => drop(staff(&stage, "user deactivate deactivated").await?),
             "removed" => drop(staff(&stage, &format!("group remove {group} removed")).await?),
             "admin" => drop(owner.does(json!({"type": "end_invite", "group": group, "invite": id})).await?),
@@ -63,4 +64,22 @@ async fn a_group_that_two_share_outlasts_a_block_and_the_app_can_still_add() -> 
     ann.does(json!({"type": "leave", "group": group})).await?;
     ensure!(eve.asks(json!({"type": "invite", "group": group, "users": ["ann"]})).await?["name"] == "not_accepted");
     staff(&stage, &format!("group add {group} ann")).await.map(drop)
+}
+
+#[tokio::test]
+async fn who_is_blocked_makes_no_member_of_a_writer_and_no_owner_of_a_member() -> Result<()> {
+    let stage = TestStage::start(1, 2).await?;
+    let mut ann = DoorUser::new(&stage, "ann").await?;
+    let mut eve = DoorUser::new(&stage, "eve").await?;
+    let shared = eve.creates("work", &["ann"]).await?;
+    let room = eve.creates("public", &[]).await?;
+    eve.does(json!({"type": "set_live", "group": room})).await?;
+    ann.says(&json!({"group": room}), "Hello").await?;
+    ann.does(json!({"type": "block", "user": "eve"})).await?;
+    let role = |group, role| json!({"type": "set_role", "group": group, "user": "ann", "role": role});
+    let add = json!({"type": "invite", "group": room, "users": ["ann"]});
+    for request in [add, role(room, "admin"), role(room, "owner"), role(shared, "owner")] {
+        ensure!(eve.asks(request.clone()).await?["name"] == "not_accepted", "{request}");
+    }
+    eve.does(role(shared, "admin")).await.map(drop)
 }

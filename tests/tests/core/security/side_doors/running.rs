@@ -4,6 +4,7 @@ use anyhow::{Result, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
+use tests::http::HttpBackend;
 use tests::{TestStage, until};
 use uuid::Uuid;
 
@@ -12,7 +13,7 @@ use super::{DoorUser, SETTINGS, block, staff};
 #[tokio::test]
 async fn a_restriction_ends_the_users_call() -> Result<()> {
     let stage = TestStage::configured(1, 2, SETTINGS).await?;
-    for how in ["locked", "muted", "read-only", "deactivated"] {
+    for how in ["locked", "muted", "read-only", "signed-out", "deactivated", "app"] {
         let mut eve = DoorUser::new(&stage, &format!("eve-{how}")).await?;
         let mut ann = DoorUser::new(&stage, &format!("ann-{how}")).await?;
         let call = eve.does(json!({"type": "start_call", "user": ann.name, "client_msg_id": Uuid::now_v7()})).await?;
@@ -25,6 +26,11 @@ async fn a_restriction_ends_the_users_call() -> Result<()> {
         until("the call is listed", &mut is_in_call).await?;
         match how {
             "locked" => block(&stage, &format!("--user {}", eve.name)).await?,
+            "app" => {
+                let call = json!({"type": "start_call", "user": "eve-deactivated", "client_msg_id": Uuid::now_v7()});
+                ensure!(DoorUser::new(&stage, "cat").await?.asks(call).await?["name"] == "not_accepted");
+                block(&stage, "--all --how read-only").await?;
+            }
             "deactivated" => drop(staff(&stage, &format!("user deactivate {}", eve.name)).await?),
             _ => block(&stage, &format!("--user {} --how {how}", eve.name)).await?,
         }
@@ -32,10 +38,6 @@ async fn a_restriction_ends_the_users_call() -> Result<()> {
         let history = ann.does(json!({"type": "history", "conversation": conversation})).await?.to_string();
         ensure!(!history.contains("lost"), "{how}: the call has only run out: {history}");
     }
-    let mut ann = DoorUser::new(&stage, "ann").await?;
-    let call =
-        ann.asks(json!({"type": "start_call", "user": "eve-deactivated", "client_msg_id": Uuid::now_v7()})).await?;
-    ensure!(call["name"] == "not_accepted", "{call}");
     Ok(())
 }
 
@@ -59,7 +61,25 @@ async fn a_quarantine_ends_the_watching_and_allows_the_remedy() -> Result<()> {
     ann.does(json!({"type": "report", "conversation": conversation, "seq": seq})).await?;
     owner.does(json!({"type": "recall", "conversation": conversation, "seq": seq})).await?;
     owner.does(json!({"type": "ban", "group": group, "user": "eve"})).await?;
-    owner.does(json!({"type": "end_live", "group": group})).await.map(drop)
+    owner.does(json!({"type": "end_live", "group": group})).await?;
+    owner.does(json!({"type": "change_group", "group": group, "change": {"join": "invite"}})).await?;
+    owner.does(json!({"type": "set_role", "group": group, "user": "ann", "role": "owner"})).await.map(drop)
+}
+
+#[tokio::test]
+async fn a_restriction_holds_when_a_backend_sends_in_the_users_name() -> Result<()> {
+    let stage = TestStage::start(1, 1).await?;
+    let backend = HttpBackend::of(&stage, 1).await?;
+    DoorUser::new(&stage, "ann").await?;
+    for (how, code) in [("muted", "account_muted"), ("read-only", "account_read_only")] {
+        DoorUser::new(&stage, how).await?;
+        block(&stage, &format!("--user {how} --how {how}")).await?;
+        let body = json!({"kind": "text", "text": "Hello"});
+        let message = json!({"from": how, "to": {"user": "ann"}, "client_msg_id": Uuid::now_v7(), "body": body});
+        let answer = backend.done("POST", "/v1/messages", Some(message)).await;
+        ensure!(answer.as_ref().is_err_and(|error| error.to_string().contains(code)), "{answer:?}");
+    }
+    Ok(())
 }
 
 #[tokio::test]

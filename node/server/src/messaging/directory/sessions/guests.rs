@@ -62,7 +62,7 @@ impl SessionRegistry {
         *table.by_ip.entry(info.ip).or_default() += 1;
         let number = info.number;
         let end_code = Arc::new(AtomicU16::new(NO_END));
-        let entry = SessionEntry { info, has_begun: false, end_code: end_code.clone() };
+        let entry = SessionEntry { info, has_begun: false, end_code: end_code.clone(), awake: Arc::default() };
         table.entries.insert(number, (app.clone(), entry));
         Some(GuestSlot { counts: self.0.clone(), number, end_code })
     }
