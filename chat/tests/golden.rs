@@ -236,7 +236,7 @@ fn records_of_the_conversations_shard() {
     let mut addresses = PushAddresses::default();
     addresses.addresses.push([7; 16]);
     state("push_addresses", addresses);
-    state("push_owner", PushOwner::new(user("alice"), device()));
+    state("push_owner", PushOwner::new(user("alice"), DeviceId::new("phone").unwrap()));
     state("ban", Ban { until_ms: TIME_MS, by: user("alice") });
     state("join_request", JoinRequest { time_ms: TIME_MS, text: sealed("please") });
     state("invite", Invite { by: user("alice"), expires_ms: TIME_MS, uses: 300 });

@@ -85,10 +85,10 @@ pub(crate) struct NodeRepair<'a> {
     /// The time at which the operator has accepted all losses, for the audit log.
     pub(crate) accepted_ms: Option<u64>,
     /// Shows events before they are given up. After an interruption, no later run could name them.
-    pub(crate) announce: &'a dyn Fn(&LostByShard),
+    pub(crate) announce: &'a dyn Fn(&LossesOfShards),
 }
 
-type LostByShard = BTreeMap<ShardId, Vec<LostEvents>>;
+type LossesOfShards = BTreeMap<ShardId, Vec<LostEvents>>;
 
 impl NodeRepair<'_> {
     /// Reads all of the node's data. Blocks. After an interruption, it can be run again.

@@ -8,10 +8,8 @@ use chat::state::record::OpenCall;
 use chat::state::{apps, query};
 use cluster::outcome::propose;
 use cluster::{Cluster, ShardView};
-use node_auth::Identity;
+use node_auth::{Caller, Identity};
 use storage::StorageError;
-
-use crate::messaging::Caller;
 
 /// Of one shard.
 const CALLS: usize = 10_000;
