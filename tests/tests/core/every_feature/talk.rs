@@ -158,7 +158,7 @@ async fn set_pictures(scene: &Scene, user: &mut SceneUser<'_>, party: &Party) ->
     let picture = |mark: &str| {
         let word = scene.mark(party.name, true, "picture", mark.into());
         let word = word.as_str().unwrap_or_default();
-        let mut bytes = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\0\x01\0\0\0\x01".to_vec();
+        let mut bytes = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\0\x01\0\0\0\x01\x08\0\0\0\0sum!\0\0\x04\0IDAT".to_vec();
         bytes.extend(word.bytes());
         bytes.resize(600, 0);
         format!("data:image/png;base64,{}{word}", STANDARD.encode(bytes))
@@ -166,6 +166,8 @@ async fn set_pictures(scene: &Scene, user: &mut SceneUser<'_>, party: &Party) ->
     user.does_all(json!([
         {"type": "set_picture", "picture": picture("<UserPicture>")},
         {"type": "set_group_picture", "group": party.own_group, "picture": picture("<GroupPicture>")},
+        // Now the address gets its owner.
+        {"type": "set_push", "push": {"carrier": "backend", "token": "<PushRegistration>"}},
         // A removal closes the group's invites for that member.
         {"type": "add_invite", "group": party.own_group, "code": "q7Xz0bN4tGm2Vw9KcR1s5A", "life_ms": 31_000_000_000_u64, "uses": 1},
         {"type": "invite", "group": party.own_group, "users": ["tina"]},

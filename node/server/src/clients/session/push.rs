@@ -89,7 +89,10 @@ async fn store(reader: &SessionReader, target: Option<Value>) -> TaskResult {
 async fn take_over(reader: &SessionReader, target: &Value) -> Result<Option<Vec<[u8; 16]>>, ErrorCode> {
     let Identity { app, user } = &*reader.caller;
     let cluster = &reader.cluster;
-    let hash = |token: &str| blake3::derive_key("campanile push address", token.as_bytes()).first_chunk().copied();
+    let hash = |token: &str| {
+        let address = format!("{} {token}", target["carrier"]);
+        blake3::derive_key("campanile push address", address.as_bytes()).first_chunk().copied()
+    };
     let addresses: Vec<[u8; 16]> =
         ["token", CALL_TOKEN].iter().filter_map(|field| hash(target[field].as_str()?)).collect();
     let own = |home: &ShardView| query::push_addresses(home, app, user, &reader.device);
