@@ -5,7 +5,7 @@ import { focused, icon, make, onceAFrame, set, tell } from "./dom.js";
 import { counted, t } from "./language.js";
 import { answersIn, changeContents, fileToCome, isInReview, messageContents } from "./message.js";
 import { nameOf, peopleIn } from "./people.js";
-import { isAtEnd, onScreen, placeOf } from "./scrolling.js";
+import { isAtEnd, isUncovered, onScreen, placeOf } from "./scrolling.js";
 import { dayName, dayOf } from "./time.js";
 import { changeParts, refusal } from "./words.js";
 
@@ -20,6 +20,8 @@ const ROWS_ABOVE = 50;
 const ROWS_SLACK = 20;
 /** What is seen above the first unread message. */
 const CONTEXT_PX = 96;
+/** No event tells that a call, a dialog or something of the site has stopped covering a message. */
+const COVERED_MS = 400;
 
 export function makeConversation(client, { scroller, list, newest, act, signal }) {
   let id;
@@ -42,6 +44,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   let inView = false;
   /** Where the Tab key comes to. */
   let stop;
+  let lookAgain;
 
   const drawSoon = onceAFrame(draw);
   /** These come with extras.js. */
@@ -116,14 +119,11 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   /** What follows from where one looks: read, previews, more messages, the way to the newest. */
   function settle({ unread }, messages) {
     if (!scroller.clientHeight) return;
-    const seen = onScreen(scroller, list).seen.map(itemOf);
+    const nodes = onScreen(scroller, list).seen;
+    const seen = nodes.map(itemOf);
     for (const item of seen) previews?.ask(item);
     for (const item of seen) polls?.refresh(item);
-    const last = seen.findLast((item) => item.seq)?.seq;
-    if (unread > 0 && looking() && !fresh && !moving) {
-      if (atEnd && !messages.loading) client.markRead(id);
-      else if (last) client.markRead(id, last);
-    }
+    if (unread > 0 && looking() && !fresh && !moving) read(nodes, atEnd && !messages.loading);
     set(newest, "hidden", atEnd);
     const label = unread ? counted(unread, "1 new message", "{count} new messages") : t("Newest messages");
     if (!atEnd && newest.dataset.label !== label) {
@@ -134,6 +134,17 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     const below = scroller.scrollHeight - scroller.scrollTop - scroller.clientHeight;
     if (messages.hasLater && reach.last && below < AHEAD_PX) load("loadLater");
     else if (messages.hasEarlier && reach.first && scroller.scrollTop < AHEAD_PX) load("loadEarlier");
+  }
+
+  /** Up to the last of these rows that nothing covers. */
+  function read(nodes, isAll) {
+    const sent = nodes.filter((node) => itemOf(node).seq);
+    const last = sent.findLast((node) => isUncovered(node, scroller));
+    const isClear = last === sent.at(-1);
+    if (isAll && isClear) client.markRead(id);
+    else if (last) client.markRead(id, itemOf(last).seq);
+    clearTimeout(lookAgain);
+    if (!isClear) lookAgain = setTimeout(drawSoon, COVERED_MS);
   }
 
   async function load(way) {

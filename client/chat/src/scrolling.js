@@ -30,3 +30,13 @@ export function placeOf(items, seq) {
   const place = items.findLastIndex((item) => item.seq < seq);
   return place + 1;
 }
+
+/** Whether the middle of what the list shows of a row is on top of all else, and in the window. @param {Element} row @param {Element} scroller */
+export function isUncovered(row, scroller) {
+  const { left, right, top, bottom } = (row.querySelector(".bubble") ?? row).getBoundingClientRect();
+  const from = Math.max(top, scroller.getBoundingClientRect().top, 0);
+  const hit = row.getRootNode().elementFromPoint((left + right) / 2, (from + bottom) / 2);
+  // What the site draws for a message stands in a slot.
+  const drawn = [...row.querySelectorAll("slot")].flatMap((slot) => slot.assignedElements({ flatten: true }));
+  return [scroller.parentNode, ...drawn].some((node) => node.contains(hit));
+}

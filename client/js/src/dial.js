@@ -66,5 +66,6 @@ export function dial(engine, catchUp, tell) {
   };
   /** @type {LineOptions["take"]} */
   const take = (act) => engine.act(() => engine.store.acts.take([act]));
-  return new Line({ name, tab, locks, link, heirless: () => kept.tabs(), inherit, take, catchUp }, tell);
+  const leave = () => engine.act(() => engine.store.tellCalls());
+  return new Line({ name, tab, locks, link, heirless: () => kept.tabs(), inherit, take, catchUp, leave }, tell);
 }

@@ -25,8 +25,13 @@ const LAST_WORD_MS = 1_000;
  * @property {(tab: string) => Promise<void>} inherit Takes over what a tab that is gone had not sent.
  * @property {(act: Act) => void} take Another tab has made or ended an act.
  * @property {() => void} catchUp The storage may have acts that this tab has not heard of.
+ * @property {() => void} leave The page is being left: the last moment to send something.
  * @property {() => Promise<string[]>} heirless Tabs that left something behind, and perhaps live.
  */
+
+/** @param {AbortSignal} signal */
+const aborted = (signal) =>
+  new Promise((resolve) => (signal.aborted ? resolve(0) : signal.addEventListener("abort", resolve)));
 
 /**
  * What leads to the service. All tabs share one connection: the one that holds the lock has it. When that one closes, the next
@@ -38,6 +43,8 @@ export class Line {
   /** Ends everything that waits or is held. */
   #end = new AbortController();
   #ended;
+  /** Ends the lead, and the wait for it, when the page is frozen or this line ends. */
+  #awake = new AbortController();
   /** @type {BroadcastChannel | undefined} */
   #channel;
   /** @type {ReturnType<typeof setInterval> | undefined} */
@@ -59,12 +66,13 @@ export class Line {
   constructor(options, tell) {
     this.#options = options;
     this.#tell = tell;
-    this.#ended = new Promise((resolve) => this.#end.signal.addEventListener("abort", resolve));
+    this.#ended = aborted(this.#end.signal);
   }
 
   start() {
     const { name, tab, locks } = this.#options;
     this.#tell({ state: { status: "connecting" } });
+    this.#followPage();
     if (!locks) return this.#lead();
     // Others see by this lock that the tab lives, so they hear of it after that.
     this.#lock(` ${tab}`, () => {
@@ -72,8 +80,7 @@ export class Line {
       this.#channel.onmessage = ({ data }) => this.#note(data);
       this.#options.catchUp();
       this.#timer = setInterval(() => this.#check(), CHECK_MS);
-      this.#stand();
-      this.#post({ join: tab });
+      this.#join();
       return this.#ended;
     }).catch(() => {
       if (this.#channel) return;
@@ -82,6 +89,34 @@ export class Line {
       this.#lead();
     });
   }
+
+  /** The browser answers pings for a frozen page. So the service would take its user for present, and notify of nothing. */
+  #followPage() {
+    /** @param {string} name @param {(event: any) => void} act */
+    const on = (name, act) => globalThis.addEventListener?.(name, act, { capture: true, signal: this.#end.signal });
+    on("freeze", this.#sleep);
+    on("resume", this.#rise);
+    on("pageshow", this.#rise);
+    on("pagehide", ({ persisted }) => {
+      if (!persisted) return;
+      this.#options.leave();
+      this.#sleep();
+    });
+  }
+
+  /** The tab keeps its own lock, so that no other one takes over its messages. */
+  #sleep = () => {
+    this.#awake.abort();
+    this.#resign();
+    this.#tell({ state: { status: "connecting" } });
+  };
+
+  #rise = () => {
+    if (!this.#awake.signal.aborted) return;
+    this.#awake = new AbortController();
+    if (this.#channel) this.#join();
+    else if (!this.#options.locks) this.#lead();
+  };
 
   /** @param {AskFrame} frame */
   ask(frame) {
@@ -109,6 +144,7 @@ export class Line {
     this.#post({ leave: this.#options.tab });
     this.#connector?.drop();
     this.#end.abort();
+    this.#awake.abort();
     this.#channel?.close();
     this.#channel = undefined;
   }
@@ -148,16 +184,23 @@ export class Line {
 
   /** Stands in line for the connection, or takes it from a tab that no longer answers. @param {LockOptions} [how] */
   #stand(how) {
+    const { signal } = this.#awake;
+    if (signal.aborted) return;
     const lead = () => {
-      this.#lead();
-      return this.#ended;
+      if (!signal.aborted) this.#lead();
+      return aborted(signal);
     };
-    this.#lock("", lead, how).catch(() => this.#deposed());
+    this.#lock("", lead, how ?? { signal }).catch(() => signal.aborted || this.#deposed());
+  }
+
+  #join() {
+    this.#stand();
+    this.#post({ join: this.#options.tab });
   }
 
   #lead() {
     const { tab, link, heirless } = this.#options;
-    if (this.#end.signal.aborted) return;
+    if (this.#awake.signal.aborted) return;
     this.#fell();
     this.sendsActs = true;
     // The login reads the storage after this, so older acts are here before any leaves.
@@ -170,16 +213,19 @@ export class Line {
     });
   }
 
-  /** This tab was frozen, and another one has taken the connection. */
+  /** This tab did not answer, and another one has taken the connection. */
   #deposed() {
-    if (!this.#connector || this.#end.signal.aborted) return;
-    this.#connector.drop();
+    if (!this.#connector) return;
+    this.#resign();
+    this.#join();
+  }
+
+  #resign() {
+    this.#connector?.drop();
     this.#connector = undefined;
     this.#leader = undefined;
     this.#followers.clear();
     this.#fell();
-    this.#stand();
-    this.#post({ join: this.#options.tab });
   }
 
   /** @param {News} news */
@@ -270,7 +316,6 @@ export class Line {
     const askedAt = Date.now();
     this.#post({ check: true });
     await new Promise((resolve) => setTimeout(resolve, ANSWER_MS));
-    const gone = this.#end.signal.aborted;
-    if (this.#heardAt < askedAt && !this.#connector && !gone) this.#stand({ steal: true });
+    if (this.#heardAt < askedAt && !this.#connector) this.#stand({ steal: true });
   }
 }

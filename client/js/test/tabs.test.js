@@ -93,6 +93,50 @@ test("when the tab with the connection freezes, another takes over", async (t) =
   await until(() => way.open.size === 1, "one connection");
 });
 
+/** Playwright feigns that its pages are looked at, and those are never frozen. Returns what sends a command to a page of the browser's own. */
+async function openBareTab(t) {
+  const devtools = await browser.newBrowserCDPSession();
+  const { targetId } = await devtools.send("Target.createTarget", { url: pages.url });
+  t.after(() => devtools.send("Target.closeTarget", { targetId }));
+  const { sessionId } = await devtools.send("Target.attachToTarget", { targetId });
+  const waiting = [];
+  devtools.on("Target.receivedMessageFromTarget", ({ message }) => {
+    const { id, result } = JSON.parse(message);
+    waiting[id]?.(result?.result?.value);
+  });
+  return (method, params) =>
+    new Promise((resolve) => {
+      const message = JSON.stringify({ id: waiting.push(resolve) - 1, method, params });
+      devtools.send("Target.sendMessageToTarget", { sessionId, message });
+    });
+}
+
+test("a page has no connection while it is frozen or in the history, and catches up afterwards", async (t) => {
+  const command = await openBareTab(t);
+  const evaluate = (act, value) =>
+    command("Runtime.evaluate", { expression: `(${act})(${JSON.stringify(value)})`, returnByValue: true });
+  const tab = { evaluate };
+  await until(() => evaluate(() => document.title), "the page");
+  await startChat(tab, { url: way.url, user: "alice", peer: "bob", token: node.users.alice.token });
+  await until(() => isReady(tab), "online");
+  const bob = { url: node.client, user: "bob", peer: "alice", token: node.users.bob.token };
+  const other = await openTab(await newContext(t), pages, bob);
+  const lifecycle = (state) => command("Page.setWebLifecycleState", { state });
+  const transition = (name) =>
+    evaluate((type) => dispatchEvent(new PageTransitionEvent(type, { persisted: true })), name);
+
+  for (const [change, away, back] of [
+    [lifecycle, "frozen", "active"],
+    [transition, "pagehide", "pageshow"],
+  ]) {
+    await change(away);
+    await until(() => way.open.size === 0, "no connection");
+    await other.evaluate((text) => window.chat.send(window.peer, text), away);
+    await change(back);
+    await until(async () => (await texts(tab)).at(-1) === away, "it catches up");
+  }
+});
+
 test("what was written offline survives a reload and leaves once, and never as another user", async (t) => {
   const context = await newContext(t);
   const [tab] = await openTabs(context, 1, "bob", "alice");

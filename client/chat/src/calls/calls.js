@@ -86,7 +86,7 @@ export function makeCalls(client, { at, account, only, opened, signal }, alerts)
       shown = undefined;
       if (wanted && !code) withWindow(draw);
     }
-    if (wanted) shown ??= code?.openWindow(client, calls, { element: account.element, alerts });
+    if (wanted) shown ??= code?.openWindow(client, calls, { element: account.element, only, alerts });
     shown?.draw();
   }
 

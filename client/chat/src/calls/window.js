@@ -10,6 +10,7 @@ import { addStyles } from "../styles.js";
 import { makeControls, toggle } from "./controls.js";
 import { makeDevices } from "./devices.js";
 import { float } from "./floating.js";
+import { makeNews } from "./news.js";
 import { makeStage } from "./stage.js";
 import { playTone } from "./tones.js";
 import css from "./window.css";
@@ -61,9 +62,9 @@ function makeHeading(client) {
 
 /**
  * @param {ChatClient} client @param {Calls} calls
- * @param {{ element: HTMLElement, alerts: ReturnType<typeof import("../alerts.js").makeAlerts> }} chat
+ * @param {{ element: import("../element.js").ChatElement, only?: string, alerts: ReturnType<typeof import("../alerts.js").makeAlerts> }} chat
  */
-export function openWindow(client, calls, { element, alerts }) {
+export function openWindow(client, calls, { element, only, alerts }) {
   const end = new AbortController();
   const stage = makeStage(end.signal);
   const devices = makeDevices(calls, stage.audio, end.signal);
@@ -74,6 +75,12 @@ export function openWindow(client, calls, { element, alerts }) {
   heading.node.append(size.node, dismiss);
   const sharing = make("p", { className: "hint" }, t("You are sharing your screen."));
   const problem = make("p", { className: "problem", role: "alert" });
+  /** @param {import("@campanile/client").Target} target */
+  function open(target) {
+    enlarge(false);
+    element.open(target);
+  }
+  const news = makeNews(client, { only, open, signal: end.signal });
   const about = {
     id: "call",
     className: "top",
@@ -82,7 +89,16 @@ export function openWindow(client, calls, { element, alerts }) {
     "aria-label": t("Call"),
     tabIndex: -1,
   };
-  const panel = make("div", { className: "panel" }, heading.node, sharing, problem, stage.unblock, controls.nodes);
+  const panel = make(
+    "div",
+    { className: "panel" },
+    heading.node,
+    sharing,
+    problem,
+    stage.unblock,
+    news.node,
+    controls.nodes,
+  );
   const node = make("div", { ...about, lang: language, dir: direction() }, stage.node, panel);
   const place = float(node, element, end.signal);
   showUploaded(client, [node], end.signal);
@@ -124,7 +140,7 @@ export function openWindow(client, calls, { element, alerts }) {
     const held = node.contains(focused()) && focused();
     const hadPicture = !stage.node.hidden;
     place();
-    for (const part of [stage, heading, controls]) part.draw(call);
+    for (const part of [stage, heading, news, controls]) part.draw(call);
     // On a phone, the first picture fills the screen.
     if (stage.node.hidden === hadPicture) enlarge(!hadPicture && matchMedia(NARROW).matches);
     set(size.node, "hidden", stage.node.hidden);

@@ -134,6 +134,19 @@ test("a call rings above a closed box, and both sides control it while they chat
   await bob.press("Accept without video");
   await Promise.all([bob.sees(), alice.isSilent(), bob.isSilent()]);
   assert.ok(await bob.page.evaluate(() => window.tracks.every(({ kind }) => kind === "audio")));
+
+  // The picture fills his screen, so her message stays unread until he goes to it.
+  await alice.page.locator("textarea").fill("The door code is 4711");
+  await alice.page.keyboard.press("Enter");
+  await bob.call.getByRole("button", { name: "1 new message" }).waitFor();
+  const isRead = alice.page.locator(".message", { hasText: "4711" }).getByRole("img", { name: "read" });
+  assert.equal(await isRead.count(), 0);
+  await inspect(bob.page, "a message during a call", { ownColours: true });
+  await bob.press("1 new message");
+  await isRead.waitFor();
+  await bob.call.locator(".news").waitFor({ state: "hidden" });
+  await bob.press("Large window");
+
   await bob.press("Camera");
   await alice.sees();
   await bob.press("Mute the microphone");
