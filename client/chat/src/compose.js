@@ -16,9 +16,12 @@ const TEXT_BYTES_MAX = 16_384;
 /** Its keyboard has no Shift+Enter: there Enter is a new line, and the button sends. */
 export const isPhone = () => matchMedia("(pointer: coarse)").matches;
 
+/** Another device's draft that comes so soon after a key was typed at the same time, and does not replace this one. */
+const TYPING_MS = 2_000;
+
 const canRecord = () => Boolean(globalThis.MediaRecorder && navigator.mediaDevices?.getUserMedia);
 
-/** `memory` keeps texts over a reload; the service keeps them for the user's other devices. */
+/** `memory` keeps drafts over a reload; the service keeps their texts for the user's other devices. */
 export function makeCompose(client, { form, about, memory, members, wrote, withExtras, signal }) {
   const field = form.elements.text;
   const problem = form.querySelector(".problem");
@@ -26,10 +29,15 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   clip.hidden = !isOn(client, "files");
   smile.hidden = !isOn(client, "emoji");
   if (isPhone()) field.enterKeyHint = "enter";
-  /** conversation → {text, typed: here, not elsewhere; answers, edits: message; before: the text that an edit put aside; picked: users} */
-  const kept = Object.entries(memory.get("drafts") ?? {});
-  const desks = new Map(kept.map(([id, text]) => [id, { text, typed: true }]));
+  /**
+   * conversation → {text, typed: here, not elsewhere; isShared: the client has this text; answers, edits: message; before: the text that
+   * an edit put aside; picked: users}. After a reload `answers` has no `type` until its message is loaded.
+   */
+  const desks = new Map(Object.entries(memory.get("purposes") ?? {}));
+  for (const [id, text] of Object.entries(memory.get("drafts") ?? {}))
+    desks.set(id, { ...desks.get(id), text, typed: true });
   let id;
+  let typedAt = 0;
   /** These come with extras.js. */
   let tray;
   let sendLater;
@@ -59,12 +67,13 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   function answered(where) {
     const { answers, ...rest } = desks.get(where) ?? {};
     if (answers) desks.set(where, rest);
+    keep(where);
     draw();
     return answers?.seq;
   }
 
   function change(what) {
-    desks.set(id, { ...desk(), ...what });
+    desks.set(id, { ...desk(), isShared: false, ...what });
     keep();
     draw();
   }
@@ -74,11 +83,39 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
 
   /** Only this one is written: another tab may share the memory. */
   function keep(where = id) {
-    const { edits, before, text } = desks.get(where) ?? {};
-    const others = { ...memory.get("drafts") };
-    for (const key of handedOver) delete others[key];
+    const { edits, before, text, answers, picked } = desks.get(where) ?? {};
+    const purpose = { answers: answers && { seq: answers.seq, id: answers.id, from: answers.from }, picked };
+    const parts = { drafts: edits ? before : text, purposes: (answers || picked?.length) && purpose };
+    for (const [name, part] of Object.entries(parts)) {
+      const others = { ...memory.get(name) };
+      for (const key of handedOver) delete others[key];
+      memory.set(name, { ...others, [where]: part || undefined });
+    }
     handedOver.clear();
-    memory.set("drafts", { ...others, [where]: (edits ? before : text) || undefined });
+  }
+
+  /** The message that has the seq of the answered one now. After a restore from a backup that may be another one, or none. */
+  function found(message) {
+    const isSame = message?.id === desk().answers.id;
+    if (!isSame) problem.textContent = t("The message that this answers is no longer kept.");
+    change({ answers: isSame ? message : undefined });
+  }
+
+  async function loadAnswered() {
+    const { answers } = desk();
+    if (!answers || answers.type) return;
+    const message = await client.loadMessage(id, answers.seq).catch(() => answers);
+    if (desk().answers === answers) found(message);
+  }
+
+  /** A text that the client has is the same draft on all devices: it changes, or goes, with theirs. */
+  function followDraft(draft) {
+    const here = desk();
+    const { text = "", isShared, answers } = here;
+    here.isShared = text === draft;
+    if (!isShared || text === draft || !isOnline(client) || Date.now() - typedAt < TYPING_MS) return;
+    field.value = draft;
+    change({ text: draft, answers: draft ? answers : undefined });
   }
 
   function show(next) {
@@ -90,6 +127,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     set(problem, "textContent", "");
     field.value = desk().text ?? "";
     draw();
+    loadAnswered();
   }
 
   /** From now on the service's copy counts, which another device may change. */
@@ -104,10 +142,13 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
 
   function draw() {
     if (!id) return;
-    const { edits, typed } = desk();
+    const { edits, typed, answers } = desk();
+    const message = answers && client.getMessage(id, answers.seq);
+    if (message && (!answers.type || message.id !== answers.id)) return found(message);
     const { peer, title, draft, thread } = client.getConversation(id);
     // Begun on another device.
     if (!typed && !edits) set(field, "value", draft);
+    else if (!edits) followDraft(draft);
     const files = !edits && tray?.count();
     form.classList.toggle("editing", Boolean(edits));
     const prompt = isPhone() ? t("Message") : t("Message to {title}", { title: titleIn({ id, peer, title }) });
@@ -255,6 +296,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   field.addEventListener("keydown", pressed);
   field.addEventListener("input", () => {
     problem.textContent = "";
+    typedAt = Date.now();
     change({ text: field.value, typed: true });
     if (desk().edits) return;
     client.setDraft(id, field.value);

@@ -235,10 +235,12 @@ export const isInReview = ({ status, error }) => status === "failed" && error?.n
 
 function failure(message) {
   const waits = isInReview(message);
+  const isOrphan = message.error?.name === "event_not_found";
+  const why = isOrphan ? t("The message that this answers is no longer kept.") : refusal(message.error);
   return make(
     "div",
     { className: waits ? "failure hint" : "failure" },
-    make("span", {}, !waits && `${t("Not sent.")} `, refusal(message.error)),
+    make("span", {}, !waits && `${t("Not sent.")} `, why),
     !waits && make("button", { className: "link", type: "button", "data-act": "resend" }, t("Try again")),
     make("button", { className: "link", type: "button", "data-act": "discard" }, waits ? t("Hide") : t("Remove")),
   );

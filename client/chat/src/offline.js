@@ -1,5 +1,5 @@
 // @ts-check
-// What the client cannot keep over a closed tab is refused while there is no connection.
+// What has a dialog that waits for its answer, or builds on what the service has now, is refused while there is no connection.
 
 /** @import { ChatClient } from "@campanile/client" */
 
@@ -7,11 +7,9 @@
 const NEED_A_CONNECTION = /** @type {const} */ ([
   "request",
   "report",
-  "mark",
   "arrange",
   "setFolder",
   "removeFolder",
-  "followThread",
   "setProfile",
   "changePassword",
   "createGroup",

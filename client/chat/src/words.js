@@ -8,7 +8,7 @@ export const DELETED_USER = "deleted-user";
 /** @type {Record<string, string>} */
 const REFUSALS = {
   offline: "This needs a connection. Try again when it is back.",
-  discarded: "The message stays as it was.",
+  discarded: "It was taken back.",
   user_not_found: "There is no such user. Check the name.",
   not_accepted: "This person accepts no messages from you.",
   not_a_member: "You are not a member of this conversation.",
@@ -53,6 +53,8 @@ export function directoryOutage(reason) {
 
 /** An app's filter hook may give a reason for the sender. The service's own reasons begin like this. */
 const SERVICE_REASON = /^the app /;
+/** The service's sentence is English, and repeats that nothing was sent. */
+const VIRUS = /^The file has a virus/;
 
 /**
  * What a person needs to know of a refusal. The error's own message is for programmers, so an error without a sentence shows only its
@@ -60,6 +62,7 @@ const SERVICE_REASON = /^the app /;
  * @param {any} error @returns {string}
  */
 export function refusal(error) {
+  if (error?.name === "message_refused" && VIRUS.test(error.message)) return t("The file has a virus.");
   if (error?.name === "message_refused" && error.message && !SERVICE_REASON.test(error.message)) return error.message;
   if (Object.hasOwn(REFUSALS, error?.name)) return t(REFUSALS[error.name]);
   return `${t("Something went wrong. Try again.")}${error?.code ? ` (${error.code})` : ""}`;

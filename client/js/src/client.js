@@ -82,6 +82,7 @@ export function createClient(options) {
     getFileUrl: async (message, which) => (await engine.files()).url(message, which),
     getEditWindow: () => store().limits.edit_window_ms,
     getPendingChanges: () => store().acts.shown,
+    getPendingRequests: () => store().acts.requests,
     async edit(target, seq, content, options) {
       const old = store().getMessage(target, seq);
       const isCaption = typeof content === "string" && old?.attachment;
@@ -90,8 +91,7 @@ export function createClient(options) {
     },
     recall: (target, seq) => engine.settled(() => writing.recall(store(), target, seq)),
     react: (target, seq, reaction, on) => engine.settled(() => writing.react(store(), target, seq, reaction, on)),
-    report: (target, seq, text) =>
-      engine.settled(() => store().request({ type: "report", conversation: store().find(target).id, seq, text })),
+    report: (target, seq, text) => engine.settled(() => store().acts.change("report", target, { seq, text })),
     pin: (target, seq, on) => engine.settled(() => writing.pin(store(), target, seq, on)),
 
     vote: (target, seq, choices) => engine.settled(() => polls.vote(store(), target, seq, choices)),
@@ -103,22 +103,25 @@ export function createClient(options) {
     getFolders: () => store().list.folders,
     arrange: (target, arrangement) => engine.settled(() => folders.arrange(store(), target, plain(arrangement))),
     setFolder: (folder) => engine.settled(() => folders.setFolder(store(), folder)),
-    removeFolder: (folder) => engine.settled(() => store().ask({ type: "remove_folder", folder })),
+    removeFolder: (folder) => engine.settled(() => store().acts.ask({ type: "remove_folder", folder })),
     loadConversations: (filter) => engine.settled(() => folders.loadConversations(store(), filter)),
 
     markRead: (target, seq) => engine.act(() => reading.markRead(store(), target, seq)),
     typing: (target) => engine.act(() => writing.typing(store(), target)),
     setDraft: (target, text) => engine.act(() => store().setDraft(target, text)),
+    setDraftFiles: async (target, files) => (await engine.files()).setDraft(target, files),
+    loadDraftFiles: async (target) => (await engine.files()).loadDraft(target),
     mark: (target, changes) => engine.settled(() => marks.mark(store(), target, changes)),
-    setProfile: (profile) => engine.settled(() => marks.setProfile(store(), profile)),
+    setProfile: (profile) => engine.settled(() => marks.setProfile(store(), plain(profile))),
 
     linkPreview: async (url) => (await import("./link-previews.js")).linkPreview(engine, url),
 
     enablePush: async (options) => (await import("./push.js")).enablePush(engine, options),
     disablePush: async (options) => (await import("./push.js")).disablePush(engine, options),
 
-    createGroup: (name, members, more) => engine.settled(() => groups.createGroup(store(), name, members, more)),
-    invite: (group, users) => engine.settled(() => groups.invite(store(), group, users)),
+    createGroup: (name, members, more) =>
+      engine.settled(() => groups.createGroup(store(), name, plain(members), plain(more))),
+    invite: (group, users) => engine.settled(() => groups.invite(store(), group, plain(users))),
     leave: (group) => engine.settled(() => groups.leave(store(), group)),
     request: (frame, options) => requested(engine, plain(frame), options?.repeat),
     async changePassword(password, next) {

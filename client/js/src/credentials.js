@@ -15,6 +15,8 @@ export class Login {
   #typed;
   /** After a login with a factor or a ticket, which cannot be repeated. @type {import("./core/link.js").Secret} */
   #secret;
+  /** The last one, for a logout that comes when the app has no more. @type {{ token: string } | undefined} */
+  token;
 
   /** @param {ClientOptions} options @param {Kept} kept */
   constructor(options, kept) {
@@ -32,7 +34,10 @@ export class Login {
   /** Undefined if the user has to enter a password. @returns {Promise<Credentials | undefined>} */
   async credentials() {
     const { getToken, user, stay, verifier = "" } = this.#options;
-    if (getToken) return { token: await tokenOf(getToken) };
+    if (getToken) {
+      this.token = { token: await tokenOf(getToken) };
+      return this.token;
+    }
     const app = this.#app;
     if (this.#typed) this.keep(stay ? this.#secret : undefined);
     this.#typed = false;

@@ -73,7 +73,7 @@ export class Engine {
   /** Apps reload when they hear of the end, so they hear of it after this. @type {Promise<unknown> | undefined} */
   #wiping;
   /** Until the next `connect` nothing is stored: views that close after a logout still hand in their drafts. */
-  #isForgotten = false;
+  isForgotten = false;
 
   /** @param {ClientOptions} options */
   constructor(options) {
@@ -105,7 +105,7 @@ export class Engine {
     if (this.#dialing) return this.#line?.wake();
     if (!(this.options.WebSocket ?? globalThis.WebSocket))
       throw new TypeError("WebSocket is missing: pass the class of the package ws as an option");
-    this.#isForgotten = false;
+    this.isForgotten = false;
     this.#dial();
     this.#news({ state: { status: "connecting" } });
     if (this.options.offline) this.#keepCopy();
@@ -159,7 +159,9 @@ export class Engine {
   /** For all tabs. */
   async logout() {
     this.act(() => this.store.tellCalls());
-    if (this.store.online) await this.settled(() => this.store.request({ type: "logout" })).catch(() => {});
+    // The service may end the connection before its answer is here.
+    const isTold = await this.settled(() => this.store.request({ type: "logout" })).catch(() => this.isForgotten);
+    const owed = isTold ? undefined : (await loadDial())?.oweLogout(this);
     // Other tabs hear of it by the line.
     if (this.#dialing && !this.#line) await this.#dialing;
     if (this.#line) this.#line.end(LOGGED_OUT);
@@ -168,6 +170,7 @@ export class Engine {
       this.#forget();
     }
     await this.kept.forget();
+    await owed;
   }
 
   /** Does something with the store, and what follows from it. @template Value @param {() => Value} action */
@@ -217,6 +220,12 @@ export class Engine {
     if (this.#loadFailures >= LOAD_FAILURES) this.act(() => this.store.uploads.stalled());
   }
 
+  /** If it does not arrive, the next connection asks again. */
+  async #loadErasure() {
+    const code = await import("./core/erased.js").catch(() => undefined);
+    this.act(() => code?.forgetErased(this.store));
+  }
+
   async #loadThreads() {
     const code = await import("./core/thread-views.js").catch(() => undefined);
     if (code) this.act(() => this.store.threads.loaded(code.ThreadViews));
@@ -243,6 +252,7 @@ export class Engine {
         this.store.acts.isSender = Boolean(this.#line?.sendsActs);
         this.store.up(news.up, news.resumed);
         this.#tellFiles("wake");
+        this.#loadErasure();
       } else if ("down" in news) this.store.down(news.down && serviceError(news.down));
       else if ("frame" in news) this.store.frame(news.frame);
       else if ("answer" in news) this.store.frame(news.answer);
@@ -261,7 +271,8 @@ export class Engine {
     const { name, message } = refusal;
     const { offline, app } = this.options;
     if (name !== LOGGED_OUT.name && name !== "password_needed") console.error(`Campanile: ${message}`);
-    if (name === "connected_again") return;
+    // Neither takes the user's access away.
+    if (name === "connected_again" || name === "token_expired") return;
     this.act(() => this.store.copy?.clear());
     const isForgotten = name === LOGGED_OUT.name || (offline && DISOWNED.test(name));
     const wiped = isForgotten ? this.#forget() : this.kept.dropCopy(app);
@@ -283,7 +294,7 @@ export class Engine {
   /** Nothing of the user stays, here and in the storage. */
   #forget() {
     const { version } = this.store;
-    this.#isForgotten = true;
+    this.isForgotten = true;
     this.#tellFiles("end");
     this.store = this.#newStore();
     this.store.version = version + 1;
@@ -311,7 +322,7 @@ export class Engine {
 
   /** @param {import("./core/store.js").Effect} effect */
   #do(effect) {
-    if (this.#isForgotten && ("save" in effect || "act" in effect)) return;
+    if (this.isForgotten && ("save" in effect || "act" in effect)) return;
     if ("ask" in effect) this.#line?.ask(effect.ask);
     else if ("save" in effect) this.kept.save(effect.save);
     else if ("act" in effect) this.#keep(effect.act);

@@ -1,8 +1,9 @@
 /** @import { Stored } from "./core/outbox.js" */
-/** @import { Message } from "./types.js" */
+/** @import { FileContent, Message, Target } from "./types.js" */
 /** @import { Way } from "./upload/upload.js" */
 /** @typedef {import("./core/uploads.js").Place} Place */
 /** @typedef {Extract<import("./protocol.js").Body, { kind: "image" }>} FileBody */
+/** A file of a draft. Its bytes lie under its `id`, so that they are written once. @typedef {Omit<FileContent, "file"> & { id: string }} Drafted */
 import { baseOf } from "./address.js";
 
 /** An address is asked for anew so long before it ends. */
@@ -27,6 +28,8 @@ export class Files {
   #here = new Map();
   /** Thumbnails of files on their way, by the message's id. @type {Map<string, Blob>} */
   #reduced = new Map();
+  /** The ids of the files of drafts. @type {WeakMap<Blob, string>} */
+  #drafted = new WeakMap();
 
   /** @param {import("./engine.js").Engine} engine */
   constructor(engine) {
@@ -72,7 +75,64 @@ export class Files {
       return way.pause(LOAD_AGAIN_MS);
     });
     if (way.signal.aborted) return undefined;
-    return code ? code.upload(stored, way) : this.#send(stored, way);
+    if (!code) return this.#send(stored, way);
+    return code.upload(stored, way).catch(async (error) => {
+      const { kept, store } = this.#engine;
+      const waiting = store.outbox.all.get(stored.id)?.stored;
+      if (error.name !== "file_unreadable" || !waiting) throw error;
+      // The user may have changed or deleted the original. The storage has it as it was.
+      const file = await kept.queued(() => kept.storage.get(kept.files + stored.id));
+      if (!(file instanceof Blob)) throw error;
+      waiting.file = file;
+      return code.upload({ ...waiting }, way);
+    });
+  }
+
+  /** Among the files of messages, which are encrypted, and which a logout deletes. @param {Target} target */
+  #draftKey(target) {
+    const { kept, store } = this.#engine;
+    return `${kept.files}draft/${store.conversationId(target)}/`;
+  }
+
+  /** @param {Target} target @param {FileContent[]} contents */
+  async setDraft(target, contents) {
+    const { kept, store, isForgotten } = this.#engine;
+    if (isForgotten) return;
+    const key = this.#draftKey(target);
+    await kept.queued(async () => {
+      const unused = new Set(await kept.storage.keys(key));
+      /** @type {Drafted[]} */
+      const list = [];
+      for (const { file, ...about } of contents) {
+        const id = this.#drafted.get(file) ?? store.makeId();
+        this.#drafted.set(file, id);
+        if (!unused.delete(key + id)) await kept.storage.set(key + id, file);
+        list.push({ ...about, name: about.name ?? /** @type {File} */ (file).name, id });
+      }
+      if (list.length) {
+        await kept.storage.set(key, list);
+        unused.delete(key);
+      }
+      for (const name of unused) await kept.storage.delete(name);
+    });
+  }
+
+  /** @param {Target} target */
+  async loadDraft(target) {
+    const { kept } = this.#engine;
+    const key = this.#draftKey(target);
+    /** @type {FileContent[]} */
+    const contents = [];
+    await kept.queued(async () => {
+      for (const { id, ...about } of /** @type {Drafted[]} */ ((await kept.storage.get(key)) ?? [])) {
+        const file = await kept.storage.get(key + id);
+        // Storages that keep JSON have something else in its place.
+        if (!(file instanceof Blob)) continue;
+        this.#drafted.set(file, id);
+        contents.push({ ...about, file });
+      }
+    });
+    return contents;
   }
 
   /** The body of a message with another caption. @param {Message} message @param {string} text @returns {Promise<any>} */

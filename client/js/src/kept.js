@@ -11,6 +11,8 @@ export class Kept {
   /** The storage, once it encrypts. @type {KeyValueStorage | undefined} */
   sealed;
   #hasTriedSealing = false;
+  /** The storage as it was given. */
+  #clear;
 
   /**
    * @param {KeyValueStorage} storage
@@ -23,6 +25,7 @@ export class Kept {
     this.seals = seals;
     this.copies = `${account}/copy/`;
     this.storage = storage;
+    this.#clear = storage;
     this.outbox = `${account}/outbox/`;
     // Older clients would take them for messages if they were in the outbox.
     this.acts = `${account}/acts/`;
@@ -52,21 +55,11 @@ export class Kept {
     this.storage = this.sealed ?? this.storage;
   }
 
-  /**
-   * Older clients kept all apps' users of one id in one place. Their messages stay there if another app's login may own them.
-   * @param {string} shared @param {string} app
-   */
+  /** Older clients kept all apps' users of one id in one place. @param {string} shared @param {string} app */
   moveFrom(shared, app) {
-    const { storage } = this;
     this.#written = (async () => {
-      const keys = await storage.keys(`${shared}/`);
-      const secret = `${shared}/stay/${app}`;
-      const isAlone = keys.every((key) => key === secret || !/^\/(stay|sealed)\//.test(key.slice(shared.length)));
-      for (const key of keys.filter((key) => isAlone || key === secret)) {
-        const value = await storage.get(key);
-        if (value) await storage.set(this.account + key.slice(shared.length), value);
-        await storage.delete(key);
-      }
+      const keys = await this.storage.keys(`${shared}/`);
+      if (keys.length) await (await import("./moving.js")).move(this, keys, shared, app);
     })().catch(() => {});
   }
 
@@ -98,11 +91,22 @@ export class Kept {
     return this.queued(() => this.storage.set(this.consent, groups));
   }
 
+  /**
+   * A page that is left has no time to wait for earlier writes, nor to encrypt. So it writes at once what is not stored by then.
+   * @param {string} key @param {unknown} [value] Without one the key is deleted. @param {boolean} [maySeal]
+   */
+  #write(key, value, maySeal) {
+    const write = (storage = this.storage) => (value ? storage.set(key, value) : this.storage.delete(key));
+    const atOnce = () => write(this.#clear);
+    globalThis.addEventListener?.("pagehide", atOnce);
+    return this.queued(() => write(), maySeal).then(() => globalThis.removeEventListener?.("pagehide", atOnce));
+  }
+
   /** A file lies beside its message, so that it is written once. @param {Stored} entry */
   save({ file, ...entry }) {
     const { id } = entry;
     // The user may be leaving the page: there is no time to look for another client's key first.
-    this.queued(() => this.storage.set(`${this.outbox}${this.tab}/${id}`, entry), !!this.seals);
+    this.#write(`${this.outbox}${this.tab}/${id}`, entry, !!this.seals);
     if (!file || this.#saved.has(id)) return;
     this.#saved.add(id);
     this.queued(() => this.storage.set(this.files + id, file));
@@ -111,13 +115,12 @@ export class Kept {
   /** @param {string} id */
   drop(id) {
     if (this.#saved.delete(id)) this.queued(() => this.storage.delete(this.files + id));
-    this.queued(() => this.storage.delete(`${this.outbox}${this.tab}/${id}`));
+    this.#write(`${this.outbox}${this.tab}/${id}`);
   }
 
   /** @param {Act} act */
   keepAct(act) {
-    const key = this.acts + act.id;
-    return this.queued(() => (act.over ? this.storage.delete(key) : this.storage.set(key, act)));
+    return this.#write(this.acts + act.id, !act.over && act);
   }
 
   /** Of all tabs. */

@@ -53,4 +53,4 @@ export async function disablePush(engine, { serviceWorker } = {}) {
 }
 
 /** @param {Engine} engine @param {any} push */
-const register = (engine, push) => engine.settled(() => engine.store.request({ type: "set_push", push }));
+const register = (engine, push) => engine.settled(() => engine.store.acts.ask({ type: "set_push", push }));

@@ -214,6 +214,8 @@ export interface Message {
   /** Missing if the message was recalled, or its author erased. */
   body?: Body;
   status: "sending" | "sent" | "failed";
+  /** It has not left this device, so `discard` takes it back. */
+  cancellable?: boolean;
   /** Why it failed. While it is `sending`: `reload_needed`, if the app's code for files cannot be loaded. */
   error?: ServiceError;
   edited: boolean;
@@ -345,6 +347,13 @@ export interface PendingChange {
   request: Extract<RequestFrame, { type: "edit" | "recall" | "react" | "pin" | "vote" | "close_poll" }>;
   /** Why it was refused. Without this it waits. */
   error?: ServiceError;
+  /** It waits and has not left this device, so `discard` takes it back. */
+  cancellable?: boolean;
+}
+
+/** Any stored request that the service does not have. Later releases may store further types. */
+export interface PendingRequest extends Omit<PendingChange, "request"> {
+  request: RequestFrame;
 }
 
 export interface SendOptions {
@@ -407,7 +416,7 @@ export interface ChatClient {
   connect(): void;
   /** Ends the connection. What is not sent yet stays in the storage. */
   close(): void;
-  /** Ends the session for good and forgets everything of this user on this device. */
+  /** Ends the session for good and forgets this user on this device. Without a connection the service is told later. */
   logout(): Promise<void>;
 
   /** Called after every change, at most once a turn of the event loop. Returns the end of it. */
@@ -463,8 +472,8 @@ export interface ChatClient {
   send(target: Target, content: string | Body | FileContent, options?: SendOptions): Promise<SendResult>;
   /** A failed message once more, as a new one, or never again. */
   resend(id: string): Promise<SendResult>;
-  /** Also takes back a message whose file is still on its way, and a `PendingChange` that was refused or has no connection. */
-  discard(id: string): void;
+  /** Also takes back a message or a `PendingRequest` that has not left. False if it is too late for that: it goes on then. */
+  discard(id: string): boolean;
   /** Of a message whose file is on its way: nothing of it is sent until it is to go on. */
   pauseUpload(id: string): void;
   continueUpload(id: string): void;
@@ -482,6 +491,8 @@ export interface ChatClient {
    * with `closed` is sent at the next start. Refused edits, and changes that were refused after waiting, stay until `discard`.
    */
   getPendingChanges(): PendingChange[];
+  /** The same, and all other changes: of marks, folders, threads, groups, the profile and notifications, and reports. */
+  getPendingRequests(): PendingRequest[];
   /** These reject with a `ServiceError`. A text for a message with a file is its new caption. */
   edit(target: Target, seq: number, content: string | Body, options?: Pick<SendOptions, "mentions">): Promise<void>;
   recall(target: Target, seq: number): Promise<void>;
@@ -523,6 +534,9 @@ export interface ChatClient {
   typing(target: Target): void;
   /** Kept for all devices of the user. `send` empties a draft that has the message's text. If it sends another text, empty it first. */
   setDraft(target: Target, text: string): void;
+  /** Keeps the files of a draft on this device, in place of those before. Give `[]` when they are sent. */
+  setDraftFiles(target: Target, files: FileContent[]): Promise<void>;
+  loadDraftFiles(target: Target): Promise<FileContent[]>;
   mark(target: Target, marks: { pinned?: boolean; mutedUntil?: number; unread?: boolean }): Promise<void>;
   setProfile(profile: Partial<Profile>): Promise<void>;
   /** Names and pictures of people who are in no open conversation: `getProfile` has them soon. `fresh` reads known ones again. */

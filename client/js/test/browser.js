@@ -30,9 +30,9 @@ export async function openTab(context, pages, options) {
 }
 
 export const startChat = (tab, options) =>
-  tab.evaluate(async ({ url, user, token, peer, positions }) => {
+  tab.evaluate(async ({ url, user, token, peer, positions, offline }) => {
     const { createClient } = await import("/index.js");
-    const chat = createClient({ url, user, getToken: () => token, positions });
+    const chat = createClient({ url, user, getToken: () => token, positions, offline });
     Object.assign(window, { chat, peer: { user: peer }, heard: [], results: [] });
     chat.on("message", (message) => window.heard.push(message.text));
     chat.open({ user: peer });

@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { after, before, test } from "node:test";
 import { WebSocket } from "ws";
 import { createClient, createLater } from "../src/index.js";
+import { memoryStorage } from "../src/storage.js";
 import { startNode, startWay, until } from "./node.js";
 
 let node, way;
@@ -204,3 +205,28 @@ test("a closed client can begin again", async (t) => {
 /** The result of a promise, if it has one already. */
 const settledSoon = (promise) =>
   Promise.race([promise, new Promise((resolve) => setImmediate(resolve, { status: "pending" }))]);
+
+test("a logout without a connection ends the lasting login at the service later", async (t) => {
+  const storage = memoryStorage();
+  const login = { getToken: undefined, stay: true, storage };
+  const alice = client(t, "alice", { ...login, password: node.users.alice.password });
+  alice.connect();
+  await isOnline(alice);
+  const [name] = await until(async () => {
+    const keys = await storage.keys(`campanile/${new URL(way.url).host}/alice/stay/`);
+    return keys.length && keys;
+  }, "the secret");
+  const secret = await storage.get(name);
+  way.block();
+  await alice.logout();
+  way.allow();
+
+  client(t, "bob", { storage }).connect();
+  await until(async () => !(await storage.keys("campanile/logouts/")).length, "nothing is owed");
+  await storage.set(name, secret);
+  const again = client(t, "alice", login);
+  again.connect();
+  const status = () => again.getConnection().status;
+  await until(() => status() !== "connecting", "an answer");
+  assert.equal(status(), "closed");
+});

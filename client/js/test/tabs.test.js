@@ -53,6 +53,27 @@ test("what is stored while the user leaves the page is there on the next one", a
   assert.equal(await tab.evaluate(() => globalThis.storage.get("message")), "unsent");
 });
 
+test("messages that are sent as the page is left are not lost, also if they are to be encrypted", async (t) => {
+  const options = { url: way.url, user: "bob", peer: "bob", token: node.users.bob.token, offline: true };
+  const tab = await openTab(await newContext(t), pages, options);
+  await until(() => isReady(tab), "online");
+  const said = ["one", "two", "three"];
+  const loaded = tab.waitForEvent("load");
+  await tab.evaluate((all) => {
+    WebSocket.prototype.send = () => {};
+    // As on a busy device.
+    crypto.subtle.encrypt = () => new Promise(() => {});
+    for (const text of all) window.chat.send(window.peer, text);
+    location.reload();
+  }, said);
+  await loaded;
+  await startChat(tab, options);
+  const sent = async () => (await shown(tab)).filter(([, state]) => state === "sent").map(([text]) => text);
+  await until(async () => (await sent()).length === said.length, "all are sent");
+  assert.deepEqual(await sent(), said);
+  await until(() => keptMessages(tab).then((count) => count === 0), "nothing is left");
+});
+
 test("four tabs share one connection, and go on when the one that has it is closed", async (t) => {
   const context = await newContext(t);
   const tabs = await openTabs(context, 4, "alice", "bob");

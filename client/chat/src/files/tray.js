@@ -1,4 +1,4 @@
-// Files that are chosen and not sent yet. They belong to one conversation, as the text in its field does.
+// Files that are chosen and not sent yet. They belong to one conversation, as the text in its field does, and outlive a reload.
 
 import { icon, make, set } from "../dom.js";
 import { t } from "../language.js";
@@ -9,6 +9,8 @@ import { shortName, sizeText } from "./labels.js";
 export function makeTray(client, { box, changed, refuse }) {
   /** conversation → entries */
   const trays = new Map();
+  /** Conversations whose stored files were asked for. */
+  const asked = new Set();
   let id;
 
   const entries = (conversation = id) => trays.get(conversation) ?? [];
@@ -16,8 +18,19 @@ export function makeTray(client, { box, changed, refuse }) {
   function put(conversation, next) {
     if (next.length) trays.set(conversation, next);
     else trays.delete(conversation);
+    // A site may bring a client of an older release.
+    client.setDraftFiles?.(
+      conversation,
+      next.map(({ content }) => content),
+    );
     draw();
     changed();
+  }
+
+  async function restore(conversation) {
+    asked.add(conversation);
+    const kept = (await client.loadDraftFiles?.(conversation)) ?? [];
+    if (kept.length) put(conversation, [...kept.map(entryOf), ...entries(conversation)]);
   }
 
   /** `more` is what the recorder knows of its own files. */
@@ -29,25 +42,26 @@ export function makeTray(client, { box, changed, refuse }) {
       refuse(t("“{name}” has {size}. A file may have {limit} at most.", facts));
     }
     const taken = [...files].filter((file) => file.size <= limit);
-    const added = taken.map((file) => ({ content: { file, ...more }, ...entryOf(file) }));
+    const added = taken.map((file) => entryOf({ file, name: file.name, ...more }));
     if (added.length) put(conversation, [...entries(conversation), ...added]);
   }
 
-  /** Its element, and what to call when that has gone. */
-  function entryOf(file) {
+  /** With its element, and what to call when that has gone. */
+  function entryOf(content) {
+    const { file, name } = content;
     const url = URL.createObjectURL(file);
     const card = () => [
       icon("file"),
-      make("span", {}, make("bdi", {}, shortName(file.name)), make("small", {}, sizeText(file.size))),
+      make("span", {}, make("bdi", {}, shortName(name)), make("small", {}, sizeText(file.size))),
     ];
     const visual = { image: "img", video: "video" }[file.type.split("/")[0]];
-    const node = make("li", { title: plainName(file.name) });
+    const node = make("li", { title: plainName(name) });
     if (visual) {
       const picture = make(visual, { src: url, alt: "", muted: true, preload: "metadata" });
       picture.onerror = () => picture.replaceWith(...card());
       node.append(picture);
     } else node.append(...card());
-    const label = t("Take out {name}", { name: plainName(file.name) });
+    const label = t("Take out {name}", { name: plainName(name) });
     const end = () => {
       const picture = node.querySelector("img, video");
       // What still loads would complain that its address is gone.
@@ -67,7 +81,7 @@ export function makeTray(client, { box, changed, refuse }) {
       (box.querySelectorAll("button")[at] ?? box.closest("form").elements.text).focus();
     };
     node.append(remove);
-    return { node, end };
+    return { content, node, end };
   }
 
   function draw() {
@@ -83,6 +97,7 @@ export function makeTray(client, { box, changed, refuse }) {
     add,
     show(next) {
       id = next;
+      if (id && !asked.has(id)) restore(id);
       draw();
     },
     count: () => entries().length,
@@ -90,7 +105,7 @@ export function makeTray(client, { box, changed, refuse }) {
     take() {
       const taken = entries();
       for (const { end } of taken) end();
-      put(id, []);
+      if (taken.length) put(id, []);
       return taken.map(({ content }) => content);
     },
   };

@@ -170,6 +170,8 @@ export default {
   "This needs a connection. Try again when it is back.":
     "Dafür ist eine Verbindung nötig. Versuchen Sie es erneut, sobald sie wieder da ist.",
   "Take back {reaction}": "{reaction} zurücknehmen",
+  "It was taken back.": "Das wurde zurückgenommen.",
+  "Change your profile": "Profil ändern",
   "Take it back": "Zurücknehmen",
   "Waiting: {change}": "Wartet: {change}",
   "Not done: {change}": "Nicht ausgeführt: {change}",
@@ -598,6 +600,8 @@ export default {
   "This group has ended.": "Diese Gruppe wurde aufgelöst.",
   "This message is too old for that.": "Dafür ist diese Nachricht zu alt.",
   "This message was deleted.": "Diese Nachricht wurde gelöscht.",
+  "The message that this answers is no longer kept.": "Die beantwortete Nachricht wird nicht mehr aufbewahrt.",
+  "The file has a virus.": "Die Datei enthält einen Virus.",
   "This message is no longer kept.": "Diese Nachricht wird nicht mehr aufbewahrt.",
   "The file is no longer there. Choose it again.": "Die Datei ist nicht mehr da. Wählen Sie sie erneut.",
   "The file is larger than the service allows.": "Die Datei ist größer, als der Dienst erlaubt.",

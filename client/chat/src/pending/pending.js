@@ -1,6 +1,6 @@
 // @ts-check
-// Changes that the service does not have. One that waits stands under its message. One that was refused stands above the whole chat,
-// because the user may be elsewhere by then, and its message may be gone.
+// Changes that the service does not have. One that waits stands under its message, if it has one. The others, and those that were refused,
+// stand above the whole chat, because the user may be elsewhere by then, and the message may be gone.
 
 import { icon, make, onceAFrame, set, tell } from "../dom.js";
 import { t } from "../language.js";
@@ -9,12 +9,13 @@ import { isolated } from "../people.js";
 import { titleOf } from "../titles.js";
 import { refusal } from "../words.js";
 
-/** @import { ChatClient, Message, PendingChange } from "@campanile/client" */
+/** @import { ChatClient, Message, PendingRequest } from "@campanile/client" */
 
-/** A site may bring a client of an older release. @param {ChatClient} client */
-const changesOf = (client) => client.getPendingChanges?.() ?? [];
+/** Those that the chat has words for. A site may bring a client of an older release. @param {ChatClient} client */
+export const changesOf = (client) =>
+  (client.getPendingRequests?.() ?? client.getPendingChanges?.() ?? []).filter(({ request }) => labelOf(request));
 
-/** @param {PendingChange["request"]} request @returns {string} */
+/** @param {PendingRequest["request"]} request @returns {string} */
 function labelOf(request) {
   switch (request.type) {
     case "edit":
@@ -29,8 +30,37 @@ function labelOf(request) {
       return t("Vote");
     case "close_poll":
       return t("Close the poll");
+    case "report":
+      return t("Report");
+    case "mark":
+      if (request.pinned !== undefined) return t(request.pinned ? "Pin" : "Unpin");
+      if (request.unread !== undefined) return t(request.unread ? "Mark as unread" : "Mark as read");
+      return t(request.muted_until_ms ? "Mute" : "Unmute");
+    case "follow_thread":
+      return t(request.on ? "Follow" : "Unfollow");
+    case "arrange":
+      if (request.shelf === "archive") return t("Move to the archive");
+      if (request.shelf === "hidden") return t("Hide");
+      return t(request.shelf ? "Back to the list" : "Folders");
+    case "set_folder":
+    case "remove_folder":
+      return t("Edit folders");
+    case "create_group":
+      return t("Create the group");
+    case "invite":
+      return t("Add a member");
+    case "leave":
+      return t("Leave the group");
+    case "set_profile":
+      return t("Change your profile");
+    default:
+      return "";
   }
 }
+
+/** @param {any} request @returns {{ conversation?: string, seq?: number }} */
+const placeOf = ({ type, group, conversation, seq }) =>
+  type === "invite" || type === "leave" ? { conversation: `g:${group}` } : { conversation, seq };
 
 /** @param {any} request @returns {string | undefined} */
 const typedIn = (request) => request.body?.text;
@@ -41,29 +71,41 @@ const link = (label, onclick) => make("button", { className: "link", type: "butt
 /** @param {string | undefined} text */
 const typedNode = (text) => text && make("p", { className: "typed", dir: "auto" }, text);
 
+/** An older client does not say which can be taken back. @param {ChatClient} client @param {{ id: string, cancellable?: boolean }} item */
+const takingBack = (client, { id, cancellable = true }) =>
+  cancellable && !isOnline(client) && link(t("Take it back"), () => client.discard(id));
+
 /** Returns what gives the lines under a message: the same element while they stay the same. @param {ChatClient} client */
 export function makeWaiting(client) {
-  /** By the first change. @type {WeakMap<PendingChange, { drawn: string, node: HTMLElement }>} */
+  /** By the first change, or by the message that waits. @type {WeakMap<object, { drawn: string, node: HTMLElement }>} */
   const known = new WeakMap();
-  const line = (/** @type {PendingChange} */ { id, request }) =>
+  const line = (/** @type {PendingRequest} */ change) =>
     make(
       "div",
       {},
       icon("sending"),
-      t("Waiting: {change}", { change: labelOf(request) }),
-      !isOnline(client) && link(t("Take it back"), () => client.discard(id)),
-      typedNode(typedIn(request)),
+      t("Waiting: {change}", { change: labelOf(change.request) }),
+      takingBack(client, change),
+      typedNode(typedIn(change.request)),
     );
-  return (/** @type {Message} */ { conversation, seq }) => {
-    const changes = changesOf(client).filter(
-      ({ request, error }) => !error && request.seq === seq && request.conversation === conversation,
-    );
+  /** @param {object} key @param {string} drawn @param {() => HTMLElement[]} lines */
+  function nodeOf(key, drawn, lines) {
+    if (known.get(key)?.drawn !== drawn)
+      known.set(key, { drawn, node: make("div", { className: "pending" }, lines()) });
+    return known.get(key)?.node;
+  }
+  return (/** @type {Message} */ message) => {
+    if (!message.seq) {
+      // A file has its own button.
+      if (!message.cancellable || message.attachment || isOnline(client)) return undefined;
+      return nodeOf(message, "", () => [make("div", {}, takingBack(client, message))]);
+    }
+    const changes = changesOf(client).filter(({ request, error }) => {
+      const { conversation, seq } = placeOf(request);
+      return !error && seq === message.seq && conversation === message.conversation;
+    });
     const [first] = changes;
-    if (!first) return undefined;
-    const drawn = `${isOnline(client)} ${changes.map(({ id }) => id)}`;
-    if (known.get(first)?.drawn !== drawn)
-      known.set(first, { drawn, node: make("div", { className: "pending" }, changes.map(line)) });
-    return known.get(first)?.node;
+    return first && nodeOf(first, `${isOnline(client)} ${changes.map(({ id }) => id)}`, () => changes.map(line));
   };
 }
 
@@ -74,26 +116,27 @@ export function showPending(client, { at, only, open, unanswered, signal }) {
   at("status").append(count, list);
   let drawn = "";
 
-  /** @param {PendingChange} change */
-  function refusedRow({ id, request, error }) {
-    const { conversation, seq } = request;
+  /** @param {PendingRequest} change */
+  function row(change) {
+    const { id, request, error } = change;
+    const { conversation, seq } = placeOf(request);
     const text = typedIn(request);
     return make(
       "div",
       {},
-      make("b", {}, t("Not done: {change}", { change: labelOf(request) })),
-      link(isolated(titleOf(client, conversation)), () => open(conversation, seq)),
-      make("span", {}, refusal(error)),
+      make("b", {}, t(error ? "Not done: {change}" : "Waiting: {change}", { change: labelOf(request) })),
+      conversation && link(isolated(titleOf(client, conversation)), () => open(conversation, seq)),
+      error && make("span", {}, refusal(error)),
       typedNode(text),
       text && link(t("Copy text"), () => copy(text)),
-      link(t("Remove"), () => client.discard(id)),
+      error ? link(t("Remove"), () => client.discard(id)) : takingBack(client, change),
     );
   }
 
   function draw() {
-    const changes = changesOf(client).filter(({ request }) => !only || request.conversation === only);
-    const refused = changes.filter(({ error }) => error);
-    const waiting = changes.length - refused.length;
+    const changes = changesOf(client).filter(({ request }) => !only || placeOf(request).conversation === only);
+    const listed = changes.filter(({ request, error }) => error || !placeOf(request).seq);
+    const waiting = changes.filter(({ error }) => !error).length;
     const sentences = [
       client.getConversations().stored &&
         client.getConnection().status === "recovering" &&
@@ -104,11 +147,16 @@ export function showPending(client, { at, only, open, unanswered, signal }) {
         t("Your last step has no answer yet. Keep this page open."),
     ];
     set(count, "textContent", sentences.filter(Boolean).join(" "));
-    const next = refused.map(({ id, request }) => id + titleOf(client, request.conversation)).join();
+    const next = listed
+      .map(({ id, request, error, cancellable }) => {
+        const { conversation } = placeOf(request);
+        return [id, error?.name ?? (cancellable && !isOnline(client)), conversation && titleOf(client, conversation)];
+      })
+      .join();
     if (next === drawn) return;
     drawn = next;
     list.hidden = !next;
-    list.replaceChildren(...refused.map(refusedRow));
+    list.replaceChildren(...listed.map(row));
   }
   signal.addEventListener("abort", client.subscribe(onceAFrame(draw)));
   draw();

@@ -3,12 +3,13 @@
 
 import { make } from "../dom.js";
 import { t } from "../language.js";
+import { changesOf } from "../pending/pending.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 
 /** Without a connection, drafts, threads and other tabs may have something too. @param {ChatClient} client */
 function mayHaveUnsent(client) {
-  if (client.getConnection().status === "recovering" || client.getPendingChanges?.().length) return true;
+  if (client.getConnection().status === "recovering" || changesOf(client).length) return true;
   const items = client.getConversations().items.flatMap(({ id }) => client.getMessages(id).items);
   return items.some((item) => item.type === "message" && (item.status === "sending" || item.status === "failed"));
 }

@@ -46,7 +46,7 @@ export function showInvitations(client, id, { dialog, base, kept }) {
     kept.set("invitations", links);
     const codes = links.filter((link) => link.group === group).map(({ code }) => code);
     /** @type {{ invites: ListedInvite[] }} */
-    const { invites } = await client.request({ type: "invites", group, codes });
+    const { invites } = /** @type {any} */ (await client.request({ type: "invites", group, codes }));
     const place = (/** @type {ListedInvite} */ { code }) => (code ? codes.indexOf(code) : codes.length);
     list.replaceChildren(...invites.sort((one, other) => place(one) - place(other)).map(row));
   }

@@ -92,14 +92,16 @@ export function makeWriting(client, { field, about, desk, edit, stop }) {
 function drawPurpose(client, about, { edits, answers }, stop) {
   const message = edits ?? answers;
   set(about, "hidden", !message);
-  if (about.dataset.id === `${Boolean(edits)} ${message?.id}`) return;
-  about.dataset.id = `${Boolean(edits)} ${message?.id}`;
+  const drawn = `${Boolean(edits)} ${message?.id} ${message?.type}`;
+  if (about.dataset.id === drawn) return;
+  about.dataset.id = drawn;
   if (!message) return about.replaceChildren();
   const name = message.from === client.user ? t("yourself") : nameOf(client, message.from);
   const head = edits ? [t("Edit your message")] : parts("Answer to {name}", { name: isolated(name) });
+  const said = message.type ? inShort(client, message) : t("An earlier message");
   about.replaceChildren(
     icon(edits ? "edit" : "answer"),
-    make("div", {}, make("b", {}, head), make("span", { dir: "auto" }, inShort(client, message))),
+    make("div", {}, make("b", {}, head), make("span", { dir: "auto" }, said)),
     iconButton("close", t(edits ? "End editing" : "End answering"), { title: "Escape", onclick: stop }),
   );
 }

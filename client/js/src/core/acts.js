@@ -1,14 +1,17 @@
+import { stable } from "./ids.js";
 import { serviceError } from "./link-error.js";
+import { sendProfile } from "./marks.js";
 import { voted } from "./polls.js";
-import { pauseAfter, TRIES } from "./requests.js";
+import { DISCARDED } from "./requests.js";
 
-/** @import { PendingChange, Target } from "../types.js" */
+/** @import { PendingChange, PendingRequest, ServiceError, Target } from "../types.js" */
 /** @import { Refused } from "./link-types.js" */
+/** @import { Done } from "./requests.js" */
 /**
- * A whole request, as it is stored and told to other tabs. `epoch` is that of its seq. A `quiet` one is never shown. One that is `over`
- * is no longer kept.
+ * A whole request, as it is stored and told to other tabs. `epoch` is that of its seq. A `quiet` one is never shown. One that was `tried`
+ * may have reached the service, and one that is `over` is no longer kept.
  * @typedef {{ id: string, time: number, frame: any, epoch?: number, quiet?: boolean, late?: boolean, refusal?: Refused,
- *   over?: boolean }} Act
+ *   tried?: boolean, over?: boolean }} Act
  */
 
 /** A change that is answered within this time is not shown as waiting. */
@@ -16,12 +19,15 @@ const LATE_MS = 1_000;
 /** Apps that do not show refusals never discard them. */
 const REFUSALS_MOST = 100;
 const OVER_MOST = 1_000;
+/** Those of messages. Released apps expect no others among the pending changes. */
+const CHANGES = /^(edit|recall|react|pin|vote|close_poll)$/;
 
 /** What a request is about. Those about the same thing leave one after the other. @param {Pick<Act, "frame" | "quiet">} act */
-const subjectOf = ({ frame, quiet }) => `${frame.conversation} ${quiet ? [frame.type, frame.thread] : frame.seq}`;
+const subjectOf = ({ frame, quiet }) =>
+  `${frame.conversation ?? frame.group ?? frame.folder} ${quiet ? [frame.type, frame.thread] : frame.seq}`;
 
 /**
- * Requests that outlive the page: changes of messages, and what was read or drafted without a connection. Each is safe to repeat.
+ * Requests that outlive the page: what the user changes, and what was read or drafted without a connection. Each is safe to repeat.
  * All tabs know all of them, and one tab sends them, so the user's last word counts wherever it was said.
  */
 export class Acts {
@@ -32,8 +38,10 @@ export class Acts {
   #over = new Set();
   /** Subjects with a request on its way. @type {Set<string>} */
   #busy = new Set();
-  /** Those whose promise this tab has given. @type {Set<string>} */
-  #promised = new Set();
+  /** Who in this tab waits for the end of each. @type {Map<string, (error?: ServiceError) => void>} */
+  #promised = new Map();
+  /** @type {PendingRequest[]} */
+  requests = [];
   /** @type {PendingChange[]} */
   shown = [];
   isSender = true;
@@ -43,28 +51,33 @@ export class Acts {
     this.#store = store;
   }
 
-  /** Changes a message. @param {string} type @param {Target} target @param {object} details */
-  change(type, target, details) {
-    const id = this.#add({ type, conversation: this.#store.find(target).id, ...details });
-    this.#promised.add(id);
+  /** Returns the id of a promise of `value`. @param {any} frame @param {unknown} [value] */
+  ask(frame, value) {
+    const { id, settle } = this.#store.promise();
+    this.add(frame, (error) => settle(value, error));
     return id;
+  }
+
+  /** A request about one conversation. @param {string} type @param {Target} target @param {object} details */
+  change(type, target, details) {
+    return this.ask({ type, conversation: this.#store.find(target).id, ...details });
   }
 
   /** Keeps a quiet request for a later page, in place of the one before. This page sends it by its usual way. @param {any} frame */
   note(frame, isNeeded = !this.#store.online) {
     const subject = subjectOf({ frame, quiet: true });
     const before = this.all.filter((act) => subjectOf(act) === subject);
-    if (isNeeded) this.#add(frame, true);
+    if (isNeeded) this.add(frame);
     for (const act of before) this.#put({ ...act, over: true });
   }
 
-  /** @param {any} frame @param {boolean} [quiet] */
-  #add(frame, quiet) {
+  /** One that nobody waits for is quiet. @param {any} frame @param {(error?: ServiceError) => void} [done] */
+  add(frame, done) {
     const { makeId, now, epoch, online } = this.#store;
     const id = makeId();
     const time = Math.max(now, (this.all[this.all.length - 1]?.time ?? 0) + 1);
-    this.#put({ id, time, frame, epoch, quiet, late: !online });
-    return id;
+    if (done) this.#promised.set(id, done);
+    this.#put({ id, time, frame, epoch, quiet: !done, late: !online });
   }
 
   /** @param {Act} act */
@@ -79,7 +92,9 @@ export class Acts {
     for (const act of acts) {
       const { id, frame, refusal, over } = act;
       const isEnd = over || refusal;
-      if (this.#over.has(id) || (!isEnd && this.all.some((one) => one.id === id))) continue;
+      const known = this.all.find((one) => one.id === id);
+      if (known) known.tried ||= act.tried;
+      if (this.#over.has(id) || (known && !isEnd)) continue;
       this.all = this.all.filter((one) => one.id !== id);
       if (over) this.#over.add(id);
       else this.all.push(act);
@@ -94,68 +109,59 @@ export class Acts {
       }
     }
     this.all.sort((a, b) => a.time - b.time);
-    this.#show();
     this.next();
   }
 
   #show() {
-    const before = this.shown;
-    const shown = this.all
+    const before = this.requests;
+    const requests = this.all
       .filter(({ quiet, late, refusal }) => !quiet && (late || refusal))
-      .map(
-        ({ id, frame, refusal }) =>
-          before.find((one) => one.id === id && !one.error === !refusal) ?? {
-            id,
-            request: frame,
-            error: refusal && serviceError(refusal),
-          },
+      .map(({ id, frame, refusal, tried }) =>
+        stable(
+          before.find((one) => one.id === id),
+          { id, request: frame, error: refusal && serviceError(refusal), cancellable: !tried && !refusal },
+        ),
       );
-    if (shown.length === before.length && shown.every((one, place) => one === before[place])) return;
-    this.shown = shown;
+    this.requests = stable(before, requests);
+    if (this.requests === before) return;
+    this.shown = stable(
+      this.shown,
+      /** @type {PendingChange[]} */ (requests.filter(({ request }) => CHANGES.test(request.type))),
+    );
     this.#store.version += 1;
   }
 
-  /** @param {string} id @param {import("../types.js").ServiceError} [error] */
+  /** @param {string} id @param {ServiceError} [error] */
   #settle(id, error) {
     this.#store.timers.delete(id);
-    if (this.#promised.delete(id)) this.#store.out.push({ settle: id, error });
+    this.#promised.get(id)?.(error);
+    this.#promised.delete(id);
   }
 
   /** Sends the first request of each subject. */
   next() {
+    const { online, out, requests } = this.#store;
     for (const act of this.all) {
-      if (this.#maySend(act) && !this.#busy.has(subjectOf(act))) this.#send(act, 0);
+      const subject = subjectOf(act);
+      // A refusal may come at once, and end this one meanwhile.
+      if (!online || !this.isSender || act.refusal || this.#busy.has(subject) || !this.all.includes(act)) continue;
+      const { epoch, tried: again } = act;
+      this.#busy.add(subject);
+      act.tried = true;
+      if (!again && !act.quiet) out.push({ act });
+      /** @type {Done} */
+      const done = (answer, _, refusal) => {
+        this.#busy.delete(subject);
+        if (answer) this.#put({ ...act, over: true });
+        else if (refusal) this.#refuse(act, refusal);
+        // Otherwise the connection was lost, and the tab that has the next one sends it again.
+      };
+      /** @param {any} frame @param {Done} done */
+      const ask = (frame, done) => requests.ask(frame, done, false, { epoch, again, insists: true });
+      if (act.frame.changes) sendProfile(this.#store, act.frame.changes, ask, done);
+      else ask(act.frame, done);
     }
-  }
-
-  /** @param {Act} act */
-  #maySend(act) {
-    return this.#store.online && this.isSender && !act.refusal && this.all.includes(act);
-  }
-
-  /** @param {Act} act @param {number} tries */
-  #send(act, tries) {
-    const store = this.#store;
-    const subject = subjectOf(act);
-    // After a restore from a backup, the seq may be that of another message.
-    if (act.frame.seq && (act.epoch ?? store.epoch) !== store.epoch) {
-      return this.#refuse(act, { name: "event_not_found", code: 1321 });
-    }
-    this.#busy.add(subject);
-    const again = () => {
-      this.#busy.delete(subject);
-      if (this.#maySend(act)) this.#send(act, tries + 1);
-      else this.next();
-    };
-    /** @type {import("./requests.js").Done} */
-    const done = (answer, _, refusal) => {
-      if (refusal?.retryable && tries < TRIES) return store.after(act, pauseAfter(refusal, tries, store.random), again);
-      this.#busy.delete(subject);
-      if (answer) this.#put({ ...act, over: true });
-      else if (refusal) this.#refuse(act, refusal);
-      // Otherwise the connection was lost, and the tab that has the next one sends it again.
-    };
-    store.requests.ask(act.frame, done, false);
+    this.#show();
   }
 
   /** A refusal is kept if it has a typed text, or if nobody may be waiting for it. @param {Act} act @param {Refused} refusal */
@@ -165,16 +171,17 @@ export class Acts {
     for (const { id } of this.all.filter((one) => one.refusal).slice(0, -REFUSALS_MOST)) this.discard(id);
   }
 
-  /** With a connection, one that waits may be on its way. @param {string} id */
+  /** Returns false if it may have left, which another tab that sends tells only a moment later. @param {string} id */
   discard(id) {
     const act = this.all.find((one) => one.id === id);
-    if (!act || (this.#store.online && !act.refusal)) return;
-    this.#put({ ...act, over: true, refusal: { name: "discarded", message: "The change was taken back." } });
+    if (!act || (!act.refusal && (act.tried || (this.#store.online && !this.isSender)))) return false;
+    this.#put({ ...act, over: true, refusal: DISCARDED });
+    return true;
   }
 
-  /** The next start reads them from the storage: another tab may have sent them by then. @param {import("../types.js").ServiceError} error */
+  /** The next start reads them from the storage: another tab may have sent them by then. @param {ServiceError} error */
   end(error) {
-    for (const id of this.#promised) this.#settle(id, error);
+    for (const id of this.#promised.keys()) this.#settle(id, error);
     this.all = [];
     this.#show();
   }

@@ -37,6 +37,8 @@ export class Drafts {
     this.#store.requests.ask({ type: "mark", conversation: id, draft }, (answer, _, refusal) => {
       drafts.unanswered -= 1;
       if (refusal?.effect === "none") drafts.saved.splice(drafts.saved.lastIndexOf(draft), 1);
+      // The service's older draft must not replace one that it has refused, such as a long one.
+      if (refusal && draft === conversation.view.draft) this.#unsaved.add(conversation);
       if (drafts.unanswered || !answer) return;
       drafts.saved = [draft];
       drafts.sent = [];

@@ -1,11 +1,10 @@
-// Drops the texts and the id of erased users from all that the client keeps.
+// Drops the texts and the id of erased users from all that the client keeps. This is loaded after the login.
+import { DELETED_USER } from "./ids.js";
 import { changed } from "./message.js";
 
 /** @import { Store } from "./store.js" */
 /** @typedef {import("./list.js").Entry} Conversation */
 
-/** Stands for the id and for the name of an erased user. */
-export const DELETED_USER = "deleted-user";
 /** The service tells of an erasure a moment before its nodes destroy the key. */
 const DESTRUCTION_MS = 5_000;
 /** The fields of messages and changes that have ids of users. */
@@ -38,6 +37,13 @@ function without(before, user) {
     view = { ...changed(view, { event: "recalled", by: user }, ""), id: DELETED_USER + view.id.slice(user.length) };
   }
   return unnamed(view, user);
+}
+
+/** From now on, and for those whose erasure was told before. @param {Store} store */
+export function forgetErased(store) {
+  if (store.erasure) return;
+  store.erasure = { forgetUser, rereadSoon };
+  for (const [user, { name }] of store.people.profiles) if (name === DELETED_USER) forgetUser(store, user);
 }
 
 /** @param {Store} store @param {string} user */

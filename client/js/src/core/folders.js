@@ -40,14 +40,14 @@ export function arrange(store, target, { shelf, stay, folders }) {
   const { view, held = 0 } = store.find(target);
   const returns = shelf && shelf !== "main" && !(stay ?? view.mutedUntil > store.now);
   const returns_after = returns ? Math.max(view.head, held) : undefined;
-  return store.change("arrange", target, { shelf, returns_after, folders });
+  return store.acts.change("arrange", target, { shelf, returns_after, folders });
 }
 
 /** @param {Store} store @param {{ id?: string, name: string, order?: number }} folder */
 export function setFolder(store, { id = store.makeId(), name, order }) {
   const { folders } = store.list;
   const usual = folders.find((folder) => folder.id === id)?.order ?? (folders[folders.length - 1]?.order ?? 0) + 1;
-  return store.ask({ type: "set_folder", folder: id, name, order: order ?? usual }, () => id);
+  return store.acts.ask({ type: "set_folder", folder: id, name, order: order ?? usual }, id);
 }
 
 /** Adds all conversations of a shelf or a folder to the list, however old they are. @param {Store} store @param {ListFilter} filter */

@@ -6,11 +6,11 @@ import { groupOf } from "./ids.js";
 /** @param {Store} store @param {string} name @param {string[]} members @param {Record<string, unknown>} [options] */
 export function createGroup(store, name, members, options) {
   const group = store.makeId();
-  return store.ask({ type: "create_group", group, name, members, ...options }, () => `g:${group}`);
+  return store.acts.ask({ type: "create_group", group, name, members, ...options }, `g:${group}`);
 }
 
 /** @param {Store} store @param {string} group @param {string[]} users */
-export const invite = (store, group, users) => store.ask({ type: "invite", group: groupOf(group), users });
+export const invite = (store, group, users) => store.acts.ask({ type: "invite", group: groupOf(group), users });
 
 /** @param {Store} store @param {string} group */
-export const leave = (store, group) => store.ask({ type: "leave", group: groupOf(group) });
+export const leave = (store, group) => store.acts.ask({ type: "leave", group: groupOf(group) });

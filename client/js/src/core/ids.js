@@ -60,3 +60,6 @@ export const stable = (before, now) => (before && JSON.stringify(before) === JSO
 /** How frames name a conversation or a thread. @param {import("./list.js").Entry} place */
 export const addressOf = ({ id, view: { conversation = id, thread } }) =>
   thread ? { conversation, thread } : { conversation };
+
+/** Stands for the id and for the name of an erased user. */
+export const DELETED_USER = "deleted-user";

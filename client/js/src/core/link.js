@@ -38,6 +38,7 @@ const REFUSED_TOKENS = 3;
  * @property {boolean} [stay] A login with a password is to last on this device: `secret` is what the next one needs.
  * @property {boolean} [threads] The client knows threads. Its `hello` says so to all tabs.
  * @property {{ spreadMs: () => number }} [guest] The login is without an account. The wait keeps a crowd from acting at once.
+ * @property {boolean} [hasOneToken] If it is refused, there is no use in asking for another.
  * @property {() => number} random From 0 to below 1.
  * @property {(epoch: number, now: number) => Positions} positions What the client holds, the most recently active first.
  * @property {() => number | undefined} since When the client last resumed, by the service's clock.
@@ -279,7 +280,7 @@ export class Link {
       if (refusal.name === "token_not_yet_valid") this.#credentials = undefined;
       return this.#lost(refusal.message, now, refusal.retry_after_ms ?? 0);
     }
-    const token = this.#credentials && "token" in this.#credentials;
+    const token = this.#credentials && "token" in this.#credentials && !this.options.hasOneToken;
     const ended = refusal.name === "token_expired" || refusal.name === "login_revoked";
     if (token && (!this.#freshCredentials || (ended && ++this.#refusedTokens < REFUSED_TOKENS))) {
       this.#credentials = undefined;

@@ -2,6 +2,7 @@
 import { keepFolders } from "./folders.js";
 
 /** @import { Profile, Target } from "../types.js" */
+/** @import { Done } from "./requests.js" */
 /** @import { Store } from "./store.js" */
 
 /** Asks what changed. @param {Store} store */
@@ -41,19 +42,24 @@ export function keep(store, items) {
 
 /** @param {Store} store @param {Target} target @param {{ pinned?: boolean, mutedUntil?: number, unread?: boolean }} marks */
 export const mark = (store, target, { pinned, mutedUntil, unread }) =>
-  store.change("mark", target, { pinned, muted_until_ms: mutedUntil, unread });
+  store.acts.change("mark", target, { pinned, muted_until_ms: mutedUntil, unread });
 
-/** The service replaces the whole, so what is to stay is read first. @param {Store} store @param {Partial<Profile>} changes */
-export function setProfile(store, changes) {
-  const { id, settle } = store.promise();
-  store.requests.ask({ type: "profiles", users: [store.user] }, (answer, error) => {
-    if (error) return settle(undefined, error);
+/** `profile` is for a tab of an older release, which sends the frame as it is. @param {Store} store @param {Partial<Profile>} changes */
+export const setProfile = (store, changes) =>
+  store.acts.ask({ type: "set_profile", profile: { ...store.getProfile(store.user), ...changes }, changes });
+
+/**
+ * The service replaces the whole, so what is to stay is read first.
+ * @param {Store} store @param {Partial<Profile>} changes @param {(frame: any, done: Done) => void} ask @param {Done} done
+ */
+export function sendProfile(store, changes, ask, done) {
+  ask({ type: "profiles", users: [store.user] }, (answer, error, refusal) => {
+    if (error) return done(answer, error, refusal);
     const { name = "", avatar = "", fields = {} } = answer.profiles[0] ?? {};
     const profile = { name, avatar, fields, ...changes };
-    store.requests.ask({ type: "set_profile", profile }, (_, refused) => {
-      if (!refused) store.people.know(store.user, profile);
-      settle(undefined, refused);
+    ask({ type: "set_profile", profile }, (answer, error, refusal) => {
+      if (!error) store.people.know(store.user, profile);
+      done(answer, error, refusal);
     });
   });
-  return id;
 }

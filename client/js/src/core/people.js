@@ -1,5 +1,4 @@
-import { DELETED_USER, forgetUser } from "./erased.js";
-import { conversationId, stable } from "./ids.js";
+import { conversationId, DELETED_USER, stable } from "./ids.js";
 
 /** @import { Presence, Profile } from "../types.js" */
 /** @typedef {import("./list.js").Entry} Conversation */
@@ -49,7 +48,7 @@ export class People {
 
   /** @param {string} user */
   #forgetErased(user) {
-    if (this.profiles.get(user)?.name === DELETED_USER) forgetUser(this.#store, user);
+    if (this.profiles.get(user)?.name === DELETED_USER) this.#store.erasure?.forgetUser(this.#store, user);
   }
 
   /** The list brings names. @param {string} user @param {string} [name] @param {string} [avatar] */

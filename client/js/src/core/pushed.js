@@ -1,5 +1,5 @@
 // Frames that answer no request.
-import { DELETED_USER, rereadSoon } from "./erased.js";
+import { DELETED_USER } from "./ids.js";
 import { keep, sync } from "./marks.js";
 import { messageId } from "./message.js";
 import { recount } from "./polls.js";
@@ -67,7 +67,7 @@ export const PUSHED = {
   signal(store, { type, ...value }, conversation) {
     if (value.from === DELETED_USER && value.body.erased) {
       store.people.know(value.body.erased, { name: DELETED_USER, avatar: "", fields: {} });
-      rereadSoon(store, conversation);
+      store.erasure?.rereadSoon(store, conversation);
     }
     store.out.push({ emit: "signal", value });
   },

@@ -2,14 +2,32 @@ import { serviceError } from "./link-error.js";
 
 /** @typedef {any} Frame */
 /** @typedef {(answer: Frame | undefined, error?: import("../types.js").ServiceError, refusal?: Frame) => void} Done */
-/** @typedef {{ frame: Frame, done: Done, repeat: boolean, tries: number, at: number, again?: boolean }} Request */
+/**
+ * `epoch` is that of the seqs in the frame. `again` says that the service may have it already. One that `insists` outlives refusals that
+ * pass, even if it does not outlive its connection.
+ * @typedef {{ epoch?: number, again?: boolean, insists?: boolean }} Manner
+ */
+/** @typedef {Manner & { frame: Frame, done: Done, repeat: boolean, tries: number, at: number }} Request */
 
 const RETRY_MS = { first: 250, most: 15_000 };
 /** Refusals that pass, before a request is given up. */
-export const TRIES = 8;
+const TRIES = 8;
 
 /** What a repeated request is answered if the first one was carried out. @type {Record<string, string>} */
 const DONE_BEFORE = { leave: "not_a_member", kick: "user_not_found" };
+
+export const NOT_FOUND = { name: "event_not_found", code: 1321 };
+export const DISCARDED = { name: "discarded", message: "It was taken back." };
+
+/** @param {Frame} frame @returns {number | undefined} */
+const seqIn = (frame) =>
+  frame && (frame.seq || frame.reply_to || frame.thread || frame.returns_after || seqIn(frame.message));
+
+/**
+ * After a restore from a backup, a seq may be that of another message.
+ * @param {{ frame: Frame, epoch?: number }} item @param {number | undefined} current The service's epoch.
+ */
+export const isStale = ({ frame, epoch }, current) => (epoch ?? current) !== current && seqIn(frame);
 
 /**
  * How long to wait after a refusal: as the service says, else a growing random time.
@@ -40,19 +58,24 @@ export class Requests {
    * says that the connection was lost.
    * @param {Frame} frame
    * @param {Done} [done]
+   * @param {Manner} [manner]
    */
-  ask(frame, done = () => {}, repeat = true) {
+  ask(frame, done = () => {}, repeat = true, manner = {}) {
     if (!repeat && !this.#store.online) return done(undefined, serviceError({ name: "unavailable", code: 1502 }));
-    this.#queue.push({ frame, done, repeat, tries: 0, at: 0 });
+    this.#queue.push({ frame, done, repeat, tries: 0, at: 0, epoch: this.#store.epoch, insists: repeat, ...manner });
     this.pump();
   }
 
   pump() {
-    const { online, limits, out, now } = this.#store;
+    const { online, limits, out, now, epoch } = this.#store;
     while (online && this.#open.size < limits.in_flight) {
       const next = this.#queue.findIndex((request) => request.at <= now);
       if (next < 0) return;
       const [request] = this.#queue.splice(next, 1);
+      if (isStale(request, epoch)) {
+        request.done(undefined, serviceError(NOT_FOUND), NOT_FOUND);
+        continue;
+      }
       this.#lastId += 1;
       this.#open.set(this.#lastId, request);
       out.push({ ask: { ...request.frame, id: this.#lastId } });
@@ -77,7 +100,7 @@ export class Requests {
     if (frame.effect === "applied" || (request.again && DONE_BEFORE[request.frame.type] === frame.name)) {
       return request.done({ type: "done", re: frame.re });
     }
-    if (!request.repeat || !frame.retryable || request.tries >= TRIES) {
+    if (!request.insists || !frame.retryable || request.tries >= TRIES) {
       return request.done(undefined, serviceError(frame), frame);
     }
     // An election on busy nodes takes longer than all the pauses that the service names.
@@ -94,9 +117,10 @@ export class Requests {
     const open = [...this.#open.values()];
     this.#open.clear();
     for (const request of open) request.again = true;
-    this.#queue.unshift(...open.filter((request) => request.repeat));
+    const all = [...open, ...this.#queue];
+    this.#queue = all.filter((request) => request.repeat);
     const error = serviceError({ name: "outcome_unknown", code: 1503 });
-    for (const { repeat, done } of open) if (!repeat) done(undefined, error);
+    for (const { repeat, done } of all) if (!repeat) done(undefined, error);
   }
 
   /** Nobody will answer any more. @param {import("../types.js").ServiceError} error */

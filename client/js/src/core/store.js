@@ -59,6 +59,8 @@ export class Store {
   #lastPromise = 0;
   /** With the option `offline`, once its code is here. @type {import("../offline/copy.js").OfflineCopy | undefined} */
   copy;
+  /** Once its code is here. @type {Pick<typeof import("./erased.js"), "forgetUser" | "rereadSoon"> | undefined} */
+  erasure;
 
   /**
    * @param {{ user: string, makeId: () => string, random?: () => number, outbox?: import("./outbox.js").Stored[],
@@ -156,7 +158,7 @@ export class Store {
     if (wasOnline) this.drafts.down();
     if (!final) return;
     this.uploads.end();
-    this.outbox.end();
+    this.outbox.end(final);
     this.acts.end(final);
     this.requests.end(final);
     for (const conversation of this.timelines.all) this.timelines.release(conversation);
@@ -272,11 +274,6 @@ export class Store {
     const { id, settle } = this.promise();
     this.requests.ask(frame, (answer, error) => settle(answer && result(answer), error), repeat);
     return id;
-  }
-
-  /** A request about one conversation. @param {string} type @param {Target} target @param {object} details */
-  change(type, target, details) {
-    return this.ask({ type, conversation: this.find(target).id, ...details });
   }
 
   // ---- what the app does ----

@@ -123,8 +123,10 @@ export class ThreadViews {
 
   /** @param {Conversation} thread @param {boolean} on @param {(error?: ServiceError) => void} done */
   follow(thread, on, done) {
-    this.#ask({ type: "follow_thread", ...addressOf(thread), on }, (answer, error) => {
-      if (answer) this.moved(thread, on, 0);
+    const { online, limits, acts } = this.#store;
+    if (online && !limits.followed_threads) return done(serviceError(NO_THREADS));
+    acts.add({ type: "follow_thread", ...addressOf(thread), on }, (error) => {
+      if (!error) this.moved(thread, on, 0);
       done(error);
     });
   }

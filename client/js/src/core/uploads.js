@@ -115,15 +115,13 @@ export class Uploads {
   }
 
   /** Nobody wants the message any more. @param {Stored} stored */
-  dropped({ id, conversation, upload, error }) {
+  dropped({ id, conversation, upload }) {
     const { out, outbox } = this.#store;
     if (!upload) return;
     this.#stop(id);
     for (const address of [upload.address, upload.thumbnail]) {
       if (address) out.push({ files: "abandon", value: address });
     }
-    const value = { status: "refused", error: serviceError({ name: "discarded", message: "discarded" }), id };
-    if (!error) out.push({ settle: id, value });
     outbox.next(this.#store.conversation(conversation));
     this.next();
   }

@@ -3,6 +3,7 @@ import { groupOf } from "./ids.js";
 import { serviceError } from "./link-error.js";
 import { isFile } from "./message.js";
 import { pollBody } from "./polls.js";
+import { NOT_FOUND } from "./requests.js";
 
 /** @import { Body, FileContent, Message, SendOptions, Target } from "../types.js" */
 /** @import { Outbox } from "./outbox.js" */
@@ -46,9 +47,9 @@ export function forward(store, target, { conversation, seq, from, body, poll }) 
 
 /** @param {Store} store @param {string} id */
 export function resend(store, id) {
-  const { error, conversation, frame, file, upload } = store.outbox.all.get(id)?.stored ?? {};
+  const { error, conversation, frame, file, upload, epoch } = store.outbox.all.get(id)?.stored ?? {};
   if (!error || !conversation) return notFound(store);
-  const sent = store.outbox.send(conversation, frame, upload && { file, upload: { ...upload, again: false } });
+  const sent = store.outbox.send(conversation, frame, { epoch, file, upload: upload && { ...upload, again: false } });
   store.outbox.discard(id);
   return sent;
 }
@@ -56,15 +57,17 @@ export function resend(store, id) {
 /** A promise about a message that is not there. @param {Store} store */
 function notFound(store) {
   const { id, settle } = store.promise();
-  settle(undefined, serviceError({ name: "event_not_found", code: 1321 }));
+  settle(undefined, serviceError(NOT_FOUND));
   return id;
 }
 
 /** @param {Store} store @param {string} id */
 export function discard(store, id) {
-  store.acts.discard(id);
-  const gone = store.outbox.discard(id);
-  if (gone) store.uploads.dropped(gone);
+  const stored = store.outbox.all.get(id)?.stored;
+  if (!stored) return store.acts.discard(id);
+  if (!store.outbox.discard(id)) return false;
+  store.uploads.dropped(stored);
+  return true;
 }
 
 /** @param {Store} store @param {Target} target @param {number} seq @param {string | Body} content @param {SendOptions["mentions"]} [mentions] */

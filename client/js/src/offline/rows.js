@@ -21,7 +21,7 @@ export function showRow(store, { id, view, unread, marked, draft }, acts) {
   Object.assign(conversation, { unread, marked, arranged: { shelf: view.shelf, folders: view.folders } });
   store.list.update(conversation, { ...view, activeAt: Math.max(view.activeAt, conversation.view.activeAt) }, true);
   store.list.readUpTo(conversation, readIn(acts, id));
-  const typed = acts.find(({ frame }) => frame.type === "mark" && frame.conversation === id);
+  const typed = acts.find(({ frame }) => "draft" in frame && frame.conversation === id);
   store.drafts.received(conversation, typed?.frame.draft ?? draft);
 }
 

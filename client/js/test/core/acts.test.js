@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { leave } from "../../src/core/groups.js";
 import { vote } from "../../src/core/polls.js";
 import { markRead } from "../../src/core/reading.js";
 import * as writing from "../../src/core/writing.js";
@@ -65,7 +66,7 @@ test("one tab sends for both, and the other one gets the result", () => {
     leader.answer(frame, ACK);
   }
   follower.store.acts.take(leader.take("act"));
-  assert.deepEqual([sent(follower), follower.take("settle")], [[], [{ settle: promise, error: undefined }]]);
+  assert.deepEqual([sent(follower), follower.take("settle")], [[], [{ settle: promise, value: undefined }]]);
 });
 
 test("a change without an answer is shown after a second, and is repeated as the same one", () => {
@@ -110,4 +111,24 @@ test("the last draft and read position outlive the page, but not a draft that wa
     sent(nextPage(stored(talk))).map(({ seq, draft }) => seq ?? draft),
     [7, "An offer"],
   );
+});
+
+test("no tab takes back what another one has sent", () => {
+  const [leader, follower] = [offline(), offline()];
+  writing.recall(follower.store, BOB, 1);
+  leader.store.acts.take(stored(follower));
+  leader.up([line(BOB, 9)]);
+  follower.store.acts.take(stored(leader));
+  const [{ id, cancellable }] = follower.store.acts.shown;
+  assert.deepEqual([cancellable, writing.discard(follower.store, id)], [false, false]);
+});
+
+test("leaving a group has worked if the next page finds the user outside", () => {
+  const talk = nextPage([]);
+  leave(talk.store, "g:team");
+  talk.later(1_000);
+  assert.deepEqual([talk.store.acts.requests.length, talk.store.acts.shown], [1, []]);
+  const next = nextPage(stored(talk));
+  next.refuse(next.asked("leave")[0], "not_a_member");
+  assert.deepEqual(next.store.acts.requests, []);
 });

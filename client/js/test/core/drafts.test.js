@@ -79,3 +79,10 @@ test("a text that was sent offline is no draft of the next page; a new draft is"
   talk.up([line(BOB, 0)]);
   assert.deepEqual(saved(talk), [""], "the same page says so when it is connected again");
 });
+
+test("a draft that the service refuses is not replaced by its older one", () => {
+  const { talk, request } = written("A very long offer");
+  talk.refuse(request, "invalid_field");
+  talk.say(marks("A very"));
+  assert.equal(talk.store.getConversation(BOB).draft, "A very long offer");
+});

@@ -23,7 +23,9 @@ test("a message brings an archived conversation back, unless it is to stay", () 
 
   const returnsAfter = (wish) => {
     arrange(talk.store, BOB, wish);
-    return talk.asked("arrange")[0].returns_after;
+    const [request] = talk.asked("arrange");
+    talk.answer(request, { type: "done" });
+    return request.returns_after;
   };
   const wishes = [{ shelf: "hidden" }, { shelf: "archive", stay: true }, { shelf: "main" }, { folders: [] }];
   assert.deepEqual(wishes.map(returnsAfter), [6, undefined, undefined, undefined]);

@@ -149,3 +149,74 @@ test("messages of a tab that is gone are taken over", () => {
     [entries[0].id],
   );
 });
+
+/** Acknowledges each message at once, for so long. Returns what left, and when. */
+function drain(talk, ms) {
+  const left = [];
+  for (const end = talk.now + ms; talk.now < end; talk.later(100)) {
+    for (let frames = talk.asked("send"); frames.length; frames = talk.asked("send")) {
+      left.push(...frames.map(({ body }) => ({ text: body.text, at: talk.now })));
+      for (const frame of frames) talk.answer(frame, ack(BOB, 1));
+      talk.effects = [];
+    }
+  }
+  return left;
+}
+
+const numbers = (count) => Array.from({ length: count }, (_, place) => `${place}`);
+const mostIn = (left, ms) =>
+  Math.max(...left.map((one) => left.filter(({ at }) => at >= one.at && at <= one.at + ms).length));
+
+for (const peers of [1, 10, 1_000]) {
+  test(`a backlog for ${peers} leaves at a pace that the service accepts, also over reloads`, () => {
+    let talk = new Talk();
+    for (const text of numbers(1_000)) writing.send(talk.store, { user: `user-${text % peers}` }, text);
+    const left = [];
+    for (const ms of [2_000, 2_000, 100_000, 900_000]) {
+      const { now, store } = talk;
+      talk = Object.assign(new Talk({ outbox: [...store.outbox.all.values()].map(({ stored }) => stored) }), { now });
+      talk.up();
+      left.push(...drain(talk, ms));
+    }
+    assert.equal(left.length, 1_000);
+    const ofFirst = (all) => all.filter((text) => text % peers === 0);
+    assert.deepEqual(ofFirst(left.map(({ text }) => text)), ofFirst(numbers(1_000)));
+    assert.ok(mostIn(left, 5_000) <= 60, `${mostIn(left, 5_000)} in 5 seconds`);
+    assert.ok(mostIn(left, 180_000) <= 250, `${mostIn(left, 180_000)} in 3 minutes`);
+  });
+}
+
+test("a few waiting messages leave at once, but not many of such backlogs in a row", () => {
+  const talk = new Talk();
+  const counts = [1, 2].map(() => {
+    talk.store.down();
+    for (const text of numbers(50)) writing.send(talk.store, BOB, text);
+    talk.up();
+    return drain(talk, 100).length;
+  });
+  assert.deepEqual(counts, [50, 0]);
+});
+
+test("what a program sends with a connection is not slowed, also if that is lost meanwhile", () => {
+  const talk = new Talk();
+  talk.up();
+  for (const text of numbers(400)) writing.send(talk.store, BOB, text);
+  talk.store.down();
+  talk.asked("send");
+  talk.up();
+  assert.equal(drain(talk, 100).length, 400);
+});
+
+test("an answer that a restore has made void goes out plainly if the user wants that", () => {
+  const talk = new Talk({ threads: true });
+  const session = { threads: true, limits: { followed_threads: 1 } };
+  talk.up([line(BOB, 9)], session);
+  talk.store.down();
+  const ids = [1, 2].map(() => writing.send(talk.store, { conversation: BOB, thread: 9 }, "Yes, agreed"));
+  talk.up([line(BOB, 9)], { ...session, epoch: 2 });
+  const shown = talk.store.getMessages(BOB).items.map(({ status, replyTo }) => [status, replyTo]);
+  assert.deepEqual([shown, talk.asked("send")], [ids.map(() => ["failed", undefined]), []]);
+  writing.resend(talk.store, ids[0]);
+  const [{ body, reply_to, thread }] = talk.asked("send");
+  assert.deepEqual([body.text, reply_to, thread], ["Yes, agreed", undefined, undefined]);
+});

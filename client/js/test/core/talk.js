@@ -1,3 +1,4 @@
+import { forgetErased } from "../../src/core/erased.js";
 import { Store } from "../../src/core/store.js";
 
 /** A store, and what the node would hear of it. */
@@ -5,6 +6,7 @@ export class Talk {
   constructor(options = {}) {
     let ids = 0;
     this.store = new Store({ user: "alice", makeId: () => `id-${++ids}`, random: () => 0.5, ...options });
+    forgetErased(this.store);
     this.now = 1_000;
     this.store.now = this.now;
     this.effects = [];

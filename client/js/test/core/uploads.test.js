@@ -193,3 +193,20 @@ test("a file is forwarded without being sent again", () => {
   talk.say({ type: "event", conversation: BOB, seq: 2, time_ms: 1, event: "recalled", target: 1, by: "bob" });
   assert.equal(talk.store.getMessages(BOB).items[0].attachment, undefined);
 });
+
+test("a file that the service cannot take for long fails, and the texts behind it go on", () => {
+  const talk = online();
+  arrived(talk, writing.send(talk.store, BOB, picture("cat.jpg")));
+  writing.send(talk.store, BOB, "look!");
+  const sent = [];
+  for (let seconds = 0; seconds <= 25; seconds += 1) {
+    for (const frame of talk.asked("send")) {
+      sent.push(...names([frame]));
+      if (frame.body.name) talk.refuse(frame, "unavailable", { retryable: true, retry_after_ms: 1_000 });
+    }
+    talk.later(1_000);
+  }
+  assert.deepEqual(sent, [...Array(22).fill("cat.jpg"), "look!"]);
+  const [{ status, error }] = talk.store.getMessages(BOB).items;
+  assert.deepEqual([status, error.name], ["failed", "unavailable"]);
+});

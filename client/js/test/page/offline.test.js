@@ -1,6 +1,8 @@
-// A user works in two tabs without a connection, closes them, and comes back.
+// What a user has begun or done outlives a lost connection, a reload and a closed tab.
 
 import assert from "node:assert/strict";
+import { rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { test } from "node:test";
 import { WebSocket } from "ws";
 import { createClient } from "../../src/index.js";
@@ -13,7 +15,7 @@ const field = (page) => page.getByRole("textbox", { name: "Message" });
 const message = (page, text) => page.locator(".message", { hasText: text });
 
 async function choose(page, text, ...names) {
-  await message(page, text).locator(".bubble").click({ button: "right" });
+  await message(page, text).first().locator(".bubble").click({ button: "right" });
   for (const name of names) await page.locator("#menu").getByText(name, { exact: true }).click();
 }
 
@@ -38,11 +40,11 @@ async function network(context) {
 }
 
 /** Runs in the page. */
-const storedActs = () =>
+const storedKeys = (part) =>
   new Promise((resolve) => {
     indexedDB.open("campanile").onsuccess = ({ target }) => {
       const keys = target.result.transaction("values").objectStore("values").getAllKeys();
-      keys.onsuccess = () => resolve(keys.result.filter((key) => key.includes("/acts/")).length);
+      keys.onsuccess = () => resolve(keys.result.filter((key) => key.includes(part)).length);
     };
   });
 
@@ -76,7 +78,10 @@ test("what is done offline waits visibly and outlives its tab, or is refused at 
   const one = await newTab();
   const two = await newTab();
   await choose(two, "Wrong chat", "Pin");
-  await until(async () => changes.length && !(await one.evaluate(storedActs)), "the first tab sends for the second");
+  await until(
+    async () => changes.length && !(await one.evaluate(storedKeys, "/acts/")),
+    "the first tab sends for the second",
+  );
   await setOnline(false);
   await see(two, "There is no connection.");
   await edit(two, "At nine", "At ten");
@@ -93,7 +98,7 @@ test("what is done offline waits visibly and outlives its tab, or is refused at 
   await one.locator("#details").click();
   await one.getByRole("button", { name: "Rename" }).click();
   await see(one.locator("dialog form"), "This needs a connection.");
-  await until(async () => (await two.evaluate(storedActs)) >= 6, "all is stored");
+  await until(async () => (await two.evaluate(storedKeys, "/acts/")) >= 6, "all is stored");
   for (const page of [one, two]) await page.close();
 
   // Meanwhile one of the edited messages is deleted elsewhere.
@@ -118,5 +123,120 @@ test("what is done offline waits visibly and outlives its tab, or is refused at 
   await see(next, "Waiting: Pin");
   for (const button of ["#back", "#me", "text=Log out", "text=Log out anyway"]) await next.locator(button).click();
   await next.locator("#welcome").waitFor();
-  assert.equal(await next.evaluate(storedActs), 0);
+  assert.equal(await next.evaluate(storedKeys, "/acts/"), 0);
+});
+
+/** Alice has the page open at a conversation with Bob, and has a phone too. */
+async function atTheDesk(t) {
+  const [dev, browser] = await Promise.all([startNode(), launch()]);
+  const [phone, bob] = ["alice", "bob"].map((user) =>
+    createClient({ url: dev.client, user, getToken: () => dev.users[user].token, WebSocket }),
+  );
+  t.after(async () => {
+    for (const client of [phone, bob]) client.close();
+    await browser.close();
+    await dev.stop();
+  });
+  const heard = [];
+  bob.on("message", (one) => one.from === "alice" && heard.push(one));
+  for (const client of [phone, bob]) client.connect();
+  const question = await bob.send({ user: "alice" }, "Lunch at one?");
+  const context = await browser.newContext();
+  context.setDefaultTimeout(PATIENCE_MS);
+  const setOnline = await network(context);
+  const page = await context.newPage();
+  await page.goto(`${dev.page}#alice`);
+  await page.locator("#login button:enabled").waitFor();
+  await page.getByLabel("Password").fill(dev.users.alice.password);
+  await page.getByLabel("Stay logged in").check();
+  await page.getByRole("button", { name: "Log in" }).click();
+  await page.locator("#menu").waitFor({ state: "attached" });
+  await row(page, "bob").click();
+  await message(page, "Lunch at one?").waitFor();
+  const path = join(dev.directory, "menu.txt");
+  await writeFile(path, "Soup");
+  const attach = () => page.locator("input[type=file]").first().setInputFiles(path);
+  const fileOf = async (one) => (await fetch(await bob.getFileUrl(one))).text();
+  return { page, phone, heard, question, setOnline, path, attach, fileOf };
+}
+
+const stored = (page, part, count) => until(async () => (await page.evaluate(storedKeys, part)) === count, part);
+const holds = (page, text) => until(async () => (await field(page).inputValue()) === text, `the field has "${text}"`);
+
+test("a draft keeps its reply and its files over a reload", async (t) => {
+  const { page, heard, question, path, attach, fileOf } = await atTheDesk(t);
+  await choose(page, "Lunch at one?", "Answer");
+  await attach();
+  await field(page).fill("See the menu");
+  await stored(page, "/sealed/files/draft/", 2);
+  await rm(path);
+  await page.reload();
+  await see(page.locator("#about-message"), "Lunch at one?");
+  await see(page.locator(".tray"), "menu.txt");
+  await inspect(page, "a whole draft");
+  await field(page).press("Enter");
+  const sent = await until(() => heard[0], "the message");
+  const parts = [sent.text, sent.replyTo, sent.attachment.name, await fileOf(sent)];
+  assert.deepEqual(parts, ["See the menu", question.seq, "menu.txt", "Soup"]);
+  await stored(page, "/files/", 0);
+
+  await choose(page, "Lunch at one?", "Answer");
+  await field(page).fill("Yes, agreed");
+  // As after a restore from a backup, another message has that seq.
+  await page.evaluate(() => {
+    const key = Object.keys(sessionStorage).find((name) => name.endsWith("/purposes"));
+    sessionStorage[key] = sessionStorage[key].replace('"id":"bob/', '"id":"bob/lost-');
+  });
+  await page.reload();
+  await see(page, "The message that this answers is no longer kept.");
+  await field(page).press("Enter");
+  const plain = await until(() => heard[1], "the second message");
+  assert.deepEqual([plain.text, plain.replyTo], ["Yes, agreed", undefined]);
+});
+
+test("a draft that is changed and sent on another device leaves the field", async (t) => {
+  const { page, phone } = await atTheDesk(t);
+  const bob = { user: "bob" };
+  await choose(page, "Lunch at one?", "Answer");
+  await field(page).fill("Yes, at");
+  await until(() => phone.getConversation(bob).draft === "Yes, at", "the phone has the draft");
+  const later = Date.now() + 60_000;
+  await page.clock.setFixedTime(later);
+  phone.setDraft(bob, "Yes, at one");
+  await holds(page, "Yes, at one");
+  await phone.send(bob, "Yes, at one");
+  await holds(page, "");
+  await page.locator("#about-message").waitFor({ state: "hidden" });
+
+  await field(page).fill("Or at two");
+  // Late enough for the draft to be saved, and so soon after the key that both devices are typing.
+  await page.clock.setFixedTime(later + 1_600);
+  await until(() => phone.getConversation(bob).draft === "Or at two", "the phone has the second draft");
+  await phone.request({ type: "mark", conversation: phone.conversationId(bob), draft: "" });
+  await phone.send(bob, "See you");
+  await message(page, "See you").waitFor();
+  assert.equal(await field(page).inputValue(), "Or at two");
+});
+
+test("offline, a text can be taken back, a mute waits, and a file no longer needs its original", async (t) => {
+  const { page, phone, heard, setOnline, path, attach, fileOf } = await atTheDesk(t);
+  await setOnline(false);
+  await see(page, "There is no connection.");
+  await field(page).fill("Never mind");
+  await field(page).press("Enter");
+  await attach();
+  await see(page.locator(".tray"), "menu.txt");
+  await field(page).press("Enter");
+  await row(page, "bob").click({ button: "right" });
+  for (const name of ["Mute", "Until I unmute it"]) await page.getByRole("menuitem", { name, exact: true }).click();
+  await see(page, "Waiting: Mute");
+  await inspect(page, "what waits", { ownColours: true });
+  await message(page, "Never mind").getByText("Take it back").click();
+  await stored(page, "/files/draft/", 0);
+  await stored(page, "/files/", 1);
+  await rm(path);
+  await setOnline(true);
+  assert.equal(await fileOf(await until(() => heard[0], "the file")), "Soup");
+  await until(() => phone.getConversation({ user: "bob" }).mutedUntil > Date.now(), "the mute");
+  assert.equal(heard.length, 1);
 });
