@@ -7,6 +7,7 @@ export const loadRest = () =>
     import("#client/upload/upload.js"),
     import("#client/core/thread-views.js"),
     import("#client/logouts.js"),
+    import("#client/moving.js"),
     import("#client/link-previews.js"),
     import("#client/proof.js"),
     import("#client/polling/fallback.js"),
