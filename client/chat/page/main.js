@@ -1,6 +1,8 @@
 // @ts-check
 // The node's own chat page: the first screen, and then <campanile-chat> in the whole window.
 
+import { Kept } from "#client/kept.js";
+import { browserStorage } from "#client/storage.js";
 import { broughtBy, setStaying, stays } from "../src/account.js";
 import { ending } from "../src/connection.js";
 import { at, make } from "../src/dom.js";
@@ -28,7 +30,13 @@ const IDLE_MS = 1_000;
 const reloadLater = () => new Promise(() => setTimeout(() => location.reload(), RELOAD_MS));
 /** The first screen does not wait for them. */
 const elements = import("./kit.js").catch(reloadLater);
-import("#client/dial.js").catch(reloadLater);
+import("#client/dial.js").then(({ finishLogouts }) => {
+  // A logout that had no connection must reach the service even if nobody logs in here again.
+  const kept = new Kept(browserStorage(globalThis.indexedDB), "", "");
+  const finish = () => finishLogouts({ kept, options: { url: [], user: "" } });
+  addEventListener("online", finish);
+  finish();
+}, reloadLater);
 
 /** What a logout has not finished by then, the next visit does. */
 const FORGET_MS = 3_000;

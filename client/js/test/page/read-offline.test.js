@@ -103,6 +103,13 @@ test("the page starts without a network, an answer arrives once, and a logout le
   await two.getByRole("button", { name: "Log out" }).click();
   await two.getByRole("button", { name: "Log out anyway" }).click();
   for (const page of [one, two]) await page.locator("#login button.main:enabled").waitFor();
+  assert.doesNotMatch((await two.evaluate(storage)).raw, /bob|g:|thought|sealed|copy|quiet/i);
+  // What it takes to tell the service stays until there is a connection.
+  const isOwed = async () => (await two.evaluate(storage)).raw.includes("campanile/logouts/");
+  assert.ok(await isOwed());
+  way.allow();
+  await two.evaluate(() => dispatchEvent(new Event("online")));
+  await until(async () => !(await isOwed()), "the logout is complete", PATIENCE_MS);
   for (const page of [one, two])
     assert.doesNotMatch((await page.evaluate(storage)).raw, /alice|bob|g:|thought|sealed|copy|quiet/i);
 });
