@@ -53,7 +53,8 @@ sealed class ChatCommands {
   late final Stream<List<String>> blocked =
       _session.watch({'type': 'blocked'});
 
-  /// Edits, recalls, reactions and pins that the service does not have.
+  /// What the user has changed and the service does not have, such as edits,
+  /// reactions and marks.
   late final Stream<List<PendingChange>> pendingChanges =
       _session.watch({'type': 'pending_changes'});
 
@@ -91,12 +92,19 @@ sealed class ChatCommands {
   Future<int> waitSent(String id) =>
       _session.run({'type': 'wait_sent', 'id': id}).then((json) => readInt(json));
 
+  /// Waits until no message and no change waits any more, as before
+  /// `disconnect`. Returns false if the time is over first.
+  ///
+  /// [timeout]: In milliseconds.
+  Future<bool> waitAllSent(int timeout) =>
+      _session.run({'type': 'wait_all_sent', 'timeout': timeout}).then((json) => json as bool);
+
   /// Sends a failed message as a new one. Returns the new id.
   Future<String> resend(String id) =>
       _session.run({'type': 'resend', 'id': id}).then((json) => json as String);
 
-  /// Removes a failed message, one whose file is on its way, or a pending
-  /// change.
+  /// Removes a message or a pending change that has failed or has not left yet.
+  /// Otherwise it fails with `too_late`.
   Future<void> discard(String id) =>
       _session.run({'type': 'discard', 'id': id});
 
@@ -197,16 +205,21 @@ sealed class ChatCommands {
   Future<void> startCall(String user, {bool video = false}) =>
       _session.run({'type': 'start_call', 'user': user, 'video': video});
 
-  /// Answers the call that rings. It returns at once, and another device may be
-  /// first.
-  Future<void> answerCall() =>
-      _session.run({'type': 'answer_call'});
+  /// Answers the call that rings. Another device may be first. After a
+  /// notification, it waits for the connection.
+  ///
+  /// [seq]: With `conversation`, the call of a notification.
+  Future<void> answerCall({String? conversation, int? seq}) =>
+      _session.run({'type': 'answer_call', 'conversation': ?conversation, 'seq': ?seq});
 
-  /// Declines, cancels or ends the call.
+  /// Declines, cancels or ends the call. After a notification, it waits for the
+  /// connection.
   ///
   /// [lost]: WebRTC has found no route.
-  Future<void> hangUp({bool lost = false}) =>
-      _session.run({'type': 'hang_up', 'lost': lost});
+  ///
+  /// [seq]: With `conversation`, the call of a notification.
+  Future<void> hangUp({bool lost = false, String? conversation, int? seq}) =>
+      _session.run({'type': 'hang_up', 'lost': lost, 'conversation': ?conversation, 'seq': ?seq});
 
   /// Returns the STUN and TURN servers for the active call. Ask again before
   /// each ICE restart.

@@ -714,6 +714,7 @@ final class RecoveringConnection extends Connection {
     );
   }
 
+  /// `token_expired` until the app returns a new token. Others are for people.
   final String reason;
   final int? retryAt;
 
@@ -1755,7 +1756,7 @@ final class UnrecognizedPeerSignal extends PeerSignal {
   Object? toJson() => json;
 }
 
-/// A change of a message that the service does not have.
+/// A change that the service does not have.
 final class PendingChange extends ChatModel {
   const PendingChange({required this.id, required this.request, this.error});
 

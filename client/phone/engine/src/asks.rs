@@ -57,7 +57,8 @@ pub(crate) enum Asker {
 #[derive(Debug, PartialEq)]
 pub(crate) enum Reply {
     Frame,
-    Nothing,
+    /// The answer tells which calls ring, and this command about one of them goes on.
+    Call(Value),
     CallServers,
     FileUrl {
         download: bool,

@@ -122,6 +122,9 @@ impl Engine {
     /// Takes the outcome of the commit, and returns the `StepOutput`.
     pub fn finish(&mut self, stored: Result<(), ChatError>) -> String {
         self.on_stored(stored);
+        if !self.link.is_online() && !self.link.is_starting() {
+            self.views.release_changes();
+        }
         for effect in self.views.effects() {
             self.carry_out(effect);
         }

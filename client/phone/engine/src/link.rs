@@ -139,6 +139,11 @@ impl Link {
         matches!(self.phase, Phase::Online { .. })
     }
 
+    /// The first attempt after `connect` is under way.
+    pub(crate) fn is_starting(&self) -> bool {
+        self.state["status"] == "connecting"
+    }
+
     pub(crate) fn url(&self) -> &NodeUrl {
         &self.options.urls[self.address]
     }
@@ -191,6 +196,9 @@ impl Link {
         let token = token.trim();
         if !is_jwt(token) {
             self.on_token_failed("the app returned something that is no JWT", false, shell);
+        } else if self.phase == Phase::GettingToken && self.tokens.expired.as_deref() == Some(token) {
+            // Repeated refusals would look like an attack.
+            self.lost("token_expired", 0, shell);
         } else if self.phase == Phase::GettingToken {
             self.tokens.set(token);
             self.describe(shell);
@@ -484,6 +492,8 @@ impl Link {
         self.address = (self.address + 1) % nodes;
         self.leave(shell);
         self.enter(Phase::Pausing, shell.now_ms + pause_ms);
+        // By this an app knows that its cache must not answer the next `get_token`.
+        let reason = if self.tokens.expired.is_some() { "token_expired" } else { reason };
         self.state = json!({"status": "recovering", "reason": reason, "retryAt": shell.wall_ms + pause_ms});
     }
 
@@ -541,6 +551,8 @@ fn close_error(code: u64, refusal: &Value) -> ChatError {
 fn loss_after(error: &str, was_entered: bool) -> Loss {
     match error {
         "logged_out" | "device_logged_out" | "account_erasing" | "user_erased" => Loss::Everything,
+        // It says nothing about the user's access.
+        "token_expired" => Loss::Nothing,
         // The user is still logging in.
         "bad_credentials" | "factor_required" | "wrong_factor" if was_entered => Loss::Nothing,
         _ => Loss::Messages,

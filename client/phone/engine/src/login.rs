@@ -76,6 +76,8 @@ pub(crate) struct TokenInquiry {
 pub(crate) struct Tokens {
     pub(crate) current: Option<String>,
     pub(crate) renew_ms: Option<u64>,
+    /// The app's last token, if the service has found it expired. Apps cache tokens, and may return it again.
+    pub(crate) expired: Option<String>,
     /// Known once the service has accepted the token.
     ends_ms: Option<u64>,
     /// New tokens that were refused in a row.
@@ -103,12 +105,12 @@ impl Tokens {
 
     /// Drops a refused token. Returns the pause before an attempt with a new one, if that may help.
     pub(crate) fn refused(&mut self, error: &str) -> Option<u64> {
-        self.current = None;
-        if self.ends_ms.is_some() {
+        self.expired = self.current.take().filter(|_| error == "token_expired");
+        if self.ends_ms.is_some() || self.expired.is_some() {
             return Some(0);
         }
         self.refusals += 1;
-        (matches!(error, "token_expired" | "login_revoked") && self.refusals < REFUSED_TOKENS).then_some(1_000)
+        (error == "login_revoked" && self.refusals < REFUSED_TOKENS).then_some(1_000)
     }
 }
 

@@ -59,6 +59,10 @@ pub enum ViewCommand {
     CreateGroup { name: String, members: Vec<String>, options: Option<Value> },
     Invite { group: String, users: Vec<String> },
     Leave { group: String },
+    SetPush { push: Option<Value> },
+    SetCallPush { token: Option<String> },
+    /// `timeout` is in milliseconds.
+    WaitAllSent { timeout: u64 },
 }
 
 /// What the shell says of an upload.

@@ -78,6 +78,10 @@ impl ServiceError {
         Self::new("discarded", 0, "it was discarded before it was sent")
     }
 
+    pub(crate) fn restored() -> Self {
+        Self::not_found("the service was restored from a backup meanwhile")
+    }
+
     pub(crate) fn outbox_full() -> Self {
         Self::new("outbox_full", 0, "too much waits to be sent: connect, or discard what has failed")
     }

@@ -68,7 +68,7 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
     /** The users whom this one has blocked. */
     val blocked: Flow<List<String>> = engine.watch(jsonOf("type" to "blocked")) { it.toList { it.asString } }
 
-    /** Edits, recalls, reactions and pins that the service does not have. */
+    /** What the user has changed and the service does not have, such as edits, reactions and marks. */
     val pendingChanges: Flow<List<PendingChange>> = engine.watch(jsonOf("type" to "pending_changes")) { it.toList { it.toPendingChange() } }
 
     /**
@@ -150,13 +150,26 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
         return engine.execute(command).toLong()
     }
 
+    /**
+     * Waits until no message and no change waits any more, as before `disconnect`. Returns false if the time
+     * is over first.
+     * @param timeout In milliseconds.
+     */
+    suspend fun waitAllSent(timeout: Long): Boolean {
+        val command = jsonOf("type" to "wait_all_sent", "timeout" to timeout)
+        return engine.execute(command).asBoolean
+    }
+
     /** Sends a failed message as a new one. Returns the new id. */
     suspend fun resend(id: String): String {
         val command = jsonOf("type" to "resend", "id" to id)
         return engine.execute(command).asString
     }
 
-    /** Removes a failed message, one whose file is on its way, or a pending change. */
+    /**
+     * Removes a message or a pending change that has failed or has not left yet. Otherwise it fails with
+     * `too_late`.
+     */
     suspend fun discard(id: String) {
         val command = jsonOf("type" to "discard", "id" to id)
         engine.execute(command)
@@ -410,18 +423,36 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
         engine.execute(command)
     }
 
-    /** Answers the call that rings. It returns at once, and another device may be first. */
-    suspend fun answerCall() {
-        val command = jsonOf("type" to "answer_call")
+    /**
+     * Answers the call that rings. Another device may be first. After a notification, it waits for the
+     * connection.
+     * @param seq With `conversation`, the call of a notification.
+     */
+    suspend fun answerCall(conversation: String? = null, seq: Long? = null) {
+        val command = jsonOf(
+            "type" to "answer_call",
+            "conversation" to conversation,
+            "seq" to seq,
+        )
         engine.execute(command)
     }
 
     /**
-     * Declines, cancels or ends the call.
+     * Declines, cancels or ends the call. After a notification, it waits for the connection.
      * @param lost WebRTC has found no route.
+     * @param seq With `conversation`, the call of a notification.
      */
-    suspend fun hangUp(lost: Boolean = false) {
-        val command = jsonOf("type" to "hang_up", "lost" to lost)
+    suspend fun hangUp(
+        lost: Boolean = false,
+        conversation: String? = null,
+        seq: Long? = null,
+    ) {
+        val command = jsonOf(
+            "type" to "hang_up",
+            "lost" to lost,
+            "conversation" to conversation,
+            "seq" to seq,
+        )
         engine.execute(command)
     }
 

@@ -299,6 +299,7 @@ sealed interface Connection {
 
     /** It was lost and comes back by itself. */
     data class Recovering(
+        /** `token_expired` until the app returns a new token. Others are for people. */
         val reason: String,
         val retryAt: Long? = null,
     ) : Connection
@@ -739,7 +740,7 @@ sealed interface PeerSignal {
     ) : PeerSignal
 }
 
-/** A change of a message that the service does not have. */
+/** A change that the service does not have. */
 data class PendingChange(
     val id: String,
     val request: JsonObject,

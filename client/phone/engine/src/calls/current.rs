@@ -47,6 +47,12 @@ impl CurrentCall {
         !matches!(self.status, CallStatus::Ringing | CallStatus::Ended)
     }
 
+    /// A command without a conversation and a seq means any call.
+    pub(super) fn is_named_by(&self, command: &Value) -> bool {
+        command["conversation"].as_str().is_none_or(|conversation| conversation == self.conversation)
+            && command["seq"].as_u64().is_none_or(|seq| Some(seq) == self.seq)
+    }
+
     /// Takes the service's state of the call, which may be older than one that came before.
     pub(super) fn update(&mut self, shown: &Value, now_ms: u64) {
         self.is_stale = false;

@@ -80,7 +80,37 @@ impl DeviceCalls {
         Ok(())
     }
 
-    pub(crate) fn answer(&mut self, seat: String) -> Result<(), ChatError> {
+    /// Returns whether the command may be about a call of which only a notification has told so far.
+    pub(crate) fn may_miss(&self, command: &Value, is_starting: bool) -> bool {
+        if self.is_available == Some(false) || self.going().is_some_and(|call| call.is_named_by(command)) {
+            return false;
+        }
+        // Apps also hang up to tidy up after a call, which needs no connection.
+        let is_tidying = self.current.is_some() && !is_starting;
+        command["seq"].is_u64() || !(self.is_loaded || is_tidying)
+    }
+
+    fn going(&self) -> Option<&CurrentCall> {
+        self.current.as_ref().filter(|call| call.status != CallStatus::Ended)
+    }
+
+    pub(crate) fn answer_named(&mut self, command: &Value, seat: String) -> Result<(), ChatError> {
+        if self.going().is_some_and(|call| !call.is_named_by(command)) {
+            return Err(ChatError::new("no_call", 0, "This device has another call."));
+        }
+        self.answer(seat)
+    }
+
+    pub(crate) fn hang_up_named(&mut self, command: &Value) {
+        if self.going().is_some_and(|call| call.is_named_by(command)) {
+            return self.hang_up(command["lost"] == true);
+        }
+        for ring in self.waiting.extract_if(.., |ring| ring.is_named_by(command)) {
+            self.requests.push((Asker::HangUp, ring.request("decline_call", json!({}))));
+        }
+    }
+
+    fn answer(&mut self, seat: String) -> Result<(), ChatError> {
         let call = self.call_in(CallStatus::Ringing)?;
         let request = call.request("answer_call", json!({"seat": seat}));
         call.status = CallStatus::Answering;
@@ -92,7 +122,7 @@ impl DeviceCalls {
         Ok(())
     }
 
-    pub(crate) fn hang_up(&mut self, lost: bool) {
+    fn hang_up(&mut self, lost: bool) {
         let Some(call) = &mut self.current else { return };
         let end = call.request("end_call", json!({"lost": lost}));
         let (request, reason) = match call.status {
@@ -176,7 +206,7 @@ impl DeviceCalls {
 
     fn take_waiting(&mut self) {
         for ring in std::mem::take(&mut self.waiting) {
-            match self.current.as_ref().filter(|call| call.status != CallStatus::Ended) {
+            match self.going() {
                 None => self.current = Some(ring),
                 Some(call) if call.is_seated() && call.conversation != ring.conversation => {
                     self.requests.push((Asker::HangUp, ring.request("decline_call", json!({"busy": true}))));

@@ -25,8 +25,10 @@ impl Engine {
             }
             "logout" => self.begin_logout(id),
             "request" => self.ask(id, Reply::Frame, checked_request(command["frame"].take())?),
-            "set_push" | "set_call_push" => self.ask(id, Reply::Nothing, command),
             "call_servers" => self.calls.servers_request().map(|frame| self.ask(id, Reply::CallServers, frame))?,
+            "answer_call" | "hang_up" if self.calls.may_miss(&command, self.link.is_starting()) => {
+                self.ask(id, Reply::Call(command), json!({"type": "calls"}));
+            }
             "start_call" | "answer_call" | "hang_up" | "send_call_signal" => {
                 self.control_call(&command)?;
                 self.settle(id, Ok(Value::Null));
@@ -46,8 +48,8 @@ impl Engine {
             "start_call" => {
                 calls.start(field(command, "user")?, command["video"] == true, views.make_id(), shell.now_ms)?
             }
-            "answer_call" => calls.answer(views.make_id())?,
-            "hang_up" => calls.hang_up(command["lost"] == true),
+            "answer_call" => calls.answer_named(command, views.make_id())?,
+            "hang_up" => calls.hang_up_named(command),
             _ => calls.signal(Value::Object(field(command, "signal")?))?,
         }
         Ok(())
@@ -119,7 +121,11 @@ impl Engine {
             }
             Asker::Command { id, reply: Reply::Frame } => self.settle(id, Ok(answer.clone())),
             Asker::Command { id, reply: Reply::CallServers } => self.settle(id, Ok(answer["servers"].clone())),
-            Asker::Command { id, reply: Reply::Nothing } => self.settle(id, Ok(Value::Null)),
+            Asker::Command { id, reply: Reply::Call(command) } => {
+                self.calls.on_answer(&ask.frame, &answer, self.shell.now_ms);
+                let result = self.control_call(&command);
+                self.settle(id, result.map(|()| Value::Null));
+            }
             Asker::Command { id, reply: Reply::FileUrl { download } } => {
                 let query = if download { "?download" } else { "" };
                 self.settle(id, Ok(json!(format!("{}{}{query}", self.link.url().http_base, text(&answer, "url")))));

@@ -190,3 +190,31 @@ fn signals_arrive_once_in_order_and_well_formed() {
     pass(&mut phone, 2_000);
     assert!(!phone.has("call_signal"));
 }
+
+#[test]
+fn after_a_notification_a_command_waits_for_the_connection_and_takes_its_call() {
+    for (command, rings, request) in [
+        (json!({"type": "hang_up"}), vec![ring("bob")], Some("decline_call")),
+        (json!({"type": "answer_call"}), vec![ring("bob")], Some("answer_call")),
+        (
+            json!({"type": "hang_up", "conversation": "u:bob", "seq": 1}),
+            vec![ring("carol"), ring("bob")],
+            Some("decline_call"),
+        ),
+        (json!({"type": "answer_call", "conversation": "u:bob", "seq": 1}), vec![ring("carol")], None),
+    ] {
+        let mut phone = Phone::open(BTreeMap::new()).restart();
+        let id = phone.command(command);
+        log_in(&mut phone);
+        assert_eq!(phone.result_now(id), None);
+        while phone.has("calls") {
+            phone.answer("calls", json!({"type": "calls", "calls": rings}));
+        }
+        assert_eq!(phone.result(id).get("error").is_none(), request.is_some());
+        match request {
+            Some(request) => assert_eq!(phone.take(request)["conversation"], "p:alice:bob"),
+            None => assert_eq!(status(&mut phone), "ringing"),
+        }
+    }
+    assert_eq!(Phone::open(BTreeMap::new()).call(json!({"type": "hang_up"}))["error"]["name"], "unavailable");
+}

@@ -120,3 +120,20 @@ fn a_logout_right_after_a_start_reaches_the_service() {
     phone.log_in(hello());
     assert!(phone.has("logout"));
 }
+
+#[test]
+fn a_stale_token_is_named_and_not_presented_twice() {
+    let mut phone = chatting();
+    phone.close(4003);
+    phone.dial();
+    let stale = phone.answer("login", refusal("token_expired", false))["auth"]["token"].take();
+    for _ in 0..5 {
+        phone.take("get_token");
+        phone.step(&[json!({"type": "token", "token": stale})]);
+        let connection = phone.view("connection");
+        assert_eq!([&connection["status"], &connection["reason"]], ["recovering", "token_expired"]);
+    }
+    assert!(phone.stores("of bob") && !phone.has("describe_device"));
+    phone.log_in(hello());
+    assert_eq!(phone.view("connection")["status"], "online");
+}

@@ -10,4 +10,6 @@ mod files;
 mod mangled;
 mod metadata;
 mod phone;
+mod queue;
 mod requests;
+mod table;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::disk::PhoneFiles;
 
 const HELLO: &str = include_str!("../../../../../chat/golden/frames/server_hello.json");
-const OPTIONS: &str =
+pub(crate) const OPTIONS: &str =
     r#"{"urls": ["wss://one.test", "wss://two.test/chat"], "user": "alice", "platform": "ios", "store": {}}"#;
 pub(crate) const START_MS: u64 = 1_800_000_000_000;
 
@@ -23,6 +23,8 @@ pub(crate) struct Phone {
     pub(crate) socket: Value,
     /// Frames are among them, each under its own type.
     effects: Vec<Value>,
+    /// All frames, with the times at which they left.
+    pub(crate) sent: Vec<(u64, Value)>,
     last_id: u64,
 }
 
@@ -41,19 +43,30 @@ pub(crate) fn hello() -> Value {
 
 impl Phone {
     pub(crate) fn open(records: BTreeMap<String, Vec<u8>>) -> Self {
-        let seed = [records.len() as u8; 32];
-        let files = PhoneFiles::new();
-        let options = EngineOptions::parse(OPTIONS).unwrap();
-        let engine = Engine::new(options, records.clone(), seed, START_MS, Box::new(files.clone())).unwrap();
+        Self::start(OPTIONS, records, PhoneFiles::new(), START_MS)
+    }
+
+    /// The app is killed, starts again, and begins to connect.
+    pub(crate) fn restart(&self) -> Self {
+        let mut phone = Self::start(OPTIONS, self.records.clone(), self.files.clone(), self.now_ms);
+        phone.call(json!({"type": "connect", "login": {"type": "token"}}));
+        phone
+    }
+
+    pub(crate) fn start(options: &str, records: BTreeMap<String, Vec<u8>>, files: PhoneFiles, now_ms: u64) -> Self {
+        let seed = [(records.len() as u64 + now_ms) as u8; 32];
+        let options = EngineOptions::parse(options).unwrap();
+        let engine = Engine::new(options, records.clone(), seed, now_ms, Box::new(files.clone())).unwrap();
         Self {
             engine,
             files,
             records,
             is_disk_full: false,
-            now_ms: START_MS,
+            now_ms,
             wake_ms: None,
             socket: Value::Null,
             effects: Vec::new(),
+            sent: Vec::new(),
             last_id: 0,
         }
     }
@@ -77,8 +90,28 @@ impl Phone {
         let output: Value = serde_json::from_str(&self.engine.finish(stored)).unwrap();
         self.wake_ms = output["wakeAt"].as_u64();
         for effect in output["effects"].as_array().unwrap() {
-            self.effects.push(effect["text"].as_str().map_or(effect.clone(), |text| text.parse().unwrap()));
+            let frame: Option<Value> = effect["text"].as_str().map(|text| text.parse().unwrap());
+            self.sent.extend(frame.clone().map(|frame| (self.now_ms, frame)));
+            self.effects.push(frame.unwrap_or(effect.clone()));
         }
+    }
+
+    /// Agrees to all requests, until none follows.
+    pub(crate) fn serve(&mut self) {
+        while let Some(place) = self.effects.iter().position(|one| self.sent.iter().rev().any(|(_, sent)| sent == one))
+        {
+            let request = self.effects.remove(place);
+            self.push(json!({"type": "done", "re": request["id"], "seq": 2, "url": "/v1/files/A"}));
+        }
+    }
+
+    /// How many requests of a type have left.
+    pub(crate) fn count(&self, kind: &str) -> usize {
+        self.sent.iter().filter(|(_, frame)| frame["type"] == kind).count()
+    }
+
+    pub(crate) fn result_now(&self, id: u64) -> Option<&Value> {
+        self.effects.iter().find(|effect| effect["type"] == "result" && effect["id"] == id)
     }
 
     pub(crate) fn has(&self, kind: &str) -> bool {
@@ -126,9 +159,14 @@ impl Phone {
 
     /// Views of a conversation are of that with bob.
     pub(crate) fn view(&mut self, kind: &str) -> Value {
-        self.step(&[json!({"type": "watch", "id": 0, "view": {"type": kind, "conversation": "u:bob"}})]);
+        self.shows(json!({"type": kind, "conversation": "u:bob"}))
+    }
+
+    pub(crate) fn shows(&mut self, view: Value) -> Value {
+        self.effects.retain(|effect| effect["type"] != "view" || effect["id"] != 0);
+        self.step(&[json!({"type": "watch", "id": 0, "view": view})]);
         self.step(&[json!({"type": "unwatch", "id": 0})]);
-        self.take("view")["value"].take()
+        self.wait(|effect| effect["type"] == "view" && effect["id"] == 0)["value"].take()
     }
 
     pub(crate) fn stores(&self, text: &str) -> bool {

@@ -34,7 +34,7 @@ fn a_wrong_command_fails_alone() {
         (json!({"type": "request", "frame": []}), "invalid_input"),
         (json!({"type": "request", "frame": {"type": "logout"}}), "invalid_input"),
         (json!({"type": "request", "frame": {"type": "search", "text": "x".repeat(70_000)}}), "frame_too_large"),
-        (json!({"type": "set_push"}), "unavailable"),
+        (json!({"type": "request", "frame": {"type": "devices"}}), "unavailable"),
     ] {
         assert_eq!(phone.call(command)["error"]["name"], name);
     }

@@ -7,7 +7,7 @@ use super::place::{Slot, group_of};
 use super::timeline::{Goal, Way};
 use super::waiting::Answer;
 use crate::command::{Target, ViewCommand};
-use crate::json::{LARGEST, merged};
+use crate::json::{LARGEST, compact, merged};
 
 fn body_of(text: Option<String>, body: Option<Value>) -> Value {
     body.unwrap_or_else(|| json!({"kind": "text", "text": text.unwrap_or_default()}))
@@ -37,7 +37,8 @@ impl Views {
             C::LoadMoreConversations => self.load_more_rows(call),
             C::LoadMoreThreads => self.load_more_threads(call),
             C::FollowThread { target, on } => {
-                self.at(&target, |views, slot| views.follow_thread(call, slot, on.unwrap_or(true)))
+                let slot = self.slot_of(&target);
+                self.request_change(call, self.request("follow_thread", slot, json!({"on": on.unwrap_or(true)})));
             }
             C::Send { target, text, body, reply_to, mentions, more, upload } => {
                 let frame = json!({"body": body_of(text, body), "reply_to": reply_to, "mentions": mentions});
@@ -45,10 +46,8 @@ impl Views {
             }
             C::WaitSent { id } => self.wait_sent(call, &id),
             C::Resend { id } => self.resend(call, &id),
-            C::Discard { id } => {
-                self.discard_act(&id);
-                self.discard_message(&id);
-            }
+            C::Discard { id } => self.discard(call, &id),
+            C::WaitAllSent { timeout } => self.wait_all_sent(call, timeout),
             C::Edit { target, seq, text, body, mentions } => {
                 let id = self.make_id();
                 let fields =
@@ -73,26 +72,30 @@ impl Views {
             C::Typing { target } => self.at(&target, Self::tell_typing),
             C::Mark { target, pinned, muted_until, unread } => {
                 let marks = json!({"pinned": pinned, "muted_until_ms": muted_until, "unread": unread});
-                let frame = self.conversation_request("mark", &target, marks);
-                self.ask_for(call, frame, Value::Null);
+                self.change(call, "mark", &target, marks);
             }
             C::WatchPresence { users } => self.watch_presence(users, 1),
             C::UnwatchPresence { users } => self.watch_presence(users, -1),
             C::LoadProfiles { users, fresh } => self.want_profiles(users, fresh.unwrap_or(false)),
             C::SetProfile { name, avatar, fields } => {
-                self.set_profile(call, json!({"name": name, "avatar": avatar, "fields": fields}))
+                let changes = compact(json!({"name": name, "avatar": avatar, "fields": fields}));
+                self.request_change(call, json!({"type": "set_profile", "changes": changes}));
             }
             C::CreateGroup { name, members, options } => {
                 let group = self.make_id();
                 let frame = json!({"type": "create_group", "group": group, "name": name, "members": members});
                 // Any user who knows the id could join a group of the service's default kind.
                 let options = merged(json!({"kind": "work"}), options.unwrap_or_default());
-                self.ask_for(call, merged(options, frame), json!(format!("g:{group}")));
+                self.request_change(call, merged(options, frame));
             }
             C::Invite { group, users } => {
-                self.ask_for(call, json!({"type": "invite", "group": group_of(&group), "users": users}), Value::Null);
+                self.request_change(call, json!({"type": "invite", "group": group_of(&group), "users": users}));
             }
-            C::Leave { group } => self.leave(call, &group),
+            C::Leave { group } => self.request_change(call, json!({"type": "leave", "group": group_of(&group)})),
+            C::SetPush { push } => self.request_change(call, compact(json!({"type": "set_push", "push": push}))),
+            C::SetCallPush { token } => {
+                self.request_change(call, compact(json!({"type": "set_call_push", "token": token})));
+            }
         }
         if is_immediate {
             self.finish(call);
@@ -105,26 +108,9 @@ impl Views {
     }
 
     /// A request about the target's conversation, also if the target is a thread.
-    fn conversation_request(&mut self, kind: &str, target: &Target, fields: Value) -> Value {
-        let slot = self.slot_of(target);
-        self.request(kind, self.places[slot].parent, fields)
-    }
-
     fn change(&mut self, call: u64, kind: &str, target: &Target, fields: Value) {
-        let frame = self.conversation_request(kind, target, fields);
-        self.request_change(call, frame);
-    }
-
-    fn leave(&mut self, call: u64, group: &str) {
-        self.ask(json!({"type": "leave", "group": group_of(group)}), move |views, answer| match answer {
-            // An earlier attempt may have been carried out.
-            Err(refusal) if refusal.error.name == "not_a_member" => views.finish(call),
-            _ => views.settle_with(call, answer, Value::Null),
-        });
-    }
-
-    fn ask_for(&mut self, call: u64, frame: Value, result: Value) {
-        self.ask(frame, move |views, answer| views.settle_with(call, answer, result));
+        let slot = self.slot_of(target);
+        self.request_change(call, self.request(kind, self.places[slot].parent, fields));
     }
 
     /// Ends a command with the result, unless the answer is a refusal.
@@ -140,7 +126,6 @@ impl ViewCommand {
             self,
             Self::Open { .. }
                 | Self::Close { .. }
-                | Self::Discard { .. }
                 | Self::MarkRead { .. }
                 | Self::Typing { .. }
                 | Self::WatchPresence { .. }

@@ -6,9 +6,12 @@ mod copy;
 mod events;
 mod list;
 mod outbox;
+mod pace;
 mod pages;
 mod people;
 mod place;
+mod preview;
+mod queue;
 mod quotes;
 mod reading;
 mod records;
@@ -62,6 +65,9 @@ pub struct Views {
     outbox: outbox::Outbox,
     /// Oldest first.
     acts: Vec<acts::Act>,
+    /// The calls of `wait_all_sent`.
+    queue_calls: Vec<u64>,
+    pace: pace::Pace,
     copy: copy::OfflineCopy,
     records: records::Records,
     waiting: waiting::Waiting,
@@ -101,6 +107,8 @@ impl Views {
             people: people::People::default(),
             outbox: outbox::Outbox::default(),
             acts: Vec::new(),
+            queue_calls: Vec::new(),
+            pace: pace::Pace::default(),
             copy: copy::OfflineCopy::default(),
             records: records::Records::default(),
             waiting: waiting::Waiting::default(),
@@ -125,7 +133,10 @@ impl Views {
 
     /// After a restore from a backup, a seq may be that of another message.
     fn set_epoch(&mut self, epoch: u64) {
-        if self.epoch.replace(epoch).is_some_and(|old| old != epoch) {
+        let old = self.epoch.replace(epoch);
+        self.carry_messages_over(old);
+        self.carry_acts_over();
+        if old.is_some_and(|old| old != epoch) {
             for slot in self.conversations() {
                 self.forget_events(slot);
             }
@@ -145,6 +156,7 @@ impl Views {
             self.fill_timeline(slot);
         }
         self.reload_threads();
+        self.outbox.mark_backlog();
         self.send_acts();
         self.send_all();
         self.start_uploads();
@@ -169,6 +181,7 @@ impl Views {
     }
 
     pub fn effects(&mut self) -> Vec<ViewEffect> {
+        self.release_queue_calls();
         std::mem::take(&mut self.effects)
     }
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::Views;
 use super::place::{Slot, group_of};
-use super::records::{Promise, UNSENT};
+use super::records::{PACE, Promise, UNSENT};
 use super::timeline::Goal;
 use super::uploads::Upload;
 use super::waiting::{Answer, Timer};
@@ -28,6 +28,8 @@ pub(super) struct Unsent {
     /// No two have the same, so that their order outlives a restart.
     pub(super) time_ms: u64,
     pub(super) frame: Value,
+    /// That of the seqs which the frame names.
+    epoch: Option<u64>,
     /// When it was sent for the first time.
     pub(super) tried_ms: Option<u64>,
     /// Why it is not sent again.
@@ -43,6 +45,8 @@ pub(super) struct Pending {
     /// Of the request that is on its way.
     ticket: Option<u64>,
     tries: u32,
+    /// It has waited for a connection, or behind a message that has. Only these are paced.
+    is_backlog: bool,
     /// Those of `wait_sent`.
     calls: Vec<u64>,
 }
@@ -80,8 +84,36 @@ impl Pending {
 pub(super) struct Outbox {
     /// Oldest first.
     pub(super) pending: Vec<Pending>,
-    last_time_ms: u64,
+    pub(super) last_time_ms: u64,
     results: VecDeque<(String, Result<u64, ServiceError>)>,
+}
+
+impl Outbox {
+    pub(super) fn waiting(&self) -> impl Iterator<Item = &Pending> {
+        self.pending.iter().filter(|pending| pending.is_waiting())
+    }
+
+    pub(super) fn mark_backlog(&mut self) {
+        self.pending.iter_mut().for_each(|pending| pending.is_backlog = true);
+    }
+
+    pub(super) fn remember(&mut self, id: &str, result: Result<u64, ServiceError>) {
+        if self.results.len() == RESULTS {
+            self.results.pop_front();
+        }
+        self.results.push_back((id.to_owned(), result));
+    }
+
+    pub(super) fn result(&self, id: &str) -> Option<&Result<u64, ServiceError>> {
+        self.results.iter().rfind(|(sent, _)| sent == id).map(|(_, result)| result)
+    }
+}
+
+/// Removes the seqs of other messages from a frame, and returns whether it had any.
+fn drop_seqs(frame: &mut Value) -> bool {
+    let forwarded = frame.get_mut("forwarded").and_then(Value::as_object_mut).and_then(|origin| origin.remove("seq"));
+    let named = ["reply_to", "thread"].map(|name| frame.as_object_mut()?.remove(name));
+    forwarded.iter().chain(named.iter().flatten()).any(|seq| !seq.is_null())
 }
 
 impl Views {
@@ -115,9 +147,9 @@ impl Views {
             self.enlist(slot);
         }
         let index = self.outbox.pending.partition_point(|pending| pending.unsent.time_ms <= unsent.time_ms);
-        self.outbox
-            .pending
-            .insert(index, Pending { unsent, slot, seq: None, ticket: None, tries: 0, calls: Vec::new() });
+        let is_backlog = self.outbox.waiting().any(|pending| pending.slot == slot && pending.is_backlog);
+        let pending = Pending { unsent, slot, seq: None, ticket: None, tries: 0, is_backlog, calls: Vec::new() };
+        self.outbox.pending.insert(index, pending);
         index
     }
 
@@ -149,6 +181,7 @@ impl Views {
             conversation,
             time_ms,
             frame,
+            epoch: self.epoch,
             tried_ms: None,
             error: None,
             upload,
@@ -176,20 +209,22 @@ impl Views {
         pending
     }
 
-    /// Removes a message that has failed, or whose file is on its way. Any other may have arrived.
-    pub(super) fn discard_message(&mut self, id: &str) {
-        let Some(index) = self.unsent_index(id) else { return };
-        if self.outbox.pending[index].lacks_file() {
-            self.conclude(index, Err(ServiceError::discarded()));
-        } else if self.outbox.pending[index].is_waiting() {
-            return;
+    /// Removes a message that has failed or has never left, and returns whether it did. Any other may have arrived.
+    pub(super) fn discard_message(&mut self, id: &str) -> bool {
+        let Some(index) = self.unsent_index(id) else { return false };
+        let pending = &self.outbox.pending[index];
+        if pending.is_waiting() && pending.unsent.tried_ms.is_some() {
+            return false;
         }
+        self.conclude(index, Err(ServiceError::discarded()));
         let Pending { unsent, slot, .. } = self.remove_unsent(index);
         if let Some(upload) = unsent.upload {
             self.effects.push(ViewEffect::StopUpload { id: unsent.id, upload: upload.for_shell() });
-            self.send_next(slot);
-            self.start_uploads();
         }
+        self.send_next(slot);
+        self.send_acts();
+        self.start_uploads();
+        true
     }
 
     /// Removes a message that could not be stored, before the shell has heard of it.
@@ -207,8 +242,8 @@ impl Views {
             let Some(error) = pending.unsent.error.clone() else { return pending.calls.push(call) };
             return self.settle(call, Err(error));
         }
-        let result = match self.outbox.results.iter().rfind(|(sent, _)| sent == id) {
-            Some((_, result)) => result.clone().map(Value::from),
+        let result = match self.outbox.result(id) {
+            Some(result) => result.clone().map(Value::from),
             None => Err(ServiceError::not_found("no unsent or recently sent message has this id")),
         };
         self.settle(call, result);
@@ -218,10 +253,7 @@ impl Views {
         for call in std::mem::take(&mut self.outbox.pending[index].calls) {
             self.settle(call, result.clone().map(Value::from));
         }
-        if self.outbox.results.len() == RESULTS {
-            self.outbox.results.pop_front();
-        }
-        self.outbox.results.push_back((self.outbox.pending[index].unsent.id.clone(), result));
+        self.outbox.remember(&self.outbox.pending[index].unsent.id.clone(), result);
     }
 
     pub(super) fn send_all(&mut self) {
@@ -239,14 +271,18 @@ impl Views {
             return None;
         }
         let mut is_behind_file = false;
-        self.outbox.pending.iter().position(|pending| {
+        let index = self.outbox.pending.iter().position(|pending| {
             is_behind_file |= pending.slot == slot && pending.lacks_file();
             pending.slot == slot && pending.is_waiting() && !(is_behind_file && pending.unsent.upload.is_some())
-        })
+        })?;
+        (!self.is_behind_membership(&self.outbox.pending[index].unsent)).then_some(index)
     }
 
     pub(super) fn send_next(&mut self, slot: Slot) {
         while let Some(index) = self.next_to_send(slot) {
+            if let Some(pause_ms) = self.pace.pause_ms(self.now_ms).filter(|_| self.outbox.pending[index].is_backlog) {
+                return self.after(Timer::Pace, pause_ms, Self::send_all);
+            }
             let unsent = &mut self.outbox.pending[index].unsent;
             let id = unsent.id.clone();
             let frame = merged(unsent.frame.clone(), json!({"type": "send", "id": null, "client_msg_id": id}));
@@ -262,6 +298,8 @@ impl Views {
                 }
                 Some(_) => {}
             }
+            self.pace.count(self.now_ms);
+            self.records.put(PACE.to_owned(), &self.pace);
             let ticket = self.ask_once(frame, move |views, answer| views.send_answered(&id, answer));
             self.outbox.pending[index].ticket = Some(ticket);
         }
@@ -295,6 +333,21 @@ impl Views {
         self.conclude(index, Err(error.clone()));
         self.outbox.pending[index].unsent.error = Some(error);
         self.save_unsent(index);
+        self.send_acts();
+    }
+
+    /// After a restore, a reply would answer another message. It fails and is no reply any more, so that it quotes
+    /// nothing wrong, and `resend` sends what the user sees. `old` stands in where a message knows no epoch.
+    pub(super) fn carry_messages_over(&mut self, old: Option<u64>) {
+        for index in 0..self.outbox.pending.len() {
+            let Pending { unsent, seq: None, .. } = &mut self.outbox.pending[index] else { continue };
+            let own = std::mem::replace(&mut unsent.epoch, self.epoch);
+            if own.or(old).is_some_and(|epoch| Some(epoch) != self.epoch) && drop_seqs(&mut unsent.frame) {
+                self.fail_message(index, ServiceError::restored());
+            } else if own != self.epoch {
+                self.save_unsent(index);
+            }
+        }
     }
 
     fn acknowledged(&mut self, index: usize, seq: u64) {
@@ -308,6 +361,7 @@ impl Views {
         self.outbox_changed(slot);
         self.drop_delivered(slot);
         self.send_next(slot);
+        self.send_acts();
         self.start_uploads();
     }
 

@@ -9,7 +9,7 @@ use super::Views;
 use super::place::{Row, Slot};
 use super::waiting::Timer;
 use crate::command::Target;
-use crate::json::{Fields, compact, merged};
+use crate::json::{Fields, compact};
 use crate::message::{DELETED_USER, Line, Message};
 use crate::output::ViewKey;
 
@@ -130,20 +130,6 @@ impl Views {
                 }
             });
         }
-    }
-
-    /// The service replaces the whole profile, so what is to stay is read first.
-    pub(super) fn set_profile(&mut self, call: u64, changes: Value) {
-        self.ask(json!({"type": "profiles", "users": [self.user]}), move |views, answer| {
-            let Ok(old) = answer else { return views.settle_with(call, answer, Value::Null) };
-            let profile = merged(json!(Profile::of(&old["profiles"][0])), compact(changes));
-            views.ask(json!({"type": "set_profile", "profile": profile}), move |views, answer| {
-                if answer.is_ok() {
-                    views.take_profile(&views.user.clone(), Profile::of(&profile));
-                }
-                views.settle_with(call, answer, Value::Null);
-            });
-        });
     }
 
     pub(super) fn set_blocked(&mut self, user: &str, on: bool) {

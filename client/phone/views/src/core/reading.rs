@@ -9,9 +9,12 @@ use crate::json::Fields;
 
 impl Views {
     pub(super) fn mark_read(&mut self, slot: Slot, seq: u64) {
-        if self.places[slot].row.marked_unread {
+        let place = &self.places[slot];
+        let marks = self.waiting_acts().filter(|frame| frame["type"] == "mark" && frame["conversation"] == place.id);
+        if marks.filter_map(|frame| frame["unread"].as_bool()).last().unwrap_or(place.row.marked_unread) {
             self.update(slot).row.marked_unread = false;
-            self.ask(self.request("mark", slot, json!({"unread": false})), |_, _| {});
+            self.new_act(self.request("mark", slot, json!({"unread": false})), None);
+            self.send_acts();
         }
         let row = &self.places[slot].row;
         let seq = self.read_with(slot, seq).min(row.head).min(self.readable(slot));

@@ -13,6 +13,7 @@ use crate::output::{ServiceError, ViewEffect};
 /// How the names of records begin.
 pub(super) const UNSENT: &str = "views/unsent/";
 pub(super) const ACT: &str = "views/act/";
+pub(super) const PACE: &str = "views/pace";
 pub(super) const COPY: &str = "views/copy/";
 
 const VERSION: u8 = 1;
@@ -73,6 +74,9 @@ impl Views {
                 self.add_unsent(decode(bytes).ok_or(name)?);
             } else if name.starts_with(ACT) {
                 self.add_act(decode(bytes).ok_or(name)?);
+            } else if name == PACE {
+                self.pace = decode(bytes).unwrap_or_default();
+                self.pace.set_back(self.now_ms);
             }
         }
         self.expire();

@@ -7,7 +7,7 @@ use super::acts::Act;
 use super::outbox::Pending;
 use super::place::{Place, Row, Slot};
 use crate::json::{compact, merged};
-use crate::message::{Line, Message};
+use crate::message::Line;
 use crate::output::ViewKey;
 
 impl Row {
@@ -32,7 +32,9 @@ impl Views {
             ViewKey::Conversations => {
                 let stored = self.list.is_restored.then_some(true);
                 let list = json!({"hasMore": self.list.has_more, "loading": !self.list.is_loaded, "stored": stored});
-                with_items(self.show_rows(&self.order()), list)
+                let mut rows = self.show_rows(&self.preview_order());
+                rows.sort_by_key(|row| row["pinned"] != true);
+                with_items(rows, list)
             }
             ViewKey::Conversation(id) => {
                 let slot = self.slot(id);
@@ -52,7 +54,7 @@ impl Views {
                 })
             }
             ViewKey::PendingChanges => self.acts.iter().filter_map(Act::view).collect(),
-            ViewKey::Profile(user) => json!(self.people.profiles.get(user)),
+            ViewKey::Profile(user) => self.preview_profile(user),
             ViewKey::Presence(user) => json!(self.people.presence.get(user)),
             ViewKey::Blocked => json!(self.people.blocked),
         }
@@ -71,8 +73,9 @@ impl Views {
         let place = &self.places[slot];
         let parent = self.parent(slot);
         let row = &place.row;
+        let show = |message| self.preview_message(message);
         let unsent = self.pending_in(place).next_back().filter(|_| place.thread.is_none());
-        let last = unsent.map(|pending| pending.view(&self.user)).or_else(|| row.last.as_ref().map(Message::view));
+        let last = unsent.map(|pending| pending.view(&self.user)).or_else(|| row.last.as_ref().map(show));
         let view = json!({
             "id": place.id,
             "kind": if parent.peer.is_some() { "private" } else { "group" },
@@ -93,16 +96,16 @@ impl Views {
             "shelf": row.shelf(),
             "typing": place.typing,
         });
-        let Some(thread) = place.thread else { return compact(view) };
+        let Some(thread) = place.thread else { return self.preview_row(place, compact(view)) };
         let of_thread = json!({
             "conversation": parent.id,
             "thread": thread,
-            "first": place.first.as_ref().map(Message::view),
+            "first": place.first.as_ref().map(show),
             "count": place.count,
             "following": place.following,
             "error": place.error,
         });
-        merged(view, of_thread)
+        self.preview_row(place, merged(view, of_thread))
     }
 
     fn show_messages(&self, place: &Place) -> Value {
@@ -113,7 +116,7 @@ impl Views {
             let unsent = pending.filter(|one| !is_stored(&one.unsent.id)).map(|one| one.view(&self.user));
             let list =
                 json!({"hasEarlier": page.has_earlier, "hasLater": false, "loading": self.online, "stored": true});
-            return with_items(page.lines.iter().map(Line::view).chain(unsent).collect(), list);
+            return with_items(page.lines.iter().map(|line| self.preview_line(line)).chain(unsent).collect(), list);
         }
         let window = place.timeline.as_ref().map(|timeline| &timeline.window);
         let has_later = window.is_some_and(|window| window.last.is_some());
@@ -123,7 +126,7 @@ impl Views {
             "hasLater": has_later,
             "loading": window.is_none_or(|window| window.is_fresh || window.loading.is_some()),
         });
-        with_items(place.lines().iter().map(Line::view).chain(unsent).collect(), list)
+        with_items(place.lines().iter().map(|line| self.preview_line(line)).chain(unsent).collect(), list)
     }
 
     fn show_threads(&self) -> Value {

@@ -105,9 +105,13 @@ impl Views {
     }
 
     /// A node without threads would not say which request it refuses.
+    pub(super) fn threads_refusal(&self) -> Option<ServiceError> {
+        let is_off = self.online && self.limits.number("followed_threads") == 0;
+        is_off.then(|| ServiceError::new("not_switched_on", 0, "the service has no threads"))
+    }
+
     fn ask_about_threads(&mut self, frame: Value, done: impl FnOnce(&mut Self, Answer) + Send + 'static) {
-        if self.online && self.limits.number("followed_threads") == 0 {
-            let error = ServiceError::new("not_switched_on", 0, "the service has no threads");
+        if let Some(error) = self.threads_refusal() {
             return done(self, Err(&Refusal { error, retryable: false }));
         }
         self.ask(frame, done);
@@ -199,13 +203,11 @@ impl Views {
         self.tell_answer(slot);
     }
 
-    pub(super) fn follow_thread(&mut self, call: u64, slot: Slot, on: bool) {
-        self.ask_about_threads(self.request("follow_thread", slot, json!({"on": on})), move |views, answer| {
-            if answer.is_ok() {
-                views.thread_moved(slot, on, 0);
-            }
-            views.settle_with(call, answer, Value::Null);
-        });
+    /// The service has accepted this `follow_thread`.
+    pub(super) fn thread_followed(&mut self, frame: &Value) {
+        let parent = self.slot(frame.text("conversation"));
+        let slot = self.thread_slot(parent, frame.number("thread"));
+        self.thread_moved(slot, frame.flag("on"), 0);
     }
 
     pub(super) fn thread_moved(&mut self, slot: Slot, following: bool, read: u64) {

@@ -33,6 +33,8 @@ pub(super) enum Timer {
     OwnTyping(Slot),
     Read(Slot),
     RetrySend(Slot),
+    Pace,
+    AllSent(u64),
     RetryAct(String),
     LateAct(String),
     Reread(Slot),
@@ -92,6 +94,7 @@ impl Views {
             for planned in &mut self.waiting.planned {
                 planned.at_ms = planned.at_ms.saturating_sub(self.now_ms - now_ms);
             }
+            self.pace.set_back(now_ms);
         }
         self.now_ms = now_ms;
     }

@@ -183,7 +183,7 @@ fn an_old_refused_or_damaged_copy_goes_and_the_outbox_stays() {
     damaged.get_mut("views/copy/list").unwrap().truncate(20);
 
     for mut phone in [phone.restart(14 * DAY_MS), refused, Phone::start(damaged, START_MS)] {
-        assert_eq!(phone.disk.len(), 1);
+        assert_eq!(phone.disk.keys().filter(|name| *name != "views/pace").count(), 1);
         assert_eq!(phone.shown("text"), ["unsent"]);
     }
 }

@@ -47,7 +47,7 @@ extension Chat {
     /// The users whom this one has blocked.
     public var blocked: Updates<[String]> { watch(.blocked) }
 
-    /// Edits, recalls, reactions and pins that the service does not have.
+    /// What the user has changed and the service does not have, such as edits, reactions and marks.
     public var pendingChanges: Updates<[PendingChange]> { watch(.pendingChanges) }
 
     /// Connects, and reconnects from then on. It returns at once: watch the connection. Call it again when the app or
@@ -108,13 +108,21 @@ extension Chat {
         try await run(.waitSent(id: id))
     }
 
+    /// Waits until no message and no change waits any more, as before `disconnect`. Returns false if the time is over
+    /// first.
+    /// - Parameter timeout: In milliseconds.
+    @MainActor @discardableResult
+    public func waitAllSent(timeout: Int) async throws -> Bool {
+        try await run(.waitAllSent(timeout: timeout))
+    }
+
     /// Sends a failed message as a new one. Returns the new id.
     @MainActor @discardableResult
     public func resend(_ id: String) async throws -> String {
         try await run(.resend(id: id))
     }
 
-    /// Removes a failed message, one whose file is on its way, or a pending change.
+    /// Removes a message or a pending change that has failed or has not left yet. Otherwise it fails with `too_late`.
     @MainActor
     public func discard(_ id: String) async throws {
         let _: JSON? = try await run(.discard(id: id))
@@ -280,17 +288,19 @@ extension Chat {
         let _: JSON? = try await run(.startCall(user: user, video: video))
     }
 
-    /// Answers the call that rings. It returns at once, and another device may be first.
+    /// Answers the call that rings. Another device may be first. After a notification, it waits for the connection.
+    /// - Parameter seq: With `conversation`, the call of a notification.
     @MainActor
-    public func answerCall() async throws {
-        let _: JSON? = try await run(.answerCall)
+    public func answerCall(in conversation: String? = nil, seq: Int? = nil) async throws {
+        let _: JSON? = try await run(.answerCall(conversation: conversation, seq: seq))
     }
 
-    /// Declines, cancels or ends the call.
+    /// Declines, cancels or ends the call. After a notification, it waits for the connection.
     /// - Parameter lost: WebRTC has found no route.
+    /// - Parameter seq: With `conversation`, the call of a notification.
     @MainActor
-    public func hangUp(lost: Bool = false) async throws {
-        let _: JSON? = try await run(.hangUp(lost: lost))
+    public func hangUp(lost: Bool = false, in conversation: String? = nil, seq: Int? = nil) async throws {
+        let _: JSON? = try await run(.hangUp(lost: lost, conversation: conversation, seq: seq))
     }
 
     /// Returns the STUN and TURN servers for the active call. Ask again before each ICE restart.

@@ -434,9 +434,12 @@ indirect enum Command: Codable, Sendable {
     )
     /// Waits until the service has stored a message, and returns its seq. Fails if the message is refused.
     case waitSent(id: String)
+    /// Waits until no message and no change waits any more, as before `disconnect`. Returns false if the time is over
+    /// first.
+    case waitAllSent(timeout: Int)
     /// Sends a failed message as a new one. Returns the new id.
     case resend(id: String)
-    /// Removes a failed message, one whose file is on its way, or a pending change.
+    /// Removes a message or a pending change that has failed or has not left yet. Otherwise it fails with `too_late`.
     case discard(id: String)
     /// Returns the address of a message's file, which is valid for ten minutes.
     case fileUrl(conversation: String, seq: Int, thumbnail: Bool = false, download: Bool = false)
@@ -484,10 +487,10 @@ indirect enum Command: Codable, Sendable {
     case setCallPush(token: String? = nil)
     /// Calls a user. It returns at once: watch `calls`.
     case startCall(user: String, video: Bool = false)
-    /// Answers the call that rings. It returns at once, and another device may be first.
-    case answerCall
-    /// Declines, cancels or ends the call.
-    case hangUp(lost: Bool = false)
+    /// Answers the call that rings. Another device may be first. After a notification, it waits for the connection.
+    case answerCall(conversation: String? = nil, seq: Int? = nil)
+    /// Declines, cancels or ends the call. After a notification, it waits for the connection.
+    case hangUp(lost: Bool = false, conversation: String? = nil, seq: Int? = nil)
     /// Returns the STUN and TURN servers for the active call. Ask again before each ICE restart.
     case callServers
     /// Sends a signal in the active call. Signals arrive once and in order.
@@ -526,6 +529,8 @@ indirect enum Command: Codable, Sendable {
             )
         case "wait_sent":
             self = try .waitSent(id: values.required("id"))
+        case "wait_all_sent":
+            self = try .waitAllSent(timeout: values.required("timeout"))
         case "resend":
             self = try .resend(id: values.required("id"))
         case "discard":
@@ -625,9 +630,13 @@ indirect enum Command: Codable, Sendable {
         case "start_call":
             self = try .startCall(user: values.required("user"), video: values.optional("video") ?? false)
         case "answer_call":
-            self = .answerCall
+            self = try .answerCall(conversation: values.optional("conversation"), seq: values.optional("seq"))
         case "hang_up":
-            self = try .hangUp(lost: values.optional("lost") ?? false)
+            self = try .hangUp(
+                lost: values.optional("lost") ?? false,
+                conversation: values.optional("conversation"),
+                seq: values.optional("seq")
+            )
         case "call_servers":
             self = .callServers
         case "send_call_signal":
@@ -668,6 +677,9 @@ indirect enum Command: Codable, Sendable {
         case let .waitSent(id):
             try values.encode("wait_sent", forKey: "type")
             try values.encode(id, forKey: "id")
+        case let .waitAllSent(timeout):
+            try values.encode("wait_all_sent", forKey: "type")
+            try values.encode(timeout, forKey: "timeout")
         case let .resend(id):
             try values.encode("resend", forKey: "type")
             try values.encode(id, forKey: "id")
@@ -773,11 +785,15 @@ indirect enum Command: Codable, Sendable {
             try values.encode("start_call", forKey: "type")
             try values.encode(user, forKey: "user")
             try values.encodeIfPresent(video, forKey: "video")
-        case .answerCall:
+        case let .answerCall(conversation, seq):
             try values.encode("answer_call", forKey: "type")
-        case let .hangUp(lost):
+            try values.encodeIfPresent(conversation, forKey: "conversation")
+            try values.encodeIfPresent(seq, forKey: "seq")
+        case let .hangUp(lost, conversation, seq):
             try values.encode("hang_up", forKey: "type")
             try values.encodeIfPresent(lost, forKey: "lost")
+            try values.encodeIfPresent(conversation, forKey: "conversation")
+            try values.encodeIfPresent(seq, forKey: "seq")
         case .callServers:
             try values.encode("call_servers", forKey: "type")
         case let .sendCallSignal(signal):
@@ -2745,7 +2761,7 @@ public indirect enum PeerSignal: Codable, Hashable, Sendable {
     }
 }
 
-/// A change of a message that the service does not have.
+/// A change that the service does not have.
 public struct PendingChange: Codable, Hashable, Sendable, Identifiable {
     public var id: String
     public var request: JSON
@@ -3606,7 +3622,7 @@ indirect enum ViewKey: Codable, Sendable {
     case calls
     /// The users whom this one has blocked.
     case blocked
-    /// Edits, recalls, reactions and pins that the service does not have.
+    /// What the user has changed and the service does not have, such as edits, reactions and marks.
     case pendingChanges
     /// A case that is newer than this package.
     case unrecognized([String: JSON])

@@ -88,6 +88,10 @@ function notice(conversation) {
   const user = pick(OTHERS);
   const seq = someSeq(conversation) ?? 1;
   const arrangement = { shelf: "archive", returns_after: seq };
+  // Another device of the user.
+  const thread = oneIn(3) && someThread(conversation);
+  if (thread) service.follow(conversation, thread, oneIn(2));
+  if (oneIn(3)) service.answer({ type: "mark", conversation, pinned: oneIn(2), muted_until_ms: draws });
   if (oneIn(25)) {
     service.erased.add(user);
     service.tell({ type: "signal", conversation, from: "deleted-user", body: { erased: user } });
@@ -114,7 +118,8 @@ function act(place) {
   const seq = someSeq(place);
   const on = oneIn(2);
   const users = [pick(OTHERS)];
-  const id = pick([...store.outbox.all.keys(), ...store.acts.shown.map((one) => one.id)]);
+  const failed = [...store.outbox.all.values(), ...store.acts.shown].filter((one) => one.error);
+  const id = pick(failed)?.id;
   const send = { type: "send", target, body: someBody(), mentions: someMentions(), replyTo: on ? seq : undefined };
   const possible = [
     send,
@@ -125,16 +130,11 @@ function act(place) {
     { type: pick(["load_earlier", "load_later", "load_latest", "typing"]), target },
     { type: pick(["load_more_conversations", "load_more_threads"]) },
     { type: "mark_read", target, seq: on ? seq : undefined },
-    pick([
-      { type: "mark", target, pinned: on, unread: oneIn(2), mutedUntil: draws },
-      { type: "set_profile", name: `${draws}` },
-      { type: "load_profiles", users, fresh: on },
-    ]),
+    { type: "load_profiles", users, fresh: on },
     { type: present.has(users[0]) ? "unwatch_presence" : "watch_presence", users },
     seq && { type: pick(["load_around", "load_message"]), target, seq },
     seq && { type: pick(["edit", "recall", "pin"]), target, seq, on, body: someBody() },
     seq && { type: "react", target, seq, on, reaction: "+" },
-    thread && { type: "follow_thread", target, on },
     id && { type: pick(["resend", "discard"]), id },
   ];
   const command = pick(possible.filter(Boolean));

@@ -35,6 +35,17 @@ fn compare(path: &str, javascript: &Value, rust: &Value) -> Result<(), String> {
     Err(format!("{path} is {javascript} in JavaScript and {rust} in Rust"))
 }
 
+/// Blanks the messages with a change that waits. How these show is tested with the engine's table of commands.
+fn without_changing(view: &Value, changes: &[Value]) -> Value {
+    let is_about = |change: &Value| change["seq"] == view["seq"] && change["conversation"] == view["conversation"];
+    match view {
+        _ if view["type"] == "message" && changes.iter().any(is_about) => view["id"].clone(),
+        Value::Array(items) => items.iter().map(|item| without_changing(item, changes)).collect(),
+        Value::Object(fields) => fields.iter().map(|(name, field)| (name, without_changing(field, changes))).collect(),
+        _ => view.clone(),
+    }
+}
+
 fn key_of(words: &[&str]) -> ViewKey {
     match *words {
         ["conversations"] => ViewKey::Conversations,
@@ -112,6 +123,12 @@ impl Replay {
         let news = line["views"].as_object().unwrap();
         let known: Vec<String> = self.expected.keys().cloned().collect();
         self.expected.extend(news.clone());
+        let acts = self.disk.iter().filter(|(name, _)| name.starts_with("views/act/"));
+        let acts = acts.map(|(_, record)| serde_json::from_slice::<Value>(&record[1..]).unwrap());
+        let changes: Vec<Value> = acts.filter(|act| act["error"].is_null()).map(|act| act["frame"].clone()).collect();
+        let compare = |name: &str, javascript: &Value, rust: &Value| {
+            compare(name, &without_changing(javascript, &changes), &without_changing(rust, &changes))
+        };
         for (name, expected) in &self.expected {
             let words: Vec<&str> = name.split(' ').collect();
             if let ["message", conversation, seq] = words[..] {

@@ -1,6 +1,5 @@
 // Runs the JavaScript client's core, and writes down each input, what the core asks and tells, and the views that change.
 import { createHash } from "node:crypto";
-import * as marks from "../../../../../js/src/core/marks.js";
 import * as reading from "../../../../../js/src/core/reading.js";
 import { Store } from "../../../../../js/src/core/store.js";
 import { ThreadViews } from "../../../../../js/src/core/thread-views.js";
@@ -22,7 +21,6 @@ const COMMANDS = {
   load_message: (store, { target, seq }) => reading.loadMessage(store, target, seq),
   load_more_conversations: (store) => reading.loadMoreConversations(store),
   load_more_threads: (store) => store.threads.more(),
-  follow_thread: (store, { target, on }) => store.threads.follow(target, on),
   // On phones these two end as soon as the message is stored.
   send: (store, { target, body, ...options }) => void writing.send(store, target, body, options),
   resend: (store, { id }) => void writing.resend(store, id),
@@ -33,11 +31,9 @@ const COMMANDS = {
   pin: (store, { target, seq, on }) => writing.pin(store, target, seq, on),
   mark_read: (store, { target, seq }) => reading.markRead(store, target, seq),
   typing: (store, { target }) => writing.typing(store, target),
-  mark: (store, { target, ...changes }) => marks.mark(store, target, changes),
   watch_presence: (store, { users }) => store.watchPresence(users),
   unwatch_presence: (store, { users }) => store.unwatchPresence(users),
   load_profiles: (store, { users, fresh }) => store.loadProfiles(users, fresh),
-  set_profile: (store, { name }) => marks.setProfile(store, { name }),
 };
 
 const VIEWS = {

@@ -89,7 +89,6 @@ const ANSWERS = {
     const unread_threads = all.filter(({ unread }) => unread).length;
     return { items: all.slice(Number(cursor), end), cursor: end < all.length ? `${end}` : undefined, unread_threads };
   },
-  follow_thread: (service, { conversation, thread, on }) => service.follow(conversation, thread, on),
   read_thread: (service, { conversation, thread, seq }) => service.follow(conversation, thread, true, seq),
   mark: (service, { type, conversation, ...marks }) =>
     service.tell({ type: "items_changed", items: [{ item: "marks", conversation, marks }] }),
