@@ -71,7 +71,8 @@ sealed class ChatCommands {
       _session.run({'type': 'disconnect'});
 
   /// Ends the session and deletes the store, with unsent messages. Returns
-  /// whether the service has confirmed it.
+  /// whether the service has confirmed it. If not, the next client in the same
+  /// folder tells it.
   Future<bool> logout() =>
       _session.run({'type': 'logout'}).then((json) => json as bool);
 
@@ -81,7 +82,8 @@ sealed class ChatCommands {
   Future<String> send(String conversation, Body body, {int? thread, int? replyTo, Mentions? mentions, Map<String, Object?>? more}) =>
       _session.run({'type': 'send', 'conversation': conversation, 'body': body, 'thread': ?thread, 'replyTo': ?replyTo, 'mentions': ?mentions, 'more': ?more}).then((json) => json as String);
 
-  /// Like `send`. The file must stay at its path until the message is sent.
+  /// Like `send`. The store keeps a copy of the file. Without a store, the file
+  /// must stay until it is sent.
   ///
   /// [more]: Other fields of the frame `send`.
   Future<String> sendFile(String conversation, LocalFile file, {int? thread, int? replyTo, Mentions? mentions, Map<String, Object?>? more}) =>

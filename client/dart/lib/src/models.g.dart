@@ -1283,8 +1283,7 @@ final class Limits extends ChatModel {
   Map<String, Object?> toJson() => {'frame_bytes': frameBytes, 'text_bytes': textBytes, 'body_bytes': bodyBytes, 'in_flight': inFlight, 'heartbeat_ms': heartbeatMs, 'history_page': historyPage, 'list_page': listPage, 'invite_users': inviteUsers, 'dedupe_window_ms': dedupeWindowMs, 'edit_window_ms': editWindowMs, 'recall_window_ms': recallWindowMs, 'file_bytes': fileBytes, 'followed_threads': followedThreads};
 }
 
-/// A file to send. It must not change until it is sent. Common photos and
-/// videos lose their metadata.
+/// A file to send. Common photos and videos lose their metadata.
 final class LocalFile extends ChatModel {
   const LocalFile({required this.path, required this.size, required this.name, required this.type, this.kind, this.text, this.width, this.height, this.duration, this.preview, this.thumbnail});
 

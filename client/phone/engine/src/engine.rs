@@ -59,6 +59,8 @@ pub struct Engine {
     /// The app hears of a full disk once, until a write succeeds.
     is_store_failing: bool,
     has_written: bool,
+    /// The paths of the copies of files on the disk, if they are known.
+    copies: Option<BTreeSet<String>>,
 }
 
 impl Engine {
@@ -94,6 +96,7 @@ impl Engine {
             stored_device,
             is_store_failing: false,
             has_written: false,
+            copies: None,
         })
     }
 
@@ -122,6 +125,7 @@ impl Engine {
     /// Takes the outcome of the commit, and returns the `StepOutput`.
     pub fn finish(&mut self, stored: Result<(), ChatError>) -> String {
         self.on_stored(stored);
+        self.drop_copies();
         if !self.link.is_online() && !self.link.is_starting() {
             self.views.release_changes();
         }
@@ -154,6 +158,19 @@ impl Engine {
                 }
                 self.views.write_failed(error);
             }
+        }
+    }
+
+    /// Deletes the copies of files whose messages have left the outbox.
+    fn drop_copies(&mut self) {
+        // After a logout, the folder may be the next client's.
+        if self.life != Life::Active {
+            return;
+        }
+        let parts = self.views.upload_sources().flat_map(|source| [&source["file"], &source["thumbnail"]]);
+        let needed: BTreeSet<String> = parts.filter_map(|part| Some(part["path"].as_str()?.to_owned())).collect();
+        if self.copies.as_ref() != Some(&needed) {
+            self.shell.disk.retain_copies(self.copies.insert(needed));
         }
     }
 
@@ -308,12 +325,15 @@ impl Engine {
         // Only the service can end this device's notifications, so a connection is worth an attempt.
         self.asks.push(Asker::Logout, json!({"type": "logout"}), &self.shell);
         if !self.link.is_online() {
+            // The app may be ended before the attempt is.
+            self.link.note_logout(false, &self.shell);
             self.link.connect(None, &mut self.shell);
         }
     }
 
     fn finish_logout(&mut self, is_confirmed: bool) {
         let Life::LoggingOut { id } = self.life else { return };
+        let is_confirmed = self.link.note_logout(is_confirmed, &self.shell);
         self.link.end(logged_out(), Loss::Everything, &mut self.shell);
         self.settle(id, Ok(json!(is_confirmed)));
         self.end();

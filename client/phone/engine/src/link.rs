@@ -1,5 +1,7 @@
 //! One user's connection, from the first attempt to the last: login, resuming, heartbeats and reconnecting.
 
+mod logouts;
+
 use std::collections::{BTreeMap, VecDeque};
 
 use campanile_core::backoff::jittered;
@@ -7,6 +9,7 @@ use protocol::limits;
 use protocol::wire::SUBPROTOCOL;
 use serde_json::{Value, json};
 
+use self::logouts::OpenLogout;
 use crate::asks::proof_for;
 use crate::device::DeviceRecord;
 use crate::error::{ChatError, logged_out};
@@ -96,6 +99,10 @@ pub(crate) struct Link {
     hello_ms: u64,
     /// The service's time of the last login that resumed.
     resumed_ms: Option<u64>,
+    /// They come before the own login, the last one first.
+    logouts: Vec<OpenLogout>,
+    /// One of them was this user's.
+    has_completed_logout: bool,
     attempt: Attempt,
 }
 
@@ -110,6 +117,8 @@ struct Attempt {
     refresh_id: Option<u64>,
     has_proved: bool,
     inquiry: Option<TokenInquiry>,
+    /// The socket serves only this, and nothing that it brings is about the present user.
+    logout: Option<OpenLogout>,
 }
 
 impl Link {
@@ -131,6 +140,8 @@ impl Link {
             failures: 0,
             hello_ms: 0,
             resumed_ms: None,
+            logouts: Vec::new(),
+            has_completed_logout: false,
             attempt: Attempt::default(),
         }
     }
@@ -155,6 +166,9 @@ impl Link {
             self.leave(shell);
             self.login = login;
             self.tokens = Tokens::default();
+        }
+        if matches!(self.phase, Phase::Idle | Phase::Pausing) {
+            self.load_logouts(shell);
         }
         match self.phase {
             Phase::Idle => {
@@ -181,6 +195,7 @@ impl Link {
             state.remove("retryAt");
         }
         match self.login {
+            _ if self.logouts.last().is_some_and(|note| !self.lends_token(note)) => self.describe(shell),
             Login::Stored if self.device.secret.is_none() => {
                 self.end(ChatError::new("password_needed", 0, "Please log in."), Loss::Nothing, shell);
             }
@@ -269,25 +284,33 @@ impl Link {
 
     pub(crate) fn on_opened(&mut self, shell: &mut Shell) {
         if self.phase == Phase::Opening {
+            if self.attempt.inquiry.is_none() {
+                self.attempt.logout = self.logouts.pop();
+            }
             self.log_in(None, shell);
         }
     }
 
-    fn log_in(&mut self, proof: Option<String>, shell: &mut Shell) {
+    fn own_login(&self) -> Value {
         let EngineOptions { platform, device_name, threads, .. } = &self.options;
         let auth = match self.attempt.inquiry {
             Some(_) => json!({"token": self.device.token}),
             None => self.login.auth(&self.options, &self.tokens, self.device.secret.as_deref()),
         };
-        let frame = json!({
+        json!({
             "type": "login",
             "auth": auth,
             "device": {"id": self.device.id, "platform": platform, "name": device_name, "features": self.features},
             "factor": self.login.factor(),
-            "proof": proof,
             "stay": self.login.is_entered(),
             "threads": threads,
-        });
+        })
+    }
+
+    fn log_in(&mut self, proof: Option<String>, shell: &mut Shell) {
+        let mut frame =
+            self.attempt.logout.as_ref().map_or_else(|| self.own_login(), |note| self.login_to_log_out(note));
+        frame["proof"] = json!(proof);
         let id = self.ask(frame, shell);
         self.attempt.has_proved = proof.is_some();
         // The step's time is from before the work for the proof.
@@ -316,8 +339,7 @@ impl Link {
 
     fn on_answer(&mut self, re: u64, frame: Value, shell: &mut Shell) {
         match (self.phase, text(&frame, "type")) {
-            (Phase::LoggingIn { id }, "hello") if id == re => self.on_hello(frame, shell),
-            (Phase::LoggingIn { id }, _) if id == re => self.on_login_refused(&frame, shell),
+            (Phase::LoggingIn { id }, _) if id == re => self.on_login_answer(frame, shell),
             (Phase::Resuming { id }, "resumed") if id == re => self.on_resumed(frame, shell),
             (Phase::Resuming { id }, _) if id == re => self.lost("the service did not resume", 0, shell),
             (_, "refreshed") => self.token_accepted(frame["expires_ms"].as_u64(), shell),
@@ -326,12 +348,21 @@ impl Link {
         }
     }
 
-    fn on_login_refused(&mut self, refusal: &Value, shell: &mut Shell) {
+    fn on_login_answer(&mut self, answer: Value, shell: &mut Shell) {
         if !self.attempt.has_proved
-            && let Some(proof) = proof_for(refusal)
+            && let Some(proof) = proof_for(&answer)
         {
-            return self.log_in(Some(proof), shell);
+            self.log_in(Some(proof), shell);
+        } else if self.attempt.logout.is_some() {
+            self.on_logout_answer(&answer, shell);
+        } else if answer["type"] == "hello" {
+            self.on_hello(answer, shell);
+        } else {
+            self.on_login_refused(&answer, shell);
         }
+    }
+
+    fn on_login_refused(&mut self, refusal: &Value, shell: &mut Shell) {
         let name = text(refusal, "name");
         // Connections that died without a word count as sessions for some seconds more.
         if refusal["retryable"] == true || matches!(name, "too_many_sessions" | "challenge_required") {
@@ -424,6 +455,10 @@ impl Link {
 
     /// docs/reference/close-codes.md has the codes.
     pub(crate) fn on_closed(&mut self, code: u64, reason: Option<String>, shell: &mut Shell) {
+        if self.attempt.logout.is_some() {
+            let answer = json!({"type": if code == 4507 { "done" } else { "error" }, "retryable": code != 4507});
+            return self.on_logout_answer(&answer, shell);
+        }
         let refusal = self.attempt.refusal.take();
         // A phone that was suspended misses the time for the login (4502), and succeeds at the next attempt.
         // Dart reports 1002 by itself for any error of the socket, such as a reset.

@@ -44,7 +44,12 @@ impl EngineOptions {
 
     /// Names the service, the app and the user. A store belongs to one such name.
     pub fn account(&self) -> String {
-        format!("{} {} {}", self.service.as_ref().unwrap_or(&self.urls[0]).http_base, self.app(), self.user)
+        format!("{} {}", self.service(), self.user)
+    }
+
+    /// Names the service and the app.
+    pub(crate) fn service(&self) -> String {
+        format!("{} {}", self.service.as_ref().unwrap_or(&self.urls[0]).http_base, self.app())
     }
 
     pub(crate) fn app(&self) -> &str {

@@ -29,9 +29,9 @@ const LOSSES: u32 = 3;
 const IMAGE_TYPES: [&str; 5] = ["jpeg", "png", "gif", "webp", "avif"];
 
 /// Turns a `LocalFile` into the body of its message, and into what the outbox keeps for the upload.
-pub(crate) fn body_and_upload(file: &Value, disk: &dyn FileSystem) -> Result<(Value, Value), ChatError> {
-    let thumbnail = ChosenFile::new(&file["thumbnail"], disk).ok();
-    let upload = json!({"file": ChosenFile::new(file, disk)?, "thumbnail": thumbnail});
+pub(crate) fn body_and_upload(file: &Value, id: &str, disk: &dyn FileSystem) -> Result<(Value, Value), ChatError> {
+    let thumbnail = ChosenFile::new(&file["thumbnail"], &format!("{id}-thumbnail"), disk).ok();
+    let upload = json!({"file": ChosenFile::new(file, id, disk)?, "thumbnail": thumbnail});
     check_file_name(text(file, "name")).map_err(|why| invalid_input(format!("name: {why}")))?;
     let mime = text(file, "type").split(';').next().filter(|mime| mime.contains('/'));
     let mime = mime.unwrap_or("application/octet-stream").trim().to_ascii_lowercase();

@@ -5,10 +5,11 @@ use std::time::UNIX_EPOCH;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use campanile_engine::{ChatError, Engine, EngineOptions};
+use campanile_engine::{ChatError, Engine, EngineOptions, FileSystem};
 use campanile_store::{Records, Store};
 use serde::Deserialize;
 
+use crate::beside::StoreDisk;
 use crate::disk::PhoneDisk;
 use crate::errors::{invalid_input, store_error};
 
@@ -45,10 +46,11 @@ impl Client {
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).expect("the system has random numbers");
         let now_ms = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
-        Ok(Self {
-            engine: Engine::new(options, records.unwrap_or_default(), seed, now_ms, Box::new(PhoneDisk))?,
-            store,
-        })
+        let disk: Box<dyn FileSystem> = match &store {
+            Some(store) => Box::new(StoreDisk::new(store)),
+            None => Box::new(PhoneDisk),
+        };
+        Ok(Self { engine: Engine::new(options, records.unwrap_or_default(), seed, now_ms, disk)?, store })
     }
 
     pub(crate) fn step(&mut self, input: &str) -> Result<String, ChatError> {

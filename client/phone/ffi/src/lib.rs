@@ -3,6 +3,7 @@
 #[cfg(panic = "abort")]
 compile_error!("with `panic = \"abort\"`, a bug in this library would end the app");
 
+mod beside;
 mod calls;
 mod client;
 mod disk;

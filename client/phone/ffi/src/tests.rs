@@ -141,10 +141,34 @@ fn a_store_of_format_1_keeps_its_unsent_messages_and_changes() {
     assert_eq!(app.view(json!({ "type": "pending_changes" }))[0]["request"]["seq"], 4);
 }
 
+fn send_own_source(app: &App, name: &str) -> Result<(), String> {
+    let file =
+        json!({ "path": "Cargo.toml", "size": fs::metadata("Cargo.toml").unwrap().len(), "name": name, "type": "" });
+    app.command(json!({ "type": "send_file", "conversation": "u:carol", "file": file }))
+}
+
+#[test]
+fn the_copy_of_a_file_moves_with_its_store_and_goes_with_its_message() {
+    let directory = tempfile::tempdir().unwrap();
+    let [before, after] = ["before", "after"].map(|name| directory.path().join(name));
+    send_own_source(&App::open(&before.join("chat")), "plan").unwrap();
+    fs::write(before.join("chat.files/of a killed app"), "").unwrap();
+    fs::rename(before, &after).unwrap();
+
+    let app = App::open(&after.join("chat"));
+    let copies = || fs::read_dir(after.join("chat.files")).unwrap().count();
+    assert_eq!(send_own_source(&app, "").unwrap_err(), "invalid_input");
+    assert_eq!(copies(), 1);
+    let id = &app.view(json!({ "type": "messages", "conversation": "u:carol" }))["items"][0]["id"];
+    app.command(json!({ "type": "discard", "id": id })).unwrap();
+    assert_eq!(copies(), 0);
+}
+
 #[test]
 fn a_logout_leaves_no_file() {
     let (directory, path) = written_store();
     let app = App::open(&path);
+    send_own_source(&app, "plan").unwrap();
     app.command(json!({ "type": "logout" })).unwrap();
     assert_eq!(app.send("too late").unwrap_err(), "logged_out");
     assert_eq!(fs::read_dir(&directory).unwrap().count(), 0);

@@ -7,7 +7,9 @@ use chacha20poly1305::XChaCha20Poly1305;
 use chacha20poly1305::aead::{Aead, KeyInit};
 
 const NONCE_BYTES: usize = 24;
+const TAG_BYTES: usize = 16;
 
+#[derive(Clone)]
 pub(crate) struct Cipher {
     names: [u8; 32],
     values: XChaCha20Poly1305,
@@ -23,6 +25,11 @@ impl Cipher {
 
     pub(crate) fn row_key(&self, name: &str) -> Vec<u8> {
         blake3::keyed_hash(&self.names, name.as_bytes()).as_bytes().to_vec()
+    }
+
+    /// How much longer a sealed value is.
+    pub(crate) fn overhead_bytes(name: &str) -> usize {
+        NONCE_BYTES + size_of::<u64>() + name.len() + TAG_BYTES
     }
 
     pub(crate) fn seal(&self, name: &str, value: &[u8]) -> io::Result<Vec<u8>> {

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use redb::backends::InMemoryBackend;
 use redb::{Builder, Database, ReadableDatabase, ReadableTable, StorageBackend, TableDefinition};
 
+use crate::copies::folder_of;
 use crate::error::StoreError;
 use crate::lock::StoreLock;
 
@@ -22,7 +23,7 @@ pub(crate) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
 pub(crate) type Batch = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 
 pub(crate) struct StoreFile {
-    path: PathBuf,
+    pub(crate) path: PathBuf,
     /// A commit opens it. One that fails closes it, because redb refuses all writes after an error of the disk.
     database: Option<Database>,
     /// It is the last field, so that the database closes first.
@@ -67,6 +68,7 @@ impl StoreFile {
         self.database = None;
         if_found(fs::remove_file(&self.path))?;
         if_found(fs::remove_file(self.draft()))?;
+        if_found(fs::remove_dir_all(folder_of(&self.path)))?;
         self.sync_directory()
     }
 
@@ -79,7 +81,7 @@ impl StoreFile {
     }
 }
 
-fn directory(file: &Path) -> &Path {
+pub(crate) fn directory(file: &Path) -> &Path {
     file.parent().unwrap_or(file)
 }
 

@@ -1,6 +1,7 @@
 //! What a phone keeps of one account: named records in one encrypted file (ADR 150). All are read when it opens.
 
 mod cipher;
+mod copies;
 mod error;
 mod file;
 mod lock;
@@ -13,6 +14,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use cipher::Cipher;
+pub use copies::FileCopies;
 pub use error::StoreError;
 use file::{Batch, Rows, StoreFile};
 
@@ -56,7 +58,16 @@ impl Store {
         if batch.is_empty() { Ok(()) } else { self.file.commit(&batch) }
     }
 
-    /// Deletes this store's file.
+    /// The folder that holds the store.
+    pub fn folder(&self) -> &Path {
+        file::directory(&self.file.path)
+    }
+
+    pub fn copies(&self) -> FileCopies {
+        FileCopies::new(&self.file.path, self.cipher.clone())
+    }
+
+    /// Deletes this store's file, and its copies of files.
     pub fn delete(self) -> Result<(), StoreError> {
         self.file.delete()
     }

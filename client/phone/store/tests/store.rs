@@ -97,3 +97,24 @@ fn damage_is_reported_or_costs_no_record() {
     }
     assert!(reported > 50, "{reported}");
 }
+
+#[test]
+fn a_copy_of_a_file_is_sealed_and_any_part_of_it_can_be_read() {
+    let directory = tempfile::tempdir().unwrap();
+    let (store, _) = Store::open(&directory.path().join("chat"), &[1; 32], "alice").unwrap();
+    let copies = store.copies();
+    let bytes: Vec<u8> = b"a secret photo ".iter().copied().cycle().take(140_000).collect();
+    for size in [0, 65_536, 140_000] {
+        copies.add(&size.to_string(), &bytes[..size]).unwrap();
+        assert_eq!(copies.size(&size.to_string()).unwrap(), size as u64);
+    }
+    let mut part = vec![0; 70_000];
+    copies.read("140000", 65_000, &mut part).unwrap();
+    assert!(part == bytes[65_000..135_000]);
+    assert!(copies.read("140000", 70_001, &mut part).is_err());
+
+    let path = directory.path().join("chat.files/65536");
+    assert!(!String::from_utf8_lossy(&std::fs::read(&path).unwrap()).contains("secret"));
+    std::fs::rename(&path, path.with_file_name("other")).unwrap();
+    assert!(copies.read("other", 0, &mut [0]).is_err());
+}

@@ -89,7 +89,7 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
 
     /**
      * Ends the session and deletes the store, with unsent messages. Returns whether the service has confirmed
-     * it.
+     * it. If not, the next client in the same folder tells it.
      */
     suspend fun logout(): Boolean {
         val command = jsonOf("type" to "logout")
@@ -121,7 +121,7 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
     }
 
     /**
-     * Like `send`. The file must stay at its path until the message is sent.
+     * Like `send`. The store keeps a copy of the file. Without a store, the file must stay until it is sent.
      * @param more Other fields of the frame `send`.
      */
     suspend fun sendFile(

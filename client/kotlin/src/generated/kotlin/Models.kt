@@ -537,7 +537,7 @@ data class Limits(
     val followedThreads: Long = 0,
 )
 
-/** A file to send. It must not change until it is sent. Common photos and videos lose their metadata. */
+/** A file to send. Common photos and videos lose their metadata. */
 data class LocalFile(
     val path: String,
     val size: Long,

@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 use super::{Engine, Life};
 use crate::asks::{Ask, Asker, Reply};
 use crate::error::{ChatError, invalid_input, logged_out};
-use crate::files::FileSystem;
 use crate::input::{field, text, without_nulls};
 use crate::link::Loss;
 use crate::uploads::body_and_upload;
@@ -37,7 +36,8 @@ impl Engine {
                 self.ask(id, Reply::FileUrl { download: command["download"] == true }, self.download(&command)?)
             }
             "edit" if command["body"]["kind"] == "text" => self.edit_text(id, command)?,
-            _ => self.pass_to_views(id, for_views(command, &*self.shell.disk)?),
+            "send_file" => self.send_file(id, command)?,
+            _ => self.pass_to_views(id, command),
         }
         Ok(())
     }
@@ -60,6 +60,17 @@ impl Engine {
             Ok(command) => self.views.command(id, command, self.shell.wall_ms),
             Err(why) => self.settle(id, Err(invalid_input(why))),
         }
+    }
+
+    fn send_file(&mut self, id: u64, mut command: Value) -> Result<(), ChatError> {
+        // The command may yet fail, and leave its copy behind.
+        self.copies = None;
+        let (body, upload) = body_and_upload(&command["file"], &self.views.make_id(), &*self.shell.disk)?;
+        command["type"] = json!("send");
+        command["body"] = body;
+        command["upload"] = upload;
+        self.pass_to_views(id, command);
+        Ok(())
     }
 
     /// For a message with a file, the text is the new caption.
@@ -158,14 +169,4 @@ fn checked_request(mut frame: Value) -> Result<Value, ChatError> {
     }
     frame["id"] = Value::Null;
     Ok(without_nulls(frame))
-}
-
-fn for_views(mut command: Value, disk: &dyn FileSystem) -> Result<Value, ChatError> {
-    if command["type"] == "send_file" {
-        let (body, upload) = body_and_upload(&command["file"], disk)?;
-        command["type"] = json!("send");
-        command["body"] = body;
-        command["upload"] = upload;
-    }
-    Ok(command)
 }

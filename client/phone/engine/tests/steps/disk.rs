@@ -39,4 +39,21 @@ impl FileSystem for PhoneFiles {
         let file = files.get(path).ok_or(io::ErrorKind::NotFound)?.last().unwrap();
         io::Read::read_exact(&mut file.get(offset as usize..).unwrap_or_default(), bytes)
     }
+
+    fn logouts(&self) -> Vec<Vec<u8>> {
+        let files = self.0.lock().unwrap();
+        files
+            .iter()
+            .filter(|(path, _)| path.starts_with("logout/"))
+            .map(|(_, all)| all[all.len() - 1].clone())
+            .collect()
+    }
+
+    fn set_logout(&self, name: &str, note: Option<&[u8]>) -> io::Result<()> {
+        match note {
+            Some(note) => self.write(&format!("logout/{name}"), note),
+            None => self.remove(&format!("logout/{name}")),
+        }
+        Ok(())
+    }
 }

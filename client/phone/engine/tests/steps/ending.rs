@@ -1,8 +1,9 @@
 //! What the end of a login leaves on the device.
 
-use serde_json::json;
+use campanile_engine::FileSystem;
+use serde_json::{Value, json};
 
-use crate::phone::{Phone, START_MS, hello, refusal};
+use crate::phone::{OPTIONS, Phone, START_MS, hello, refusal};
 
 fn chatting() -> Phone {
     let mut phone = Phone::online([].into());
@@ -51,6 +52,7 @@ fn a_logout_deletes_at_once_and_says_whether_the_service_knows() {
         assert_eq!(phone.result(logout)["value"], is_reachable);
         phone.take("destroy_key");
         assert!(!phone.has("destroy_key") && !phone.has("send") && phone.records.is_empty());
+        assert_eq!(phone.files.logouts().is_empty(), is_reachable);
     }
 }
 
@@ -136,4 +138,61 @@ fn a_stale_token_is_named_and_not_presented_twice() {
     assert!(phone.stores("of bob") && !phone.has("describe_device"));
     phone.log_in(hello());
     assert_eq!(phone.view("connection")["status"], "online");
+}
+
+/// Alice logs out without a network, and the app is killed at once. Returns her last login too.
+fn handed_on() -> (Phone, Value) {
+    let mut phone = chatting();
+    phone.close(1006);
+    phone.command(json!({"type": "logout"}));
+    let login = phone.sent[0].1.clone();
+    (phone, login)
+}
+
+fn next_client(last: &Phone, options: &str) -> Phone {
+    let mut phone = Phone::start(options, [].into(), last.files.clone(), last.now_ms + 1);
+    phone.command(json!({"type": "connect", "login": {"type": "token"}}));
+    phone.dial();
+    phone
+}
+
+#[test]
+fn the_next_user_completes_a_logout_and_keeps_her_own_store() {
+    let (alice, login) = handed_on();
+    let mut cat = next_client(&alice, &OPTIONS.replace("alice", "cat"));
+    let again = cat.answer("login", hello());
+    assert_eq!([&again["auth"], &again["device"]["id"]], [&login["auth"], &login["device"]["id"]]);
+    cat.take("logout");
+    cat.close(4507);
+    assert!(cat.files.logouts().is_empty() && !cat.has("destroy_key") && cat.count("resume") == 0);
+    cat.dial();
+    assert_ne!(cat.take("login")["device"]["id"], login["device"]["id"]);
+}
+
+#[test]
+fn a_logout_whose_token_has_expired_waits_for_its_user() {
+    let (alice, login) = handed_on();
+    let mut cat = next_client(&alice, &OPTIONS.replace("alice", "cat"));
+    cat.answer("login", refusal("token_expired", false));
+    let mut cat = next_client(&cat, &OPTIONS.replace("alice", "cat"));
+    assert_ne!(cat.take("login")["device"]["id"], login["device"]["id"]);
+
+    let mut alice = next_client(&cat, OPTIONS);
+    let again = alice.answer("login", hello());
+    assert!(again["device"]["id"] == login["device"]["id"] && again["auth"] != login["auth"]);
+    alice.answer("logout", json!({"type": "done"}));
+    assert!(alice.files.logouts().is_empty());
+}
+
+#[test]
+fn a_logout_can_be_repeated_without_a_login_but_not_at_another_service() {
+    let (alice, login) = handed_on();
+    assert_ne!(next_client(&alice, &OPTIONS.replace("one.test", "other.test")).take("login")["auth"], login["auth"]);
+
+    let mut phone = Phone::start(OPTIONS, [].into(), alice.files.clone(), alice.now_ms + 1);
+    let logout = phone.command(json!({"type": "logout"}));
+    phone.dial();
+    phone.answer("login", hello());
+    phone.answer("logout", json!({"type": "done"}));
+    assert_eq!(phone.result(logout)["value"], true);
 }

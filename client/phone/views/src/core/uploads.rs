@@ -42,6 +42,12 @@ impl Upload {
 }
 
 impl Views {
+    /// The `upload` of each message that may still need its file.
+    pub fn upload_sources(&self) -> impl Iterator<Item = &Value> {
+        let unsent = self.outbox.pending.iter().filter(|pending| pending.seq.is_none());
+        unsent.filter_map(|pending| Some(&pending.unsent.upload.as_ref()?.source))
+    }
+
     pub(super) fn start_uploads(&mut self) {
         let waiting =
             self.outbox.pending.iter().filter(|pending| pending.seq.is_none() && pending.unsent.error.is_none());

@@ -64,7 +64,8 @@ extension Chat {
         let _: JSON? = try await run(.disconnect)
     }
 
-    /// Ends the session and deletes the store, with unsent messages. Returns whether the service has confirmed it.
+    /// Ends the session and deletes the store, with unsent messages. Returns whether the service has confirmed it. If
+    /// not, the next client in the same folder tells it.
     @MainActor @discardableResult
     public func logout() async throws -> Bool {
         try await run(.logout)
@@ -86,7 +87,7 @@ extension Chat {
         )
     }
 
-    /// Like `send`. The file must stay at its path until the message is sent.
+    /// Like `send`. The store keeps a copy of the file. Without a store, the file must stay until it is sent.
     /// - Parameter more: Other fields of the frame `send`.
     @MainActor @discardableResult
     public func sendFile(

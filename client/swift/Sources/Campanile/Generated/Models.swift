@@ -412,7 +412,8 @@ indirect enum Command: Codable, Sendable {
     case connect(login: Login? = nil)
     /// Ends the connection, as when the app goes to the background. Unsent messages stay.
     case disconnect
-    /// Ends the session and deletes the store, with unsent messages. Returns whether the service has confirmed it.
+    /// Ends the session and deletes the store, with unsent messages. Returns whether the service has confirmed it. If
+    /// not, the next client in the same folder tells it.
     case logout
     /// Returns the message's id once it is stored on the device.
     case send(
@@ -423,7 +424,7 @@ indirect enum Command: Codable, Sendable {
         mentions: Mentions? = nil,
         more: JSON? = nil
     )
-    /// Like `send`. The file must stay at its path until the message is sent.
+    /// Like `send`. The store keeps a copy of the file. Without a store, the file must stay until it is sent.
     case sendFile(
         conversation: String,
         file: LocalFile,
@@ -1600,7 +1601,7 @@ public struct Limits: Codable, Hashable, Sendable {
     }
 }
 
-/// A file to send. It must not change until it is sent. Common photos and videos lose their metadata.
+/// A file to send. Common photos and videos lose their metadata.
 public struct LocalFile: Codable, Hashable, Sendable {
     public var path: String
     public var size: Int

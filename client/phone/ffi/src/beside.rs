@@ -1,0 +1,67 @@
+//! What a client keeps beside its store: copies of the files to send, and the logouts that the service has not heard of.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use campanile_engine::{FileStamp, FileSystem};
+use campanile_store::{FileCopies, Store};
+
+use crate::disk::PhoneDisk;
+
+/// The paths of copies begin with this, and name no folder: iOS moves an app's folder at each update.
+const COPY: &str = "copy:";
+const LOGOUT: &str = "campanile-logout";
+
+pub(crate) struct StoreDisk {
+    copies: FileCopies,
+    /// The store's own, which those of other users may share.
+    folder: PathBuf,
+}
+
+impl StoreDisk {
+    pub(crate) fn new(store: &Store) -> Self {
+        Self { copies: store.copies(), folder: store.folder().to_owned() }
+    }
+}
+
+impl FileSystem for StoreDisk {
+    fn stamp(&self, path: &str) -> io::Result<FileStamp> {
+        match path.strip_prefix(COPY) {
+            Some(name) => Ok(FileStamp::new(self.copies.size(name)?, 0)),
+            None => PhoneDisk.stamp(path),
+        }
+    }
+
+    fn read(&self, path: &str, offset: u64, bytes: &mut [u8]) -> io::Result<()> {
+        match path.strip_prefix(COPY) {
+            Some(name) => self.copies.read(name, offset, bytes),
+            None => PhoneDisk.read(path, offset, bytes),
+        }
+    }
+
+    fn copy(&self, path: &str, name: &str) -> io::Result<String> {
+        self.copies.add(name, File::open(path)?)?;
+        Ok(format!("{COPY}{name}"))
+    }
+
+    fn retain_copies(&self, paths: &BTreeSet<String>) {
+        self.copies.retain(|name| paths.contains(&format!("{COPY}{name}")));
+    }
+
+    fn logouts(&self) -> Vec<Vec<u8>> {
+        let paths = fs::read_dir(&self.folder).into_iter().flatten().flatten().map(|entry| entry.path());
+        let paths = paths.filter(|path| path.extension().is_some_and(|extension| extension == LOGOUT));
+        paths.filter_map(|path| fs::read(path).ok()).collect()
+    }
+
+    fn set_logout(&self, name: &str, note: Option<&[u8]>) -> io::Result<()> {
+        let path = self.folder.join(Path::new(name).with_extension(LOGOUT));
+        let Some(note) = note else { return fs::remove_file(path) };
+        let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(path)?;
+        file.write_all(note)?;
+        file.sync_all()
+    }
+}
