@@ -4,7 +4,7 @@ library;
 export 'src/client.dart';
 export 'src/device.dart' show DeviceReporter;
 export 'src/json.dart' show ChatModel;
-export 'src/models.g.dart' hide readView;
+export 'src/models.g.dart' hide joinItems, readView;
 export 'src/push.dart';
 export 'src/session.dart' show TokenRefusedException;
 export 'src/store.dart';

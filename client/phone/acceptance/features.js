@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { becomes, conversation, equalsWeb, eventually, isOnline, openApp, say, WORD } from "./checks.js";
+import { assertUnreadable, becomes, conversation, equalsWeb, eventually, isOnline, openApp, say, WORD } from "./checks.js";
 
 const newest = (client, target = conversation) => client.getMessages(target).items.at(-1);
 
@@ -86,7 +86,16 @@ export async function sendFile({ phone, bob, service, size }) {
   const path = join(service.dir, "file to send");
   const name = `${WORD} ü.pdf`;
   writeFileSync(path, bytes);
-  await phone.do("send_file", { conversation, path, name, type: "application/pdf" });
+  service.network("down");
+  phone.do("send_file", { conversation, path, name, type: "application/pdf" }).catch(() => {});
+  await becomes(() => phone.texts("bob").at(-1), name);
+  // The picker takes its file back, and an update of the app moves the folder.
+  await phone.do("close");
+  rmSync(path);
+  renameSync(phone.options.directory, (phone.options.directory += " moved"));
+  assertUnreadable(phone);
+  service.network("up");
+  await openApp(phone);
   await becomes(() => [newest(bob).attachment?.name, newest(bob).attachment?.size], [name, bytes.length]);
   const { seq } = newest(bob);
   await becomes(() => phone.items("bob").at(-1).seq, seq);

@@ -1,6 +1,6 @@
 // Messages that the service removes must leave the phone's store, too.
 import assert from "node:assert/strict";
-import { becomes, conversation, eventually, isOnline, openApp, reopenOffline, say, WORD } from "./checks.js";
+import { becomes, conversation, eventually, filesOf, isOnline, openApp, reopenOffline, say, WORD } from "./checks.js";
 
 const shows = (phone, text) => JSON.stringify(phone.views).includes(text);
 
@@ -71,6 +71,22 @@ export async function logOut({ phone, service }) {
   await eventually(() => service.frames.some(({ type }) => type === "logout"), "the service receives the logout");
   await assertEmpty({ phone, service });
   await eventually(() => phone.items("bob").length, "the next login");
+}
+
+/** The next client tells the service, before its own login. */
+export async function logOutOffline({ phone, service }) {
+  const lastDevice = () => service.frames.findLast(({ type }) => type === "login").device.id;
+  const device = lastDevice();
+  service.network("down");
+  await phone.do("logout");
+  assert.equal(filesOf(phone.options.directory).length, 1);
+  service.frames.length = 0;
+  await assertEmpty({ phone, service });
+  await eventually(() => phone.items("bob").length, "the next login");
+  const [login, logout] = service.frames.filter(({ type }) => type.startsWith("log"));
+  assert.deepEqual([login.device.id, logout.type], [device, "logout"]);
+  assert.notEqual(lastDevice(), device);
+  assert.ok(!filesOf(phone.options.directory).some((path) => path.endsWith("logout")));
 }
 
 export async function eraseUser({ phone, service }) {

@@ -28,7 +28,7 @@ const STORY = {
   "messages are sent, edited, reacted to and recalled": features.changeMessages,
   "receipts, typing and presence are shown": features.readAndType,
   "a thread has its own messages and unread count": features.answerInThread,
-  "a file is uploaded and downloaded": features.sendFile,
+  "a file outlasts its original and a moved folder, and is downloaded": features.sendFile,
   "calls ring, carry signals and end": makeCalls,
   "equipment is reported only with consent": features.reportDevice,
   "a notification is decrypted without the store": features.decryptNotification,
@@ -43,6 +43,7 @@ const STORY = {
   "a refused message stays, as failed": faults.keepRefused,
   "no file has a readable word": ({ phone }) => assertUnreadable(phone),
   "logout empties the store": removal.logOut,
+  "a logout without a network is completed later": removal.logOutOffline,
   // Swift's WebSocket on Linux loses the close code that tells of an erasure.
   ...(!process.env.ACCEPTANCE_NO_CLOSE_CODES && { "the user's erasure empties the store": removal.eraseUser }),
   "nothing keeps a closed app running": async ({ phone }) => assert.equal(await phone.end(), 0),

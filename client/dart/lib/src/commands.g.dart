@@ -21,13 +21,17 @@ sealed class ChatCommands {
   Stream<Conversation> conversation(String conversation, {int? thread}) =>
       _session.watch({'type': 'conversation', 'conversation': conversation, 'thread': ?thread});
 
-  /// The messages of a conversation or a thread. Watching loads them.
+  /// The messages of a conversation or a thread. Watching loads them. Only
+  /// watches with the same arguments share their range.
   ///
   /// [at]: Begins around this seq.
   ///
   /// [atUnread]: Begins around the first unread message.
-  Stream<MessageList> messages(String conversation, {int? thread, int? at, bool atUnread = false}) =>
-      _session.watch({'type': 'messages', 'conversation': conversation, 'thread': ?thread, 'at': ?at, 'atUnread': atUnread});
+  ///
+  /// [range]: A name, with which `load_earlier` and the like reach only this
+  /// watch.
+  Stream<MessageList> messages(String conversation, {int? thread, int? at, bool atUnread = false, String? range}) =>
+      _session.watch({'type': 'messages', 'conversation': conversation, 'thread': ?thread, 'at': ?at, 'atUnread': atUnread, 'range': ?range});
 
   /// The totals.
   late final Stream<Unread> unread =
@@ -143,20 +147,28 @@ sealed class ChatCommands {
       _session.run({'type': 'mark', 'conversation': conversation, 'pinned': ?pinned, 'mutedUntil': ?mutedUntil, 'unread': ?unread});
 
   /// Adds a page before the watched messages.
-  Future<void> loadEarlier(String conversation, {int? thread}) =>
-      _session.run({'type': 'load_earlier', 'conversation': conversation, 'thread': ?thread});
+  ///
+  /// [range]: The name that the watch was given.
+  Future<void> loadEarlier(String conversation, {int? thread, String? range}) =>
+      _session.run({'type': 'load_earlier', 'conversation': conversation, 'thread': ?thread, 'range': ?range});
 
   /// Adds a page after the watched messages.
-  Future<void> loadLater(String conversation, {int? thread}) =>
-      _session.run({'type': 'load_later', 'conversation': conversation, 'thread': ?thread});
+  ///
+  /// [range]: The name that the watch was given.
+  Future<void> loadLater(String conversation, {int? thread, String? range}) =>
+      _session.run({'type': 'load_later', 'conversation': conversation, 'thread': ?thread, 'range': ?range});
 
   /// Moves the watched messages to a seq.
-  Future<void> loadAround(String conversation, int seq, {int? thread}) =>
-      _session.run({'type': 'load_around', 'conversation': conversation, 'seq': seq, 'thread': ?thread});
+  ///
+  /// [range]: The name that the watch was given.
+  Future<void> loadAround(String conversation, int seq, {int? thread, String? range}) =>
+      _session.run({'type': 'load_around', 'conversation': conversation, 'seq': seq, 'thread': ?thread, 'range': ?range});
 
   /// Moves the watched messages to the newest ones.
-  Future<void> loadLatest(String conversation, {int? thread}) =>
-      _session.run({'type': 'load_latest', 'conversation': conversation, 'thread': ?thread});
+  ///
+  /// [range]: The name that the watch was given.
+  Future<void> loadLatest(String conversation, {int? thread, String? range}) =>
+      _session.run({'type': 'load_latest', 'conversation': conversation, 'thread': ?thread, 'range': ?range});
 
   /// Returns one message, such as a quoted one, or nothing if it is gone.
   Future<Message?> loadMessage(String conversation, int seq, {int? thread}) =>

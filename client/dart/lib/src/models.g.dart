@@ -3041,3 +3041,10 @@ Object? readView(String? type, Object? json) => switch (type) {
   'pending_changes' => readList(json, (item) => PendingChange.fromJson(item)),
   _ => null,
 };
+
+Object? joinItems(Object? news, Object? last, List<T> Function<T>(List<T>, List<T>) join) => switch ((news, last)) {
+  (final ConversationList news, final ConversationList last) => ConversationList(items: join(news.items, last.items), hasMore: news.hasMore, loading: news.loading, stored: news.stored),
+  (final MessageList news, final MessageList last) => MessageList(items: join(news.items, last.items), hasEarlier: news.hasEarlier, hasLater: news.hasLater, loading: news.loading, stored: news.stored),
+  (final ThreadList news, final ThreadList last) => ThreadList(items: join(news.items, last.items), hasMore: news.hasMore, loading: news.loading, unread: news.unread),
+  _ => news,
+};

@@ -70,7 +70,7 @@ final class Session {
     if (_refusal != null) return watch.end(_refusal);
     final id = ++_lastId;
     _watches[id] = watch;
-    _queue({'type': 'watch', 'id': id, 'view': view});
+    _queue({'type': 'watch', 'id': id, 'view': view, 'differences': true});
     listener.onCancel = () {
       if (_watches.remove(id) != null) _queue({'type': 'unwatch', 'id': id});
     };
@@ -142,7 +142,7 @@ final class Session {
       case {'type': 'result', 'id': final int id}:
         _results.remove(id)?.complete(effect['value']);
       case {'type': 'view', 'id': final int id}:
-        _watches[id]?.add(effect['value']);
+        _watches[id]?.add(effect['value'], effect['kept'] as List<Object?>?);
       case {'type': 'event', 'event': final Json event}:
         if (events.hasListener) events.add(ChatEvent.fromJson(event));
       case {

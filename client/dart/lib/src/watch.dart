@@ -1,5 +1,8 @@
 import 'dart:async';
 
+import 'json.dart';
+import 'models.g.dart';
+
 /// One listener of a view. Each value is whole, so a listener that has paused
 /// gets only the newest one.
 final class Watch<T> {
@@ -10,9 +13,22 @@ final class Watch<T> {
   final String type;
   final MultiStreamController<T> _listener;
   (T,)? _newest;
+  Object? _last;
 
-  void add(T value) {
-    _newest = (value,);
+  /// [kept] names the items of the last value that [news] leaves out.
+  void add(Object? news, List<Object?>? kept) {
+    List<Item> join<Item>(List<Item> changed, List<Item> last) {
+      final items = [...changed];
+      for (final run in kept!.cast<Json>()) {
+        final from = run['from'] as int;
+        final count = run['count'] as int;
+        items.insertAll(run['at'] as int, last.getRange(from, from + count));
+      }
+      return List.unmodifiable(items);
+    }
+
+    _last = kept == null ? news : joinItems(news, _last, join);
+    _newest = (_last as T,);
     if (!_listener.isPaused) _flush();
   }
 

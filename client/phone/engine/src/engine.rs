@@ -183,9 +183,12 @@ impl Engine {
                     self.settle(id, Err(error));
                 }
             }
-            Input::Watch { id, view } => {
+            Input::Watch { id, view, differences } => {
+                let gets_differences = differences == Some(true);
                 let view = with_target(view, &link.options.user);
-                if let Err(error) = view.and_then(|view| self.watches.add(id, &view, &mut self.views, shell)) {
+                if let Err(error) =
+                    view.and_then(|view| self.watches.add(id, view, gets_differences, &mut self.views, shell))
+                {
                     self.results.push(json!({"type": "result", "id": id, "error": error}));
                 }
             }

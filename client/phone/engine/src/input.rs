@@ -20,7 +20,7 @@ pub(crate) struct StepInput {
 #[serde(tag = "type", rename_all = "snake_case", rename_all_fields = "camelCase")]
 pub(crate) enum Input {
     Command { id: u64, command: Map<String, Value> },
-    Watch { id: u64, view: Map<String, Value> },
+    Watch { id: u64, view: Map<String, Value>, differences: Option<bool> },
     Unwatch { id: u64 },
     SocketOpened { socket: u64 },
     SocketText { socket: u64, text: String },

@@ -7,6 +7,7 @@
 mod asks;
 mod calls;
 mod device;
+mod differences;
 mod engine;
 mod error;
 mod files;

@@ -1,12 +1,13 @@
-//! What the app shows. Each watch gets its whole value at once, and again whenever that differs.
+//! What the app shows. Each watch gets its whole value at once, and after each change that value or its differences.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use campanile_views::{ViewKey, Views};
 use protocol::ids::UserId;
 use serde_json::{Value, json};
 
 use crate::calls::DeviceCalls;
+use crate::differences;
 use crate::error::{ChatError, invalid_input};
 use crate::input::{field, text, without_nulls};
 use crate::shell::Shell;
@@ -22,8 +23,21 @@ enum WatchKey {
     View(ViewKey),
 }
 
+/// The loaded messages of a watch. Watches that are asked for in the same words share them, as the listeners of one
+/// stream expect.
+#[derive(PartialEq)]
+struct Range {
+    place: String,
+    /// The app's.
+    name: Option<String>,
+    at: Option<u64>,
+    at_unread: bool,
+}
+
 struct Watch {
     key: WatchKey,
+    range: Option<Range>,
+    gets_differences: bool,
     /// The command for the views when the watch ends.
     ending: Option<Value>,
     reported: Option<Value>,
@@ -33,12 +47,35 @@ struct Watch {
 pub(crate) struct Watches(BTreeMap<u64, Watch>);
 
 impl Watches {
-    pub(crate) fn add(&mut self, id: u64, view: &Value, views: &mut Views, shell: &Shell) -> Result<(), ChatError> {
+    pub(crate) fn add(
+        &mut self,
+        id: u64,
+        mut view: Value,
+        gets_differences: bool,
+        views: &mut Views,
+        shell: &Shell,
+    ) -> Result<(), ChatError> {
         self.remove(id, views, shell);
         if self.0.len() >= WATCHES {
             return Err(invalid_input(format!("{WATCHES} views are watched already")));
         }
-        let key = key_of(view, views)?;
+        let mut key = key_of(&view, views)?;
+        let mut range = None;
+        if let WatchKey::View(ViewKey::Messages(place)) = &mut key {
+            let range = range.insert(Range {
+                place: place.clone(),
+                name: field(&view, "range")?,
+                at: field(&view, "at")?,
+                at_unread: view["atUnread"] == true,
+            });
+            let shared = self.ranges().find(|(other, _)| *other == range).map(|(_, id)| id.to_owned());
+            // A range that is being watched stays where it is.
+            if shared.is_some() {
+                view = json!({});
+            }
+            *place = shared.unwrap_or_else(|| self.free_range(place));
+            view["target"] = json!(place);
+        }
         let (beginning, ending) = match key {
             WatchKey::View(ViewKey::Messages(_)) => (Some("open"), Some("close")),
             WatchKey::View(ViewKey::Presence(_)) => (Some("watch_presence"), Some("unwatch_presence")),
@@ -48,14 +85,48 @@ impl Watches {
         let command = |kind: &str| {
             let mut command = view.clone();
             command["type"] = json!(kind);
-            command["users"] = json!([text(view, "user").trim()]);
+            command["users"] = json!([text(&view, "user").trim()]);
             command
         };
         if let Some(kind) = beginning {
             views.command(UNHEARD, serde_json::from_value(command(kind)).map_err(invalid_input)?, shell.wall_ms);
         }
-        self.0.insert(id, Watch { key, ending: ending.map(command), reported: None });
+        self.0.insert(id, Watch { key, range, gets_differences, ending: ending.map(command), reported: None });
         Ok(())
+    }
+
+    /// With the ids by which the views know them. The newest is first.
+    fn ranges(&self) -> impl Iterator<Item = (&Range, &str)> {
+        self.0.values().rev().filter_map(|watch| match (&watch.range, &watch.key) {
+            (Some(range), WatchKey::View(ViewKey::Messages(id))) => Some((range, id.as_str())),
+            _ => None,
+        })
+    }
+
+    fn free_range(&self, place: &str) -> String {
+        let taken: BTreeSet<&str> = self.ranges().map(|(_, id)| id).collect();
+        let mut ids = (0..).map(|number| Views::range_id(place, number));
+        ids.find(|id| !taken.contains(id.as_str())).expect("the numbers do not end")
+    }
+
+    /// Leads a command to the newest range of its place, which is the screen on top, or to the one that it names.
+    /// Returns false if no watch has that name.
+    pub(crate) fn aim(&self, command: &mut Value, views: &mut Views, shell: &Shell) -> bool {
+        let Ok(place) = field(command, "target").map(|target| views.place_id(&target)) else { return true };
+        let name = command["range"].as_str();
+        let is_meant = |range: &Range| range.place == place && (name.is_none() || range.name.as_deref() == name);
+        let mut meant = self.ranges().filter(|(range, _)| is_meant(range));
+        let Some((_, newest)) = meant.next() else { return name.is_none() };
+        // Without a name, any screen may have asked for the page, and one more page moves none of them.
+        if matches!(text(command, "type"), "load_earlier" | "load_later") {
+            let others = meant.filter(|(range, id)| range.name.as_deref() == name && *id != newest);
+            for (_, id) in others {
+                let same = serde_json::from_value(json!({"type": command["type"], "target": id}));
+                views.command(UNHEARD, same.expect("it needs only a target"), shell.wall_ms);
+            }
+        }
+        command["target"] = json!(newest);
+        true
     }
 
     pub(crate) fn remove(&mut self, id: u64, views: &mut Views, shell: &Shell) {
@@ -82,7 +153,13 @@ impl Watches {
                 WatchKey::View(_) => continue,
             };
             if watch.reported.as_ref() != Some(&value) {
-                shell.effects.push(without_nulls(json!({"type": "view", "id": id, "value": value})));
+                let (news, kept) = match watch.reported.as_ref().filter(|_| watch.gets_differences) {
+                    Some(old) => differences::between(old, &value),
+                    None => (value.clone(), Vec::new()),
+                };
+                let mut effect = json!({"type": "view", "id": id, "kept": (!kept.is_empty()).then_some(kept)});
+                effect["value"] = news;
+                shell.effects.push(without_nulls(effect));
                 watch.reported = Some(value);
             }
         }

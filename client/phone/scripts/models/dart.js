@@ -138,9 +138,18 @@ function printView(view) {
   return [memberDoc(view), `  ${head}`, `      _session.watch(${request(view)});`];
 }
 
+/** The case of `joinItems` for a list. */
+function printJoin({ name, fields }) {
+  const value = (field) => (field === "items" ? "join(news.items, last.items)" : `news.${field}`);
+  const values = fields.map((field) => `${camel(field.name)}: ${value(camel(field.name))}`);
+  return `  (final ${name} news, final ${name} last) => ${name}(${values.join(", ")}),`;
+}
+
 export function print(models) {
   const [commands, views] = ["Command", "View"].map((name) => models.find((model) => model.name === name).variants);
   const elsewhere = ["Command", "View", ...models.flatMap((model) => model.variants ?? []).map(({ record }) => record)];
+  const results = models.filter(({ name }) => views.some((view) => view.result.name === name));
+  const lists = results.filter(({ fields }) => fields?.some(({ name }) => name === "items"));
   const printers = { record: (model) => printClass(model.name, model), enum: printEnum, union: printUnion };
   return {
     "dart/lib/src/models.g.dart": lines(
@@ -150,6 +159,9 @@ export function print(models) {
       "Object? readView(String? type, Object? json) => switch (type) {",
       views.map((view) => `  '${view.name}' => ${read(view.result, "json")},`),
       "  _ => null,\n};\n",
+      "Object? joinItems(Object? news, Object? last, List<T> Function<T>(List<T>, List<T>) join) => switch ((news, last)) {",
+      lists.map(printJoin),
+      "  _ => news,\n};\n",
     ),
     "dart/lib/src/commands.g.dart": lines(
       HEADER,

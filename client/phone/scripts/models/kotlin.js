@@ -6,7 +6,7 @@ const RECEIVED = ["ShellEffect", "NotificationKeys", "PushContent"];
 export const roots = ["Command", "View", ...RECEIVED];
 export const rename = { BodyButtonsButtonsItem: "MessageButton" };
 
-const INTERNAL = ["ShellEffect"];
+const INTERNAL = ["ShellEffect", "KeptItems"];
 // The `toString` of a data class would put their secrets into logs.
 const SECRET = ["IceServer", "Login", "NotificationKeys", "PushKeys"];
 const KEYWORDS = /^(as|class|do|else|for|fun|if|in|interface|is|object|package|return|this|try|val|var|when|while)$/;

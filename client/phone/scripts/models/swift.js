@@ -5,7 +5,7 @@ export const roots = ["OpenOptions", "Input", "ShellEffect", "Call"];
 // SwiftUI has these names.
 export const rename = { Body: "MessageBody", View: "ViewKey", Visibility: "HistoryVisibility" };
 
-const INTERNAL = [...roots, "Command", "ViewKey", "StoreOptions", "DecryptedPush"];
+const INTERNAL = [...roots, "Command", "ViewKey", "StoreOptions", "DecryptedPush", "KeptItems"];
 const KEYWORDS = ["private", "public", "protocol", "default", "in", "for", "internal", "operator", "repeat"];
 const TYPES = { string: "String", integer: "Int", number: "Double", boolean: "Bool", json: "JSON" };
 /** A method's name says what these parameters are, so they come first and have no label. */

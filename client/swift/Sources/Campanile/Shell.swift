@@ -12,6 +12,7 @@ final class Shell: @unchecked Sendable {
     private let timer: any DispatchSourceTimer
     private var inputs: [String] = []
     private var receivers: [Int: Receiver] = [:]
+    private var lastLists: [Int: any ItemList] = [:]
     private var socket: (id: Int, connection: WebSocket)?
     private var requests: [Int: Task<Void, Never>] = [:]
     private var ending: (any Error)?
@@ -70,7 +71,7 @@ final class Shell: @unchecked Sendable {
         do {
             switch receiver.source {
             case .command(let command): try enqueue(.command(id: id, command: command))
-            case .view(let view): try enqueue(.watch(id: id, view: view))
+            case .view(let view): try enqueue(.watch(id: id, view: view, differences: true))
             case .events: break
             }
         } catch {
@@ -79,6 +80,7 @@ final class Shell: @unchecked Sendable {
     }
 
     private func remove(_ id: Int) {
+        lastLists[id] = nil
         if case .view = receivers.removeValue(forKey: id)?.source { post(.unwatch(id: id)) }
     }
 
@@ -116,11 +118,19 @@ final class Shell: @unchecked Sendable {
 
     private func deliver(_ effect: Step.Effect) {
         switch effect {
-        case .answer(let id, .success(let value)): receivers[id]?.yield(value)
-        case .answer(let id, .failure(let error)): receivers[id]?.finish(error)
+        case .answer(let id, .success(let value), let kept): receivers[id]?.yield(whole(value, kept: kept, id: id))
+        case .answer(let id, .failure(let error), _): receivers[id]?.finish(error)
         case .action(let action): perform(action)
         case .ignored: break
         }
+    }
+
+    /// This comes before a slow loop skips values, since each difference builds on the one before.
+    private func whole(_ value: any Sendable, kept: [KeptItems], id: Int) -> any Sendable {
+        guard let changed = value as? any ItemList else { return value }
+        let list = changed.inserting(kept, of: lastLists[id])
+        lastLists[id] = list
+        return list
     }
 
     private func perform(_ effect: ShellEffect) {
@@ -169,5 +179,6 @@ final class Shell: @unchecked Sendable {
         guard let ending else { return }
         for receiver in receivers.values { receiver.end(because: ending) }
         receivers = [:]
+        lastLists = [:]
     }
 }

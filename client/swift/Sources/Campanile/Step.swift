@@ -7,7 +7,7 @@ struct Step: Decodable {
     let wakeAt: Int?
 
     enum Effect: Decodable {
-        case answer(id: Int, Result<any Sendable, any Error>)
+        case answer(id: Int, Result<any Sendable, any Error>, kept: [KeptItems])
         case action(ShellEffect)
         case ignored
 
@@ -17,7 +17,9 @@ struct Step: Decodable {
             case "result", "view":
                 let id: Int = try values.required("id")
                 let type = (decoder.userInfo[Step.typesKey] as? Types)?[id]
-                self = type.map { type in .answer(id: id, Result { try Self.read(type, from: values) }) } ?? .ignored
+                let kept: [KeptItems] = try values.optional("kept") ?? []
+                let result = type.map { type in Result { try Self.read(type, from: values) } }
+                self = result.map { .answer(id: id, $0, kept: kept) } ?? .ignored
             default:
                 self = try .action(ShellEffect(from: decoder))
             }
@@ -34,5 +36,24 @@ struct Step: Decodable {
 
     var destroysKey: Bool {
         effects.contains { if case .action(.destroyKey) = $0 { true } else { false } }
+    }
+}
+
+/// A view that arrives without the items that its last value has already.
+protocol ItemList: Sendable {
+    associatedtype Item
+    var items: [Item] { get set }
+}
+
+extension ConversationList: ItemList {}
+extension MessageList: ItemList {}
+extension ThreadList: ItemList {}
+
+extension ItemList {
+    func inserting(_ kept: [KeptItems], of last: (any ItemList)?) -> any ItemList {
+        guard let last = last as? Self else { return self }
+        var whole = self
+        for run in kept { whole.items.insert(contentsOf: last.items[run.from..<run.from + run.count], at: run.at) }
+        return whole
     }
 }

@@ -24,15 +24,18 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
     }
 
     /**
-     * The messages of a conversation or a thread. Watching loads them.
+     * The messages of a conversation or a thread. Watching loads them. Only watches with the same arguments
+     * share their range.
      * @param at Begins around this seq.
      * @param atUnread Begins around the first unread message.
+     * @param range A name, with which `load_earlier` and the like reach only this watch.
      */
     fun messages(
         conversation: String,
         thread: Long? = null,
         at: Long? = null,
         atUnread: Boolean = false,
+        range: String? = null,
     ): Flow<MessageList> {
         val view = jsonOf(
             "type" to "messages",
@@ -40,6 +43,7 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
             "thread" to thread,
             "at" to at,
             "atUnread" to atUnread,
+            "range" to range,
         )
         return engine.watch(view) { it.toMessageList() }
     }
@@ -285,43 +289,76 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
         engine.execute(command)
     }
 
-    /** Adds a page before the watched messages. */
-    suspend fun loadEarlier(conversation: String, thread: Long? = null) {
+    /**
+     * Adds a page before the watched messages.
+     * @param range The name that the watch was given.
+     */
+    suspend fun loadEarlier(
+        conversation: String,
+        thread: Long? = null,
+        range: String? = null,
+    ) {
         val command = jsonOf(
             "type" to "load_earlier",
             "conversation" to conversation,
             "thread" to thread,
+            "range" to range,
         )
         engine.execute(command)
     }
 
-    /** Adds a page after the watched messages. */
-    suspend fun loadLater(conversation: String, thread: Long? = null) {
+    /**
+     * Adds a page after the watched messages.
+     * @param range The name that the watch was given.
+     */
+    suspend fun loadLater(
+        conversation: String,
+        thread: Long? = null,
+        range: String? = null,
+    ) {
         val command = jsonOf(
             "type" to "load_later",
             "conversation" to conversation,
             "thread" to thread,
+            "range" to range,
         )
         engine.execute(command)
     }
 
-    /** Moves the watched messages to a seq. */
-    suspend fun loadAround(conversation: String, seq: Long, thread: Long? = null) {
+    /**
+     * Moves the watched messages to a seq.
+     * @param range The name that the watch was given.
+     */
+    suspend fun loadAround(
+        conversation: String,
+        seq: Long,
+        thread: Long? = null,
+        range: String? = null,
+    ) {
         val command = jsonOf(
             "type" to "load_around",
             "conversation" to conversation,
             "seq" to seq,
             "thread" to thread,
+            "range" to range,
         )
         engine.execute(command)
     }
 
-    /** Moves the watched messages to the newest ones. */
-    suspend fun loadLatest(conversation: String, thread: Long? = null) {
+    /**
+     * Moves the watched messages to the newest ones.
+     * @param range The name that the watch was given.
+     */
+    suspend fun loadLatest(
+        conversation: String,
+        thread: Long? = null,
+        range: String? = null,
+    ) {
         val command = jsonOf(
             "type" to "load_latest",
             "conversation" to conversation,
             "thread" to thread,
+            "range" to range,
         )
         engine.execute(command)
     }

@@ -260,6 +260,12 @@ internal fun JsonElement.toIceServer(): IceServer = IceServer(
 internal fun JsonElement.toJoinMode(): JoinMode =
     JoinMode.entries.find { it.word == asString } ?: JoinMode.UNRECOGNIZED
 
+internal fun JsonElement.toKeptItems(): KeptItems = KeptItems(
+    at("at").toLong(),
+    at("from").toLong(),
+    at("count").toLong(),
+)
+
 internal fun JsonElement.toLimits(): Limits = Limits(
     at("frame_bytes").toLong(),
     at("text_bytes").toLong(),
@@ -439,7 +445,11 @@ internal fun JsonElement.toShellEffect(): ShellEffect = when (at("type").variant
         at("value").orNull(),
         at("error").orNull()?.toChatError(),
     )
-    "view" -> ShellEffect.View(at("id").toLong(), at("value").orNull())
+    "view" -> ShellEffect.View(
+        at("id").toLong(),
+        at("value").orNull(),
+        at("kept").orNull()?.toList { it.toKeptItems() },
+    )
     "event" -> ShellEffect.Event(at("event").toChatEvent())
     "open_socket" -> ShellEffect.OpenSocket(
         at("socket").toLong(),

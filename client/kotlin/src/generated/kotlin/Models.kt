@@ -518,6 +518,13 @@ enum class JoinMode(internal val word: String) {
     UNRECOGNIZED("unrecognized"),
 }
 
+/** `count` items of a watch's last value, from the index `from` on, stand at the index `at` of the new one. */
+internal class KeptItems(
+    val at: Long,
+    val from: Long,
+    val count: Long,
+)
+
 /** The limits for clients. */
 data class Limits(
     val frameBytes: Long,
@@ -903,12 +910,14 @@ internal sealed interface ShellEffect {
     ) : ShellEffect
 
     /**
-     * The whole new value of a `watch`, of the type in the view's `x-result`. It is missing while a profile or
-     * a presence is unknown.
+     * The new value of a `watch`, of the type in the view's `x-result`. It is missing while a profile or a
+     * presence is unknown.
      */
     class View(
         val id: Long,
         val value: JsonElement? = null,
+        /** What is left out of the value's `items`. Insert these in their order. */
+        val kept: List<KeptItems>? = null,
     ) : ShellEffect
 
     /** For the app's stream of events. */

@@ -1,5 +1,6 @@
 package campanile
 
+import com.google.gson.JsonArray
 import com.google.gson.JsonElement
 import com.google.gson.JsonNull
 import com.google.gson.JsonObject
@@ -37,6 +38,9 @@ internal class Engine(private val options: ChatOptions) {
     private val inputs = Channel<JsonObject?>(INPUTS_PER_STEP)
     private val lastId = AtomicLong(CONNECTION_WATCH)
     private val replies = ConcurrentHashMap<Long, Channel<JsonElement>>()
+
+    /** The last items of each watched list. */
+    private val shownItems = HashMap<Long, List<JsonElement>>()
     private val http = Http(options.httpClient)
     private val sockets = Sockets(scope, http) { post(it) }
     private var timer: Job? = null
@@ -64,7 +68,8 @@ internal class Engine(private val options: ChatOptions) {
     fun <T> watch(view: JsonObject, read: (JsonElement) -> T): Flow<T> = flow {
         val id = lastId.incrementAndGet()
         try {
-            for (value in ask(id, jsonOf("type" to "watch", "id" to id, "view" to view))) emit(read(value))
+            val input = jsonOf("type" to "watch", "id" to id, "view" to view, "differences" to true)
+            for (value in ask(id, input)) emit(read(value))
         } finally {
             replies.remove(id)
             withContext(NonCancellable) { post(jsonOf("type" to "unwatch", "id" to id)) }
@@ -129,6 +134,7 @@ internal class Engine(private val options: ChatOptions) {
         // The key is gone before `logout` returns, since the app may then make the next one.
         val keyFailure = if (ShellEffect.DestroyKey in effects) destroyKey() else null
         for (effect in effects) perform(effect)
+        shownItems.keys.retainAll(replies.keys)
         if (keyFailure != null) throw ChatException("key_not_destroyed", keyFailure.toString(), keyFailure)
         timer?.cancel()
         val wakeAt = output.at("wakeAt").orNull()?.toLong() ?: return
@@ -150,7 +156,7 @@ internal class Engine(private val options: ChatOptions) {
     private fun perform(effect: ShellEffect) {
         when (effect) {
             is ShellEffect.Result -> reply(effect.id, effect.value, effect.error)
-            is ShellEffect.View -> reply(effect.id, effect.value, null)
+            is ShellEffect.View -> reply(effect.id, whole(effect), null)
             is ShellEffect.Event -> events.tryEmit(effect.event)
             is ShellEffect.OpenSocket -> sockets.open(effect)
             is ShellEffect.SendText -> sockets.send(effect.socket, effect.text)
@@ -161,6 +167,20 @@ internal class Engine(private val options: ChatOptions) {
             is ShellEffect.DescribeDevice -> scope.launch { post(device(effect.fields)) }
             is ShellEffect.DestroyKey, is ShellEffect.Unrecognized -> Unit
         }
+    }
+
+    /** This comes before a slow collector skips values, since each difference builds on the one before. */
+    private fun whole(view: ShellEffect.View): JsonElement? {
+        val changed = view.value?.at("items") as? JsonArray ?: return view.value
+        // The library may not have heard yet that the watch has ended.
+        if (!replies.containsKey(view.id)) return null
+        val items = changed.toMutableList()
+        for (run in view.kept.orEmpty()) {
+            val from = run.from.toInt()
+            items.addAll(run.at.toInt(), shownItems.getValue(view.id).subList(from, from + run.count.toInt()))
+        }
+        shownItems[view.id] = items
+        return view.value.asJsonObject.apply { add("items", jsonValue(items)) }
     }
 
     private fun reply(id: Long, value: JsonElement?, error: ChatError?) {

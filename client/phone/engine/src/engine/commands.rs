@@ -55,7 +55,12 @@ impl Engine {
         Ok(())
     }
 
-    fn pass_to_views(&mut self, id: u64, command: Value) {
+    fn pass_to_views(&mut self, id: u64, mut command: Value) {
+        let is_about_range =
+            matches!(text(&command, "type"), "send" | "mark_read") || text(&command, "type").starts_with("load_");
+        if is_about_range && !self.watches.aim(&mut command, &mut self.views, &self.shell) {
+            return self.settle(id, Ok(Value::Null));
+        }
         match serde_json::from_value(command) {
             Ok(command) => self.views.command(id, command, self.shell.wall_ms),
             Err(why) => self.settle(id, Err(invalid_input(why))),

@@ -13,3 +13,4 @@ mod phone;
 mod queue;
 mod requests;
 mod table;
+mod watches;

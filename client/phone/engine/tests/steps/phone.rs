@@ -22,9 +22,11 @@ pub(crate) struct Phone {
     /// The last `open_socket`.
     pub(crate) socket: Value,
     /// Frames are among them, each under its own type.
-    effects: Vec<Value>,
+    pub(crate) effects: Vec<Value>,
     /// All frames, with the times at which they left.
     pub(crate) sent: Vec<(u64, Value)>,
+    /// Of all inputs and outputs.
+    pub(crate) moved_bytes: usize,
     last_id: u64,
 }
 
@@ -67,6 +69,7 @@ impl Phone {
             socket: Value::Null,
             effects: Vec::new(),
             sent: Vec::new(),
+            moved_bytes: 0,
             last_id: 0,
         }
     }
@@ -88,6 +91,7 @@ impl Phone {
         }
         let stored = if fails { Err(ChatError::new("disk_full", 0, "full")) } else { Ok(()) };
         let output: Value = serde_json::from_str(&self.engine.finish(stored)).unwrap();
+        self.moved_bytes += json!(inputs).to_string().len() + output.to_string().len();
         self.wake_ms = output["wakeAt"].as_u64();
         for effect in output["effects"].as_array().unwrap() {
             let frame: Option<Value> = effect["text"].as_str().map(|text| text.parse().unwrap());

@@ -70,12 +70,12 @@ impl StoredPage {
 
 impl Views {
     /// The page that stands in for a timeline that has nothing yet.
-    pub(super) fn stand_in<'a>(&self, place: &'a Place) -> Option<&'a StoredPage> {
+    pub(super) fn stand_in<'a>(&'a self, place: &'a Place) -> Option<&'a StoredPage> {
         let is_empty = place.timeline.as_ref().is_none_or(|timeline| {
             // A window on its way to older messages does not show the newest ones first.
             timeline.window.is_fresh && (!self.online || timeline.window.last.is_none())
         });
-        place.page.as_ref().filter(|_| is_empty)
+        place.origin.map_or(place, |origin| &self.places[origin]).page.as_ref().filter(|_| is_empty)
     }
 
     /// How far the user can have read. What the copy lacks was not seen, and stays unread.

@@ -1,5 +1,5 @@
 //! A place is a conversation or a thread. A thread has its own counts and timeline, and shares the events, the seqs and
-//! the outbox of its conversation.
+//! the outbox of its conversation. A further range of either is a place too, with nothing but a timeline.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -42,6 +42,8 @@ pub(super) struct Place {
     pub(super) id: String,
     /// Its conversation, which may be itself.
     pub(super) parent: Slot,
+    /// The place of which it is a further range.
+    pub(super) origin: Option<Slot>,
     pub(super) row: Row,
     pub(super) timeline: Option<Timeline>,
     /// The newest event that is known to exist.
@@ -59,6 +61,7 @@ pub(super) struct Place {
     pub(super) held: Option<u64>,
     /// Events that `resume` repeats show all changes up to this one.
     pub(super) as_of: u64,
+    /// Its threads and all further ranges: they follow its events.
     pub(super) threads: Vec<Slot>,
     pub(super) page: Option<StoredPage>,
 
@@ -108,6 +111,25 @@ impl Views {
         }
     }
 
+    /// The id of one of a place's ranges, each of which has its own loaded messages. Range 0 is the place itself.
+    pub fn range_id(place: &str, number: usize) -> String {
+        if number == 0 { place.to_owned() } else { format!("r:{number}:{place}") }
+    }
+
+    fn add_range(&mut self, id: &str, origin: Slot) -> Slot {
+        let slot = self.places.len();
+        let Place { parent, thread, .. } = self.places[origin];
+        self.places.push(Place { id: id.to_owned(), parent, thread, origin: Some(origin), ..Place::default() });
+        self.slots.insert(id.to_owned(), slot);
+        self.places[parent].threads.push(slot);
+        slot
+    }
+
+    /// The place that has the row of a range.
+    pub(super) fn origin(&self, slot: Slot) -> Slot {
+        self.places[slot].origin.unwrap_or(slot)
+    }
+
     /// A place of which the service has told nothing yet.
     fn blank(&self, id: &str) -> Place {
         let users = id.strip_prefix("p:").and_then(|users| users.split_once(':'));
@@ -123,6 +145,10 @@ impl Views {
     pub(super) fn slot(&mut self, id: &str) -> Slot {
         if let Some(slot) = self.slots.get(id) {
             return *slot;
+        }
+        if let Some((_, place)) = id.strip_prefix("r:").and_then(|rest| rest.split_once(':')) {
+            let origin = self.slot(place);
+            return self.add_range(id, origin);
         }
         let (conversation, thread) = split_id(id);
         let parent = thread.map(|_| self.slot(conversation));
@@ -152,7 +178,7 @@ impl Views {
     }
 
     pub(super) fn conversations(&self) -> Vec<Slot> {
-        self.slots_where(|place| place.thread.is_none())
+        self.slots_where(|place| place.thread.is_none() && place.origin.is_none())
     }
 
     pub(super) fn with_threads(&self, slot: Slot) -> Vec<Slot> {

@@ -8,7 +8,8 @@ use super::waiting::Timer;
 use crate::json::Fields;
 
 impl Views {
-    pub(super) fn mark_read(&mut self, slot: Slot, seq: u64) {
+    pub(super) fn mark_read(&mut self, range: Slot, seq: u64) {
+        let slot = self.origin(range);
         let place = &self.places[slot];
         let marks = self.waiting_acts().filter(|frame| frame["type"] == "mark" && frame["conversation"] == place.id);
         if marks.filter_map(|frame| frame["unread"].as_bool()).last().unwrap_or(place.row.marked_unread) {
@@ -17,7 +18,7 @@ impl Views {
             self.send_acts();
         }
         let row = &self.places[slot].row;
-        let seq = self.read_with(slot, seq).min(row.head).min(self.readable(slot));
+        let seq = self.read_with(range, seq).min(row.head).min(self.readable(slot));
         if seq <= row.read {
             return;
         }

@@ -128,6 +128,7 @@ impl Views {
         paging: Value,
         done: impl FnOnce(&mut Self, Answer) + Send + 'static,
     ) {
+        let slot = self.origin(slot);
         if self.places[slot].thread.is_none() {
             return self.ask(self.request(self.main_history(), slot, paging), done);
         }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::Views;
 use super::list::LARGEST_PAGE_ROWS;
-use super::place::Slot;
+use super::place::{Place, Slot};
 use super::quotes::Quote;
 use super::waiting::Answer;
 use crate::json::{Fields, LARGEST};
@@ -125,12 +125,12 @@ impl Views {
     }
 
     pub(super) fn close(&mut self, slot: Slot) {
-        let Some(timeline) = &mut self.places[slot].timeline else { return };
+        let Place { timeline: Some(timeline), origin, .. } = &mut self.places[slot] else { return };
         timeline.viewers = timeline.viewers.saturating_sub(1);
         if timeline.viewers == 0 {
             timeline.keeps_place = false;
             // The next `open` expects the end.
-            if timeline.window.last.is_some() || timeline.goal.is_some() {
+            if timeline.window.last.is_some() || timeline.goal.is_some() || origin.is_some() {
                 self.drop_timeline(slot);
             }
         }
@@ -196,7 +196,7 @@ impl Views {
     }
 
     fn reach(&mut self, slot: Slot, goal: Goal) {
-        let place = &self.places[slot];
+        let place = &self.places[self.origin(slot)];
         let held = self.parent(slot).held.unwrap_or(place.row.head);
         let knows_read = if place.thread.is_some() { place.is_exact } else { held == 0 || place.row.head > 0 };
         let seq = match goal {
@@ -219,7 +219,7 @@ impl Views {
     }
 
     fn first_unread(&self, slot: Slot) -> Goal {
-        let place = &self.places[slot];
+        let place = &self.places[self.origin(slot)];
         let may_have_unread = place.row.unread > 0 || place.held.is_some_and(|held| place.row.head < held);
         if place.row.head > 0 && may_have_unread { Goal::Seq(place.row.read + 1) } else { Goal::End }
     }
@@ -246,14 +246,14 @@ impl Views {
             self.thread_missed_events(thread);
             self.reset_timeline(thread, first);
         }
-        let place = &mut self.places[slot];
-        let Some(timeline) = &mut place.timeline else { return };
+        let read = self.places[self.origin(slot)].row.read;
+        let Some(timeline) = &mut self.places[slot].timeline else { return };
         if timeline.viewers == 0 {
             return self.drop_timeline(slot);
         }
         let old = std::mem::replace(&mut timeline.window, Window::new(first, None));
         if timeline.keeps_place {
-            let near = old.needed.or(old.last.map(|last| (place.row.read + 1).max(old.first).min(last)));
+            let near = old.needed.or(old.last.map(|last| (read + 1).max(old.first).min(last)));
             timeline.goal.get_or_insert(near.map_or(Goal::Unread, Goal::Seq));
         }
         timeline.quotes.clear();
@@ -278,7 +278,7 @@ impl Views {
     }
 
     fn page_loaded(&mut self, slot: Slot, number: u64, way: Way, answer: Answer) {
-        let is_unreadable = self.places[slot].error.is_some();
+        let is_unreadable = self.places[self.origin(slot)].error.is_some();
         // The window may have begun anew meanwhile.
         let Some(window) = self.window_mut(slot).filter(|window| window.loading == Some(number)) else { return };
         window.loading = None;
@@ -291,7 +291,7 @@ impl Views {
         self.messages_changed(slot);
         let Ok(answer) = answer else { return self.release(slot, None) };
         if let Some(event) = answer.list("events").first().filter(|_| was_fresh) {
-            self.load_peer_read(slot, event.number("seq"));
+            self.load_peer_read(self.origin(slot), event.number("seq"));
         }
         self.take_page(slot, way, answer, &late);
         for event in answer.list("events") {

@@ -13,16 +13,19 @@ extension Chat {
         watch(.conversation(conversation, thread: thread))
     }
 
-    /// The messages of a conversation or a thread. Watching loads them.
+    /// The messages of a conversation or a thread. Watching loads them. Only watches with the same arguments share
+    /// their range.
     /// - Parameter at: Begins around this seq.
     /// - Parameter atUnread: Begins around the first unread message.
+    /// - Parameter range: A name, with which `load_earlier` and the like reach only this watch.
     public func messages(
         in conversation: String,
         thread: Int? = nil,
         at: Int? = nil,
-        atUnread: Bool = false
+        atUnread: Bool = false,
+        range: String? = nil
     ) -> Updates<MessageList> {
-        watch(.messages(conversation: conversation, thread: thread, at: at, atUnread: atUnread))
+        watch(.messages(conversation: conversation, thread: thread, at: at, atUnread: atUnread, range: range))
     }
 
     /// The totals.
@@ -195,27 +198,38 @@ extension Chat {
     }
 
     /// Adds a page before the watched messages.
+    /// - Parameter range: The name that the watch was given.
     @MainActor
-    public func loadEarlier(in conversation: String, thread: Int? = nil) async throws {
-        let _: JSON? = try await run(.loadEarlier(conversation: conversation, thread: thread))
+    public func loadEarlier(in conversation: String, thread: Int? = nil, range: String? = nil) async throws {
+        let _: JSON? = try await run(.loadEarlier(conversation: conversation, thread: thread, range: range))
     }
 
     /// Adds a page after the watched messages.
+    /// - Parameter range: The name that the watch was given.
     @MainActor
-    public func loadLater(in conversation: String, thread: Int? = nil) async throws {
-        let _: JSON? = try await run(.loadLater(conversation: conversation, thread: thread))
+    public func loadLater(in conversation: String, thread: Int? = nil, range: String? = nil) async throws {
+        let _: JSON? = try await run(.loadLater(conversation: conversation, thread: thread, range: range))
     }
 
     /// Moves the watched messages to a seq.
+    /// - Parameter range: The name that the watch was given.
     @MainActor
-    public func loadAround(in conversation: String, seq: Int, thread: Int? = nil) async throws {
-        let _: JSON? = try await run(.loadAround(conversation: conversation, seq: seq, thread: thread))
+    public func loadAround(
+        in conversation: String,
+        seq: Int,
+        thread: Int? = nil,
+        range: String? = nil
+    ) async throws {
+        let _: JSON? = try await run(
+            .loadAround(conversation: conversation, seq: seq, thread: thread, range: range)
+        )
     }
 
     /// Moves the watched messages to the newest ones.
+    /// - Parameter range: The name that the watch was given.
     @MainActor
-    public func loadLatest(in conversation: String, thread: Int? = nil) async throws {
-        let _: JSON? = try await run(.loadLatest(conversation: conversation, thread: thread))
+    public func loadLatest(in conversation: String, thread: Int? = nil, range: String? = nil) async throws {
+        let _: JSON? = try await run(.loadLatest(conversation: conversation, thread: thread, range: range))
     }
 
     /// Returns one message, such as a quoted one, or nothing if it is gone.

@@ -459,13 +459,13 @@ indirect enum Command: Codable, Sendable {
     /// Pins or mutes a conversation, or marks it as unread.
     case mark(conversation: String, pinned: Bool? = nil, mutedUntil: Int? = nil, unread: Bool? = nil)
     /// Adds a page before the watched messages.
-    case loadEarlier(conversation: String, thread: Int? = nil)
+    case loadEarlier(conversation: String, thread: Int? = nil, range: String? = nil)
     /// Adds a page after the watched messages.
-    case loadLater(conversation: String, thread: Int? = nil)
+    case loadLater(conversation: String, thread: Int? = nil, range: String? = nil)
     /// Moves the watched messages to a seq.
-    case loadAround(conversation: String, seq: Int, thread: Int? = nil)
+    case loadAround(conversation: String, seq: Int, thread: Int? = nil, range: String? = nil)
     /// Moves the watched messages to the newest ones.
-    case loadLatest(conversation: String, thread: Int? = nil)
+    case loadLatest(conversation: String, thread: Int? = nil, range: String? = nil)
     /// Returns one message, such as a quoted one, or nothing if it is gone.
     case loadMessage(conversation: String, seq: Int, thread: Int? = nil)
     /// Adds a page to the list.
@@ -581,17 +581,30 @@ indirect enum Command: Codable, Sendable {
                 unread: values.optional("unread")
             )
         case "load_earlier":
-            self = try .loadEarlier(conversation: values.required("conversation"), thread: values.optional("thread"))
+            self = try .loadEarlier(
+                conversation: values.required("conversation"),
+                thread: values.optional("thread"),
+                range: values.optional("range")
+            )
         case "load_later":
-            self = try .loadLater(conversation: values.required("conversation"), thread: values.optional("thread"))
+            self = try .loadLater(
+                conversation: values.required("conversation"),
+                thread: values.optional("thread"),
+                range: values.optional("range")
+            )
         case "load_around":
             self = try .loadAround(
                 conversation: values.required("conversation"),
                 seq: values.required("seq"),
-                thread: values.optional("thread")
+                thread: values.optional("thread"),
+                range: values.optional("range")
             )
         case "load_latest":
-            self = try .loadLatest(conversation: values.required("conversation"), thread: values.optional("thread"))
+            self = try .loadLatest(
+                conversation: values.required("conversation"),
+                thread: values.optional("thread"),
+                range: values.optional("range")
+            )
         case "load_message":
             self = try .loadMessage(
                 conversation: values.required("conversation"),
@@ -728,23 +741,27 @@ indirect enum Command: Codable, Sendable {
             try values.encodeIfPresent(pinned, forKey: "pinned")
             try values.encodeIfPresent(mutedUntil, forKey: "mutedUntil")
             try values.encodeIfPresent(unread, forKey: "unread")
-        case let .loadEarlier(conversation, thread):
+        case let .loadEarlier(conversation, thread, range):
             try values.encode("load_earlier", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
             try values.encodeIfPresent(thread, forKey: "thread")
-        case let .loadLater(conversation, thread):
+            try values.encodeIfPresent(range, forKey: "range")
+        case let .loadLater(conversation, thread, range):
             try values.encode("load_later", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
             try values.encodeIfPresent(thread, forKey: "thread")
-        case let .loadAround(conversation, seq, thread):
+            try values.encodeIfPresent(range, forKey: "range")
+        case let .loadAround(conversation, seq, thread, range):
             try values.encode("load_around", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
             try values.encode(seq, forKey: "seq")
             try values.encodeIfPresent(thread, forKey: "thread")
-        case let .loadLatest(conversation, thread):
+            try values.encodeIfPresent(range, forKey: "range")
+        case let .loadLatest(conversation, thread, range):
             try values.encode("load_latest", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
             try values.encodeIfPresent(thread, forKey: "thread")
+            try values.encodeIfPresent(range, forKey: "range")
         case let .loadMessage(conversation, seq, thread):
             try values.encode("load_message", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
@@ -1401,7 +1418,7 @@ indirect enum Input: Codable, Sendable {
     /// It gets exactly one `result`.
     case command(id: Int, command: Command)
     /// It gets a `view` in this step, and another after each change. A refusal is a `result` with this id.
-    case watch(id: Int, view: ViewKey)
+    case watch(id: Int, view: ViewKey, differences: Bool = false)
     /// Ends a `watch`.
     case unwatch(id: Int)
     /// The WebSocket is open.
@@ -1427,7 +1444,11 @@ indirect enum Input: Codable, Sendable {
         case "command":
             self = try .command(id: values.required("id"), command: values.required("command"))
         case "watch":
-            self = try .watch(id: values.required("id"), view: values.required("view"))
+            self = try .watch(
+                id: values.required("id"),
+                view: values.required("view"),
+                differences: values.optional("differences") ?? false
+            )
         case "unwatch":
             self = try .unwatch(id: values.required("id"))
         case "socket_opened":
@@ -1464,10 +1485,11 @@ indirect enum Input: Codable, Sendable {
             try values.encode("command", forKey: "type")
             try values.encode(id, forKey: "id")
             try values.encode(command, forKey: "command")
-        case let .watch(id, view):
+        case let .watch(id, view, differences):
             try values.encode("watch", forKey: "type")
             try values.encode(id, forKey: "id")
             try values.encode(view, forKey: "view")
+            try values.encodeIfPresent(differences, forKey: "differences")
         case let .unwatch(id):
             try values.encode("unwatch", forKey: "type")
             try values.encode(id, forKey: "id")
@@ -1516,6 +1538,33 @@ public struct JoinMode: RawRepresentable, Codable, Hashable, Sendable {
     public static let approval = Self(rawValue: "approval")
     /// Only users with an invite can join.
     public static let invite = Self(rawValue: "invite")
+}
+
+/// `count` items of a watch's last value, from the index `from` on, stand at the index `at` of the new one.
+struct KeptItems: Codable, Hashable, Sendable {
+    var at: Int
+    var from: Int
+    var count: Int
+
+    init(at: Int, from: Int, count: Int) {
+        self.at = at
+        self.from = from
+        self.count = count
+    }
+
+    init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: FieldName.self)
+        self.at = try values.required("at")
+        self.from = try values.required("from")
+        self.count = try values.required("count")
+    }
+
+    func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: FieldName.self)
+        try values.encode(self.at, forKey: "at")
+        try values.encode(self.from, forKey: "from")
+        try values.encode(self.count, forKey: "count")
+    }
 }
 
 /// The limits for clients.
@@ -3160,9 +3209,9 @@ public struct Shelf: RawRepresentable, Codable, Hashable, Sendable {
 indirect enum ShellEffect: Codable, Sendable {
     /// The end of a command. `value` has the type in the command's `x-result`.
     case result(id: Int, value: JSON? = nil, error: ChatError? = nil)
-    /// The whole new value of a `watch`, of the type in the view's `x-result`. It is missing while a profile or a
-    /// presence is unknown.
-    case view(id: Int, value: JSON? = nil)
+    /// The new value of a `watch`, of the type in the view's `x-result`. It is missing while a profile or a presence
+    /// is unknown.
+    case view(id: Int, value: JSON? = nil, kept: [KeptItems]? = nil)
     /// For the app's stream of events.
     case event(_ event: ChatEvent)
     /// Opens a WebSocket.
@@ -3194,7 +3243,7 @@ indirect enum ShellEffect: Codable, Sendable {
                 error: values.optional("error")
             )
         case "view":
-            self = try .view(id: values.required("id"), value: values.optional("value"))
+            self = try .view(id: values.required("id"), value: values.optional("value"), kept: values.optional("kept"))
         case "event":
             self = try .event(values.required("event"))
         case "open_socket":
@@ -3236,10 +3285,11 @@ indirect enum ShellEffect: Codable, Sendable {
             try values.encode(id, forKey: "id")
             try values.encodeIfPresent(value, forKey: "value")
             try values.encodeIfPresent(error, forKey: "error")
-        case let .view(id, value):
+        case let .view(id, value, kept):
             try values.encode("view", forKey: "type")
             try values.encode(id, forKey: "id")
             try values.encodeIfPresent(value, forKey: "value")
+            try values.encodeIfPresent(kept, forKey: "kept")
         case let .event(event):
             try values.encode("event", forKey: "type")
             try values.encode(event, forKey: "event")
@@ -3609,8 +3659,15 @@ indirect enum ViewKey: Codable, Sendable {
     case conversations
     /// One conversation or thread, also one that has not begun.
     case conversation(_ conversation: String, thread: Int? = nil)
-    /// The messages of a conversation or a thread. Watching loads them.
-    case messages(conversation: String, thread: Int? = nil, at: Int? = nil, atUnread: Bool = false)
+    /// The messages of a conversation or a thread. Watching loads them. Only watches with the same arguments share
+    /// their range.
+    case messages(
+        conversation: String,
+        thread: Int? = nil,
+        at: Int? = nil,
+        atUnread: Bool = false,
+        range: String? = nil
+    )
     /// The totals.
     case unread
     /// The threads that the user follows.
@@ -3642,7 +3699,8 @@ indirect enum ViewKey: Codable, Sendable {
                 conversation: values.required("conversation"),
                 thread: values.optional("thread"),
                 at: values.optional("at"),
-                atUnread: values.optional("atUnread") ?? false
+                atUnread: values.optional("atUnread") ?? false,
+                range: values.optional("range")
             )
         case "unread":
             self = .unread
@@ -3674,12 +3732,13 @@ indirect enum ViewKey: Codable, Sendable {
             try values.encode("conversation", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
             try values.encodeIfPresent(thread, forKey: "thread")
-        case let .messages(conversation, thread, at, atUnread):
+        case let .messages(conversation, thread, at, atUnread, range):
             try values.encode("messages", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
             try values.encodeIfPresent(thread, forKey: "thread")
             try values.encodeIfPresent(at, forKey: "at")
             try values.encodeIfPresent(atUnread, forKey: "atUnread")
+            try values.encodeIfPresent(range, forKey: "range")
         case .unread:
             try values.encode("unread", forKey: "type")
         case .threads:
