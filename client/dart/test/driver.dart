@@ -1,6 +1,7 @@
 // The driver of client/phone/acceptance, whose README.md has the protocol.
 import 'dart:convert';
 import 'dart:io';
+import 'dart:isolate';
 
 import 'package:campanile/campanile.dart';
 
@@ -9,7 +10,12 @@ typedef Json = Map<String, Object?>;
 ChatClient? opened;
 ChatClient get chat => opened!;
 
-Future<void> main() => stdin
+/// With a port, it is the handler of a notification, in another engine.
+Future<void> main(List<String> arguments, [Object? port]) => port is SendPort
+    ? reply(jsonDecode(arguments.single) as Json, port)
+    : serve();
+
+Future<void> serve() => stdin
     .transform(utf8.decoder)
     .transform(const LineSplitter())
     .forEach((line) => answer(jsonDecode(line) as Json))
@@ -44,6 +50,8 @@ Object? perform(Json command) {
   final thread = command['thread'] as int?;
   return switch (command['do']) {
     'open' => open(command),
+    'reply' => replyElsewhere(command),
+    'end_handler' => Future(() => handler!.kill(priority: Isolate.immediate)),
     'close' => opened?.close(),
     'logout' => chat.logout(),
     'watch' => show(text('view'), chat.messages(to, thread: thread), messages),
@@ -88,10 +96,32 @@ Object? perform(Json command) {
   };
 }
 
-Future<void> open(Json options) async {
+Isolate? handler;
+
+Future<void> replyElsewhere(Json command) async {
+  final port = ReceivePort();
+  handler = await Isolate.spawnUri(Platform.script, [
+    jsonEncode(command),
+  ], port.sendPort);
+  await port.first;
+}
+
+Future<void> reply(Json command, SendPort done) async {
+  final chat = await openClient(command);
+  await chat.connect(login: const TokenLogin());
+  await chat.sendText(
+    command['conversation'] as String,
+    command['text'] as String,
+  );
+  await chat.waitAllSent(60000);
+  if (command['stays'] != true) await chat.close();
+  done.send(null);
+}
+
+Future<ChatClient> openClient(Json options) {
   final trust = SecurityContext();
   if (options['ca'] case final String path) trust.setTrustedCertificates(path);
-  opened = await ChatClient.open(
+  return ChatClient.open(
     urls: (options['urls'] as List<Object?>).cast(),
     user: options['user'] as String,
     getToken: () => options['token'] as String,
@@ -103,6 +133,10 @@ Future<void> open(Json options) async {
     threads: true,
     httpClient: () => HttpClient(context: trust),
   );
+}
+
+Future<void> open(Json options) async {
+  opened = await openClient(options);
   await show('connection', chat.connection, connection);
   await show('list', chat.conversations, conversations);
   await show('unread', chat.unread, (unread) => unread.messages);

@@ -104,13 +104,39 @@ Future<void> logout(ChatStore store) async {
 
 Future<void> endedIsolate(ChatStore store) async {
   await Isolate.run(() async => (await open(store)).sendText(bob, 'one'));
-  // Nothing tells when its worker has followed it.
-  while (await errorOf(open(store).then((chat) => chat.close())) ==
-      'store_in_use') {}
   final chat = await open(store);
   expect(texts(await chat.messages(bob).first), ['one']);
   await chat.close();
 }
+
+/// Each closes while others come and go.
+Future<void> manyIsolates(ChatStore store) async {
+  final sent = [for (var number = 10; number < 30; number++) '$number'];
+  Future<void> send(String text) => Isolate.run(() async {
+    final chat = await open(store);
+    await chat.sendText(bob, text);
+    await chat.close();
+  });
+  await sent.map(send).wait;
+  final chat = await open(store);
+  expect(texts(await chat.messages(bob).first)..sort(), sent);
+  await chat.close();
+}
+
+Future<void> logoutElsewhere(ChatStore store) async {
+  var destroyed = 0;
+  final chat = await open(
+    ChatStore(store.path, key: store.key, destroyKey: () => destroyed++),
+  );
+  await chat.sendText(bob, 'one');
+  final lists = chat.messages(bob).toList();
+  await logOutInIsolate(store);
+  expect([texts((await lists).last), destroyed], [<String>[], 0]);
+  expect(await errorOf(chat.sendText(bob, 'two')), 'logged_out');
+}
+
+Future<void> logOutInIsolate(ChatStore store) =>
+    Isolate.run(() async => (await open(store)).logout());
 
 const tests = {
   "a newer node's values are read": newerValues,
@@ -118,7 +144,9 @@ const tests = {
   'a paused listener gets the newest view': pausedListener,
   'closing stores what came before, and refuses the rest': closing,
   'logout waits until the key is destroyed': logout,
-  "the store is released when the app's isolate ends": endedIsolate,
+  "the store opens at once after the app's isolate has ended": endedIsolate,
+  'isolates share a store': manyIsolates,
+  'a logout in one isolate ends the chat in the others': logoutElsewhere,
 };
 
 Future<void> main() async {

@@ -106,3 +106,18 @@ export function assertUnreadable({ options: { directory, token } }) {
     }
   }
 }
+
+/** Plays the steps in their order. Each may return a figure. The first failure ends the program. */
+export async function play(story, stage, stepMs = 2 * PATIENCE_MS) {
+  for (const [name, step] of Object.entries(story)) {
+    const fail = (error) => {
+      console.error(`FAILED ${name}\n`, error, stage.phone.views.connection, stage.phone.items("bob").slice(-3));
+      process.exit(1);
+    };
+    const began = performance.now();
+    const deadline = setTimeout(fail, stepMs, "The step did not end.");
+    const figure = await Promise.resolve(stage).then(step).catch(fail);
+    clearTimeout(deadline);
+    console.log(`ok ${name} (${((performance.now() - began) / 1000).toFixed(1)} s)${figure ? `: ${figure}` : ""}`);
+  }
+}

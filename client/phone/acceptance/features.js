@@ -172,3 +172,26 @@ export async function runExample({ bob, service }) {
   example.stdin.end();
   assert.deepEqual(await ended, [0, null]);
 }
+
+/** A notification's handler opens the store in an isolate of another engine, as Firebase does on Android. */
+export async function replyInBackground({ phone, bob, service }) {
+  const logins = () => service.frames.filter(({ type }) => type === "login").length;
+  const reply = (text, stays) => phone.do("reply", { ...phone.options, conversation, text, stays });
+  const bothShow = (text) => becomes(() => [newest(bob).text, phone.texts("bob").at(-1)], [text, text]);
+  const before = logins();
+  await reply(`${WORD} beside the app`);
+  await bothShow(`${WORD} beside the app`);
+  await say(bob, conversation, `${WORD} after the handler`);
+  await bothShow(`${WORD} after the handler`);
+  assert.equal(logins(), before);
+
+  await phone.do("close");
+  await reply(`${WORD} before the app`, true);
+  await openApp(phone);
+  await bothShow(`${WORD} before the app`);
+  assert.equal(logins(), before + 1);
+  await phone.do("end_handler");
+  await phone.do("send", { conversation, text: `${WORD} on the app's own connection` });
+  await bothShow(`${WORD} on the app's own connection`);
+  await becomes(logins, before + 2);
+}

@@ -1,6 +1,10 @@
 // A language's driver, as a process that can be killed. README.md has the protocol.
+import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
+import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 const withoutNull = (_, value) => value ?? undefined;
@@ -20,6 +24,27 @@ export class Phone {
     this.#command = command;
     this.options = options;
     process.on("exit", () => this.#child?.kill("SIGKILL"));
+  }
+
+  /** Starts the driver that the program's arguments name. */
+  static async withApp(service, user) {
+    assert.ok(process.argv.length > 2, "name a driver and its arguments");
+    const phone = new Phone(process.argv.slice(2));
+    await phone.install(service, user);
+    phone.start();
+    return phone;
+  }
+
+  /** The next `open` finds an empty folder and a new key. */
+  async install(service, user) {
+    this.options = {
+      urls: service.gateways.map(({ url }) => url),
+      user,
+      token: await service.token(user),
+      directory: mkdtempSync(join(service.dir, "phone ü-")),
+      key: randomBytes(32).toString("base64"),
+      ca: service.ca,
+    };
   }
 
   start() {
@@ -61,6 +86,10 @@ export class Phone {
 
   setDiskFull(isFull) {
     execFileSync("prlimit", ["--pid", `${this.#child.pid}`, `--fsize=${isFull ? 0 : "unlimited"}:`]);
+  }
+
+  setSuspended(isSuspended) {
+    this.#child.kill(isSuspended ? "SIGSTOP" : "SIGCONT");
   }
 
   async kill() {

@@ -1,11 +1,9 @@
 // Plays the story through the driver that the arguments name. README.md says how.
 import assert from "node:assert/strict";
-import { randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { statSync } from "node:fs";
 import { isFullSize } from "../../js/test/node.js";
 import { makeCalls } from "./calls.js";
-import { assertUnreadable, PATIENCE_MS } from "./checks.js";
+import { assertUnreadable, PATIENCE_MS, play } from "./checks.js";
 import * as faults from "./faults.js";
 import * as features from "./features.js";
 import { Phone } from "./phone.js";
@@ -32,6 +30,7 @@ const STORY = {
   "calls ring, carry signals and end": makeCalls,
   "equipment is reported only with consent": features.reportDevice,
   "a notification is decrypted without the store": features.decryptNotification,
+  ...(process.env.ACCEPTANCE_ISOLATES && { "isolates share the client": features.replyInBackground }),
   "the example chats": features.runExample,
   "a wrong key or user, a damaged store and a full disk are named, and lose nothing": faults.refuseStores,
   "a message expires without a network": removal.expire,
@@ -50,35 +49,13 @@ const STORY = {
   ...(isFullSize && { "the library is under 3 MB": weighLibrary }),
 };
 
-const driver = process.argv.slice(2);
-assert.ok(driver.length && process.env.CAMPANILE_BIN, "usage: CAMPANILE_BIN=SERVER node run.js DRIVER [ARGUMENT...]");
-for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
 const service = await startService();
-const phone = new Phone(driver, {
-  urls: service.gateways.map(({ url }) => url),
-  user: "alice",
-  token: await service.token("alice"),
-  directory: mkdtempSync(join(service.dir, "phone ü-")),
-  key: randomBytes(32).toString("base64"),
-  ca: service.ca,
-});
-process.on("exit", () => rmSync(service.dir, { recursive: true, force: true, maxRetries: 5 }));
-phone.start();
+const phone = await Phone.withApp(service, "alice");
 // The first login makes her account.
 const laptop = service.web("alice");
 await laptop.request({ type: "devices" });
 laptop.close();
 
 const stage = { service, phone, size, bob: service.web("bob") };
-for (const [name, step] of Object.entries(STORY)) {
-  const fail = (error) => {
-    console.error(`FAILED ${name}\n`, error, phone.views.connection, phone.items("bob").slice(-3));
-    process.exit(1);
-  };
-  const began = performance.now();
-  const deadline = setTimeout(fail, (isFullSize ? 10 : 2) * PATIENCE_MS, "The step did not end.");
-  const figure = await Promise.resolve(stage).then(step).catch(fail);
-  clearTimeout(deadline);
-  console.log(`ok ${name} (${((performance.now() - began) / 1000).toFixed(1)} s)${figure ? `: ${figure}` : ""}`);
-}
+await play(STORY, stage, (isFullSize ? 10 : 2) * PATIENCE_MS);
 process.exit();

@@ -1,4 +1,5 @@
-// Three real nodes, their web clients, and the backend that gets notifications.
+// Real nodes, their web clients, and the backend that gets notifications.
+import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -24,18 +25,21 @@ async function startPushBackend(notifications) {
   return `http://127.0.0.1:${server.address().port}/`;
 }
 
-export async function startService() {
+export async function startService({ nodes = 3, detectsSpam = false } = {}) {
+  assert.ok(process.env.CAMPANILE_BIN, "CAMPANILE_BIN names no server");
+  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
   const secret = join(tmpdir(), `relay-${randomUUID()}`);
   writeFileSync(secret, randomUUID(), { mode: 0o600 });
   process.on("exit", () => rmSync(secret));
   const calls = `[calls]\nrelays = ["${RELAY_URL}"]\nrelay_secret_file = "${secret}"`;
-  const cluster = await startCluster(process.env.CAMPANILE_BIN, 3, `${SETTINGS}\n${calls}`);
+  const cluster = await startCluster(process.env.CAMPANILE_BIN, nodes, `${SETTINGS}\n${calls}`);
   process.on("exit", () => cluster.nodes.map((node) => node.kill("SIGKILL")));
+  process.on("exit", () => rmSync(cluster.dir, { recursive: true, force: true, maxRetries: 5 }));
   const path = (name) => join(cluster.dir, "cluster", name);
   const read = (name) => readFileSync(path(name), "utf8");
   const ca = read("ca.pem");
   const token = await tokenSigner(cluster);
-  const ports = [0, 10, 20].map((offset) => Number(new URL(cluster.clients).port) + offset);
+  const ports = cluster.nodes.map((_, index) => Number(new URL(cluster.clients).port) + 10 * index);
   const identity = !process.env.ACCEPTANCE_PLAIN && { cert: read("node-1/node.pem"), key: read("node-1/node.key") };
   const frames = [];
   const gateways = await Promise.all(ports.map((port) => startGateway({ port, ca, identity, frames })));
@@ -44,7 +48,7 @@ export async function startService() {
   cluster.run(["push", "texts", "main", "on"]);
   cluster.run(["app", "set", "main", "--cooling-off", "0"]);
   // Bob writes faster than a person can, which looks like spam.
-  for (const rule of ["B01", "B02"]) {
+  for (const rule of detectsSpam ? [] : ["B01", "B02"]) {
     cluster.run(["security", "mute", rule, "--for", "2h", "--reason", "load-test"]);
   }
 

@@ -19,7 +19,12 @@ part 'commands.g.dart';
 final class ChatClient extends ChatCommands {
   ChatClient._(super._session, this.user) : super._();
 
+  static final _stores = <String>{};
+
   /// Opens the [store]. Views show what it has, also before [connect].
+  ///
+  /// Isolates that open the same store share one connection and one outbox.
+  /// It stays connected while any of them wants that.
   ///
   /// [urls] are like `wss://chat.example.org/v1/connect`. A store belongs to
   /// the first one, the [app] and the [user]. If that address changes, pass the
@@ -40,24 +45,36 @@ final class ChatClient extends ChatCommands {
     bool threads = false,
     HttpClient Function() httpClient = HttpClient.new,
   }) async {
-    final worker = await Worker.open({
-      'urls': urls,
-      'user': user,
-      'app': app,
-      'service': ?service,
-      if (store != null) 'store': {'path': store.path, 'key': store.key},
-      'platform': Platform.isAndroid || Platform.isIOS
-          ? Platform.operatingSystem
-          : 'desktop',
-      'deviceName': ?deviceName,
-      'threads': threads,
-    });
+    if (store != null && !_stores.add(store.path)) {
+      throw failure(
+        'store_in_use',
+        'this isolate has opened the store already',
+      );
+    }
+    void release() => _stores.remove(store?.path);
+    final worker =
+        await Worker.open({
+          'urls': urls,
+          'user': user,
+          'app': app,
+          'service': ?service,
+          if (store != null) 'store': {'path': store.path, 'key': store.key},
+          'platform': Platform.isAndroid || Platform.isIOS
+              ? Platform.operatingSystem
+              : 'desktop',
+          'deviceName': ?deviceName,
+          'threads': threads,
+        }).onError<Object>((error, trace) {
+          release();
+          Error.throwWithStackTrace(error, trace);
+        });
     final session = Session(
       worker,
       httpClient: httpClient,
       getToken: getToken,
       device: device,
       destroyKey: store?.destroyKey,
+      onRelease: release,
     );
     return ChatClient._(session, user);
   }
@@ -116,8 +133,8 @@ final class ChatClient extends ChatCommands {
     }
   }
 
-  /// Ends the connection and all streams, and releases the store. Unsent
-  /// messages stay in it.
+  /// Ends the connection and all streams, and releases the store, unless
+  /// another isolate uses it. Unsent messages stay in it.
   Future<void> close() => _session.close();
 }
 

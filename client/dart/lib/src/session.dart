@@ -32,12 +32,16 @@ final class Session {
     this.getToken,
     this.device,
     this.destroyKey,
-  });
+    this.onRelease,
+  }) {
+    _serve();
+  }
 
   final HttpClient Function() httpClient;
   final FutureOr<String> Function()? getToken;
   final DeviceReporter? device;
   final FutureOr<void> Function()? destroyKey;
+  final void Function()? onRelease;
   final events = StreamController<ChatEvent>.broadcast();
 
   final Worker _worker;
@@ -46,12 +50,11 @@ final class Session {
   final _results = <int, Completer<Object?>>{};
   final _watches = <int, Watch<Object?>>{};
   final _released = Completer<void>();
-  var _lastId = 0;
+  late var _lastId = _worker.firstId;
   var _isLoggingOut = false;
-  Timer? _timer;
 
-  /// The steps that are running. It stays set after the last one.
-  Future<void>? _steps;
+  /// Set while inputs wait or are unanswered.
+  Completer<void>? _steps;
 
   /// Why nothing more is accepted.
   ChatException? _refusal;
@@ -88,50 +91,49 @@ final class Session {
   void _queue(Json input) {
     if (_refusal != null) return;
     _inputs.add(jsonEncode(input));
-    _wake();
+    if (_steps != null) return;
+    _steps = Completer();
+    scheduleMicrotask(_step);
   }
 
   Future<void>? _tell(Json input) {
     _queue(input);
-    return _inputs.length >= _stepInputs ? _steps : null;
+    return _inputs.length >= _stepInputs ? _steps?.future : null;
   }
 
-  void _wake() => _steps ??= Future.microtask(_drain);
+  void _step() {
+    final inputs = _inputs.take(_stepInputs).toList();
+    _inputs.removeRange(0, inputs.length);
+    if (inputs.isNotEmpty) return _worker.step(inputs);
+    _steps?.complete();
+    _steps = null;
+  }
 
-  Future<void> _drain() async {
+  Future<void> _serve() async {
     try {
-      do {
-        await _step();
-      } while (_inputs.isNotEmpty);
+      while (!_released.isCompleted && (_refusal == null || _steps != null)) {
+        final output = await _worker.next();
+        await _take((output['effects'] as List<Object?>).cast());
+        if (output['isAnswer'] == true) _step();
+      }
     } catch (error) {
       _refusal = error is ChatException ? error : failure('panic', '$error');
       return _end(_refusal);
     }
-    if (_refusal != null) return _end(null);
-    _steps = null;
+    return _end(null);
   }
 
-  Future<void> _step() async {
-    _timer?.cancel();
-    final inputs = _inputs.take(_stepInputs).toList();
-    _inputs.removeRange(0, inputs.length);
-    final views = _watches.map((id, watch) => MapEntry(id, watch.type));
-    final output = await _worker.step(inputs, views);
-    final effects = (output['effects'] as List<Object?>).cast<Json>();
+  Future<void> _take(List<Json> effects) async {
     try {
       // When `logout` returns, the key is gone and the next user can log in.
-      if (effects.any((effect) => effect['type'] == 'destroy_key')) {
-        await _forget();
+      for (final end in effects.where((one) => one['type'] == 'destroy_key')) {
+        await _forget(destroysKey: end['isDoneElsewhere'] != true);
       }
     } on ChatException {
       effects.where((effect) => effect['type'] == 'view').forEach(_carryOut);
       rethrow;
     }
     effects.forEach(_carryOut);
-    if (output['wakeAt'] case final int time) {
-      final now = DateTime.now().millisecondsSinceEpoch;
-      _timer = Timer(Duration(milliseconds: time - now), _wake);
-    }
   }
 
   void _carryOut(Json effect) {
@@ -182,12 +184,12 @@ final class Session {
     }
   }
 
-  Future<void> _forget() async {
+  Future<void> _forget({required bool destroysKey}) async {
     _refusal = failure('logged_out', 'the user is logged out');
     _inputs.clear();
     await _release();
     try {
-      await destroyKey?.call();
+      if (destroysKey) await destroyKey?.call();
     } catch (error) {
       throw failure(
         'store_failed',
@@ -197,12 +199,15 @@ final class Session {
   }
 
   Future<void> _release() {
-    if (!_released.isCompleted) _released.complete(_worker.close());
+    if (!_released.isCompleted) {
+      _released.complete(_worker.close().whenComplete(() => onRelease?.call()));
+    }
     return _released.future;
   }
 
   Future<void> _end(ChatException? error) async {
-    _timer?.cancel();
+    _steps?.complete();
+    _steps = null;
     _network.close();
     await _release();
     for (final result in _results.values) {

@@ -15,8 +15,8 @@ final class Watch<T> {
   (T,)? _newest;
   Object? _last;
 
-  /// [kept] names the items of the last value that [news] leaves out.
-  void add(Object? news, List<Object?>? kept) {
+  /// [kept] names the items of the last value that [json] leaves out.
+  void add(Object? json, List<Object?>? kept) {
     List<Item> join<Item>(List<Item> changed, List<Item> last) {
       final items = [...changed];
       for (final run in kept!.cast<Json>()) {
@@ -27,6 +27,7 @@ final class Watch<T> {
       return List.unmodifiable(items);
     }
 
+    final news = readView(type, json);
     _last = kept == null ? news : joinItems(news, _last, join);
     _newest = (_last as T,);
     if (!_listener.isPaused) _flush();

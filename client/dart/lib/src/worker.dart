@@ -4,87 +4,81 @@ import 'dart:isolate';
 import 'json.dart';
 import 'models.g.dart';
 import 'native.dart';
+import 'sharing.dart';
 
-/// The isolate in which the core runs and its views are parsed, so that
-/// neither delays the app's drawing.
+/// The way to the isolate in which the core runs, so that it does not delay the
+/// app's drawing. All isolates that open one store use the same.
 final class Worker {
-  Worker._();
+  Worker._(this._core);
 
   static Future<Worker> open(Json options) async {
-    final worker = Worker._();
-    final port = worker._port.sendPort;
+    while (true) {
+      final worker = Worker._(await _findCore(options));
+      if (await worker._join()) return worker;
+    }
+  }
+
+  static Future<SendPort> _findCore(Json options) async {
+    final port = ReceivePort();
     await Isolate.spawn(
-      _serve,
-      (port, options),
-      onExit: port,
+      serveCore,
+      (port.sendPort, options),
+      onExit: port.sendPort,
       debugName: 'campanile',
     );
-    try {
-      worker._requests = await worker._answer<SendPort>();
-    } on ChatException {
-      worker._port.close();
-      rethrow;
-    }
-    // The store is closed with the app's isolate, too.
-    Isolate.current.addOnExitListener(worker._requests);
-    return worker;
+    final answer = await port.first;
+    return answer is SendPort ? answer : throw _failureOf(answer);
   }
 
+  static ChatException _failureOf(Object? answer) => answer is Json
+      ? ChatException.fromJson(answer['error'] as Json)
+      : failure('closed', "the chat's isolate was ended");
+
+  final SendPort _core;
   final _port = ReceivePort();
   late final _answers = StreamIterator<Object?>(_port);
-  late final SendPort _requests;
+  late final _farewell = [_port.sendPort, null];
 
-  /// Takes inputs as JSON texts, and the type of each watched view. The last
-  /// step must have ended.
-  Future<Json> step(List<String> inputs, Map<int, String> views) {
-    _requests.send((inputs, views));
-    return _answer();
-  }
+  /// Commands and watches are numbered from here on.
+  late final int firstId;
 
-  /// Completes when the store can be opened again.
-  Future<void> close() async {
-    Isolate.current.removeOnExitListener(_requests);
-    _requests.send(null);
+  /// Fails if the last other user has closed the core meanwhile.
+  Future<bool> _join() async {
+    // The core also hears if this isolate ends without closing.
+    Isolate.current.addOnExitListener(_core, response: _farewell);
+    _core.send([_port.sendPort, joining]);
+    // No event tells of a port that closes with unread messages.
+    final check = Timer.periodic(const Duration(milliseconds: 100), (_) {
+      if (!isOpen(_core)) _port.close();
+    });
     await _answers.moveNext();
-    _port.close();
+    check.cancel();
+    if (_answers.current case [final int id, final SendPort control]) {
+      firstId = id;
+      Isolate(control).addOnExitListener(_port.sendPort);
+      return true;
+    }
+    Isolate.current.removeOnExitListener(_core);
+    return false;
   }
 
-  Future<T> _answer<T extends Object>() async {
+  /// Takes inputs as JSON texts. The last ones must have been answered.
+  void step(List<String> inputs) => _core.send([_port.sendPort, inputs]);
+
+  /// The next `effects`, and as `isAnswer` whether they are those of [step].
+  Future<Json> next() async {
     await _answers.moveNext();
     final answer = _answers.current;
-    if (answer is T) return answer;
-    if (answer is ChatException) throw answer;
+    if (answer is Json && answer['error'] == null) return answer;
     _port.close();
-    throw failure('closed', "the chat's isolate was ended");
+    throw _failureOf(answer);
   }
-}
 
-Future<void> _serve((SendPort, Json) start) async {
-  final (answers, options) = start;
-  final requests = ReceivePort();
-  NativeClient? client;
-  try {
-    client = NativeClient(options);
-    answers.send(requests.sendPort);
-    await for (final request in requests.takeWhile((next) => next != null)) {
-      final (inputs, views) = request as (List<String>, Map<int, String>);
-      answers.send(_step(client, inputs, views));
-    }
-  } catch (error) {
-    answers.send(error is ChatException ? error : failure('panic', '$error'));
-  } finally {
-    client?.close();
-    requests.close();
+  /// Without other users, it completes when the store is free.
+  Future<void> close() async {
+    Isolate.current.removeOnExitListener(_core);
+    _core.send(_farewell);
+    while (await _answers.moveNext() && _answers.current != null) {}
+    _port.close();
   }
-}
-
-Json _step(NativeClient client, List<String> inputs, Map<int, String> views) {
-  final now = DateTime.now().millisecondsSinceEpoch;
-  final output = client.step('{"now":$now,"inputs":[${inputs.join(',')}]}');
-  for (final effect in (output['effects'] as List<Object?>).cast<Json>()) {
-    if (effect['type'] == 'view') {
-      effect['value'] = readView(views[effect['id']], effect['value']);
-    }
-  }
-  return output;
 }

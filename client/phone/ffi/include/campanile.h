@@ -25,6 +25,9 @@ char *campanile_step(uint64_t handle, const char *input);
 /* Closes a client and its store. A handle that is not open is ignored. */
 void campanile_close(uint64_t handle);
 
+/* The same for a garbage collector, which passes the handle as a pointer, also where that has 32 bits. */
+void campanile_finalize(void *handle);
+
 /* Does what needs no client: makes keys for notifications, decrypts one, or deletes a store. */
 char *campanile_call(const char *request);
 

@@ -15,19 +15,22 @@ use crate::errors::{invalid_input, store_error};
 
 /// The engine reads the other options.
 #[derive(Deserialize)]
-struct OpenOptions {
+pub(crate) struct OpenOptions {
+    #[serde(skip)]
+    account: String,
     store: Option<StoreOptions>,
+    owner: Option<String>,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, PartialEq)]
 struct StoreOptions {
     path: PathBuf,
     key: String,
 }
 
 impl StoreOptions {
-    fn open(self, account: &str) -> Result<(Store, Records), ChatError> {
-        let key = STANDARD.decode(self.key).ok().and_then(|key| key.try_into().ok());
+    fn open(&self, account: &str) -> Result<(Store, Records), ChatError> {
+        let key = STANDARD.decode(&self.key).ok().and_then(|key| key.try_into().ok());
         let key = key.ok_or_else(|| invalid_input("the store's key must be 32 bytes, in base64"))?;
         Store::open(&self.path, &key, account).map_err(store_error)
     }
@@ -36,13 +39,20 @@ impl StoreOptions {
 pub(crate) struct Client {
     engine: Engine,
     store: Option<Store>,
+    options: OpenOptions,
+}
+
+impl OpenOptions {
+    pub(crate) fn parse(json: &str) -> Result<(Self, EngineOptions), ChatError> {
+        let options = serde_json::from_str(json).map_err(invalid_input)?;
+        let engine = EngineOptions::parse(json)?;
+        Ok((Self { account: engine.account(), ..options }, engine))
+    }
 }
 
 impl Client {
-    pub(crate) fn open(options: &str) -> Result<Self, ChatError> {
-        let OpenOptions { store } = serde_json::from_str(options).map_err(invalid_input)?;
-        let options = EngineOptions::parse(options)?;
-        let (store, records) = store.map(|store| store.open(&options.account())).transpose()?.unzip();
+    pub(crate) fn open(options: OpenOptions, engine: EngineOptions) -> Result<Self, ChatError> {
+        let (store, records) = options.store.as_ref().map(|store| store.open(&options.account)).transpose()?.unzip();
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).expect("the system has random numbers");
         let now_ms = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
@@ -50,7 +60,14 @@ impl Client {
             Some(store) => Box::new(StoreDisk::new(store)),
             None => Box::new(PhoneDisk),
         };
-        Ok(Self { engine: Engine::new(options, records.unwrap_or_default(), seed, now_ms, disk)?, store })
+        Ok(Self { engine: Engine::new(engine, records.unwrap_or_default(), seed, now_ms, disk)?, store, options })
+    }
+
+    /// Its owner, for a caller that would open the same store and has its key.
+    pub(crate) fn owner_for(&self, caller: &OpenOptions) -> Option<String> {
+        let is_same =
+            self.store.is_some() && self.options.store == caller.store && self.options.account == caller.account;
+        self.options.owner.clone().filter(|_| is_same && caller.owner.is_some())
     }
 
     pub(crate) fn step(&mut self, input: &str) -> Result<String, ChatError> {

@@ -2,12 +2,11 @@
 
 #![expect(unsafe_code, reason = "callers pass pointers")]
 
-use std::ffi::{CStr, CString, c_char};
+use std::ffi::{CStr, CString, c_char, c_void};
 
 use campanile_engine::ChatError;
 use serde_json::json;
 
-use crate::client::Client;
 use crate::errors::{catching_panics, invalid_input};
 use crate::{calls, handles, surrogates};
 
@@ -16,7 +15,7 @@ use crate::{calls, handles, surrogates};
 /// `options` is null, or ends with a zero byte.
 #[unsafe(no_mangle)]
 pub(crate) unsafe extern "C" fn campanile_open(options: *const c_char) -> *mut c_char {
-    let open = |options: &str| Ok(json!({ "handle": handles::add(Client::open(options)?) }).to_string());
+    let open = |options: &str| Ok(handles::open(options)?.to_string());
     // SAFETY: the caller promises the same.
     unsafe { answer(options, open) }
 }
@@ -35,6 +34,11 @@ pub(crate) unsafe extern "C" fn campanile_step(handle: u64, input: *const c_char
 pub(crate) extern "C" fn campanile_close(handle: u64) {
     // Each step has stored its changes, so a failure here loses nothing.
     let _ = std::panic::catch_unwind(|| handles::close(handle));
+}
+
+#[unsafe(no_mangle)]
+pub(crate) extern "C" fn campanile_finalize(handle: *mut c_void) {
+    campanile_close(handle.addr() as u64);
 }
 
 /// # Safety

@@ -5,8 +5,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use campanile_engine::ChatError;
+use serde_json::{Value, json};
 
-use crate::client::Client;
+use crate::client::{Client, OpenOptions};
 use crate::errors::local_error;
 
 /// It is empty once its client has closed.
@@ -14,11 +15,23 @@ type Slot = Arc<Mutex<Option<Box<Client>>>>;
 
 static SLOTS: Mutex<BTreeMap<u64, Slot>> = Mutex::new(BTreeMap::new());
 static NEXT_HANDLE: AtomicU64 = AtomicU64::new(1);
+/// Held while a store opens or closes, so that each store that this process has locked is found in `SLOTS`.
+static DOOR: Mutex<()> = Mutex::new(());
 
-pub(crate) fn add(client: Client) -> u64 {
+/// Opens a client, or names the one that has the store already.
+pub(crate) fn open(options: &str) -> Result<Value, ChatError> {
+    let (options, engine) = OpenOptions::parse(options)?;
+    let _door = lock(&DOOR);
+    let slots = lock(&SLOTS).clone();
+    for (handle, slot) in slots {
+        if let Some(owner) = lock(&slot).as_ref().and_then(|client| client.owner_for(&options)) {
+            return Ok(json!({ "handle": handle, "owner": owner }));
+        }
+    }
+    let client = Client::open(options, engine)?;
     let handle = NEXT_HANDLE.fetch_add(1, Ordering::Relaxed);
     lock(&SLOTS).insert(handle, Arc::new(Mutex::new(Some(Box::new(client)))));
-    handle
+    Ok(json!({ "handle": handle }))
 }
 
 pub(crate) fn with<T>(handle: u64, work: impl FnOnce(&mut Client) -> Result<T, ChatError>) -> Result<T, ChatError> {
@@ -34,6 +47,7 @@ pub(crate) fn with<T>(handle: u64, work: impl FnOnce(&mut Client) -> Result<T, C
 
 /// Waits for a step on another thread, so the store is free when it returns.
 pub(crate) fn close(handle: u64) {
+    let _door = lock(&DOOR);
     let slot = lock(&SLOTS).remove(&handle);
     if let Some(slot) = slot {
         lock(&slot).take();

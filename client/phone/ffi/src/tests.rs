@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::errors::catching_panics;
-use crate::exports::campanile_close;
 use crate::exports::safe::{call, open, step};
+use crate::exports::{campanile_close, campanile_finalize};
 use crate::handles;
 
 const KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
@@ -282,4 +282,23 @@ fn a_full_disk_refuses_new_messages_and_keeps_the_others() {
     drop(app);
     assert_eq!(App::open(&path).unsent(), accepted);
     assert!(App::open(&disk.join("second")).unsent().is_empty());
+}
+
+#[test]
+fn an_owner_is_named_only_to_a_caller_with_its_key_and_account() {
+    let folder = TempDir::new().unwrap();
+    let open_with = |changes: Value| {
+        let mut options = options(&folder.path().join("chat"));
+        options.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
+        open(options)
+    };
+    let handle = open_with(json!({ "owner": "first" }))["handle"].as_u64().unwrap();
+    assert_eq!(open_with(json!({ "owner": "second" })), json!({ "handle": handle, "owner": "first" }));
+    let other_key = json!({ "path": folder.path().join("chat"), "key": KEY.replace('A', "B") });
+    for changes in [json!({}), json!({ "owner": "2", "user": "bob" }), json!({ "owner": "2", "store": other_key })] {
+        assert_eq!(open_with(changes)["error"]["name"], "store_in_use");
+    }
+    campanile_finalize(std::ptr::without_provenance_mut(handle as usize));
+    assert_eq!(open_with(json!({ "owner": "second" })).get("owner"), None);
+    assert_eq!(App(handle).step(json!([]))["error"]["name"], "closed");
 }

@@ -2638,6 +2638,9 @@ struct OpenOptions: Codable, Hashable, Sendable {
     var deviceName: String?
     /// Answers in threads are kept out of their conversation.
     var threads: Bool
+    /// How to reach the caller. If another owner in this process has the store, with the same key and account, the
+    /// result has its `handle` and `owner`.
+    var owner: String?
 
     init(
         urls: [String],
@@ -2647,7 +2650,8 @@ struct OpenOptions: Codable, Hashable, Sendable {
         app: String? = nil,
         store: StoreOptions? = nil,
         deviceName: String? = nil,
-        threads: Bool = false
+        threads: Bool = false,
+        owner: String? = nil
     ) {
         self.urls = urls
         self.user = user
@@ -2657,6 +2661,7 @@ struct OpenOptions: Codable, Hashable, Sendable {
         self.store = store
         self.deviceName = deviceName
         self.threads = threads
+        self.owner = owner
     }
 
     init(from decoder: any Decoder) throws {
@@ -2669,6 +2674,7 @@ struct OpenOptions: Codable, Hashable, Sendable {
         self.store = try values.optional("store")
         self.deviceName = try values.optional("deviceName")
         self.threads = try values.optional("threads") ?? false
+        self.owner = try values.optional("owner")
     }
 
     func encode(to encoder: any Encoder) throws {
@@ -2681,6 +2687,7 @@ struct OpenOptions: Codable, Hashable, Sendable {
         try values.encodeIfPresent(self.store, forKey: "store")
         try values.encodeIfPresent(self.deviceName, forKey: "deviceName")
         try values.encodeIfPresent(self.threads, forKey: "threads")
+        try values.encodeIfPresent(self.owner, forKey: "owner")
     }
 }
 
