@@ -207,8 +207,11 @@ sealed class ChatCommands {
 
   /// Registers the device for notifications, or without `push` ends them. Call
   /// it at each start.
-  Future<void> setPush({PushTarget? push}) =>
-      _session.run({'type': 'set_push', 'push': ?push});
+  ///
+  /// [shared]: The app has several accounts at once, so other users keep this
+  /// address.
+  Future<void> setPush({PushTarget? push, bool shared = false}) =>
+      _session.run({'type': 'set_push', 'push': ?push, 'shared': shared});
 
   /// Registers the device's PushKit token, in hex, after `set_push`. Without
   /// `token`, it removes it.

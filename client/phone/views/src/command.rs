@@ -59,7 +59,7 @@ pub enum ViewCommand {
     CreateGroup { name: String, members: Vec<String>, options: Option<Value> },
     Invite { group: String, users: Vec<String> },
     Leave { group: String },
-    SetPush { push: Option<Value> },
+    SetPush { push: Option<Value>, shared: Option<bool> },
     SetCallPush { token: Option<String> },
     /// `timeout` is in milliseconds.
     WaitAllSent { timeout: u64 },

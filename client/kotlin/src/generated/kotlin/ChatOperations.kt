@@ -442,9 +442,16 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
         engine.execute(command)
     }
 
-    /** Registers the device for notifications, or without `push` ends them. Call it at each start. */
-    suspend fun setPush(push: PushTarget? = null) {
-        val command = jsonOf("type" to "set_push", "push" to push?.toJson())
+    /**
+     * Registers the device for notifications, or without `push` ends them. Call it at each start.
+     * @param shared The app has several accounts at once, so other users keep this address.
+     */
+    suspend fun setPush(push: PushTarget? = null, shared: Boolean = false) {
+        val command = jsonOf(
+            "type" to "set_push",
+            "push" to push?.toJson(),
+            "shared" to shared,
+        )
         engine.execute(command)
     }
 

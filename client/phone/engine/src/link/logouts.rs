@@ -1,4 +1,4 @@
-//! Logouts that the service has not heard of (ADR 164). Until it does, it notifies the device. So the next client of the
+//! Logouts that the service has not heard of (ADR 163). Until it does, it notifies the device. So the next client of the
 //! app logs in as that device, only to log out, before its own login.
 
 use serde::{Deserialize, Serialize};

@@ -124,3 +124,12 @@ fn a_reply_that_a_restore_has_failed_is_sent_again_as_a_plain_message() {
     phone.call(json!({"type": "resend", "id": id}));
     assert_eq!(phone.take("send").get("reply_to"), None);
 }
+
+#[test]
+fn a_push_address_is_shared_only_on_request() {
+    for (shared, sent) in [(true, json!(true)), (false, Value::Null)] {
+        let mut phone = Phone::online([].into());
+        phone.command(json!({"type": "set_push", "push": {"carrier": "fcm", "token": "a"}, "shared": shared}));
+        assert_eq!(phone.take("set_push")["shared"], sent);
+    }
+}

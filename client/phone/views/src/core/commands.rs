@@ -92,7 +92,10 @@ impl Views {
                 self.request_change(call, json!({"type": "invite", "group": group_of(&group), "users": users}));
             }
             C::Leave { group } => self.request_change(call, json!({"type": "leave", "group": group_of(&group)})),
-            C::SetPush { push } => self.request_change(call, compact(json!({"type": "set_push", "push": push}))),
+            C::SetPush { push, shared } => {
+                let frame = json!({"type": "set_push", "push": push, "shared": shared.filter(|shared| *shared)});
+                self.request_change(call, compact(frame));
+            }
             C::SetCallPush { token } => {
                 self.request_change(call, compact(json!({"type": "set_call_push", "token": token})));
             }

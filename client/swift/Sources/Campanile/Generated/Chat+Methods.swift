@@ -286,9 +286,10 @@ extension Chat {
     }
 
     /// Registers the device for notifications, or without `push` ends them. Call it at each start.
+    /// - Parameter shared: The app has several accounts at once, so other users keep this address.
     @MainActor
-    public func setPush(_ push: PushTarget? = nil) async throws {
-        let _: JSON? = try await run(.setPush(push: push))
+    public func setPush(_ push: PushTarget? = nil, shared: Bool = false) async throws {
+        let _: JSON? = try await run(.setPush(push: push, shared: shared))
     }
 
     /// Registers the device's PushKit token, in hex, after `set_push`. Without `token`, it removes it.

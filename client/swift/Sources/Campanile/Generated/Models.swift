@@ -483,7 +483,7 @@ indirect enum Command: Codable, Sendable {
     /// Leaves a group.
     case leave(group: String)
     /// Registers the device for notifications, or without `push` ends them. Call it at each start.
-    case setPush(push: PushTarget? = nil)
+    case setPush(push: PushTarget? = nil, shared: Bool = false)
     /// Registers the device's PushKit token, in hex, after `set_push`. Without `token`, it removes it.
     case setCallPush(token: String? = nil)
     /// Calls a user. It returns at once: watch `calls`.
@@ -638,7 +638,7 @@ indirect enum Command: Codable, Sendable {
         case "leave":
             self = try .leave(group: values.required("group"))
         case "set_push":
-            self = try .setPush(push: values.optional("push"))
+            self = try .setPush(push: values.optional("push"), shared: values.optional("shared") ?? false)
         case "set_call_push":
             self = try .setCallPush(token: values.optional("token"))
         case "start_call":
@@ -793,9 +793,10 @@ indirect enum Command: Codable, Sendable {
         case let .leave(group):
             try values.encode("leave", forKey: "type")
             try values.encode(group, forKey: "group")
-        case let .setPush(push):
+        case let .setPush(push, shared):
             try values.encode("set_push", forKey: "type")
             try values.encodeIfPresent(push, forKey: "push")
+            try values.encodeIfPresent(shared, forKey: "shared")
         case let .setCallPush(token):
             try values.encode("set_call_push", forKey: "type")
             try values.encodeIfPresent(token, forKey: "token")
