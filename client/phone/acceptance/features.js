@@ -3,9 +3,19 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { assertUnreadable, becomes, conversation, equalsWeb, eventually, isOnline, openApp, say, WORD } from "./checks.js";
+import {
+  assertUnreadable,
+  becomes,
+  conversation,
+  equalsWeb,
+  eventually,
+  isOnline,
+  openApp,
+  say,
+  WORD,
+} from "./checks.js";
 
 const newest = (client, target = conversation) => client.getMessages(target).items.at(-1);
 
@@ -92,7 +102,7 @@ export async function sendFile({ phone, bob, service, size }) {
   // The picker takes its file back, and an update of the app moves the folder.
   await phone.do("close");
   rmSync(path);
-  renameSync(phone.options.directory, (phone.options.directory += " moved"));
+  phone.moveFolder();
   assertUnreadable(phone);
   service.network("up");
   await openApp(phone);

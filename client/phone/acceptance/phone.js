@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync } from "node:fs";
+import { mkdtempSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 
@@ -45,6 +45,13 @@ export class Phone {
       key: randomBytes(32).toString("base64"),
       ca: service.ca,
     };
+  }
+
+  /** As iOS does at each update of an app. */
+  moveFolder() {
+    const { directory } = this.options;
+    this.options.directory = `${directory} moved`;
+    renameSync(directory, this.options.directory);
   }
 
   start() {

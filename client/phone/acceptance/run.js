@@ -42,9 +42,11 @@ const STORY = {
   "a refused message stays, as failed": faults.keepRefused,
   "no file has a readable word": ({ phone }) => assertUnreadable(phone),
   "logout empties the store": removal.logOut,
-  "a logout without a network is completed later": removal.logOutOffline,
-  // Swift's WebSocket on Linux loses the close code that tells of an erasure.
-  ...(!process.env.ACCEPTANCE_NO_CLOSE_CODES && { "the user's erasure empties the store": removal.eraseUser }),
+  // Swift's WebSocket on Linux loses the last frame and the close code, which confirm a logout and tell of an erasure.
+  ...(!process.env.ACCEPTANCE_NO_CLOSE_CODES && {
+    "a logout without a network is completed later": removal.logOutOffline,
+    "the user's erasure empties the store": removal.eraseUser,
+  }),
   "nothing keeps a closed app running": async ({ phone }) => assert.equal(await phone.end(), 0),
   ...(isFullSize && { "the library is under 3 MB": weighLibrary }),
 };

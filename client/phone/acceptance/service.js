@@ -66,8 +66,8 @@ export async function startService({ nodes = 3, detectsSpam = false } = {}) {
     token,
     plainUrl: (await startGateway({ port: ports[0], ca })).url,
     network: (state) => gateways.map((gateway) => gateway.set(state)),
-    web(user) {
-      const options = { url: cluster.clients, user, WebSocket: TrustingSocket, storage: false, threads: true };
+    web(user, url = cluster.clients) {
+      const options = { url, user, WebSocket: TrustingSocket, storage: false, threads: true };
       const client = createClient({ ...options, getToken: () => token(user) });
       client.connect();
       return client;
