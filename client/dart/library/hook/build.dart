@@ -14,15 +14,20 @@ const rustTargets = {
   'iphonesimulator x64': 'x86_64-apple-ios',
   'linux arm64': 'aarch64-unknown-linux-gnu',
   'linux x64': 'x86_64-unknown-linux-gnu',
+  'macos arm64': 'aarch64-apple-darwin',
+  'macos x64': 'x86_64-apple-darwin',
 };
 
 Future<void> main(List<String> arguments) async {
   final path = arguments.last.replaceFirst('--config=', '');
   final input = jsonDecode(File(path).readAsStringSync()) as Json;
   final code = at(input, 'config.extensions.code_assets') as Json?;
-  final (library, sources) = code == null
+  final system = at(code, 'ios.target_sdk') ?? at(code, 'target_os');
+  final target = rustTargets['$system ${at(code, 'target_architecture')}'];
+  // An app's tests must still build on other systems.
+  final (library, sources) = target == null
       ? (null, <String>[])
-      : await provide(input, code);
+      : await provide(input, code!, target);
   final output = {
     'status': 'success',
     'timestamp': '${DateTime.now()}',
@@ -51,11 +56,12 @@ Never fail(String why) {
 }
 
 /// Returns the library, and the files whose change makes it outdated.
-Future<(String, List<String>)> provide(Json input, Json code) async {
-  final system = at(code, 'ios.target_sdk') ?? code['target_os'];
-  final platform = '$system ${code['target_architecture']}';
-  final target = rustTargets[platform] ?? fail('$platform is not supported');
-  final name = 'libcampanile.${code['target_os'] == 'ios' ? 'dylib' : 'so'}';
+Future<(String, List<String>)> provide(
+  Json input,
+  Json code,
+  String target,
+) async {
+  final name = 'libcampanile.${target.contains('apple') ? 'dylib' : 'so'}';
   final app = at(input, 'user_defines.workspace_pubspec');
   if (at(app, 'defines.prebuilt') case final String folder) {
     final pubspec = Uri.file(at(app, 'base_path') as String);
@@ -91,7 +97,7 @@ List<String> linkerOptions(
     'link-arg=-Wl,-z,max-page-size=16384',
   ],
   // Flutter renames the library when it makes a framework of it.
-  'ios' => ['link-arg=-Wl,-headerpad_max_install_names'],
+  'ios' || 'macos' => ['link-arg=-Wl,-headerpad_max_install_names'],
   _ => [],
 };
 
