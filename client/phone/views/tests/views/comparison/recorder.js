@@ -1,5 +1,6 @@
 // Runs the JavaScript client's core, and writes down each input, what the core asks and tells, and the views that change.
 import { createHash } from "node:crypto";
+import * as erased from "../../../../../js/src/core/erased.js";
 import * as reading from "../../../../../js/src/core/reading.js";
 import { Store } from "../../../../../js/src/core/store.js";
 import { ThreadViews } from "../../../../../js/src/core/thread-views.js";
@@ -24,7 +25,7 @@ const COMMANDS = {
   // On phones these two end as soon as the message is stored.
   send: (store, { target, body, ...options }) => void writing.send(store, target, body, options),
   resend: (store, { id }) => void writing.resend(store, id),
-  discard: (store, { id }) => writing.discard(store, id),
+  discard: (store, { id }) => void writing.discard(store, id),
   edit: (store, { target, seq, body }) => writing.edit(store, target, seq, body),
   recall: (store, { target, seq }) => writing.recall(store, target, seq),
   react: (store, { target, seq, reaction, on }) => writing.react(store, target, seq, reaction, on),
@@ -50,9 +51,12 @@ const VIEWS = {
   blocked: (store) => store.people.blocked,
 };
 
-/** Phones have no drafts and folders, no sentences of their own for errors, and no envelope around a group's change. */
+/**
+ * Phones have no drafts, no folders and no field `cancellable`, no sentences of their own for errors, and no envelope
+ * around a group's change.
+ */
 function asOnPhones(name, value) {
-  if (name === "draft" || name === "folders") return undefined;
+  if (["draft", "folders", "cancellable"].includes(name)) return undefined;
   if (value instanceof Error) return { name: value.name, code: value.code, message: "" };
   return name === "event" && value.event ? { ...value, type: undefined, as_of: undefined } : value;
 }
@@ -81,15 +85,24 @@ export class Recorder {
     const outbox = structuredClone([...this.#unsent.values()]);
     this.store = new Store({ user: USER, makeId: () => this.#makeId(), threads, outbox });
     // On phones, the engine numbers and repeats requests.
-    this.store.requests.ask = (frame, done = () => {}, repeat = true) => {
-      const ask = { ticket: ++this.#tickets, frame, done, repeat };
+    this.store.requests.ask = (frame, done = () => {}, repeat = true, manner = {}) => {
+      const ask = { ticket: ++this.#tickets, frame, done: manner.insists ? this.#insist(frame, done) : done, repeat };
       this.open.push(ask);
       this.#asks.push({ ...ask, frame: { ...frame, users: frame.users?.toSorted() } });
     };
     this.store.threads.loaded(ThreadViews);
+    this.store.erasure = erased;
     this.record({ type: "start", threads, seed: this.#starts }, (store) =>
       store.acts.take(structuredClone([...this.#acts.values()])),
     );
+  }
+
+  /** After a refusal that passes, such a request is made again, as the core's own `Requests` would. */
+  #insist(frame, done) {
+    const { store } = this;
+    const again = () => (store.online ? store.requests.ask(frame, done, false, { insists: true }) : done());
+    return (answer, error, refusal) =>
+      refusal?.retryable ? store.after(frame, refusal.retry_after_ms, again) : done(answer, error, refusal);
   }
 
   /** The same UUID that the Rust core makes of its seed. */
