@@ -3,9 +3,19 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { becomes, conversation, equalsWeb, eventually, isOnline, openApp, say, WORD } from "./checks.js";
+import {
+  assertUnreadable,
+  becomes,
+  conversation,
+  equalsWeb,
+  eventually,
+  isOnline,
+  openApp,
+  say,
+  WORD,
+} from "./checks.js";
 
 const newest = (client, target = conversation) => client.getMessages(target).items.at(-1);
 
@@ -86,7 +96,16 @@ export async function sendFile({ phone, bob, service, size }) {
   const path = join(service.dir, "file to send");
   const name = `${WORD} ü.pdf`;
   writeFileSync(path, bytes);
-  await phone.do("send_file", { conversation, path, name, type: "application/pdf" });
+  service.network("down");
+  phone.do("send_file", { conversation, path, name, type: "application/pdf" }).catch(() => {});
+  await becomes(() => phone.texts("bob").at(-1), name);
+  // The picker takes its file back, and an update of the app moves the folder.
+  await phone.do("close");
+  rmSync(path);
+  phone.moveFolder();
+  assertUnreadable(phone);
+  service.network("up");
+  await openApp(phone);
   await becomes(() => [newest(bob).attachment?.name, newest(bob).attachment?.size], [name, bytes.length]);
   const { seq } = newest(bob);
   await becomes(() => phone.items("bob").at(-1).seq, seq);
@@ -162,4 +181,27 @@ export async function runExample({ bob, service }) {
   await eventually(() => printed.includes("bob: Hello, Dora"), "the example prints the answer");
   example.stdin.end();
   assert.deepEqual(await ended, [0, null]);
+}
+
+/** A notification's handler opens the store in an isolate of another engine, as Firebase does on Android. */
+export async function replyInBackground({ phone, bob, service }) {
+  const logins = () => service.frames.filter(({ type }) => type === "login").length;
+  const reply = (text, stays) => phone.do("reply", { ...phone.options, conversation, text, stays });
+  const bothShow = (text) => becomes(() => [newest(bob).text, phone.texts("bob").at(-1)], [text, text]);
+  const before = logins();
+  await reply(`${WORD} beside the app`);
+  await bothShow(`${WORD} beside the app`);
+  await say(bob, conversation, `${WORD} after the handler`);
+  await bothShow(`${WORD} after the handler`);
+  assert.equal(logins(), before);
+
+  await phone.do("close");
+  await reply(`${WORD} before the app`, true);
+  await openApp(phone);
+  await bothShow(`${WORD} before the app`);
+  assert.equal(logins(), before + 1);
+  await phone.do("end_handler");
+  await phone.do("send", { conversation, text: `${WORD} on the app's own connection` });
+  await bothShow(`${WORD} on the app's own connection`);
+  await becomes(logins, before + 2);
 }

@@ -21,13 +21,17 @@ sealed class ChatCommands {
   Stream<Conversation> conversation(String conversation, {int? thread}) =>
       _session.watch({'type': 'conversation', 'conversation': conversation, 'thread': ?thread});
 
-  /// The messages of a conversation or a thread. Watching loads them.
+  /// The messages of a conversation or a thread. Watching loads them. Only
+  /// watches with the same arguments share their range.
   ///
   /// [at]: Begins around this seq.
   ///
   /// [atUnread]: Begins around the first unread message.
-  Stream<MessageList> messages(String conversation, {int? thread, int? at, bool atUnread = false}) =>
-      _session.watch({'type': 'messages', 'conversation': conversation, 'thread': ?thread, 'at': ?at, 'atUnread': atUnread});
+  ///
+  /// [range]: A name, with which `load_earlier` and the like reach only this
+  /// watch.
+  Stream<MessageList> messages(String conversation, {int? thread, int? at, bool atUnread = false, String? range}) =>
+      _session.watch({'type': 'messages', 'conversation': conversation, 'thread': ?thread, 'at': ?at, 'atUnread': atUnread, 'range': ?range});
 
   /// The totals.
   late final Stream<Unread> unread =
@@ -53,7 +57,8 @@ sealed class ChatCommands {
   late final Stream<List<String>> blocked =
       _session.watch({'type': 'blocked'});
 
-  /// Edits, recalls, reactions and pins that the service does not have.
+  /// What the user has changed and the service does not have, such as edits,
+  /// reactions and marks.
   late final Stream<List<PendingChange>> pendingChanges =
       _session.watch({'type': 'pending_changes'});
 
@@ -70,7 +75,8 @@ sealed class ChatCommands {
       _session.run({'type': 'disconnect'});
 
   /// Ends the session and deletes the store, with unsent messages. Returns
-  /// whether the service has confirmed it.
+  /// whether the service has confirmed it. If not, the next client in the same
+  /// folder tells it.
   Future<bool> logout() =>
       _session.run({'type': 'logout'}).then((json) => json as bool);
 
@@ -80,7 +86,8 @@ sealed class ChatCommands {
   Future<String> send(String conversation, Body body, {int? thread, int? replyTo, Mentions? mentions, Map<String, Object?>? more}) =>
       _session.run({'type': 'send', 'conversation': conversation, 'body': body, 'thread': ?thread, 'replyTo': ?replyTo, 'mentions': ?mentions, 'more': ?more}).then((json) => json as String);
 
-  /// Like `send`. The file must stay at its path until the message is sent.
+  /// Like `send`. The store keeps a copy of the file. Without a store, the file
+  /// must stay until it is sent.
   ///
   /// [more]: Other fields of the frame `send`.
   Future<String> sendFile(String conversation, LocalFile file, {int? thread, int? replyTo, Mentions? mentions, Map<String, Object?>? more}) =>
@@ -91,12 +98,19 @@ sealed class ChatCommands {
   Future<int> waitSent(String id) =>
       _session.run({'type': 'wait_sent', 'id': id}).then((json) => readInt(json));
 
+  /// Waits until no message and no change waits any more, as before
+  /// `disconnect`. Returns false if the time is over first.
+  ///
+  /// [timeout]: In milliseconds.
+  Future<bool> waitAllSent(int timeout) =>
+      _session.run({'type': 'wait_all_sent', 'timeout': timeout}).then((json) => json as bool);
+
   /// Sends a failed message as a new one. Returns the new id.
   Future<String> resend(String id) =>
       _session.run({'type': 'resend', 'id': id}).then((json) => json as String);
 
-  /// Removes a failed message, one whose file is on its way, or a pending
-  /// change.
+  /// Removes a message or a pending change that has failed or has not left yet.
+  /// Otherwise it fails with `too_late`.
   Future<void> discard(String id) =>
       _session.run({'type': 'discard', 'id': id});
 
@@ -133,20 +147,28 @@ sealed class ChatCommands {
       _session.run({'type': 'mark', 'conversation': conversation, 'pinned': ?pinned, 'mutedUntil': ?mutedUntil, 'unread': ?unread});
 
   /// Adds a page before the watched messages.
-  Future<void> loadEarlier(String conversation, {int? thread}) =>
-      _session.run({'type': 'load_earlier', 'conversation': conversation, 'thread': ?thread});
+  ///
+  /// [range]: The name that the watch was given.
+  Future<void> loadEarlier(String conversation, {int? thread, String? range}) =>
+      _session.run({'type': 'load_earlier', 'conversation': conversation, 'thread': ?thread, 'range': ?range});
 
   /// Adds a page after the watched messages.
-  Future<void> loadLater(String conversation, {int? thread}) =>
-      _session.run({'type': 'load_later', 'conversation': conversation, 'thread': ?thread});
+  ///
+  /// [range]: The name that the watch was given.
+  Future<void> loadLater(String conversation, {int? thread, String? range}) =>
+      _session.run({'type': 'load_later', 'conversation': conversation, 'thread': ?thread, 'range': ?range});
 
   /// Moves the watched messages to a seq.
-  Future<void> loadAround(String conversation, int seq, {int? thread}) =>
-      _session.run({'type': 'load_around', 'conversation': conversation, 'seq': seq, 'thread': ?thread});
+  ///
+  /// [range]: The name that the watch was given.
+  Future<void> loadAround(String conversation, int seq, {int? thread, String? range}) =>
+      _session.run({'type': 'load_around', 'conversation': conversation, 'seq': seq, 'thread': ?thread, 'range': ?range});
 
   /// Moves the watched messages to the newest ones.
-  Future<void> loadLatest(String conversation, {int? thread}) =>
-      _session.run({'type': 'load_latest', 'conversation': conversation, 'thread': ?thread});
+  ///
+  /// [range]: The name that the watch was given.
+  Future<void> loadLatest(String conversation, {int? thread, String? range}) =>
+      _session.run({'type': 'load_latest', 'conversation': conversation, 'thread': ?thread, 'range': ?range});
 
   /// Returns one message, such as a quoted one, or nothing if it is gone.
   Future<Message?> loadMessage(String conversation, int seq, {int? thread}) =>
@@ -185,8 +207,11 @@ sealed class ChatCommands {
 
   /// Registers the device for notifications, or without `push` ends them. Call
   /// it at each start.
-  Future<void> setPush({PushTarget? push}) =>
-      _session.run({'type': 'set_push', 'push': ?push});
+  ///
+  /// [shared]: The app has several accounts at once, so other users keep this
+  /// address.
+  Future<void> setPush({PushTarget? push, bool shared = false}) =>
+      _session.run({'type': 'set_push', 'push': ?push, 'shared': shared});
 
   /// Registers the device's PushKit token, in hex, after `set_push`. Without
   /// `token`, it removes it.
@@ -197,16 +222,21 @@ sealed class ChatCommands {
   Future<void> startCall(String user, {bool video = false}) =>
       _session.run({'type': 'start_call', 'user': user, 'video': video});
 
-  /// Answers the call that rings. It returns at once, and another device may be
-  /// first.
-  Future<void> answerCall() =>
-      _session.run({'type': 'answer_call'});
+  /// Answers the call that rings. Another device may be first. After a
+  /// notification, it waits for the connection.
+  ///
+  /// [seq]: With `conversation`, the call of a notification.
+  Future<void> answerCall({String? conversation, int? seq}) =>
+      _session.run({'type': 'answer_call', 'conversation': ?conversation, 'seq': ?seq});
 
-  /// Declines, cancels or ends the call.
+  /// Declines, cancels or ends the call. After a notification, it waits for the
+  /// connection.
   ///
   /// [lost]: WebRTC has found no route.
-  Future<void> hangUp({bool lost = false}) =>
-      _session.run({'type': 'hang_up', 'lost': lost});
+  ///
+  /// [seq]: With `conversation`, the call of a notification.
+  Future<void> hangUp({bool lost = false, String? conversation, int? seq}) =>
+      _session.run({'type': 'hang_up', 'lost': lost, 'conversation': ?conversation, 'seq': ?seq});
 
   /// Returns the STUN and TURN servers for the active call. Ask again before
   /// each ICE restart.

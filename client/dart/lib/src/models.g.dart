@@ -714,6 +714,7 @@ final class RecoveringConnection extends Connection {
     );
   }
 
+  /// `token_expired` until the app returns a new token. Others are for people.
   final String reason;
   final int? retryAt;
 
@@ -1282,8 +1283,7 @@ final class Limits extends ChatModel {
   Map<String, Object?> toJson() => {'frame_bytes': frameBytes, 'text_bytes': textBytes, 'body_bytes': bodyBytes, 'in_flight': inFlight, 'heartbeat_ms': heartbeatMs, 'history_page': historyPage, 'list_page': listPage, 'invite_users': inviteUsers, 'dedupe_window_ms': dedupeWindowMs, 'edit_window_ms': editWindowMs, 'recall_window_ms': recallWindowMs, 'file_bytes': fileBytes, 'followed_threads': followedThreads};
 }
 
-/// A file to send. It must not change until it is sent. Common photos and
-/// videos lose their metadata.
+/// A file to send. Common photos and videos lose their metadata.
 final class LocalFile extends ChatModel {
   const LocalFile({required this.path, required this.size, required this.name, required this.type, this.kind, this.text, this.width, this.height, this.duration, this.preview, this.thumbnail});
 
@@ -1755,7 +1755,7 @@ final class UnrecognizedPeerSignal extends PeerSignal {
   Object? toJson() => json;
 }
 
-/// A change of a message that the service does not have.
+/// A change that the service does not have.
 final class PendingChange extends ChatModel {
   const PendingChange({required this.id, required this.request, this.error});
 
@@ -3040,4 +3040,11 @@ Object? readView(String? type, Object? json) => switch (type) {
   'blocked' => readList(json, (item) => item as String),
   'pending_changes' => readList(json, (item) => PendingChange.fromJson(item)),
   _ => null,
+};
+
+Object? joinItems(Object? news, Object? last, List<T> Function<T>(List<T>, List<T>) join) => switch ((news, last)) {
+  (final ConversationList news, final ConversationList last) => ConversationList(items: join(news.items, last.items), hasMore: news.hasMore, loading: news.loading, stored: news.stored),
+  (final MessageList news, final MessageList last) => MessageList(items: join(news.items, last.items), hasEarlier: news.hasEarlier, hasLater: news.hasLater, loading: news.loading, stored: news.stored),
+  (final ThreadList news, final ThreadList last) => ThreadList(items: join(news.items, last.items), hasMore: news.hasMore, loading: news.loading, unread: news.unread),
+  _ => news,
 };

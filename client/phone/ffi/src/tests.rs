@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::errors::catching_panics;
-use crate::exports::campanile_close;
 use crate::exports::safe::{call, open, step};
+use crate::exports::{campanile_close, campanile_finalize};
 use crate::handles;
 
 const KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
@@ -141,10 +141,34 @@ fn a_store_of_format_1_keeps_its_unsent_messages_and_changes() {
     assert_eq!(app.view(json!({ "type": "pending_changes" }))[0]["request"]["seq"], 4);
 }
 
+fn send_own_source(app: &App, name: &str) -> Result<(), String> {
+    let file =
+        json!({ "path": "Cargo.toml", "size": fs::metadata("Cargo.toml").unwrap().len(), "name": name, "type": "" });
+    app.command(json!({ "type": "send_file", "conversation": "u:carol", "file": file }))
+}
+
+#[test]
+fn the_copy_of_a_file_moves_with_its_store_and_goes_with_its_message() {
+    let directory = tempfile::tempdir().unwrap();
+    let [before, after] = ["before", "after"].map(|name| directory.path().join(name));
+    send_own_source(&App::open(&before.join("chat")), "plan").unwrap();
+    fs::write(before.join("chat.files/of a killed app"), "").unwrap();
+    fs::rename(before, &after).unwrap();
+
+    let app = App::open(&after.join("chat"));
+    let copies = || fs::read_dir(after.join("chat.files")).unwrap().count();
+    assert_eq!(send_own_source(&app, "").unwrap_err(), "invalid_input");
+    assert_eq!(copies(), 1);
+    let id = &app.view(json!({ "type": "messages", "conversation": "u:carol" }))["items"][0]["id"];
+    app.command(json!({ "type": "discard", "id": id })).unwrap();
+    assert_eq!(copies(), 0);
+}
+
 #[test]
 fn a_logout_leaves_no_file() {
     let (directory, path) = written_store();
     let app = App::open(&path);
+    send_own_source(&app, "plan").unwrap();
     app.command(json!({ "type": "logout" })).unwrap();
     assert_eq!(app.send("too late").unwrap_err(), "logged_out");
     assert_eq!(fs::read_dir(&directory).unwrap().count(), 0);
@@ -258,4 +282,23 @@ fn a_full_disk_refuses_new_messages_and_keeps_the_others() {
     drop(app);
     assert_eq!(App::open(&path).unsent(), accepted);
     assert!(App::open(&disk.join("second")).unsent().is_empty());
+}
+
+#[test]
+fn an_owner_is_named_only_to_a_caller_with_its_key_and_account() {
+    let folder = TempDir::new().unwrap();
+    let open_with = |changes: Value| {
+        let mut options = options(&folder.path().join("chat"));
+        options.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
+        open(options)
+    };
+    let handle = open_with(json!({ "owner": "first" }))["handle"].as_u64().unwrap();
+    assert_eq!(open_with(json!({ "owner": "second" })), json!({ "handle": handle, "owner": "first" }));
+    let other_key = json!({ "path": folder.path().join("chat"), "key": KEY.replace('A', "B") });
+    for changes in [json!({}), json!({ "owner": "2", "user": "bob" }), json!({ "owner": "2", "store": other_key })] {
+        assert_eq!(open_with(changes)["error"]["name"], "store_in_use");
+    }
+    campanile_finalize(std::ptr::without_provenance_mut(handle as usize));
+    assert_eq!(open_with(json!({ "owner": "second" })).get("owner"), None);
+    assert_eq!(App(handle).step(json!([]))["error"]["name"], "closed");
 }

@@ -24,15 +24,18 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
     }
 
     /**
-     * The messages of a conversation or a thread. Watching loads them.
+     * The messages of a conversation or a thread. Watching loads them. Only watches with the same arguments
+     * share their range.
      * @param at Begins around this seq.
      * @param atUnread Begins around the first unread message.
+     * @param range A name, with which `load_earlier` and the like reach only this watch.
      */
     fun messages(
         conversation: String,
         thread: Long? = null,
         at: Long? = null,
         atUnread: Boolean = false,
+        range: String? = null,
     ): Flow<MessageList> {
         val view = jsonOf(
             "type" to "messages",
@@ -40,6 +43,7 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
             "thread" to thread,
             "at" to at,
             "atUnread" to atUnread,
+            "range" to range,
         )
         return engine.watch(view) { it.toMessageList() }
     }
@@ -68,7 +72,7 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
     /** The users whom this one has blocked. */
     val blocked: Flow<List<String>> = engine.watch(jsonOf("type" to "blocked")) { it.toList { it.asString } }
 
-    /** Edits, recalls, reactions and pins that the service does not have. */
+    /** What the user has changed and the service does not have, such as edits, reactions and marks. */
     val pendingChanges: Flow<List<PendingChange>> = engine.watch(jsonOf("type" to "pending_changes")) { it.toList { it.toPendingChange() } }
 
     /**
@@ -89,7 +93,7 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
 
     /**
      * Ends the session and deletes the store, with unsent messages. Returns whether the service has confirmed
-     * it.
+     * it. If not, the next client in the same folder tells it.
      */
     suspend fun logout(): Boolean {
         val command = jsonOf("type" to "logout")
@@ -121,7 +125,7 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
     }
 
     /**
-     * Like `send`. The file must stay at its path until the message is sent.
+     * Like `send`. The store keeps a copy of the file. Without a store, the file must stay until it is sent.
      * @param more Other fields of the frame `send`.
      */
     suspend fun sendFile(
@@ -150,13 +154,26 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
         return engine.execute(command).toLong()
     }
 
+    /**
+     * Waits until no message and no change waits any more, as before `disconnect`. Returns false if the time
+     * is over first.
+     * @param timeout In milliseconds.
+     */
+    suspend fun waitAllSent(timeout: Long): Boolean {
+        val command = jsonOf("type" to "wait_all_sent", "timeout" to timeout)
+        return engine.execute(command).asBoolean
+    }
+
     /** Sends a failed message as a new one. Returns the new id. */
     suspend fun resend(id: String): String {
         val command = jsonOf("type" to "resend", "id" to id)
         return engine.execute(command).asString
     }
 
-    /** Removes a failed message, one whose file is on its way, or a pending change. */
+    /**
+     * Removes a message or a pending change that has failed or has not left yet. Otherwise it fails with
+     * `too_late`.
+     */
     suspend fun discard(id: String) {
         val command = jsonOf("type" to "discard", "id" to id)
         engine.execute(command)
@@ -272,43 +289,76 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
         engine.execute(command)
     }
 
-    /** Adds a page before the watched messages. */
-    suspend fun loadEarlier(conversation: String, thread: Long? = null) {
+    /**
+     * Adds a page before the watched messages.
+     * @param range The name that the watch was given.
+     */
+    suspend fun loadEarlier(
+        conversation: String,
+        thread: Long? = null,
+        range: String? = null,
+    ) {
         val command = jsonOf(
             "type" to "load_earlier",
             "conversation" to conversation,
             "thread" to thread,
+            "range" to range,
         )
         engine.execute(command)
     }
 
-    /** Adds a page after the watched messages. */
-    suspend fun loadLater(conversation: String, thread: Long? = null) {
+    /**
+     * Adds a page after the watched messages.
+     * @param range The name that the watch was given.
+     */
+    suspend fun loadLater(
+        conversation: String,
+        thread: Long? = null,
+        range: String? = null,
+    ) {
         val command = jsonOf(
             "type" to "load_later",
             "conversation" to conversation,
             "thread" to thread,
+            "range" to range,
         )
         engine.execute(command)
     }
 
-    /** Moves the watched messages to a seq. */
-    suspend fun loadAround(conversation: String, seq: Long, thread: Long? = null) {
+    /**
+     * Moves the watched messages to a seq.
+     * @param range The name that the watch was given.
+     */
+    suspend fun loadAround(
+        conversation: String,
+        seq: Long,
+        thread: Long? = null,
+        range: String? = null,
+    ) {
         val command = jsonOf(
             "type" to "load_around",
             "conversation" to conversation,
             "seq" to seq,
             "thread" to thread,
+            "range" to range,
         )
         engine.execute(command)
     }
 
-    /** Moves the watched messages to the newest ones. */
-    suspend fun loadLatest(conversation: String, thread: Long? = null) {
+    /**
+     * Moves the watched messages to the newest ones.
+     * @param range The name that the watch was given.
+     */
+    suspend fun loadLatest(
+        conversation: String,
+        thread: Long? = null,
+        range: String? = null,
+    ) {
         val command = jsonOf(
             "type" to "load_latest",
             "conversation" to conversation,
             "thread" to thread,
+            "range" to range,
         )
         engine.execute(command)
     }
@@ -392,9 +442,16 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
         engine.execute(command)
     }
 
-    /** Registers the device for notifications, or without `push` ends them. Call it at each start. */
-    suspend fun setPush(push: PushTarget? = null) {
-        val command = jsonOf("type" to "set_push", "push" to push?.toJson())
+    /**
+     * Registers the device for notifications, or without `push` ends them. Call it at each start.
+     * @param shared The app has several accounts at once, so other users keep this address.
+     */
+    suspend fun setPush(push: PushTarget? = null, shared: Boolean = false) {
+        val command = jsonOf(
+            "type" to "set_push",
+            "push" to push?.toJson(),
+            "shared" to shared,
+        )
         engine.execute(command)
     }
 
@@ -410,18 +467,36 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
         engine.execute(command)
     }
 
-    /** Answers the call that rings. It returns at once, and another device may be first. */
-    suspend fun answerCall() {
-        val command = jsonOf("type" to "answer_call")
+    /**
+     * Answers the call that rings. Another device may be first. After a notification, it waits for the
+     * connection.
+     * @param seq With `conversation`, the call of a notification.
+     */
+    suspend fun answerCall(conversation: String? = null, seq: Long? = null) {
+        val command = jsonOf(
+            "type" to "answer_call",
+            "conversation" to conversation,
+            "seq" to seq,
+        )
         engine.execute(command)
     }
 
     /**
-     * Declines, cancels or ends the call.
+     * Declines, cancels or ends the call. After a notification, it waits for the connection.
      * @param lost WebRTC has found no route.
+     * @param seq With `conversation`, the call of a notification.
      */
-    suspend fun hangUp(lost: Boolean = false) {
-        val command = jsonOf("type" to "hang_up", "lost" to lost)
+    suspend fun hangUp(
+        lost: Boolean = false,
+        conversation: String? = null,
+        seq: Long? = null,
+    ) {
+        val command = jsonOf(
+            "type" to "hang_up",
+            "lost" to lost,
+            "conversation" to conversation,
+            "seq" to seq,
+        )
         engine.execute(command)
     }
 

@@ -299,6 +299,7 @@ sealed interface Connection {
 
     /** It was lost and comes back by itself. */
     data class Recovering(
+        /** `token_expired` until the app returns a new token. Others are for people. */
         val reason: String,
         val retryAt: Long? = null,
     ) : Connection
@@ -517,6 +518,13 @@ enum class JoinMode(internal val word: String) {
     UNRECOGNIZED("unrecognized"),
 }
 
+/** `count` items of a watch's last value, from the index `from` on, stand at the index `at` of the new one. */
+internal class KeptItems(
+    val at: Long,
+    val from: Long,
+    val count: Long,
+)
+
 /** The limits for clients. */
 data class Limits(
     val frameBytes: Long,
@@ -536,7 +544,7 @@ data class Limits(
     val followedThreads: Long = 0,
 )
 
-/** A file to send. It must not change until it is sent. Common photos and videos lose their metadata. */
+/** A file to send. Common photos and videos lose their metadata. */
 data class LocalFile(
     val path: String,
     val size: Long,
@@ -739,7 +747,7 @@ sealed interface PeerSignal {
     ) : PeerSignal
 }
 
-/** A change of a message that the service does not have. */
+/** A change that the service does not have. */
 data class PendingChange(
     val id: String,
     val request: JsonObject,
@@ -902,12 +910,14 @@ internal sealed interface ShellEffect {
     ) : ShellEffect
 
     /**
-     * The whole new value of a `watch`, of the type in the view's `x-result`. It is missing while a profile or
-     * a presence is unknown.
+     * The new value of a `watch`, of the type in the view's `x-result`. It is missing while a profile or a
+     * presence is unknown.
      */
     class View(
         val id: Long,
         val value: JsonElement? = null,
+        /** What is left out of the value's `items`. Insert these in their order. */
+        val kept: List<KeptItems>? = null,
     ) : ShellEffect
 
     /** For the app's stream of events. */

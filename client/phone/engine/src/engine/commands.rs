@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 use super::{Engine, Life};
 use crate::asks::{Ask, Asker, Reply};
 use crate::error::{ChatError, invalid_input, logged_out};
-use crate::files::FileSystem;
 use crate::input::{field, text, without_nulls};
 use crate::link::Loss;
 use crate::uploads::body_and_upload;
@@ -25,8 +24,10 @@ impl Engine {
             }
             "logout" => self.begin_logout(id),
             "request" => self.ask(id, Reply::Frame, checked_request(command["frame"].take())?),
-            "set_push" | "set_call_push" => self.ask(id, Reply::Nothing, command),
             "call_servers" => self.calls.servers_request().map(|frame| self.ask(id, Reply::CallServers, frame))?,
+            "answer_call" | "hang_up" if self.calls.may_miss(&command, self.link.is_starting()) => {
+                self.ask(id, Reply::Call(command), json!({"type": "calls"}));
+            }
             "start_call" | "answer_call" | "hang_up" | "send_call_signal" => {
                 self.control_call(&command)?;
                 self.settle(id, Ok(Value::Null));
@@ -35,7 +36,8 @@ impl Engine {
                 self.ask(id, Reply::FileUrl { download: command["download"] == true }, self.download(&command)?)
             }
             "edit" if command["body"]["kind"] == "text" => self.edit_text(id, command)?,
-            _ => self.pass_to_views(id, for_views(command, &*self.shell.disk)?),
+            "send_file" => self.send_file(id, command)?,
+            _ => self.pass_to_views(id, command),
         }
         Ok(())
     }
@@ -46,18 +48,34 @@ impl Engine {
             "start_call" => {
                 calls.start(field(command, "user")?, command["video"] == true, views.make_id(), shell.now_ms)?
             }
-            "answer_call" => calls.answer(views.make_id())?,
-            "hang_up" => calls.hang_up(command["lost"] == true),
+            "answer_call" => calls.answer_named(command, views.make_id())?,
+            "hang_up" => calls.hang_up_named(command),
             _ => calls.signal(Value::Object(field(command, "signal")?))?,
         }
         Ok(())
     }
 
-    fn pass_to_views(&mut self, id: u64, command: Value) {
+    fn pass_to_views(&mut self, id: u64, mut command: Value) {
+        let is_about_range =
+            matches!(text(&command, "type"), "send" | "mark_read") || text(&command, "type").starts_with("load_");
+        if is_about_range && !self.watches.aim(&mut command, &mut self.views, &self.shell) {
+            return self.settle(id, Ok(Value::Null));
+        }
         match serde_json::from_value(command) {
             Ok(command) => self.views.command(id, command, self.shell.wall_ms),
             Err(why) => self.settle(id, Err(invalid_input(why))),
         }
+    }
+
+    fn send_file(&mut self, id: u64, mut command: Value) -> Result<(), ChatError> {
+        // The command may yet fail, and leave its copy behind.
+        self.copies = None;
+        let (body, upload) = body_and_upload(&command["file"], &self.views.make_id(), &*self.shell.disk)?;
+        command["type"] = json!("send");
+        command["body"] = body;
+        command["upload"] = upload;
+        self.pass_to_views(id, command);
+        Ok(())
     }
 
     /// For a message with a file, the text is the new caption.
@@ -119,7 +137,11 @@ impl Engine {
             }
             Asker::Command { id, reply: Reply::Frame } => self.settle(id, Ok(answer.clone())),
             Asker::Command { id, reply: Reply::CallServers } => self.settle(id, Ok(answer["servers"].clone())),
-            Asker::Command { id, reply: Reply::Nothing } => self.settle(id, Ok(Value::Null)),
+            Asker::Command { id, reply: Reply::Call(command) } => {
+                self.calls.on_answer(&ask.frame, &answer, self.shell.now_ms);
+                let result = self.control_call(&command);
+                self.settle(id, result.map(|()| Value::Null));
+            }
             Asker::Command { id, reply: Reply::FileUrl { download } } => {
                 let query = if download { "?download" } else { "" };
                 self.settle(id, Ok(json!(format!("{}{}{query}", self.link.url().http_base, text(&answer, "url")))));
@@ -152,14 +174,4 @@ fn checked_request(mut frame: Value) -> Result<Value, ChatError> {
     }
     frame["id"] = Value::Null;
     Ok(without_nulls(frame))
-}
-
-fn for_views(mut command: Value, disk: &dyn FileSystem) -> Result<Value, ChatError> {
-    if command["type"] == "send_file" {
-        let (body, upload) = body_and_upload(&command["file"], disk)?;
-        command["type"] = json!("send");
-        command["body"] = body;
-        command["upload"] = upload;
-    }
-    Ok(command)
 }

@@ -10,4 +10,7 @@ mod files;
 mod mangled;
 mod metadata;
 mod phone;
+mod queue;
 mod requests;
+mod table;
+mod watches;

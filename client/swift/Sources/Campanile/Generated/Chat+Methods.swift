@@ -13,16 +13,19 @@ extension Chat {
         watch(.conversation(conversation, thread: thread))
     }
 
-    /// The messages of a conversation or a thread. Watching loads them.
+    /// The messages of a conversation or a thread. Watching loads them. Only watches with the same arguments share
+    /// their range.
     /// - Parameter at: Begins around this seq.
     /// - Parameter atUnread: Begins around the first unread message.
+    /// - Parameter range: A name, with which `load_earlier` and the like reach only this watch.
     public func messages(
         in conversation: String,
         thread: Int? = nil,
         at: Int? = nil,
-        atUnread: Bool = false
+        atUnread: Bool = false,
+        range: String? = nil
     ) -> Updates<MessageList> {
-        watch(.messages(conversation: conversation, thread: thread, at: at, atUnread: atUnread))
+        watch(.messages(conversation: conversation, thread: thread, at: at, atUnread: atUnread, range: range))
     }
 
     /// The totals.
@@ -47,7 +50,7 @@ extension Chat {
     /// The users whom this one has blocked.
     public var blocked: Updates<[String]> { watch(.blocked) }
 
-    /// Edits, recalls, reactions and pins that the service does not have.
+    /// What the user has changed and the service does not have, such as edits, reactions and marks.
     public var pendingChanges: Updates<[PendingChange]> { watch(.pendingChanges) }
 
     /// Connects, and reconnects from then on. It returns at once: watch the connection. Call it again when the app or
@@ -64,7 +67,8 @@ extension Chat {
         let _: JSON? = try await run(.disconnect)
     }
 
-    /// Ends the session and deletes the store, with unsent messages. Returns whether the service has confirmed it.
+    /// Ends the session and deletes the store, with unsent messages. Returns whether the service has confirmed it. If
+    /// not, the next client in the same folder tells it.
     @MainActor @discardableResult
     public func logout() async throws -> Bool {
         try await run(.logout)
@@ -86,7 +90,7 @@ extension Chat {
         )
     }
 
-    /// Like `send`. The file must stay at its path until the message is sent.
+    /// Like `send`. The store keeps a copy of the file. Without a store, the file must stay until it is sent.
     /// - Parameter more: Other fields of the frame `send`.
     @MainActor @discardableResult
     public func sendFile(
@@ -108,13 +112,21 @@ extension Chat {
         try await run(.waitSent(id: id))
     }
 
+    /// Waits until no message and no change waits any more, as before `disconnect`. Returns false if the time is over
+    /// first.
+    /// - Parameter timeout: In milliseconds.
+    @MainActor @discardableResult
+    public func waitAllSent(timeout: Int) async throws -> Bool {
+        try await run(.waitAllSent(timeout: timeout))
+    }
+
     /// Sends a failed message as a new one. Returns the new id.
     @MainActor @discardableResult
     public func resend(_ id: String) async throws -> String {
         try await run(.resend(id: id))
     }
 
-    /// Removes a failed message, one whose file is on its way, or a pending change.
+    /// Removes a message or a pending change that has failed or has not left yet. Otherwise it fails with `too_late`.
     @MainActor
     public func discard(_ id: String) async throws {
         let _: JSON? = try await run(.discard(id: id))
@@ -186,27 +198,38 @@ extension Chat {
     }
 
     /// Adds a page before the watched messages.
+    /// - Parameter range: The name that the watch was given.
     @MainActor
-    public func loadEarlier(in conversation: String, thread: Int? = nil) async throws {
-        let _: JSON? = try await run(.loadEarlier(conversation: conversation, thread: thread))
+    public func loadEarlier(in conversation: String, thread: Int? = nil, range: String? = nil) async throws {
+        let _: JSON? = try await run(.loadEarlier(conversation: conversation, thread: thread, range: range))
     }
 
     /// Adds a page after the watched messages.
+    /// - Parameter range: The name that the watch was given.
     @MainActor
-    public func loadLater(in conversation: String, thread: Int? = nil) async throws {
-        let _: JSON? = try await run(.loadLater(conversation: conversation, thread: thread))
+    public func loadLater(in conversation: String, thread: Int? = nil, range: String? = nil) async throws {
+        let _: JSON? = try await run(.loadLater(conversation: conversation, thread: thread, range: range))
     }
 
     /// Moves the watched messages to a seq.
+    /// - Parameter range: The name that the watch was given.
     @MainActor
-    public func loadAround(in conversation: String, seq: Int, thread: Int? = nil) async throws {
-        let _: JSON? = try await run(.loadAround(conversation: conversation, seq: seq, thread: thread))
+    public func loadAround(
+        in conversation: String,
+        seq: Int,
+        thread: Int? = nil,
+        range: String? = nil
+    ) async throws {
+        let _: JSON? = try await run(
+            .loadAround(conversation: conversation, seq: seq, thread: thread, range: range)
+        )
     }
 
     /// Moves the watched messages to the newest ones.
+    /// - Parameter range: The name that the watch was given.
     @MainActor
-    public func loadLatest(in conversation: String, thread: Int? = nil) async throws {
-        let _: JSON? = try await run(.loadLatest(conversation: conversation, thread: thread))
+    public func loadLatest(in conversation: String, thread: Int? = nil, range: String? = nil) async throws {
+        let _: JSON? = try await run(.loadLatest(conversation: conversation, thread: thread, range: range))
     }
 
     /// Returns one message, such as a quoted one, or nothing if it is gone.
@@ -263,9 +286,10 @@ extension Chat {
     }
 
     /// Registers the device for notifications, or without `push` ends them. Call it at each start.
+    /// - Parameter shared: The app has several accounts at once, so other users keep this address.
     @MainActor
-    public func setPush(_ push: PushTarget? = nil) async throws {
-        let _: JSON? = try await run(.setPush(push: push))
+    public func setPush(_ push: PushTarget? = nil, shared: Bool = false) async throws {
+        let _: JSON? = try await run(.setPush(push: push, shared: shared))
     }
 
     /// Registers the device's PushKit token, in hex, after `set_push`. Without `token`, it removes it.
@@ -280,17 +304,19 @@ extension Chat {
         let _: JSON? = try await run(.startCall(user: user, video: video))
     }
 
-    /// Answers the call that rings. It returns at once, and another device may be first.
+    /// Answers the call that rings. Another device may be first. After a notification, it waits for the connection.
+    /// - Parameter seq: With `conversation`, the call of a notification.
     @MainActor
-    public func answerCall() async throws {
-        let _: JSON? = try await run(.answerCall)
+    public func answerCall(in conversation: String? = nil, seq: Int? = nil) async throws {
+        let _: JSON? = try await run(.answerCall(conversation: conversation, seq: seq))
     }
 
-    /// Declines, cancels or ends the call.
+    /// Declines, cancels or ends the call. After a notification, it waits for the connection.
     /// - Parameter lost: WebRTC has found no route.
+    /// - Parameter seq: With `conversation`, the call of a notification.
     @MainActor
-    public func hangUp(lost: Bool = false) async throws {
-        let _: JSON? = try await run(.hangUp(lost: lost))
+    public func hangUp(lost: Bool = false, in conversation: String? = nil, seq: Int? = nil) async throws {
+        let _: JSON? = try await run(.hangUp(lost: lost, conversation: conversation, seq: seq))
     }
 
     /// Returns the STUN and TURN servers for the active call. Ask again before each ICE restart.

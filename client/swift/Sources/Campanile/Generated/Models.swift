@@ -412,7 +412,8 @@ indirect enum Command: Codable, Sendable {
     case connect(login: Login? = nil)
     /// Ends the connection, as when the app goes to the background. Unsent messages stay.
     case disconnect
-    /// Ends the session and deletes the store, with unsent messages. Returns whether the service has confirmed it.
+    /// Ends the session and deletes the store, with unsent messages. Returns whether the service has confirmed it. If
+    /// not, the next client in the same folder tells it.
     case logout
     /// Returns the message's id once it is stored on the device.
     case send(
@@ -423,7 +424,7 @@ indirect enum Command: Codable, Sendable {
         mentions: Mentions? = nil,
         more: JSON? = nil
     )
-    /// Like `send`. The file must stay at its path until the message is sent.
+    /// Like `send`. The store keeps a copy of the file. Without a store, the file must stay until it is sent.
     case sendFile(
         conversation: String,
         file: LocalFile,
@@ -434,9 +435,12 @@ indirect enum Command: Codable, Sendable {
     )
     /// Waits until the service has stored a message, and returns its seq. Fails if the message is refused.
     case waitSent(id: String)
+    /// Waits until no message and no change waits any more, as before `disconnect`. Returns false if the time is over
+    /// first.
+    case waitAllSent(timeout: Int)
     /// Sends a failed message as a new one. Returns the new id.
     case resend(id: String)
-    /// Removes a failed message, one whose file is on its way, or a pending change.
+    /// Removes a message or a pending change that has failed or has not left yet. Otherwise it fails with `too_late`.
     case discard(id: String)
     /// Returns the address of a message's file, which is valid for ten minutes.
     case fileUrl(conversation: String, seq: Int, thumbnail: Bool = false, download: Bool = false)
@@ -455,13 +459,13 @@ indirect enum Command: Codable, Sendable {
     /// Pins or mutes a conversation, or marks it as unread.
     case mark(conversation: String, pinned: Bool? = nil, mutedUntil: Int? = nil, unread: Bool? = nil)
     /// Adds a page before the watched messages.
-    case loadEarlier(conversation: String, thread: Int? = nil)
+    case loadEarlier(conversation: String, thread: Int? = nil, range: String? = nil)
     /// Adds a page after the watched messages.
-    case loadLater(conversation: String, thread: Int? = nil)
+    case loadLater(conversation: String, thread: Int? = nil, range: String? = nil)
     /// Moves the watched messages to a seq.
-    case loadAround(conversation: String, seq: Int, thread: Int? = nil)
+    case loadAround(conversation: String, seq: Int, thread: Int? = nil, range: String? = nil)
     /// Moves the watched messages to the newest ones.
-    case loadLatest(conversation: String, thread: Int? = nil)
+    case loadLatest(conversation: String, thread: Int? = nil, range: String? = nil)
     /// Returns one message, such as a quoted one, or nothing if it is gone.
     case loadMessage(conversation: String, seq: Int, thread: Int? = nil)
     /// Adds a page to the list.
@@ -479,15 +483,15 @@ indirect enum Command: Codable, Sendable {
     /// Leaves a group.
     case leave(group: String)
     /// Registers the device for notifications, or without `push` ends them. Call it at each start.
-    case setPush(push: PushTarget? = nil)
+    case setPush(push: PushTarget? = nil, shared: Bool = false)
     /// Registers the device's PushKit token, in hex, after `set_push`. Without `token`, it removes it.
     case setCallPush(token: String? = nil)
     /// Calls a user. It returns at once: watch `calls`.
     case startCall(user: String, video: Bool = false)
-    /// Answers the call that rings. It returns at once, and another device may be first.
-    case answerCall
-    /// Declines, cancels or ends the call.
-    case hangUp(lost: Bool = false)
+    /// Answers the call that rings. Another device may be first. After a notification, it waits for the connection.
+    case answerCall(conversation: String? = nil, seq: Int? = nil)
+    /// Declines, cancels or ends the call. After a notification, it waits for the connection.
+    case hangUp(lost: Bool = false, conversation: String? = nil, seq: Int? = nil)
     /// Returns the STUN and TURN servers for the active call. Ask again before each ICE restart.
     case callServers
     /// Sends a signal in the active call. Signals arrive once and in order.
@@ -526,6 +530,8 @@ indirect enum Command: Codable, Sendable {
             )
         case "wait_sent":
             self = try .waitSent(id: values.required("id"))
+        case "wait_all_sent":
+            self = try .waitAllSent(timeout: values.required("timeout"))
         case "resend":
             self = try .resend(id: values.required("id"))
         case "discard":
@@ -575,17 +581,30 @@ indirect enum Command: Codable, Sendable {
                 unread: values.optional("unread")
             )
         case "load_earlier":
-            self = try .loadEarlier(conversation: values.required("conversation"), thread: values.optional("thread"))
+            self = try .loadEarlier(
+                conversation: values.required("conversation"),
+                thread: values.optional("thread"),
+                range: values.optional("range")
+            )
         case "load_later":
-            self = try .loadLater(conversation: values.required("conversation"), thread: values.optional("thread"))
+            self = try .loadLater(
+                conversation: values.required("conversation"),
+                thread: values.optional("thread"),
+                range: values.optional("range")
+            )
         case "load_around":
             self = try .loadAround(
                 conversation: values.required("conversation"),
                 seq: values.required("seq"),
-                thread: values.optional("thread")
+                thread: values.optional("thread"),
+                range: values.optional("range")
             )
         case "load_latest":
-            self = try .loadLatest(conversation: values.required("conversation"), thread: values.optional("thread"))
+            self = try .loadLatest(
+                conversation: values.required("conversation"),
+                thread: values.optional("thread"),
+                range: values.optional("range")
+            )
         case "load_message":
             self = try .loadMessage(
                 conversation: values.required("conversation"),
@@ -619,15 +638,19 @@ indirect enum Command: Codable, Sendable {
         case "leave":
             self = try .leave(group: values.required("group"))
         case "set_push":
-            self = try .setPush(push: values.optional("push"))
+            self = try .setPush(push: values.optional("push"), shared: values.optional("shared") ?? false)
         case "set_call_push":
             self = try .setCallPush(token: values.optional("token"))
         case "start_call":
             self = try .startCall(user: values.required("user"), video: values.optional("video") ?? false)
         case "answer_call":
-            self = .answerCall
+            self = try .answerCall(conversation: values.optional("conversation"), seq: values.optional("seq"))
         case "hang_up":
-            self = try .hangUp(lost: values.optional("lost") ?? false)
+            self = try .hangUp(
+                lost: values.optional("lost") ?? false,
+                conversation: values.optional("conversation"),
+                seq: values.optional("seq")
+            )
         case "call_servers":
             self = .callServers
         case "send_call_signal":
@@ -668,6 +691,9 @@ indirect enum Command: Codable, Sendable {
         case let .waitSent(id):
             try values.encode("wait_sent", forKey: "type")
             try values.encode(id, forKey: "id")
+        case let .waitAllSent(timeout):
+            try values.encode("wait_all_sent", forKey: "type")
+            try values.encode(timeout, forKey: "timeout")
         case let .resend(id):
             try values.encode("resend", forKey: "type")
             try values.encode(id, forKey: "id")
@@ -715,23 +741,27 @@ indirect enum Command: Codable, Sendable {
             try values.encodeIfPresent(pinned, forKey: "pinned")
             try values.encodeIfPresent(mutedUntil, forKey: "mutedUntil")
             try values.encodeIfPresent(unread, forKey: "unread")
-        case let .loadEarlier(conversation, thread):
+        case let .loadEarlier(conversation, thread, range):
             try values.encode("load_earlier", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
             try values.encodeIfPresent(thread, forKey: "thread")
-        case let .loadLater(conversation, thread):
+            try values.encodeIfPresent(range, forKey: "range")
+        case let .loadLater(conversation, thread, range):
             try values.encode("load_later", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
             try values.encodeIfPresent(thread, forKey: "thread")
-        case let .loadAround(conversation, seq, thread):
+            try values.encodeIfPresent(range, forKey: "range")
+        case let .loadAround(conversation, seq, thread, range):
             try values.encode("load_around", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
             try values.encode(seq, forKey: "seq")
             try values.encodeIfPresent(thread, forKey: "thread")
-        case let .loadLatest(conversation, thread):
+            try values.encodeIfPresent(range, forKey: "range")
+        case let .loadLatest(conversation, thread, range):
             try values.encode("load_latest", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
             try values.encodeIfPresent(thread, forKey: "thread")
+            try values.encodeIfPresent(range, forKey: "range")
         case let .loadMessage(conversation, seq, thread):
             try values.encode("load_message", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
@@ -763,9 +793,10 @@ indirect enum Command: Codable, Sendable {
         case let .leave(group):
             try values.encode("leave", forKey: "type")
             try values.encode(group, forKey: "group")
-        case let .setPush(push):
+        case let .setPush(push, shared):
             try values.encode("set_push", forKey: "type")
             try values.encodeIfPresent(push, forKey: "push")
+            try values.encodeIfPresent(shared, forKey: "shared")
         case let .setCallPush(token):
             try values.encode("set_call_push", forKey: "type")
             try values.encodeIfPresent(token, forKey: "token")
@@ -773,11 +804,15 @@ indirect enum Command: Codable, Sendable {
             try values.encode("start_call", forKey: "type")
             try values.encode(user, forKey: "user")
             try values.encodeIfPresent(video, forKey: "video")
-        case .answerCall:
+        case let .answerCall(conversation, seq):
             try values.encode("answer_call", forKey: "type")
-        case let .hangUp(lost):
+            try values.encodeIfPresent(conversation, forKey: "conversation")
+            try values.encodeIfPresent(seq, forKey: "seq")
+        case let .hangUp(lost, conversation, seq):
             try values.encode("hang_up", forKey: "type")
             try values.encodeIfPresent(lost, forKey: "lost")
+            try values.encodeIfPresent(conversation, forKey: "conversation")
+            try values.encodeIfPresent(seq, forKey: "seq")
         case .callServers:
             try values.encode("call_servers", forKey: "type")
         case let .sendCallSignal(signal):
@@ -1384,7 +1419,7 @@ indirect enum Input: Codable, Sendable {
     /// It gets exactly one `result`.
     case command(id: Int, command: Command)
     /// It gets a `view` in this step, and another after each change. A refusal is a `result` with this id.
-    case watch(id: Int, view: ViewKey)
+    case watch(id: Int, view: ViewKey, differences: Bool = false)
     /// Ends a `watch`.
     case unwatch(id: Int)
     /// The WebSocket is open.
@@ -1410,7 +1445,11 @@ indirect enum Input: Codable, Sendable {
         case "command":
             self = try .command(id: values.required("id"), command: values.required("command"))
         case "watch":
-            self = try .watch(id: values.required("id"), view: values.required("view"))
+            self = try .watch(
+                id: values.required("id"),
+                view: values.required("view"),
+                differences: values.optional("differences") ?? false
+            )
         case "unwatch":
             self = try .unwatch(id: values.required("id"))
         case "socket_opened":
@@ -1447,10 +1486,11 @@ indirect enum Input: Codable, Sendable {
             try values.encode("command", forKey: "type")
             try values.encode(id, forKey: "id")
             try values.encode(command, forKey: "command")
-        case let .watch(id, view):
+        case let .watch(id, view, differences):
             try values.encode("watch", forKey: "type")
             try values.encode(id, forKey: "id")
             try values.encode(view, forKey: "view")
+            try values.encodeIfPresent(differences, forKey: "differences")
         case let .unwatch(id):
             try values.encode("unwatch", forKey: "type")
             try values.encode(id, forKey: "id")
@@ -1499,6 +1539,33 @@ public struct JoinMode: RawRepresentable, Codable, Hashable, Sendable {
     public static let approval = Self(rawValue: "approval")
     /// Only users with an invite can join.
     public static let invite = Self(rawValue: "invite")
+}
+
+/// `count` items of a watch's last value, from the index `from` on, stand at the index `at` of the new one.
+struct KeptItems: Codable, Hashable, Sendable {
+    var at: Int
+    var from: Int
+    var count: Int
+
+    init(at: Int, from: Int, count: Int) {
+        self.at = at
+        self.from = from
+        self.count = count
+    }
+
+    init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: FieldName.self)
+        self.at = try values.required("at")
+        self.from = try values.required("from")
+        self.count = try values.required("count")
+    }
+
+    func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: FieldName.self)
+        try values.encode(self.at, forKey: "at")
+        try values.encode(self.from, forKey: "from")
+        try values.encode(self.count, forKey: "count")
+    }
 }
 
 /// The limits for clients.
@@ -1584,7 +1651,7 @@ public struct Limits: Codable, Hashable, Sendable {
     }
 }
 
-/// A file to send. It must not change until it is sent. Common photos and videos lose their metadata.
+/// A file to send. Common photos and videos lose their metadata.
 public struct LocalFile: Codable, Hashable, Sendable {
     public var path: String
     public var size: Int
@@ -2572,6 +2639,9 @@ struct OpenOptions: Codable, Hashable, Sendable {
     var deviceName: String?
     /// Answers in threads are kept out of their conversation.
     var threads: Bool
+    /// How to reach the caller. If another owner in this process has the store, with the same key and account, the
+    /// result has its `handle` and `owner`.
+    var owner: String?
 
     init(
         urls: [String],
@@ -2581,7 +2651,8 @@ struct OpenOptions: Codable, Hashable, Sendable {
         app: String? = nil,
         store: StoreOptions? = nil,
         deviceName: String? = nil,
-        threads: Bool = false
+        threads: Bool = false,
+        owner: String? = nil
     ) {
         self.urls = urls
         self.user = user
@@ -2591,6 +2662,7 @@ struct OpenOptions: Codable, Hashable, Sendable {
         self.store = store
         self.deviceName = deviceName
         self.threads = threads
+        self.owner = owner
     }
 
     init(from decoder: any Decoder) throws {
@@ -2603,6 +2675,7 @@ struct OpenOptions: Codable, Hashable, Sendable {
         self.store = try values.optional("store")
         self.deviceName = try values.optional("deviceName")
         self.threads = try values.optional("threads") ?? false
+        self.owner = try values.optional("owner")
     }
 
     func encode(to encoder: any Encoder) throws {
@@ -2615,6 +2688,7 @@ struct OpenOptions: Codable, Hashable, Sendable {
         try values.encodeIfPresent(self.store, forKey: "store")
         try values.encodeIfPresent(self.deviceName, forKey: "deviceName")
         try values.encodeIfPresent(self.threads, forKey: "threads")
+        try values.encodeIfPresent(self.owner, forKey: "owner")
     }
 }
 
@@ -2745,7 +2819,7 @@ public indirect enum PeerSignal: Codable, Hashable, Sendable {
     }
 }
 
-/// A change of a message that the service does not have.
+/// A change that the service does not have.
 public struct PendingChange: Codable, Hashable, Sendable, Identifiable {
     public var id: String
     public var request: JSON
@@ -3143,9 +3217,9 @@ public struct Shelf: RawRepresentable, Codable, Hashable, Sendable {
 indirect enum ShellEffect: Codable, Sendable {
     /// The end of a command. `value` has the type in the command's `x-result`.
     case result(id: Int, value: JSON? = nil, error: ChatError? = nil)
-    /// The whole new value of a `watch`, of the type in the view's `x-result`. It is missing while a profile or a
-    /// presence is unknown.
-    case view(id: Int, value: JSON? = nil)
+    /// The new value of a `watch`, of the type in the view's `x-result`. It is missing while a profile or a presence
+    /// is unknown.
+    case view(id: Int, value: JSON? = nil, kept: [KeptItems]? = nil)
     /// For the app's stream of events.
     case event(_ event: ChatEvent)
     /// Opens a WebSocket.
@@ -3177,7 +3251,7 @@ indirect enum ShellEffect: Codable, Sendable {
                 error: values.optional("error")
             )
         case "view":
-            self = try .view(id: values.required("id"), value: values.optional("value"))
+            self = try .view(id: values.required("id"), value: values.optional("value"), kept: values.optional("kept"))
         case "event":
             self = try .event(values.required("event"))
         case "open_socket":
@@ -3219,10 +3293,11 @@ indirect enum ShellEffect: Codable, Sendable {
             try values.encode(id, forKey: "id")
             try values.encodeIfPresent(value, forKey: "value")
             try values.encodeIfPresent(error, forKey: "error")
-        case let .view(id, value):
+        case let .view(id, value, kept):
             try values.encode("view", forKey: "type")
             try values.encode(id, forKey: "id")
             try values.encodeIfPresent(value, forKey: "value")
+            try values.encodeIfPresent(kept, forKey: "kept")
         case let .event(event):
             try values.encode("event", forKey: "type")
             try values.encode(event, forKey: "event")
@@ -3592,8 +3667,15 @@ indirect enum ViewKey: Codable, Sendable {
     case conversations
     /// One conversation or thread, also one that has not begun.
     case conversation(_ conversation: String, thread: Int? = nil)
-    /// The messages of a conversation or a thread. Watching loads them.
-    case messages(conversation: String, thread: Int? = nil, at: Int? = nil, atUnread: Bool = false)
+    /// The messages of a conversation or a thread. Watching loads them. Only watches with the same arguments share
+    /// their range.
+    case messages(
+        conversation: String,
+        thread: Int? = nil,
+        at: Int? = nil,
+        atUnread: Bool = false,
+        range: String? = nil
+    )
     /// The totals.
     case unread
     /// The threads that the user follows.
@@ -3606,7 +3688,7 @@ indirect enum ViewKey: Codable, Sendable {
     case calls
     /// The users whom this one has blocked.
     case blocked
-    /// Edits, recalls, reactions and pins that the service does not have.
+    /// What the user has changed and the service does not have, such as edits, reactions and marks.
     case pendingChanges
     /// A case that is newer than this package.
     case unrecognized([String: JSON])
@@ -3625,7 +3707,8 @@ indirect enum ViewKey: Codable, Sendable {
                 conversation: values.required("conversation"),
                 thread: values.optional("thread"),
                 at: values.optional("at"),
-                atUnread: values.optional("atUnread") ?? false
+                atUnread: values.optional("atUnread") ?? false,
+                range: values.optional("range")
             )
         case "unread":
             self = .unread
@@ -3657,12 +3740,13 @@ indirect enum ViewKey: Codable, Sendable {
             try values.encode("conversation", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
             try values.encodeIfPresent(thread, forKey: "thread")
-        case let .messages(conversation, thread, at, atUnread):
+        case let .messages(conversation, thread, at, atUnread, range):
             try values.encode("messages", forKey: "type")
             try values.encode(conversation, forKey: "conversation")
             try values.encodeIfPresent(thread, forKey: "thread")
             try values.encodeIfPresent(at, forKey: "at")
             try values.encodeIfPresent(atUnread, forKey: "atUnread")
+            try values.encodeIfPresent(range, forKey: "range")
         case .unread:
             try values.encode("unread", forKey: "type")
         case .threads:
