@@ -25,10 +25,11 @@ pub(crate) fn require_not_muted<V: View>(
     scope: &CommandScope<'_>,
     command: &ConversationCommand,
 ) -> ApplyResult<(), V> {
-    // Nobody outranks herself, so the answer to an `unmute` stays that it is forbidden.
-    let is_unmute = matches!(command, ConversationCommand::Unmute { user } if user == scope.actor);
+    // These have their own answers: a writer of a live room stays muted when she joins, and nobody outranks herself.
+    let is_exempt = matches!(command, ConversationCommand::Join { .. })
+        || matches!(command, ConversationCommand::Unmute { user } if user == scope.actor);
     if command.client_msg_id().is_some()
-        || is_unmute
+        || is_exempt
         || !command.is_visible_to_others()
         || overlay.level < since::ACCESS_ENDS
     {

@@ -23,6 +23,7 @@ async function startStandIn() {
     const inside = livekit.people.filter(({ room }) => room === body.room);
     const rooms = [...new Set(livekit.people.map(({ room }) => room))];
     const answers = {
+      CreateRoom: () => new Room({ name: body.name }),
       ListRooms: () => ({ rooms: rooms.map((name) => new Room({ name })) }),
       ListParticipants: () => ({ participants: inside.map(({ info }) => info.toJson(livekit.spelling)) }),
       RemoveParticipant() {
@@ -107,6 +108,7 @@ test("members get tokens for their group's room, and leave it when they lose the
   // The SDK makes the same requests, with the same grants.
   const ours = livekit.requests.splice(0);
   const sdk = new RoomServiceClient(livekit.url, KEY, node.secret);
+  await sdk.createRoom({ name: room });
   await sdk.listRooms();
   await sdk.listParticipants(room);
   await sdk.removeParticipant(room, "bob");
@@ -116,4 +118,22 @@ test("members get tokens for their group's room, and leave it when they lose the
       JSON.stringify(request),
     );
   }
+});
+
+test("with an identity for each device, a removal still finds the user", async (t) => {
+  const livekit = await startStandIn();
+  t.after(livekit.close);
+  const node = await startWithSecret(
+    (file) =>
+      `[calls.livekit]\nurl = "${livekit.url}"\napi_key = "${KEY}"\napi_secret_file = "${file}"\nidentity_per_device = true`,
+  );
+  t.after(node.stop);
+  livekit.secret = node.secret;
+  const group = randomUUID();
+  const ask = (user, type, fields = {}) => askOnce(node, user, { type, group, ...fields });
+  await ask("alice", "create_group", { name: "Team", members: ["bob"] });
+  for (const user of ["alice", "bob"]) livekit.join(await livekit.verify((await ask(user, "call_room")).token));
+  await livekit.has("alice@desk bob@desk");
+  await ask("alice", "kick", { user: "bob" });
+  await livekit.has("alice@desk");
 });

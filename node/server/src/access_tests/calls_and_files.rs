@@ -84,7 +84,7 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
             ["webhooks of apps", staff, &webhooks, "`webhook.add`, and the list of deliveries"],
         ),
         call(
-            &[("clamd.rs", 1)],
+            &[("clamd.rs", 2)],
             ["the virus scanner", "an operator, in `[scan]`", "120 s, 512 bytes of the answer", "`file.virus`"],
         ),
         call(&[("messaging/filters/hook.rs", 1)], ["message hooks", staff, &hook, "`filter.set`"]),

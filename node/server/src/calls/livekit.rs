@@ -1,7 +1,7 @@
-//! Tokens for a LiveKit server, and three requests of its `RoomService` (Twirp, as JSON).
+//! Tokens for a LiveKit server, and four requests of its `RoomService` (Twirp, as JSON).
 
 use anyhow::{Context, Result};
-use chat::ids::UserId;
+use chat::ids::{DeviceId, UserId};
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use node_base::clock;
 use node_base::config::{LiveKitSection, SecretError, host_in_url, read_token};
@@ -12,12 +12,15 @@ use serde_json::{Value, json};
 
 /// A token is only needed to connect, and the node cannot revoke it.
 const TOKEN_LIFETIME_S: u64 = 60;
+/// Between a user and a device in an identity. No id has it.
+const SEPARATOR: char = '@';
 const ANSWER_BYTES: usize = 8 << 20;
 
 pub(super) struct LiveKit {
     pub(super) url: String,
     api_key: String,
     secret: EncodingKey,
+    identity_per_device: bool,
     outbound: Outbound,
 }
 
@@ -48,6 +51,10 @@ pub(super) struct RoomParticipant {
 }
 
 impl RoomParticipant {
+    pub(super) fn user(&self) -> Option<UserId> {
+        UserId::new(self.identity.split(SEPARATOR).next()?).ok()
+    }
+
     /// False for recorders, agents and the like, which only the operator can bring in.
     pub(super) fn is_person(&self) -> bool {
         self.kind.is_null() || self.kind == "STANDARD" || self.kind == 0
@@ -64,16 +71,18 @@ impl LiveKit {
             url: section.url.trim_end_matches('/').to_owned(),
             api_key: section.api_key.clone(),
             secret: EncodingKey::from_secret(read_token(&section.api_secret_file)?.as_bytes()),
+            identity_per_device: section.identity_per_device,
             outbound: outbound.for_purpose(CallPurpose::Notices).with_body_bytes(ANSWER_BYTES),
         })
     }
 
     /// The token allows no data messages, because they would bypass the app's filters.
-    pub(super) fn join_token(&self, room: &str, user: &UserId, can_publish: bool) -> LiveKitToken {
+    pub(super) fn join_token(&self, room: &str, user: &UserId, device: &DeviceId, can_publish: bool) -> LiveKitToken {
+        let identity = if self.identity_per_device { format!("{user}{SEPARATOR}{device}") } else { user.to_string() };
         let grant = json!({
             "room": room, "roomJoin": true, "canSubscribe": true, "canPublish": can_publish, "canPublishData": false,
         });
-        self.sign(json!({ "sub": user, "video": grant }))
+        self.sign(json!({ "sub": identity, "video": grant }))
     }
 
     fn sign(&self, mut claims: Value) -> LiveKitToken {
@@ -84,6 +93,11 @@ impl LiveKit {
         claims["exp"] = json!(until_s);
         let jwt = jsonwebtoken::encode(&Header::new(Algorithm::HS256), &claims, &self.secret);
         LiveKitToken { jwt: jwt.expect("HMAC takes any secret"), until_ms: until_s * 1_000 }
+    }
+
+    /// A room that exists stays as it is.
+    pub(super) async fn create_room(&self, room: &str) -> Result<()> {
+        self.ask("CreateRoom", json!({ "roomCreate": true }), json!({ "name": room })).await.map(drop)
     }
 
     pub(super) async fn rooms(&self) -> Result<Vec<String>> {

@@ -12,7 +12,7 @@ mod stun;
 use std::sync::Arc;
 
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, GroupId, UserId};
+use chat::ids::{AppId, DeviceId, GroupId, UserId};
 use chat::wire::{CallSupport, ServerFrame};
 use cluster::Cluster;
 use node_auth::Identity;
@@ -82,11 +82,11 @@ impl CallMedia {
     pub(crate) async fn room(
         &self,
         re: u64,
-        app: &AppId,
-        user: &UserId,
+        identity: &Identity,
+        device: &DeviceId,
         group: GroupId,
     ) -> Result<ServerFrame, ErrorCode> {
         let rooms = self.rooms.as_ref().filter(|_| self.is_enabled).ok_or(ErrorCode::Forbidden)?;
-        rooms.admit(re, &Identity { app: app.clone(), user: user.clone() }, group).await
+        rooms.admit(re, identity, device, group).await
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, ConversationId, GroupId, ShardId, UserId};
+use chat::ids::{AppId, ConversationId, DeviceId, GroupId, ShardId};
 use chat::state::query;
 use chat::wire::{ServerFrame, Token};
 use cluster::Cluster;
@@ -16,11 +16,13 @@ use futures_util::{StreamExt, stream};
 use node_auth::{AccountStatus, Identity, account_status};
 use node_base::clock;
 use node_base::fresh_read::read_fresh;
+use tokio::time::timeout;
 
 use super::livekit::{LiveKit, LiveKitToken, RoomParticipant};
 use crate::people::containment::Containments;
 
 const SWEEP_PAUSE: Duration = Duration::from_secs(5);
+const CREATE_TIMEOUT: Duration = Duration::from_secs(2);
 const CONCURRENT_ROOMS: usize = 8;
 
 pub(super) struct GroupRooms {
@@ -39,13 +41,24 @@ enum RoomRight {
 }
 
 impl GroupRooms {
-    pub(super) async fn admit(&self, re: u64, identity: &Identity, group: GroupId) -> Result<ServerFrame, ErrorCode> {
+    pub(super) async fn admit(
+        &self,
+        re: u64,
+        identity: &Identity,
+        device: &DeviceId,
+        group: GroupId,
+    ) -> Result<ServerFrame, ErrorCode> {
         let right = self.right(identity, group).await?;
         if let RoomRight::Refused(code) = right {
             return Err(code);
         }
         let room = format!("{}:{}:{}", self.cluster_id, identity.app, group.0);
-        let LiveKitToken { jwt, until_ms } = self.server.join_token(&room, &identity.user, right == RoomRight::Speak);
+        // Only a server with `auto_create: false` needs this. Others may be reached by clients, but not by this node.
+        if !matches!(timeout(CREATE_TIMEOUT, Box::pin(self.server.create_room(&room))).await, Ok(Ok(()))) {
+            tracing::debug!("cannot create a room at LiveKit");
+        }
+        let LiveKitToken { jwt, until_ms } =
+            self.server.join_token(&room, &identity.user, device, right == RoomRight::Speak);
         Ok(ServerFrame::CallRoom { re, url: self.server.url.clone(), room, token: Token(jwt), until_ms })
     }
 
@@ -121,7 +134,7 @@ impl GroupRooms {
     }
 
     async fn may_stay(&self, app: &AppId, group: GroupId, participant: &RoomParticipant) -> Result<bool, ErrorCode> {
-        let Ok(user) = UserId::new(&participant.identity) else { return Ok(false) };
+        let Some(user) = participant.user() else { return Ok(false) };
         Ok(match self.right(&Identity { app: app.clone(), user }, group).await? {
             RoomRight::Speak => true,
             RoomRight::Listen => !participant.can_publish(),

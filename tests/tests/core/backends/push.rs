@@ -218,7 +218,8 @@ fn answers(call: &HookCall) -> (&'static str, &'static str) {
     let is_to = |token: &str| path.ends_with(token) || text.contains(&format!("\"token\":\"{token}\""));
     match path {
         "/token" => ("200 OK", r#"{"access_token": "ya29.a", "expires_in": 3599, "token_type": "Bearer"}"#),
-        path if path.starts_with("/3/device/") => match () {
+        path if path.contains("/3/device/") => match () {
+            () if is_to("xcode") && !path.contains("sandbox") => ("400 Bad Request", r#"{"reason": "BadDeviceToken"}"#),
             () if is_to("gone") => ("410 Gone", r#"{"reason": "Unregistered", "timestamp": 1766400000000}"#),
             () if is_to("bad") => ("400 Bad Request", r#"{"reason": "BadDeviceToken"}"#),
             () if is_to("busy") => ("429 Too Many Requests", r#"{"reason": "TooManyRequests"}"#),
@@ -250,7 +251,13 @@ async fn stand_in_for_apple_and_google(stage: &TestStage, service: &HookReceiver
     let topic = "org.example.chat".to_owned();
     let team = "TEAM".to_owned();
     let key_id = "KEY".to_owned();
-    let apns = PushCredentials::Apns { topic, team, key_id, key: pem(ec.as_ref()), server: server.clone() };
+    let apns = PushCredentials::Apns {
+        topic,
+        team,
+        key_id,
+        key: pem(ec.as_ref()),
+        server: format!("{server}/api.push.apple.com"),
+    };
     admin.set_push(&app(), &apns).await?;
     let fcm = PushCredentials::Fcm {
         project_id: "p".to_owned(),
@@ -270,7 +277,7 @@ async fn apple_and_google_are_told_as_they_document_it() -> Result<()> {
     let admin = stage.cluster.admin(1)?;
     stand_in_for_apple_and_google(&stage, &service).await?;
     for (carrier, tokens) in
-        [("apns", &["good", "gone", "bad", "busy", "large"][..]), ("fcm", &["good", "gone", "bad", "busy"])]
+        [("apns", &["good", "gone", "bad", "busy", "large", "xcode"][..]), ("fcm", &["good", "gone", "bad", "busy"])]
     {
         for token in tokens {
             register(&stage, "bob", &format!("{carrier}-{token}"), json!({ "carrier": carrier, "token": token }))
@@ -287,6 +294,7 @@ async fn apple_and_google_are_told_as_they_document_it() -> Result<()> {
         "apns-gone: the device is not registered any more: removed",
         "apns-good: taken",
         "apns-large: 127.0.0.1 answers 413 Payload Too Large: PayloadTooLarge",
+        "apns-xcode: taken",
         "fcm-bad: 127.0.0.1 answers 400 Bad Request: INVALID_ARGUMENT",
         "fcm-busy: 127.0.0.1 answers 503 Service Unavailable",
         "fcm-gone: the device is not registered any more: removed",
@@ -294,8 +302,8 @@ async fn apple_and_google_are_told_as_they_document_it() -> Result<()> {
     ];
     ensure!(said == known, "{said:#?}");
     // The settings work for other devices, so these tokens are dead.
-    ensure!(admin.test_push(&app(), &user("bob")).await?.len() == 7, "two are forgotten");
-    ensure!(admin.test_push(&app(), &user("bob")).await?.len() == 5, "and two more");
+    ensure!(admin.test_push(&app(), &user("bob")).await?.len() == 8, "two are forgotten");
+    ensure!(admin.test_push(&app(), &user("bob")).await?.len() == 6, "and two more");
 
     let calls = service.calls();
     let to = |path: &str| calls.iter().find(|call| call.head.contains(path)).context("a call");

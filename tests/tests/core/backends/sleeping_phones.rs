@@ -81,7 +81,7 @@ async fn an_address_belongs_to_its_newest_owner() -> Result<()> {
             let next = if is_same_user { first.clone() } else { format!("next-{first}") };
             for (name, device) in [(&first, "old"), (&next, "new")] {
                 let token = |kind: &str| {
-                    storage::key::hex(format!("{first}{kind}{}", if kind == common { "" } else { device }).as_bytes())
+                    storage::hex(format!("{first}{kind}{}", if kind == common { "" } else { device }).as_bytes())
                 };
                 let mut phone = stage.logged_in(name, device, 1).await?;
                 let mut push = set_push(&token("token"));

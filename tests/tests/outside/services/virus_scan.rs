@@ -21,7 +21,7 @@ const MIB: usize = 1 << 20;
 
 async fn start_clamd(dir: &Path, settings: &str) -> Result<Child> {
     let socket = dir.join("clamd.sock");
-    std::fs::write(dir.join("test.ndb"), format!("Test.Marker:0:*:{}\n", storage::key::hex(&test_file())))?;
+    std::fs::write(dir.join("test.ndb"), format!("Test.Marker:0:*:{}\n", storage::hex(&test_file())))?;
     let places = format!("Foreground yes\nDatabaseDirectory {}\nLocalSocket {}\n", dir.display(), socket.display());
     std::fs::write(dir.join("clamd.conf"), places + settings)?;
     let mut clamd = Command::new("/usr/sbin/clamd");

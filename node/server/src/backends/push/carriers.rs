@@ -274,10 +274,19 @@ impl Carriers {
                 "until_ms": notification.kind.rings_until_ms(),
             });
         }
-        let url = format!("{server}/3/device/{device}");
-        let response = post(&apple.outbound, &url, headers, to_json(&body)).await?;
-        let reply: Value = serde_json::from_slice(&response.body).unwrap_or_default();
-        Ok(match (response.status, reply["reason"].as_str().unwrap_or_default()) {
+        let ask = async |server: &str| {
+            post(&apple.outbound, &format!("{server}/3/device/{device}"), headers.clone(), to_json(&body)).await
+        };
+        let mut response = ask(server).await?;
+        // A key may be valid in one environment only, so a refusal by the other one says nothing.
+        if apple_reason(&response) == "BadDeviceToken"
+            && let Some(other) = other_environment(server).filter(|_| device != UNKNOWN_TOKEN)
+            && let Ok(second) = Box::pin(ask(&other)).await
+            && !matches!(second.status, StatusCode::BAD_REQUEST | StatusCode::FORBIDDEN)
+        {
+            response = second;
+        }
+        Ok(match (response.status, apple_reason(&response).as_str()) {
             (StatusCode::GONE, _) | (_, "Unregistered") => PushOutcome::Gone,
             (status, reason @ ("BadDeviceToken" | "DeviceTokenNotForTopic")) => {
                 self.mismatch(PushCarrier::Apns, status, server, reason)
@@ -414,6 +423,18 @@ impl Carriers {
         tokens.insert(audience.to_owned(), (made.clone(), now_s + TOKEN_S));
         Ok(made)
     }
+}
+
+fn apple_reason(response: &CallResponse) -> String {
+    let reply: Value = serde_json::from_slice(&response.body).unwrap_or_default();
+    reply["reason"].as_str().unwrap_or_default().to_owned()
+}
+
+/// A token does not show whether it is of Apple's sandbox, as those of apps that Xcode has installed.
+fn other_environment(server: &str) -> Option<String> {
+    let [production, sandbox] = ["/api.push.apple.com", "/api.sandbox.push.apple.com"];
+    let swap = |from, to: &str| Some(server.strip_suffix(from)?.to_owned() + to);
+    swap(production, sandbox).or_else(|| swap(sandbox, production))
 }
 
 /// True if Firebase rejects the token, and not another part of the message.

@@ -213,7 +213,7 @@ mod tests {
         let read = message(NotificationKind::Read, true);
         assert_eq!((&read["android"]["priority"], &read["android"]["ttl"]), (&json!("NORMAL"), &json!("0s")));
         assert_eq!(read["apns"]["headers"]["apns-expiration"], "0");
-        assert_eq!(read["apns"]["payload"]["aps"], json!({ "content-available": 1, "badge": 2 }));
+        assert_eq!(read["apns"]["payload"]["aps"], json!({ "content-available": 1 }));
         assert!(read.get("notification").is_none());
     }
 

@@ -153,7 +153,7 @@ async fn check_own_call<T>(
 pub(super) fn room(group: GroupId) -> SessionTask {
     let task = SessionTask::new(async move |TaskInput { reader, re, .. }| {
         support(&reader.services)?;
-        answer(&reader.services.call_media.room(re, &reader.caller.app, &reader.caller.user, group).await?)
+        answer(&reader.services.call_media.room(re, &reader.caller, &reader.device, group).await?)
     });
     SessionTask { is_visible_to_others: true, ..task }
 }
