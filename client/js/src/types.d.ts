@@ -472,8 +472,8 @@ export interface ChatClient {
   send(target: Target, content: string | Body | FileContent, options?: SendOptions): Promise<SendResult>;
   /** A failed message once more, as a new one, or never again. */
   resend(id: string): Promise<SendResult>;
-  /** Also takes back a message or a `PendingRequest` that has not left. False if it is too late for that: it goes on then. */
-  discard(id: string): boolean;
+  /** Also takes back a message or a `PendingRequest` that is `cancellable`. One that has left goes on. */
+  discard(id: string): void;
   /** Of a message whose file is on its way: nothing of it is sent until it is to go on. */
   pauseUpload(id: string): void;
   continueUpload(id: string): void;

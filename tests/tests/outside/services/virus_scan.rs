@@ -71,7 +71,7 @@ async fn only_files_that_were_scanned_whole_and_are_clean_are_sent() -> Result<(
     ensure!(ask(&mut eve, 1, json!({"type": "upload", "size": MIB + 1})).await?["name"] == "file_too_large");
     let url = place(&mut eve, marked.len()).await?;
     let offset = files.patch(&url, 0, &marked[..marked.len() - 30]).await?.offset()?;
-    client(&stage, 2)?.patch(&url, offset, &marked[usize::try_from(offset)?..]).await?;
+    client(&stage, 2)?.patch(&url, offset, &marked).await?;
     is_refused(&ask(&mut eve, 1, message(&to, &url)).await?, "has a virus")?;
     until("the rule fires", async || Ok(fired(&stage, 1).await?.contains("B06"))).await?;
     let config = stage.config_file(1);
