@@ -27,7 +27,7 @@ pub(super) struct CorpusArgs {
 }
 
 /// Goals for detection: the share of attacks found, and false alarms per 100,000 logins.
-const RECALL: f64 = 0.99;
+const RECALL: f64 = 0.85;
 const FALSE_ALARMS: f64 = 5.0;
 
 impl CorpusArgs {

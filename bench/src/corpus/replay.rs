@@ -45,6 +45,8 @@ struct CorpusReplay<'c> {
     corpus: &'c SignalCorpus,
     /// Stolen sessions, each with its attack.
     stolen: BTreeMap<Box<str>, usize>,
+    /// The same for sprayed passwords.
+    sprayed: BTreeMap<Box<str>, usize>,
     began: Vec<Option<u64>>,
     found: BTreeMap<usize, u64>,
     reported: BTreeSet<(String, u64)>,
@@ -60,7 +62,12 @@ pub fn replay(corpus: &SignalCorpus, rules: &Arc<Ruleset>) -> Score {
         let attack = item.attack.filter(|attack| corpus.attacks[*attack].kind == AttackKind::Replay)?;
         Some((item.signal.facts.session.clone()?, attack))
     };
+    let sprayed = |item: &LabelledSignal| {
+        let attack = item.attack.filter(|attack| corpus.attacks[*attack].kind == AttackKind::Spraying)?;
+        Some((item.signal.facts.tag.as_deref()?.into(), attack))
+    };
     let mut play = CorpusReplay {
+        sprayed: corpus.items.iter().filter_map(sprayed).collect(),
         corpus,
         stolen: corpus.items.iter().filter_map(replayed).collect(),
         began: vec![None; corpus.attacks.len()],
@@ -115,7 +122,9 @@ impl CorpusReplay<'_> {
         // An alert about a stolen session may also be triggered by its owner.
         let stolen = alert.facts.session.as_ref().and_then(|session| self.stolen.get(session)).copied();
         let decided = decided.or(stolen.filter(|_| alert.family() == "A08"));
-        if let Some(attack) = decided {
+        // An alert about earlier logins with a sprayed password follows another alert, and no signal.
+        let sprayed = alert.facts.tag.as_deref().and_then(|tag| self.sprayed.get(tag)).copied();
+        if let Some(attack) = decided.or(sprayed.filter(|_| alert.family() == "A05")) {
             self.true_alarms += 1;
             let about = self.corpus.attacks[attack].kind.families().contains(&alert.family());
             if about {

@@ -88,7 +88,7 @@ pub(crate) use user::{
     mentions_by_message, message_mentions, pair, parse_expiring, push, pushes, user_change, user_changes, user_item,
     user_items_head,
 };
-pub(crate) use user::{arrangements, folders, parse_user_item, push_addresses, push_owner, push_owners};
+pub(crate) use user::{all_pushes, arrangements, folders, parse_user_item, push_addresses, push_owner, push_owners};
 
 /// Slots of one index page.
 pub(crate) const PAGE_SLOTS: u64 = 64;

@@ -160,7 +160,17 @@ impl<T> Core<T> {
         self.phase = Phase::LoggingIn { id };
         let threads = self.threads;
         let factor = self.factor.clone().map(Box::new);
-        self.transmit(&ClientFrame { id, request: Request::Login { auth, device, proof, stay, threads, factor } });
+        let request = Request::Login {
+            auth,
+            device,
+            proof,
+            stay,
+            threads,
+            factor,
+            #[cfg(feature = "latest")]
+            to_log_out: false,
+        };
+        self.transmit(&ClientFrame { id, request });
     }
 
     /// The connection is lost.

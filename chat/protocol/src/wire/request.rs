@@ -47,6 +47,9 @@ requests! {
         /// The second factor, after the error `factor_required`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         factor: Option<Box<FactorProof>>,
+        /// Completes a logout that could not be sent. The session ends no other one, and takes only `logout`.
+        #[serde(default, skip_serializing_if = "is_default")]
+        to_log_out if "latest": bool,
     },
     /// Starts live delivery, once per connection after the login. `have` lists the events that the client has.
     Resume = "resume" -> "resumed", Session {

@@ -116,6 +116,10 @@ pub(crate) fn user_change(app: &AppId, user: &UserId, version: u64) -> Bytes {
     of_app(app, Space::UserChange, &[user.as_str().as_bytes()], &version.to_be_bytes())
 }
 
+pub(crate) fn all_pushes(app: &AppId) -> Bytes {
+    of_app(app, Space::Push, &[], b"")
+}
+
 /// The push targets of a user's devices.
 pub(crate) fn pushes(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::Push, &[user.as_str().as_bytes()], b"")

@@ -114,6 +114,26 @@ pub fn pushes<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Vec<(Devi
     Ok(records.iter().filter_map(parse).collect())
 }
 
+/// The registrations of this shard's users, from behind `after` on.
+pub fn all_pushes<V: View>(
+    view: &V,
+    app: &AppId,
+    after: Option<&PushOwner>,
+    limit: usize,
+) -> Result<Vec<(PushOwner, PushRegistration)>, V::Error> {
+    let prefix = key::all_pushes(app);
+    let after = after.map(|owner| key::push(app, &owner.user, &owner.device));
+    let parse = |(key, value): &(bytes::Bytes, bytes::Bytes)| {
+        let (length, rest) = key.get(prefix.len()..)?.split_first()?;
+        let (user, device) = str::from_utf8(rest).ok()?.split_at_checked(usize::from(*length))?;
+        Some((
+            PushOwner::new(UserId::new(user).ok()?, DeviceId::new(device).ok()?),
+            PushRegistration::from_bytes(value),
+        ))
+    };
+    Ok(view.scan(&prefix, after.as_deref(), limit)?.iter().filter_map(parse).collect())
+}
+
 /// The hashes of the addresses by which the device can be found.
 pub fn push_addresses<V: View>(
     view: &V,

@@ -222,10 +222,10 @@ task("an officer finds a person by name, holds an address back, answers a court 
   await page.getByRole("link", { name: /Carola Ñuñez/ }).click();
   await page.getByRole("heading", { name: "Carola Ñuñez" }).waitFor();
   await submit(await unfold(page, "Reset the password"), {}, "Reset the password");
-  const first = await page.locator(".secret code").first().textContent();
-  await look(page, "a first password");
-  assert.notEqual(await tryPassword(cluster.clients, "127.0.0.1", "carol", PASSWORD), "hello");
-  assert.ok(first && first.length >= 8);
+  // These roles read no messages, so they get no way into the account.
+  await page.getByRole("alert").getByText("app_admin").waitFor();
+  await look(page, "a refused reset");
+  assert.equal(await page.locator(".secret code").count(), 0);
 
   await go(page, "Held back");
   const block = { "Address or net": "203.0.113.7", Reason: "guesses passwords" };

@@ -100,7 +100,9 @@ test("pictures have limits and readers, and end with what refers to them", async
   for (const wrong of [await urlOf(plain("teal", 513)), `data:image/svg+xml;base64,${btoa("<svg/>")}`, ""])
     await assert.rejects(owner.pictures.set(wrong), { name: "invalid_field" });
 
-  const largest = Buffer.concat([await plain("teal", 8).png().toBuffer()], 24 * 1024).toString("base64");
+  // The node keeps only chunks with pixels, so one of those fills the picture up.
+  const small = (await plain("teal", 8).png().toBuffer()).subarray(0, -12);
+  const largest = Buffer.concat([small, Buffer.from("\0\0\x60\0IDAT")], 24 * 1024).toString("base64");
   await owner.pictures.set(`data:image/png;base64,${largest}`);
   await owner.client.setProfile({ name: "Pia" });
   assert.ok((await stranger.sees({ user: "pia" })).endsWith(largest));

@@ -327,9 +327,9 @@ impl Engine {
         }
         // Only the service can end this device's notifications, so a connection is worth an attempt.
         self.asks.push(Asker::Logout, json!({"type": "logout"}), &self.shell);
+        // The app may be ended before the attempt is, and a line that seems open may be dead.
+        self.link.note_logout(false, &self.shell);
         if !self.link.is_online() {
-            // The app may be ended before the attempt is.
-            self.link.note_logout(false, &self.shell);
             self.link.connect(None, &mut self.shell);
         }
     }

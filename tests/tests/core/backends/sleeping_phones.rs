@@ -1,5 +1,7 @@
 //! A notification goes to the person who has the phone now, unless the app runs there.
 
+use std::time::Instant;
+
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use tests::attachments::ask;
@@ -57,9 +59,7 @@ async fn a_connected_device_is_notified_if_it_sleeps_and_not_if_it_runs() -> Res
     let body = json!({"kind": "text", "text": "Lunch?"});
     does(&mut ann, json!({"type": "send", "to": {"group": group}, "client_msg_id": Uuid::now_v7(), "body": body}))
         .await?;
-    let notified = || {
-        service.calls().iter().filter_map(|call| Some(call.body().ok()?["data"]["token"].take())).collect::<Vec<_>>()
-    };
+    let notified = || notified_tokens(&service);
     until("those who sleep are notified", async || Ok(notified().len() >= 3)).await?;
     does(&mut ann, json!({"type": "start_call", "user": "bob", "client_msg_id": Uuid::now_v7()})).await?;
     until("the browser rings", async || Ok(service.calls().iter().any(|call| call.head.contains("/browser")))).await?;
@@ -74,7 +74,7 @@ async fn an_address_belongs_to_its_newest_owner() -> Result<()> {
     let admin = stage.cluster.admin(1)?;
     // Whether the next registration is the same user's, whether it is shared, and the devices that the first user keeps.
     for (row, (is_same_user, shared, kept)) in
-        [(false, false, 0), (false, true, 1), (true, false, 1), (true, true, 1)].into_iter().enumerate()
+        [(false, false, 0), (false, true, 1), (true, false, 1), (true, true, 2)].into_iter().enumerate()
     {
         for common in ["token", "call token"] {
             let first = format!("first{row}{}", common.len());
@@ -90,8 +90,67 @@ async fn an_address_belongs_to_its_newest_owner() -> Result<()> {
                 does(&mut phone, json!({"type": "set_call_push", "token": token("call token")})).await?;
             }
             let devices = async |name: &str| admin.test_push(&app(), &user(name)).await.map_or(0, |all| all.len());
-            assert_eq!((devices(&first).await, devices(&next).await), (kept, 1), "{first}");
+            assert_eq!(
+                (devices(&first).await, devices(&next).await),
+                (kept, if is_same_user { kept } else { 1 }),
+                "{first}"
+            );
         }
     }
     Ok(())
+}
+
+fn notified_tokens(service: &HookReceiver) -> Vec<Value> {
+    service.calls().iter().filter_map(|call| Some(call.body().ok()?["data"]["token"].take())).collect()
+}
+
+async fn writes(from: &mut Raw, to: &str) -> Result<()> {
+    let body = json!({"kind": "text", "text": "Lunch?"});
+    does(from, json!({"type": "send", "to": {"user": to}, "client_msg_id": Uuid::now_v7(), "body": body})).await
+}
+
+#[tokio::test]
+async fn a_waiting_notification_outlasts_its_node_but_not_its_registration() -> Result<()> {
+    let (mut stage, service) = with_carriers(1).await?;
+    let mut ann = stage.logged_in("ann", "desk", 1).await?;
+    let mut phones = Vec::new();
+    for name in ["leaving", "asleep", "late"] {
+        let mut phone = stage.logged_in(name, "phone", 1).await?;
+        does(&mut phone, set_push(name)).await?;
+        phones.push(phone);
+    }
+    let mut absent = stage.logged_in("absent", "phone", 1).await?;
+    does(&mut absent, set_push("absent")).await?;
+    drop(absent);
+    let is_notified =
+        async |token: &str| until(token, async || Ok(notified_tokens(&service).contains(&json!(token)))).await;
+    for name in ["leaving", "asleep", "absent"] {
+        writes(&mut ann, name).await?;
+    }
+    is_notified("absent").await?;
+    does(&mut phones[0], json!({"type": "logout"})).await?;
+    is_notified("asleep").await?;
+    writes(&mut ann, "late").await?;
+    // The node stores its position each second, and the notification waits for six.
+    let written = Instant::now();
+    until("a position was due", async || Ok(written.elapsed().as_millis() > 2_500)).await?;
+    stage.cluster.kill(1)?;
+    stage.cluster.start(1)?;
+    is_notified("late").await?;
+    ensure!(!notified_tokens(&service).contains(&json!("leaving")));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_logout_that_is_completed_later_ends_no_other_session() -> Result<()> {
+    let stage = TestStage::start(1, 1).await?;
+    done(&["app", "set", "--config", &stage.config_file(1), "main", "--login-policy", "newest-wins"]).await?;
+    let mut desk = stage.logged_in("ann", "desk", 1).await?;
+    let mut phone = Raw::connect(&stage.cluster.client_url(1)?, stage.cluster.ca_pem()).await?;
+    let device = json!({"id": "phone", "platform": "ios"});
+    let auth = json!({"token": stage.token("ann")?});
+    does(&mut phone, json!({"type": "login", "auth": auth, "device": device, "to_log_out": true})).await?;
+    ensure!(ask(&mut phone, 3, json!({"type": "resume"})).await?["type"] == "error");
+    does(&mut phone, json!({"type": "logout"})).await?;
+    writes(&mut desk, "ann").await
 }

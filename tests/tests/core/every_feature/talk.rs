@@ -166,8 +166,6 @@ async fn set_pictures(scene: &Scene, user: &mut SceneUser<'_>, party: &Party) ->
     user.does_all(json!([
         {"type": "set_picture", "picture": picture("<UserPicture>")},
         {"type": "set_group_picture", "group": party.own_group, "picture": picture("<GroupPicture>")},
-        // Now the address gets its owner.
-        {"type": "set_push", "push": {"carrier": "backend", "token": "<PushRegistration>"}},
         // A removal closes the group's invites for that member.
         {"type": "add_invite", "group": party.own_group, "code": "q7Xz0bN4tGm2Vw9KcR1s5A", "life_ms": 31_000_000_000_u64, "uses": 1},
         {"type": "invite", "group": party.own_group, "users": ["tina"]},

@@ -68,7 +68,7 @@ impl Link {
         let mut features = self.features.clone();
         features.retain(|name, _| note.device.allowed_fields().contains(&name.as_str()));
         let device = json!({"id": note.device.id, "platform": self.options.platform, "name": self.options.device_name, "features": features});
-        json!({"type": "login", "auth": auth, "device": device})
+        json!({"type": "login", "auth": auth, "device": device, "to_log_out": true})
     }
 
     /// Takes the answer to that login, or to the logout that follows it.

@@ -109,7 +109,9 @@ impl Views {
 
     fn is_behind_message(&self, act: &Act) -> bool {
         let mut earlier = self.outbox.waiting().map(|pending| &pending.unsent).filter(|one| one.time_ms < act.time_ms);
-        is_membership(&act.frame) && earlier.any(|one| conversation_of(&act.frame).as_ref() == Some(&one.conversation))
+        // A private conversation exists only once its first message has arrived.
+        (is_membership(&act.frame) || act.frame["type"] == "mark")
+            && earlier.any(|one| conversation_of(&act.frame).as_ref() == Some(&one.conversation))
     }
 
     fn save_act(&mut self, index: usize) {

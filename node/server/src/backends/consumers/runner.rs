@@ -13,7 +13,7 @@ use futures_util::StreamExt;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
 use node_base::clock::unix_ms;
-use tokio::time::{MissedTickBehavior, interval, sleep};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until};
 
 use super::follow;
 use super::plan::{Job, JobFailure, JobResult, Plan};
@@ -28,6 +28,12 @@ const MIN_PAUSE: Duration = Duration::from_millis(5);
 pub(crate) trait EventSink {
     /// Processes events of one conversation in order, and returns where it stopped.
     fn deliver(&self, item: &FeedItem) -> impl Future<Output = JobResult>;
+
+    /// Until then, some delivered events are only in the sink's memory. Their position is stored afterwards, so that
+    /// they are delivered again if the node stops before.
+    fn settled_at(&self) -> Option<Instant> {
+        None
+    }
 
     /// True while the consumer is to receive events. Called often.
     fn is_active(&self) -> bool;
@@ -102,12 +108,12 @@ impl Consumer {
                 _ = clock.tick() => {
                     changed_shards = (1..=self.cluster.shards()).map(ShardId).collect();
                     self.update_shards();
-                    saves.extend(self.save_positions());
+                    saves.extend(self.save_positions(sink.settled_at()));
                 }
             }
         };
         // The next run, here or on another node, continues from these positions.
-        join_all(self.save_positions()).await;
+        join_all(self.save_positions(None)).await;
         end
     }
 
@@ -168,7 +174,7 @@ impl Consumer {
     }
 
     /// Stores the positions that have changed.
-    fn save_positions(&mut self) -> Vec<BoxFuture<'static, SaveResult>> {
+    fn save_positions(&mut self, not_before: Option<Instant>) -> Vec<BoxFuture<'static, SaveResult>> {
         let cluster = self.cluster.clone();
         let mut saves: Vec<BoxFuture<'static, SaveResult>> = Vec::new();
         for shard in (1..=cluster.shards()).map(ShardId) {
@@ -180,6 +186,9 @@ impl Consumer {
             let cluster = cluster.clone();
             let command = Command::Feed { app: self.app.clone(), command };
             saves.push(Box::pin(async move {
+                if let Some(time) = not_before {
+                    sleep_until(time).await;
+                }
                 let outcome = cluster.propose(shard, command).await.map(|proposed| proposed.outcome);
                 let is_moved = matches!(outcome, Ok(Outcome::Rejected(ErrorCode::IdConflict)));
                 let is_saved = matches!(outcome, Ok(Outcome::Applied { .. }));

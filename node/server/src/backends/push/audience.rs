@@ -326,6 +326,14 @@ impl Audience {
         read.await.unwrap_or(Ok(Vec::new()))
     }
 
+    /// Removes the devices that were logged out or handed on since they were read. If that is not known, all stay.
+    pub(super) async fn keep_registered(&self, app: &AppId, user: &UserId, devices: &mut Vec<(DeviceId, PushTarget)>) {
+        let read = self.cluster.reading(self.cluster.home_shard(app, user), |view| self.devices(view, app, user));
+        if let Some(Ok(now)) = read.await {
+            *devices = now.into_iter().filter(|(device, _)| devices.iter().any(|(known, _)| known == device)).collect();
+        }
+    }
+
     pub(super) async fn has_read(&self, app: &AppId, user: &UserId, conversation: &ConversationId, seq: u64) -> bool {
         let shard = self.cluster.conversation_shard(app, conversation);
         let read = self.cluster.reading(shard, |view| {

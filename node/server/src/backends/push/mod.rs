@@ -7,7 +7,7 @@
 //! - `connected`: users who are connected on another device, and may read it there.
 //! - `carriers`: sends notifications. `queue`: limits for each carrier. `encryption`: encrypts them for a device.
 //!   `apple`: connections to Apple. `notification`: the formats. `retries`: pauses after a failure.
-//! - `credentials`: an app's credentials for carriers.
+//! - `credentials`: an app's credentials for carriers. `owners`: who has registered an address.
 //! - `away`: mail to users who have been away for long. `away_limits`: how many, and what for. `service`: administration.
 
 mod alarms;
@@ -22,6 +22,7 @@ mod connected;
 mod encryption;
 mod notification;
 mod notified;
+pub(crate) mod owners;
 mod queue;
 mod retries;
 pub mod service;
@@ -180,6 +181,7 @@ impl PushNotifier {
     pub(crate) async fn run(self, mut reads: Receiver<NotifiedKey>) {
         let mut clock = interval(CHECK_INTERVAL);
         clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        actix::spawn(self.clone().index_old_registrations());
         let mut running: HashMap<AppId, JoinHandle<()>> = HashMap::new();
         let Some(mut erased) = self.0.erased_receiver.lock().take() else { return };
         loop {
@@ -189,7 +191,7 @@ impl PushNotifier {
                     self.refresh_carriers();
                     for app in self.0.apps.lock().keys() {
                         running.entry(app.clone()).or_insert_with(|| {
-                            let sink = PushSink { notifier: self.clone(), app: app.clone() };
+                            let sink = PushSink::new(self.clone(), app.clone());
                             actix::spawn(sink.follow())
                         });
                     }
@@ -198,7 +200,7 @@ impl PushNotifier {
                     actix::spawn(self.clone().withdraw(app, user, conversation));
                 }
                 Some(ErasedAuthor { app, author, conversation }) = erased.recv() => {
-                    actix::spawn(PushSink { notifier: self.clone(), app }.remove_author(conversation, author));
+                    actix::spawn(PushSink::new(self.clone(), app).remove_author(conversation, author));
                 }
             }
         }
@@ -341,7 +343,10 @@ impl PushNotifier {
             if timeout(pause, keys_gone.wait_for(|()| is_erased())).await.is_ok() {
                 return;
             }
-            if !self.is_still_needed(&to, notice.seq(), kind).await {
+            let mut registered = vec![(device.clone(), target.clone())];
+            self.0.audience.keep_registered(app, user, &mut registered).await;
+            let is_registered = registered.iter().any(|(_, now)| now.token == target.token);
+            if !is_registered || !self.is_still_needed(&to, notice.seq(), kind).await {
                 return;
             }
         }

@@ -8,9 +8,10 @@ use chat::feed::{FeedItem, account_at};
 use chat::ids::{AppId, DeviceId, UserId};
 use chat::limits;
 use futures_util::future::{join, join_all};
+use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::OnceCell;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::alarms::{alarm_topic, may_have_alarms};
 use super::audience::{MessageOrigin, PushRecipient, UnreadConversations, UnreadMessage};
@@ -27,6 +28,8 @@ const MAX_EVENTS_READ: u64 = 16;
 const MAX_EVENTS_WITH_ANSWERS: u64 = 256;
 /// Maximum time that the next message of a conversation waits until notifications are in the queues of their carriers.
 pub(super) const START_TIMEOUT: Duration = Duration::from_secs(2);
+/// The time that a carrier usually needs at most to take a notification.
+const SEND_TIME: Duration = Duration::from_secs(1);
 /// Notifications have a badge if the message has at most this many recipients.
 pub(super) const MAX_BADGE_RECIPIENTS: usize = 20;
 /// Maximum length of the content: Apple and Google accept 4 KiB of JSON, which contains it encrypted and in base64.
@@ -37,6 +40,8 @@ const CONTENT_BYTES: usize = 2_300;
 pub(super) struct PushSink {
     pub(super) notifier: PushNotifier,
     pub(super) app: AppId,
+    /// When a notification last began to wait for a connected user.
+    last_wait: Arc<Mutex<Option<Instant>>>,
 }
 
 /// What the recipients of a message share while they have time to read it.
@@ -50,6 +55,10 @@ struct MessageLater {
 }
 
 impl PushSink {
+    pub(super) fn new(notifier: PushNotifier, app: AppId) -> Self {
+        Self { notifier, app, last_wait: Arc::default() }
+    }
+
     pub(super) async fn follow(self) {
         let inner = &self.notifier.0;
         let cluster = inner.audience.cluster.clone();
@@ -105,6 +114,9 @@ impl PushSink {
         let with_badge = recipients.len() <= MAX_BADGE_RECIPIENTS;
         let later =
             Arc::new(MessageLater { connected: connected.keys().cloned().collect(), ..MessageLater::default() });
+        if !connected.is_empty() {
+            *self.last_wait.lock() = Some(Instant::now());
+        }
         let mut tasks = Vec::new();
         for mut recipient in recipients {
             let connected_devices = connected.get(&recipient.user);
@@ -121,6 +133,9 @@ impl PushSink {
                     sink.keep_sleeping(&mut recipient, &later).await;
                 } else if is_connected {
                     sleep(Duration::from_millis(limits::PUSH_READ_MS)).await;
+                }
+                if is_connected {
+                    sink.notifier.0.audience.keep_registered(&sink.app, &recipient.user, &mut recipient.devices).await;
                 }
                 let message = match is_connected {
                     _ if recipient.devices.is_empty() => None,
@@ -244,6 +259,10 @@ impl EventSink for PushSink {
                 JobResult { next: item.first, failure }
             }
         }
+    }
+
+    fn settled_at(&self) -> Option<Instant> {
+        self.last_wait.lock().map(|began| began + Duration::from_millis(limits::PUSH_AWAKE_MS) + SEND_TIME)
     }
 
     fn is_active(&self) -> bool {

@@ -41,13 +41,13 @@ use crate::messaging::directory::{SessionInfo, UserSlot};
 /// The platform of the MCP server. Its logins never end the user's own sessions.
 const MCP_PLATFORM: &str = "mcp";
 
-/// `stays`: the device gets a secret for later logins.
+/// `stays`: the device gets a secret for later logins. `only_logs_out`: the session ends no other one.
 pub(super) async fn login(
     services: Arc<Services>,
     mut visitor: Visitor,
     auth: Credentials,
     mut info: SessionInfo,
-    stays: bool,
+    (stays, only_logs_out): (bool, bool),
     factor: Option<Box<FactorProof>>,
 ) -> Result<CompletedLogin, FactorRefusal> {
     if let Credentials::NewPassword { password, new, .. } = &auth {
@@ -84,7 +84,7 @@ pub(super) async fn login(
         Some(mut slot) => match admitted_settings(&services, &login, &device, &visitor, &mut slot).await {
             Err(error) => Err((error.code(), refusal_message(error))),
             // Such a session never begins in the order of the log, so it neither replaces another nor is replaced.
-            Ok(settings) if login.is_companion => Ok((slot, settings)),
+            Ok(settings) if login.is_companion || only_logs_out => Ok((slot, settings)),
             Ok(settings) => {
                 begin_session(&services, identity, &slot, (device.clone(), session, platform), settings.login_policy)
                     .await

@@ -17,8 +17,8 @@ use storage::TextKind;
 use super::reads::{SessionReader, await_barriers, internal};
 use super::work::{SessionTask, TaskInput, TaskResult};
 use super::{login, user_data};
+use crate::backends::push::owners::{self, CALL_TOKEN};
 
-const CALL_TOKEN: &str = "call_token";
 const SHARED: &str = "shared";
 
 pub(super) fn set(target: Option<PushTarget>, shared: bool) -> SessionTask {
@@ -89,25 +89,22 @@ async fn store(reader: &SessionReader, target: Option<Value>) -> TaskResult {
 async fn take_over(reader: &SessionReader, target: &Value) -> Result<Option<Vec<[u8; 16]>>, ErrorCode> {
     let Identity { app, user } = &*reader.caller;
     let cluster = &reader.cluster;
-    let hash = |token: &str| {
-        let address = format!("{} {token}", target["carrier"]);
-        blake3::derive_key("campanile push address", address.as_bytes()).first_chunk().copied()
-    };
-    let addresses: Vec<[u8; 16]> =
-        ["token", CALL_TOKEN].iter().filter_map(|field| hash(target[field].as_str()?)).collect();
+    let addresses = owners::address_hashes(target);
     let own = |home: &ShardView| query::push_addresses(home, app, user, &reader.device);
-    if read_fresh(cluster, cluster.home_shard(app, user), own).await? == addresses {
-        return Ok(None);
-    }
+    let is_repeated = read_fresh(cluster, cluster.home_shard(app, user), own).await? == addresses;
     let owners = |view: &ShardView| {
         addresses.iter().map(|address| query::push_owners(view, app, address)).collect::<Result<Vec<_>, _>>()
     };
-    let found = try_join_all((1..=cluster.shards()).map(|shard| read_fresh(cluster, ShardId(shard), owners))).await?;
+    let found = try_join_all((1..=cluster.shards()).map(|shard| read_fresh(cluster, ShardId(shard), owners))).await;
+    // Apps register at each start, which need not wait for every shard.
+    let found = if is_repeated { found.unwrap_or_default() } else { found? };
     for owner in found.into_iter().flatten().flatten() {
-        let stays = if owner.user == *user { owner.device == *reader.device } else { target[SHARED] == true };
-        if !stays {
+        let is_own = owner.user == *user;
+        // A backend's token may stand for all devices of a user.
+        let is_shared = target[SHARED] == true && (!is_own || target["carrier"] == "backend");
+        if !(is_shared || is_own && owner.device == *reader.device) {
             propose_for(cluster, app, &owner.user, UserCommand::SetPush { device: owner.device, target: None }).await?;
         }
     }
-    Ok(Some(addresses))
+    Ok((!is_repeated).then_some(addresses))
 }

@@ -103,7 +103,8 @@ impl SessionContext {
             return self.login_guest(re, auth, visitor, info);
         }
         let claimed = Authenticator::claimed_identity(&auth);
-        let work = poll_eagerly(login::login(services, visitor, auth, info, stay, factor));
+        let only_logs_out = self.core.borrow().only_logs_out;
+        let work = poll_eagerly(login::login(services, visitor, auth, info, (stay, only_logs_out), factor));
         let context = Rc::downgrade(self);
         actix::spawn(async move {
             let result = work.await;

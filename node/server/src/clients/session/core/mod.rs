@@ -239,6 +239,7 @@ pub(super) struct SessionCore {
     restraint: Restraint,
     /// The client said at its login that it shows threads.
     pub(super) knows_threads: bool,
+    pub(super) only_logs_out: bool,
     cursors: Cursors,
     adding: BTreeMap<ConversationId, AddingConversation>,
     /// The newest seqs of conversations whose events arrived before the answer to `resume`.
@@ -295,6 +296,7 @@ impl SessionCore {
             login_request_pending: false,
             restraint: Restraint::default(),
             knows_threads: false,
+            only_logs_out: false,
             cursors: Cursors::default(),
             adding: BTreeMap::new(),
             early_heads: BTreeMap::new(),
@@ -381,7 +383,8 @@ impl SessionCore {
         }
         self.usage.count(now_ms, &request);
         match (&self.phase, request) {
-            (SessionPhase::Connected, Request::Login { auth, device, proof, stay, threads, factor }) => {
+            (SessionPhase::Connected, Request::Login { auth, device, proof, stay, threads, factor, to_log_out }) => {
+                self.only_logs_out = to_log_out;
                 self.knows_threads = threads;
                 self.phase = SessionPhase::LoggingIn;
                 self.effects.push(SessionEffect::Login { re, auth, device, proof, stay, factor });
@@ -391,6 +394,9 @@ impl SessionCore {
                 self.close(now_ms, CloseCode::LoginFailed);
             }
             (SessionPhase::LoggingIn, _) => self.out_of_order(re, "wait for the answer to the login"),
+            (_, request) if self.only_logs_out && !matches!(request, Request::Logout) => {
+                self.out_of_order(re, "this session only takes `logout`");
+            }
             (SessionPhase::Ready, Request::Resume { have, items, since_ms }) => self.resume(re, have, items, since_ms),
             (_, Request::Resume { .. }) => self.out_of_order(re, "resume once per connection"),
             (_, request @ Request::Edit { .. }) => match edit_mentions(text) {

@@ -339,6 +339,7 @@ export const english = {
   "{name} has an overdue request: campanile privacy requests": "{name} has an overdue request: see the page People",
   "{1} stored types, {2} personal fields: campanile privacy datamap": "{1} stored types, {2} personal fields",
   "1 notices were sent": "1 notice was sent",
+  "1 notices were sent ({rest})": "1 notice was sent ({rest})",
   "1 logins were searched": "1 login was searched",
   "1 drafts are ready for review": "1 draft is ready for review",
   "1 requests are open, none is overdue": "1 request is open, and it is not overdue",

@@ -23,7 +23,13 @@ export const ofResults = {
   "{first}, {1} were sent before": "{first}，{1} 条此前已发送",
   "{first}, {1} may have been sent, and are not sent again": "{first}，{1} 条可能已发送，不再重发",
   "{first}, {1} were not sent ({rest})": "{first}，{1} 条未发送（{rest}）",
+  "{1} by mail, {rest}": "邮件 {1} 条，{rest}",
+  "{1} by webhook, {rest}": "Webhook {1} 条，{rest}",
+  "{1} by mail": "邮件 {1} 条",
+  "{1} by webhook": "Webhook {1} 条",
+  "{1} in the app": "应用内 {1} 条",
   "{first}; retrying for a day": "{first}；将在一天内重试",
+  "{1} notices were sent ({rest})": "已发送 {1} 条通知（{rest}）",
   "there are no operators on call: add them to [notify.page]": "没有值班人员：请在配置的 [notify.page] 中添加",
   "there are no recipients of drills: add them to [notify.drill]": "演练没有接收人：请在配置的 [notify.drill] 中添加",
   "there are no recipients for app {name}: add them to [[notify.apps]]":
@@ -50,6 +56,8 @@ export const ofResults = {
   // Containment
   "{text}: {1} in force on {2} nodes": "{1} 项措施已在 {2} 个节点上生效",
   "{text}: {1} released on {2} nodes": "{1} 项措施已在 {2} 个节点上解除",
+  "{text}: {1} devices of {2} users are out, and no longer known":
+    "{2} 位用户的 {1} 台设备已退出，且不再被视为已知设备",
   "{text}: this cannot be undone": "无法撤回",
   "there is nothing to undo": "无需撤回",
   "drill: {1}, no user was affected": "演练：{1} 项，没有用户受影响",

@@ -1,0 +1,77 @@
+//! The index by which the next owner of a push address finds the last one.
+
+use std::collections::HashSet;
+
+use chat::command::UserCommand;
+use chat::errors::ErrorCode;
+use chat::ids::{AppId, ShardId};
+use chat::level;
+use chat::state::query;
+use cluster::ShardView;
+use cluster::outcome::propose_for;
+use node_base::fresh_read::read_fresh;
+use serde_json::Value;
+use storage::TextKind;
+use tokio::time::sleep;
+
+use super::{CHECK_INTERVAL, PushNotifier};
+
+/// The field of a stored push target that has the token of PushKit.
+pub(crate) const CALL_TOKEN: &str = "call_token";
+/// Registrations that are read at once.
+const PAGE: usize = 500;
+
+pub(crate) fn address_hashes(target: &Value) -> Vec<[u8; 16]> {
+    let hash = |token: &str| {
+        let address = format!("{} {token}", target["carrier"]);
+        blake3::derive_key("campanile push address", address.as_bytes()).first_chunk().copied()
+    };
+    ["token", CALL_TOKEN].iter().filter_map(|field| hash(target[field].as_str()?)).collect()
+}
+
+impl PushNotifier {
+    /// Indexes the registrations from before feature level 8, once for each shard that this node comes to lead.
+    pub(super) async fn index_old_registrations(self) {
+        let cluster = &self.0.audience.cluster;
+        let mut done = HashSet::new();
+        loop {
+            sleep(CHECK_INTERVAL).await;
+            let apps: Vec<AppId> = self.0.apps.lock().keys().cloned().collect();
+            for shard in (1..=cluster.shards()).map(ShardId) {
+                let is_due = cluster.level() >= level::PUSH_OWNERS && cluster.leader(shard) == Some(cluster.node());
+                for app in apps.iter().filter(|_| is_due) {
+                    let part = (app.clone(), shard);
+                    if !done.contains(&part) && Box::pin(self.index_shard(app, shard)).await.is_ok() {
+                        done.insert(part);
+                    }
+                }
+            }
+        }
+    }
+
+    async fn index_shard(&self, app: &AppId, shard: ShardId) -> Result<(), ErrorCode> {
+        let audience = &self.0.audience;
+        let mut after = None;
+        loop {
+            let read = |view: &ShardView| {
+                let page = query::all_pushes(view, app, after.as_ref(), PAGE)?;
+                let mut missing = Vec::new();
+                for (owner, stored) in &page {
+                    if query::push_addresses(view, app, &owner.user, &owner.device)?.is_empty() {
+                        missing.push((owner.clone(), stored.target.clone()));
+                    }
+                }
+                Ok((missing, page.last().map(|(owner, _)| owner.clone())))
+            };
+            let (missing, last) = read_fresh(&audience.cluster, shard, read).await?;
+            for (owner, sealed) in missing {
+                let target = audience.texts.open(app, &owner.user, TextKind::Push(&owner.device), &sealed);
+                let Ok(target) = serde_json::from_str(&target) else { continue };
+                let index = UserCommand::IndexPush { device: owner.device, addresses: address_hashes(&target) };
+                propose_for(&audience.cluster, app, &owner.user, index).await?;
+            }
+            let Some(last) = last else { return Ok(()) };
+            after = Some(last);
+        }
+    }
+}
