@@ -104,6 +104,12 @@ fn notified_tokens(service: &HookReceiver) -> Vec<Value> {
     service.calls().iter().filter_map(|call| Some(call.body().ok()?["data"]["token"].take())).collect()
 }
 
+async fn logs_out(device: &mut Raw) -> Result<()> {
+    let answer = ask(device, 2, json!({"type": "logout"})).await;
+    ensure!(answer.as_ref().is_err_and(|closed| closed.to_string().contains("4507")), "{answer:?}");
+    Ok(())
+}
+
 async fn writes(from: &mut Raw, to: &str) -> Result<()> {
     let body = json!({"kind": "text", "text": "Lunch?"});
     does(from, json!({"type": "send", "to": {"user": to}, "client_msg_id": Uuid::now_v7(), "body": body})).await
@@ -128,7 +134,7 @@ async fn a_waiting_notification_outlasts_its_node_but_not_its_registration() -> 
         writes(&mut ann, name).await?;
     }
     is_notified("absent").await?;
-    does(&mut phones[0], json!({"type": "logout"})).await?;
+    logs_out(&mut phones[0]).await?;
     is_notified("asleep").await?;
     writes(&mut ann, "late").await?;
     // The node stores its position each second, and the notification waits for six.
@@ -151,6 +157,6 @@ async fn a_logout_that_is_completed_later_ends_no_other_session() -> Result<()> 
     let auth = json!({"token": stage.token("ann")?});
     does(&mut phone, json!({"type": "login", "auth": auth, "device": device, "to_log_out": true})).await?;
     ensure!(ask(&mut phone, 3, json!({"type": "resume"})).await?["type"] == "error");
-    does(&mut phone, json!({"type": "logout"})).await?;
+    logs_out(&mut phone).await?;
     writes(&mut desk, "ann").await
 }
