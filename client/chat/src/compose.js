@@ -36,6 +36,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   const desks = new Map(Object.entries(memory.get("purposes") ?? {}));
   for (const [id, text] of Object.entries(memory.get("drafts") ?? {}))
     desks.set(id, { ...desks.get(id), text, typed: true });
+  /** conversation → the draft as it was last typed here, which another device may have replaced since. */
+  const lastTyped = new Map(Object.entries(memory.get("drafts") ?? {}));
   let id;
   let typedAt = 0;
   /** These come with extras.js. */
@@ -146,9 +148,12 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     const message = answers && client.getMessage(id, answers.seq);
     if (message && (!answers.type || message.id !== answers.id)) return found(message);
     const { peer, title, draft, thread } = client.getConversation(id);
+    const hadText = field.value;
     // Begun on another device.
     if (!typed && !edits) set(field, "value", draft);
     else if (!edits) followDraft(draft);
+    // Another tab may have sent the files with it.
+    if (hadText && !field.value) tray?.restore();
     const files = !edits && tray?.count();
     form.classList.toggle("editing", Boolean(edits));
     const prompt = isPhone() ? t("Message") : t("Message to {title}", { title: titleIn({ id, peer, title }) });
@@ -242,6 +247,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     problem.textContent = "";
     change({ text: field.value, typed: true, edits: undefined, answers: undefined, before: undefined, picked: [] });
     if (!edits) {
+      lastTyped.delete(here);
       client.setDraft(here, "");
       sendAll(here, text, { replyTo: answers?.seq, mentions: named });
       wrote();
@@ -264,6 +270,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     function done() {
       if (target === id && field.value !== typed) return;
       desks.set(target, { text: "", typed: true });
+      lastTyped.delete(target);
       client.setDraft(target, "");
       keep(target);
       if (target !== id) return;
@@ -285,9 +292,19 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     }
   }
 
+  /** The browser cannot undo what another device did to the field. */
+  function undo(event) {
+    const text = lastTyped.get(id);
+    if (!text || text === field.value || desk().edits) return;
+    event.preventDefault();
+    field.value = text;
+    field.dispatchEvent(new Event("input"));
+  }
+
   function pressed(event) {
     // Safari ends a composition before the key event: only the key code tells that Enter was for the input method.
     if (event.isComposing || event.keyCode === 229) return;
+    if (event.key === "z" && (event.ctrlKey || event.metaKey)) undo(event);
     if (writing?.pressed(event, id) || event.key !== "Enter" || event.shiftKey || event.altKey || isPhone()) return;
     event.preventDefault();
     submit();
@@ -299,6 +316,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     typedAt = Date.now();
     change({ text: field.value, typed: true });
     if (desk().edits) return;
+    lastTyped.set(id, field.value);
     client.setDraft(id, field.value);
     if (field.value) client.typing(id);
   });
@@ -333,7 +351,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     writing = makeWriting(client, { field, about, desk, edit, stop });
     sendLater = makeSendLater({ form, written });
     const refuse = (sentence) => set(problem, "textContent", sentence);
-    tray = makeTray(client, { box: form.querySelector(".tray"), changed: draw, refuse });
+    tray = makeTray(client, { box: form.querySelector(".tray"), changed: draw, refuse, signal });
     tray.show(id);
   }
 

@@ -2,7 +2,7 @@
 import { CallCore } from "./calls/core.js";
 import { callError } from "./calls/errors.js";
 import { leftSeat, noteLeftSeat } from "./calls/left-seat.js";
-import { stable } from "./core/ids.js";
+import { stable } from "./core/stable.js";
 import { makeId } from "./uuid.js";
 import { ask, isOnline, onChange, watched } from "./watched.js";
 

@@ -2,7 +2,6 @@
 import * as folders from "./core/folders.js";
 import * as groups from "./core/groups.js";
 import * as marks from "./core/marks.js";
-import { isFile } from "./core/message.js";
 import * as polls from "./core/polls.js";
 import * as reading from "./core/reading.js";
 import * as writing from "./core/writing.js";
@@ -147,7 +146,7 @@ async function requested(engine, frame, repeat) {
 
 /** @param {string | Body | FileContent} content */
 function copied(content) {
-  if (!isFile(content)) return plain(content);
+  if (!writing.isFile(content)) return plain(content);
   if (!(content.file instanceof Blob)) throw new TypeError("file must be a Blob or a File");
   return { ...content };
 }

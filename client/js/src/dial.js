@@ -8,8 +8,12 @@ import { Line } from "./line.js";
 const DEVICE = "campanile/device";
 /** Logouts that the service has not heard of, by account. */
 const LOGOUTS = "campanile/logouts/";
-/** `logout` waits no longer for them. */
-const LOGOUT_MS = 3_000;
+
+// At once, because a logout may come without a network. No connection waits for it, unless a logout is owed.
+export const logouts = import("./logouts.js").then(
+  (code) => code.makeLogouts(LOGOUTS, Connector, Login, deviceId, wayOf),
+  () => undefined,
+);
 
 /** The same for everybody on this device. @param {import("./kept.js").Kept} kept @param {() => string} makeId */
 async function deviceId(kept, makeId) {
@@ -20,10 +24,11 @@ async function deviceId(kept, makeId) {
   return id;
 }
 
-/** What the user lets the app report about the device. @param {string[]} groups */
-async function agreedFeatures(groups) {
+/** What the user lets the app report about the device. @param {import("./kept.js").Kept} kept */
+async function agreedFeatures(kept) {
+  const groups = /** @type {string[]} */ (await kept.queued(() => kept.storage.get(kept.consent)));
   // Other groups have nothing that a browser knows, and everybody has C0 and C1.
-  if (!/C[25]/.test(groups.join())) return undefined;
+  if (!/C[25]/.test(String(groups))) return undefined;
   // Without the code, the login succeeds all the same.
   return import("./device.js").then(({ deviceFeatures }) => deviceFeatures(groups)).catch(() => undefined);
 }
@@ -44,33 +49,13 @@ function wayOf(options) {
   };
 }
 
-/**
- * Tries each owed logout once.
- * @param {Pick<import("./engine.js").Engine, "kept" | "options">} engine
- */
-export async function finishLogouts({ kept, options }) {
-  const keys = await kept.queued(() => kept.storage.keys(LOGOUTS));
-  if (!keys?.length) return;
-  const code = await import("./logouts.js").catch(() => undefined);
-  await code?.finishAll(keys, kept, Connector, wayOf(options));
-}
+/** @typedef {typeof deviceId} DeviceId @typedef {typeof wayOf} WayOf */
 
-/** Keeps what it takes to tell the service of a logout, and tries that. No password is kept. @param {import("./engine.js").Engine} engine */
-export function oweLogout(engine) {
-  const { options, kept, login = new Login(options, kept) } = engine;
-  async function owe() {
-    const auth = login.token ?? (await login.credentials());
-    if (!auth || !("token" in auth || "stay" in auth)) return;
-    const { urls, user, device } = wayOf(options);
-    device.id = await deviceId(kept, engine.store.makeId);
-    await kept.queued(() => kept.storage.set(LOGOUTS + kept.account, { urls, user, device, auth }));
-    globalThis.addEventListener?.("online", () => finishLogouts(engine));
-    await finishLogouts(engine);
-  }
-  return new Promise((resolve) => {
-    setTimeout(resolve, LOGOUT_MS);
-    owe().then(resolve, resolve);
-  });
+/** Tries each owed logout once. @param {import("./logouts.js").Debtor} engine */
+export async function finishLogouts(engine) {
+  const { kept } = engine;
+  const keys = await kept.queued(() => kept.storage.keys(LOGOUTS));
+  if (keys?.length) await (await logouts)?.finishAll(engine, keys);
 }
 
 /**
@@ -95,7 +80,7 @@ export function dial(engine, catchUp, tell) {
     async getCredentials() {
       await finishLogouts(engine);
       device.id ||= await deviceId(kept, engine.store.makeId);
-      const agreed = await agreedFeatures(await kept.agreed());
+      const agreed = await agreedFeatures(kept);
       device.features = options.deviceFeatures ? { ...options.deviceFeatures, ...agreed } : agreed;
       return login.credentials();
     },
@@ -111,10 +96,18 @@ export function dial(engine, catchUp, tell) {
   const inherit = async (from) => {
     const { store } = engine;
     const entries = await kept.inherit(from);
-    if (entries?.length && store === engine.store) engine.act(() => store.adopt(entries));
+    if (store !== engine.store) return;
+    engine.act(() => {
+      if (entries?.length) store.adopt(entries);
+      for (const act of store.acts.all) if (act.tab === from) act.tab = tab;
+      store.acts.next();
+    });
   };
   /** @type {LineOptions["take"]} */
   const take = (act) => engine.act(() => engine.store.acts.take([act]));
   const leave = () => engine.act(() => engine.store.tellCalls());
-  return new Line({ name, tab, locks, link, heirless: () => kept.tabs(), inherit, take, catchUp, leave }, tell);
+  const loggedOut = async () => (await logouts)?.complete(engine);
+  const heirless = async () =>
+    [...(await kept.tabs()), ...engine.store.acts.all.map((act) => act.tab ?? tab)].filter((one) => one !== tab);
+  return new Line({ name, tab, locks, link, heirless, inherit, take, catchUp, leave, loggedOut }, tell);
 }

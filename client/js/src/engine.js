@@ -92,7 +92,7 @@ export class Engine {
 
   #newStore() {
     const { user, positions, epoch, threads } = this.options;
-    return new Store({ user, makeId, random: Math.random, positions, epoch, threads });
+    return new Store({ user, tab: this.tab, makeId, random: Math.random, positions, epoch, threads });
   }
 
   #storage() {
@@ -159,9 +159,9 @@ export class Engine {
   /** For all tabs. */
   async logout() {
     this.act(() => this.store.tellCalls());
-    // The service may end the connection before its answer is here.
-    const isTold = await this.settled(() => this.store.request({ type: "logout" })).catch(() => this.isForgotten);
-    const owed = isTold ? undefined : (await loadDial())?.oweLogout(this);
+    const answer = this.settled(() => this.store.request({ type: "logout" })).catch(() => undefined);
+    const logouts = await (await loadDial())?.logouts;
+    const finish = await logouts?.owe(this, answer);
     // Other tabs hear of it by the line.
     if (this.#dialing && !this.#line) await this.#dialing;
     if (this.#line) this.#line.end(LOGGED_OUT);
@@ -170,7 +170,7 @@ export class Engine {
       this.#forget();
     }
     await this.kept.forget();
-    await owed;
+    await finish?.();
   }
 
   /** Does something with the store, and what follows from it. @template Value @param {() => Value} action */

@@ -30,6 +30,8 @@ export class Files {
   #reduced = new Map();
   /** The ids of the files of drafts. @type {WeakMap<Blob, string>} */
   #drafted = new WeakMap();
+  /** What this tab last read or wrote of each draft, by the files' ids. Other tabs share the storage. @type {Map<string, Map<string, Blob>>} */
+  #known = new Map();
 
   /** @param {import("./engine.js").Engine} engine */
   constructor(engine) {
@@ -100,20 +102,26 @@ export class Files {
     if (isForgotten) return;
     const key = this.#draftKey(target);
     await kept.queued(async () => {
-      const unused = new Set(await kept.storage.keys(key));
+      const known = this.#known.get(key);
+      const stored = /** @type {Drafted[]} */ ((await kept.storage.get(key)) ?? []);
+      const own = new Map();
       /** @type {Drafted[]} */
       const list = [];
       for (const { file, ...about } of contents) {
         const id = this.#drafted.get(file) ?? store.makeId();
         this.#drafted.set(file, id);
-        if (!unused.delete(key + id)) await kept.storage.set(key + id, file);
+        own.set(id, file);
+        if (!stored.some((one) => one.id === id)) {
+          // Another tab has sent it, or taken it out.
+          if (known?.has(id)) continue;
+          await kept.storage.set(key + id, file);
+        }
         list.push({ ...about, name: about.name ?? /** @type {File} */ (file).name, id });
       }
-      if (list.length) {
-        await kept.storage.set(key, list);
-        unused.delete(key);
-      }
-      for (const name of unused) await kept.storage.delete(name);
+      list.unshift(...stored.filter(({ id }) => !own.has(id) && !known?.has(id)));
+      await (list.length ? kept.storage.set(key, list) : kept.storage.delete(key));
+      this.#known.set(key, own);
+      for (const id of known?.keys() ?? []) if (!own.has(id)) await kept.storage.delete(key + id);
     });
   }
 
@@ -124,13 +132,16 @@ export class Files {
     /** @type {FileContent[]} */
     const contents = [];
     await kept.queued(async () => {
+      const known = new Map();
       for (const { id, ...about } of /** @type {Drafted[]} */ ((await kept.storage.get(key)) ?? [])) {
-        const file = await kept.storage.get(key + id);
+        const file = this.#known.get(key)?.get(id) ?? (await kept.storage.get(key + id));
         // Storages that keep JSON have something else in its place.
         if (!(file instanceof Blob)) continue;
         this.#drafted.set(file, id);
+        known.set(id, file);
         contents.push({ ...about, file });
       }
+      this.#known.set(key, known);
     });
     return contents;
   }
@@ -189,6 +200,7 @@ export class Files {
     for (const id of [...this.#uploads.keys()]) this.stop(id);
     for (const id of [...this.#here.keys()]) this.dropped(id);
     this.#addresses.clear();
+    this.#known.clear();
   }
 
   /** Nobody needs what was sent so far; the service would find that out in time. @param {string} path */

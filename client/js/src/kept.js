@@ -80,13 +80,7 @@ export class Kept {
     return this.queued(() => this.storage.delete(this.copies + app));
   }
 
-  /** The groups of device data that the user agreed to. @returns {Promise<string[]>} */
-  async agreed() {
-    const groups = await this.queued(() => this.storage.get(this.consent));
-    return Array.isArray(groups) ? groups : [];
-  }
-
-  /** @param {string[]} groups */
+  /** The groups of device data that the user agreed to. @param {string[]} groups */
   keepAgreed(groups) {
     return this.queued(() => this.storage.set(this.consent, groups));
   }

@@ -1,7 +1,8 @@
 // The user's scheduled messages and reminders, the same on all devices.
-import { stable } from "./core/ids.js";
+
 import { laterItem, recipientOf, repeated, wireTime } from "./core/later-items.js";
 import { serviceError } from "./core/link-error.js";
+import { stable } from "./core/stable.js";
 import { checkSendOptions } from "./options.js";
 import { makeId } from "./uuid.js";
 import { ask, covers, isLacking, isOnline, onChange, rereading, watched, withoutGone } from "./watched.js";

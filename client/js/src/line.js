@@ -25,6 +25,7 @@ const LAST_WORD_MS = 1_000;
  * @property {(tab: string) => Promise<void>} inherit Takes over what a tab that is gone had not sent.
  * @property {(act: Act) => void} take Another tab has made or ended an act.
  * @property {() => void} catchUp The storage may have acts that this tab has not heard of.
+ * @property {() => void} loggedOut Another tab has logged out, perhaps without a token to tell the service with.
  * @property {() => void} leave The page is being left: the last moment to send something.
  * @property {() => Promise<string[]>} heirless Tabs that left something behind, and perhaps live.
  */
@@ -238,8 +239,10 @@ export class Line {
 
   /** @param {Note} note */
   #note(note) {
-    if ("end" in note) this.#endAll(note.end);
-    else if ("act" in note) this.#options.take(note.act);
+    if ("end" in note) {
+      this.#endAll(note.end);
+      this.#options.loggedOut();
+    } else if ("act" in note) this.#options.take(note.act);
     else if (this.#connector) this.#serve(this.#connector, note);
     else if ("lead" in note) this.#led(note.lead);
     else if ("news" in note && (!note.to || note.to === this.#options.tab)) {

@@ -1,18 +1,23 @@
 /** @import { Engine } from "./engine.js" */
 /** @import { PushOptions } from "./types.js" */
 
-import { serviceError } from "./core/link-error.js";
-
 /** @param {Engine} engine @param {PushOptions} [options] */
 export async function enablePush(engine, { serviceWorker, quiet, keepShown } = {}) {
   const { Notification, navigator, PushManager } = globalThis;
   if (!Notification || !PushManager || !navigator.serviceWorker) {
-    throw serviceError({ name: "push_unsupported", message: "This browser has no notifications for this page." });
+    throw engine.store.serviceError({
+      name: "push_unsupported",
+      message: "This browser has no notifications for this page.",
+    });
   }
   // First: browsers ask only while they remember that somebody pressed a button.
   if (Notification.permission !== "granted" && (await Notification.requestPermission()) !== "granted") return false;
   const key = engine.pushKey;
-  if (!key) throw serviceError({ name: "push_unavailable", message: "The service sends browsers no notifications." });
+  if (!key)
+    throw engine.store.serviceError({
+      name: "push_unavailable",
+      message: "The service sends browsers no notifications.",
+    });
   const registration = serviceWorker ?? (await navigator.serviceWorker.ready);
   if (!keepShown) closeWhenVisible(registration);
   const { pushManager } = registration;

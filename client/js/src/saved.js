@@ -1,6 +1,7 @@
 // The messages that the user has saved. Each is a reference in the notes to oneself.
-import { stable } from "./core/ids.js";
+
 import { savedMessage } from "./core/later-items.js";
+import { stable } from "./core/stable.js";
 import { makeId } from "./uuid.js";
 import { ask, covers, isLacking, isOnline, onChange, rereading, watched, withoutGone } from "./watched.js";
 

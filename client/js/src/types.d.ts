@@ -534,7 +534,7 @@ export interface ChatClient {
   typing(target: Target): void;
   /** Kept for all devices of the user. `send` empties a draft that has the message's text. If it sends another text, empty it first. */
   setDraft(target: Target, text: string): void;
-  /** Keeps the files of a draft on this device, in place of those before. Give `[]` when they are sent. */
+  /** Keeps the files of a draft on this device, in place of those that this client has set or loaded. Give `[]` when they are sent. */
   setDraftFiles(target: Target, files: FileContent[]): Promise<void>;
   loadDraftFiles(target: Target): Promise<FileContent[]>;
   mark(target: Target, marks: { pinned?: boolean; mutedUntil?: number; unread?: boolean }): Promise<void>;

@@ -285,3 +285,31 @@ test("the files of a draft outlive a restart, but not a logout", async (t) => {
   await chat.setDraftFiles(BOB, [first]);
   assert.deepEqual(await stored(), []);
 });
+
+test("the next start leaves a group after the messages that were written before", async (t) => {
+  const scene = await begin(t);
+  await scene.service.cut(scene.chat);
+  for (const text of ["one", "two", "three"]) scene.chat.send("g:team", text);
+  give(scene.chat, "leave", ["g:team"]);
+  await until(
+    async () => (await scene.service.storage.keys("campanile/chat.example/alice/acts/")).length,
+    "it is stored",
+  );
+  await restart(scene);
+  const heard = () => scene.service.heard.map(({ type }) => type).filter((type) => /^(send|leave)$/.test(type));
+  await until(() => heard().includes("leave"), "it leaves");
+  assert.deepEqual(heard(), ["send", "send", "send", "leave"]);
+});
+
+test("a tab neither deletes the files of another one's draft, nor brings back those that it sent", async (t) => {
+  const service = pretendService(t);
+  const [one, two] = [await service.client(), await service.client()];
+  const [a, b, c] = ["a", "b", "c"].map((name) => ({ file: new File([name], name) }));
+  const names = async () => (await one.loadDraftFiles(BOB)).map(({ name }) => name);
+  await one.setDraftFiles(BOB, [a]);
+  await two.setDraftFiles(BOB, [b]);
+  assert.deepEqual(await names(), ["a", "b"]);
+  await one.setDraftFiles(BOB, []);
+  await two.setDraftFiles(BOB, [b, c]);
+  assert.deepEqual(await names(), ["c"]);
+});

@@ -69,3 +69,45 @@ test("no password is kept for a logout, and no token that has expired", async (t
   await clients[1].logout();
   await until(async () => !(await owed(service)).length, "nothing is owed");
 });
+
+test("the login that completes a logout says so, and sends nothing else", async (t) => {
+  const service = pretendService(t);
+  const alice = await service.client();
+  await service.cut(alice);
+  service.isReachable = true;
+  await alice.logout();
+  const types = service.heard.filter(({ login }) => login.to_log_out).map(({ type }) => type);
+  assert.deepEqual(types, ["login", "logout"]);
+});
+
+test("no logout is owed once the service has answered, or after a login elsewhere", async (t) => {
+  const service = pretendService(t);
+  await (await service.client()).logout();
+  const bob = await service.client({ user: "bob" });
+  service.end(4505);
+  await service.reaches(bob, "closed");
+  await bob.logout();
+  assert.deepEqual([logouts(service).length, await owed(service)], [1, []]);
+});
+
+test("a logout without an answer is kept at once, and forgets the user all the same", async (t) => {
+  const service = pretendService(t);
+  const alice = await service.client({ password: "a password", stay: true });
+  service.ignored = "logout";
+  const done = alice.logout();
+  await until(async () => (await owed(service)).length, "it is kept");
+  assert.equal(alice.getConnection().status, "online");
+  service.isReachable = false;
+  await done;
+  await alice.logout();
+  assert.deepEqual([await service.storage.keys("campanile/chat.example/"), (await owed(service)).length], [[], 1]);
+});
+
+test("a logout without a token is completed by the same user's next login", async (t) => {
+  const service = pretendService(t);
+  await service.unconnected({ getToken: () => Promise.reject(new Error("no network")) }).logout();
+  await service.client({ user: "carol" });
+  assert.deepEqual([logouts(service), (await owed(service)).length], [[], 1]);
+  await service.client();
+  assert.deepEqual([logouts(service).map(({ auth }) => auth.token), await owed(service)], [["alice.a.token"], []]);
+});

@@ -71,17 +71,24 @@ export function pretendService(t) {
   return Object.assign(service, {
     reaches,
     /** One that is online, on the same device as the others. */
-    async client({ user = "alice", ...options } = {}) {
-      const login = options.password || options.stay ? {} : { getToken: () => `${user}.a.token` };
-      const chat = createClient({ url: "wss://chat.example", user, WebSocket: Socket, storage, ...login, ...options });
-      t.after(() => chat.close());
+    async client(options) {
+      const chat = service.unconnected(options);
       chat.connect();
       await reaches(chat, "online");
       return chat;
     },
+    unconnected({ user = "alice", ...options } = {}) {
+      const login = options.password || options.stay ? {} : { getToken: () => `${user}.a.token` };
+      const chat = createClient({ url: "wss://chat.example", user, WebSocket: Socket, storage, ...login, ...options });
+      t.after(() => chat.close());
+      return chat;
+    },
+    end(code) {
+      for (const socket of [...sockets]) socket.onclose({ code });
+    },
     async cut(chat) {
       service.isReachable = false;
-      for (const socket of [...sockets]) socket.onclose({ code: 1006 });
+      service.end(1006);
       await reaches(chat, "recovering");
     },
   });

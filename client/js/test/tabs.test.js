@@ -210,3 +210,20 @@ test("a logout ends the session in all tabs and forgets what was not sent", asyn
   assert.deepEqual(await shown(tabs[0]), []);
   await until(() => way.open.size === 0, "no connection is left");
 });
+
+test("the tab that leads gives its token to the logout of one that has none", async (t) => {
+  const context = await newContext(t);
+  await openTabs(context, 1, "alice", "bob");
+  const second = await openTab(context, pages, { url: way.url, user: "alice", peer: "bob", token: "none" });
+  await until(() => isReady(second), "online");
+  way.block();
+  t.after(() => way.allow());
+  await second.evaluate(() => window.chat.logout());
+  const kept = () =>
+    second.evaluate(async () => {
+      const storage = (await import("/storage.js")).browserStorage(indexedDB);
+      const [key] = await storage.keys("campanile/logouts/");
+      return (await storage.get(key)).auth?.token;
+    });
+  assert.equal(await until(kept, "the token is kept"), node.users.alice.token);
+});

@@ -6,11 +6,9 @@ import { plainName } from "./about.js";
 import { shortName, sizeText } from "./labels.js";
 
 /** `changed` is called when there are more or fewer. `refuse(sentence)` says why one is not taken. */
-export function makeTray(client, { box, changed, refuse }) {
+export function makeTray(client, { box, changed, refuse, signal }) {
   /** conversation → entries */
   const trays = new Map();
-  /** Conversations whose stored files were asked for. */
-  const asked = new Set();
   let id;
 
   const entries = (conversation = id) => trays.get(conversation) ?? [];
@@ -25,13 +23,26 @@ export function makeTray(client, { box, changed, refuse }) {
     );
     draw();
     changed();
+    restore(conversation);
   }
 
-  async function restore(conversation) {
-    asked.add(conversation);
+  /** Other tabs add, send and take out files too. One that the storage has never had stays: it may be full. */
+  async function restore(conversation = id) {
+    if (!conversation) return;
+    const before = entries(conversation);
     const kept = (await client.loadDraftFiles?.(conversation)) ?? [];
-    if (kept.length) put(conversation, [...kept.map(entryOf), ...entries(conversation)]);
+    const now = entries(conversation);
+    const among = (list, { file }) => list.find(({ content }) => content.file === file);
+    const stored = kept
+      .filter((content) => among(now, content) || !among(before, content))
+      .map((content) => among(now, content) ?? entryOf(content));
+    const gone = now.filter((entry) => entry.wasStored && !stored.includes(entry));
+    for (const entry of stored) entry.wasStored = true;
+    for (const { end } of gone) end();
+    if (!gone.length && stored.every((entry) => now.includes(entry))) return;
+    put(conversation, [...stored, ...now.filter((entry) => !entry.wasStored)]);
   }
+  addEventListener("focus", () => restore(), { signal });
 
   /** `more` is what the recorder knows of its own files. */
   function add(files, conversation = id, more = {}) {
@@ -95,9 +106,10 @@ export function makeTray(client, { box, changed, refuse }) {
 
   return {
     add,
+    restore,
     show(next) {
       id = next;
-      if (id && !asked.has(id)) restore(id);
+      restore();
       draw();
     },
     count: () => entries().length,

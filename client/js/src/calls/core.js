@@ -1,7 +1,7 @@
 // One tab's part in calls. Pure. Inputs only change what is known; `effects` then derives what is still to be done, so nothing
 // depends on the order in which answers and events arrive. Times are by the service's clock.
 import { conversationId } from "../core/ids.js";
-import { PASSING } from "../core/link-error.js";
+import { PASSING } from "../core/passing.js";
 import { callError } from "./errors.js";
 import { KnownCalls, moveOn } from "./known.js";
 import { NOTHING_SENT, Route } from "./route.js";

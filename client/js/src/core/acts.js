@@ -1,17 +1,17 @@
-import { stable } from "./ids.js";
 import { serviceError } from "./link-error.js";
 import { sendProfile } from "./marks.js";
 import { voted } from "./polls.js";
 import { DISCARDED } from "./requests.js";
+import { stable } from "./stable.js";
 
 /** @import { PendingChange, PendingRequest, ServiceError, Target } from "../types.js" */
 /** @import { Refused } from "./link-types.js" */
 /** @import { Done } from "./requests.js" */
 /**
  * A whole request, as it is stored and told to other tabs. `epoch` is that of its seq. A `quiet` one is never shown. One that was `tried`
- * may have reached the service, and one that is `over` is no longer kept.
+ * may have reached the service, and one that is `over` is no longer kept. `tab` has earlier messages that it waits for.
  * @typedef {{ id: string, time: number, frame: any, epoch?: number, quiet?: boolean, late?: boolean, refusal?: Refused,
- *   tried?: boolean, over?: boolean }} Act
+ *   tried?: boolean, over?: boolean, tab?: string }} Act
  */
 
 /** A change that is answered within this time is not shown as waiting. */
@@ -22,9 +22,15 @@ const OVER_MOST = 1_000;
 /** Those of messages. Released apps expect no others among the pending changes. */
 const CHANGES = /^(edit|recall|react|pin|vote|close_poll)$/;
 
+/** @param {any} frame @returns {string | undefined} */
+const conversationOf = (frame) => (frame.group ? `g:${frame.group}` : frame.conversation);
+
+/** Changes of membership and marks leave after the earlier messages of their conversation. @param {Act} act */
+const followsMessages = ({ frame, quiet }) => frame.group || (frame.type === "mark" && !quiet);
+
 /** What a request is about. Those about the same thing leave one after the other. @param {Pick<Act, "frame" | "quiet">} act */
 const subjectOf = ({ frame, quiet }) =>
-  `${frame.conversation ?? frame.group ?? frame.folder} ${quiet ? [frame.type, frame.thread] : frame.seq}`;
+  `${conversationOf(frame) ?? frame.folder} ${quiet ? [frame.type, frame.thread] : frame.seq}`;
 
 /**
  * Requests that outlive the page: what the user changes, and what was read or drafted without a connection. Each is safe to repeat.
@@ -73,11 +79,33 @@ export class Acts {
 
   /** One that nobody waits for is quiet. @param {any} frame @param {(error?: ServiceError) => void} [done] */
   add(frame, done) {
-    const { makeId, now, epoch, online } = this.#store;
+    const { makeId, now, epoch, online, outbox, tab } = this.#store;
     const id = makeId();
     const time = Math.max(now, (this.all[this.all.length - 1]?.time ?? 0) + 1);
     if (done) this.#promised.set(id, done);
-    this.#put({ id, time, frame, epoch, quiet: !done, late: !online });
+    /** @type {Act} */
+    const act = { id, time, frame, epoch, quiet: !done, late: !online };
+    if (followsMessages(act)) act.time = Math.max(time, outbox.lastTime + 1);
+    if (this.#isBehindMessage(act)) act.tab = tab;
+    this.#put(act);
+  }
+
+  /** @param {Act} act */
+  #isBehindMessage(act) {
+    return (
+      followsMessages(act) &&
+      [...this.#store.outbox.all.values()].some(
+        ({ stored }) => !stored.error && stored.time < act.time && stored.conversation === conversationOf(act.frame),
+      )
+    );
+  }
+
+  /** Whether a message waits for an earlier change of its group's members. @param {import("./outbox.js").Stored} stored */
+  holds(stored) {
+    return this.all.some(
+      (act) =>
+        act.frame.group && !act.refusal && act.time < stored.time && stored.conversation === conversationOf(act.frame),
+    );
   }
 
   /** @param {Act} act */
@@ -93,7 +121,11 @@ export class Acts {
       const { id, frame, refusal, over } = act;
       const isEnd = over || refusal;
       const known = this.all.find((one) => one.id === id);
-      if (known) known.tried ||= act.tried;
+      if (known) {
+        known.tried ||= act.tried;
+        if (!act.tab) known.tab = undefined;
+      }
+      if (frame.group) store.outbox.lastTime = Math.max(store.outbox.lastTime, act.time);
       if (this.#over.has(id) || (known && !isEnd)) continue;
       this.all = this.all.filter((one) => one.id !== id);
       if (over) this.#over.add(id);
@@ -110,6 +142,7 @@ export class Acts {
     }
     this.all.sort((a, b) => a.time - b.time);
     this.next();
+    for (const { frame } of acts) if (frame.group) store.outbox.next(store.conversation(`g:${frame.group}`));
   }
 
   #show() {
@@ -140,11 +173,18 @@ export class Acts {
 
   /** Sends the first request of each subject. */
   next() {
-    const { online, out, requests } = this.#store;
+    const { online, out, requests, tab } = this.#store;
+    const held = new Set();
     for (const act of this.all) {
-      const subject = subjectOf(act);
       // A refusal may come at once, and end this one meanwhile.
-      if (!online || !this.isSender || act.refusal || this.#busy.has(subject) || !this.all.includes(act)) continue;
+      if (act.refusal || !this.all.includes(act)) continue;
+      const subject = subjectOf(act);
+      if (this.#isBehindMessage(act) || (act.tab && act.tab !== tab)) held.add(subject);
+      else if (act.tab) {
+        act.tab = undefined;
+        out.push({ act });
+      }
+      if (!online || !this.isSender || held.has(subject) || this.#busy.has(subject)) continue;
       const { epoch, tried: again } = act;
       this.#busy.add(subject);
       act.tried = true;

@@ -1,6 +1,5 @@
 // Drops the texts and the id of erased users from all that the client keeps. This is loaded after the login.
-import { DELETED_USER } from "./ids.js";
-import { changed } from "./message.js";
+import { changed, DELETED_USER } from "./message.js";
 
 /** @import { Store } from "./store.js" */
 /** @typedef {import("./list.js").Entry} Conversation */

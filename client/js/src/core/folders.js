@@ -1,5 +1,5 @@
 // Where the user keeps conversations: in the main list, in the archive or hidden, and in folders. The same on all devices.
-import { stable } from "./ids.js";
+import { stable } from "./stable.js";
 
 /** @import { Arrangement, ListFilter, Shelf, Target } from "../types.js" */
 /** @import { Store } from "./store.js" */

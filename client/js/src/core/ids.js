@@ -48,18 +48,3 @@ export function countBefore(row, isBefore) {
   }
   return low;
 }
-
-/**
- * The old value if the new one says the same, so that nothing is drawn again for it.
- * @template Value
- * @param {Value | undefined} before
- * @param {Value} now
- */
-export const stable = (before, now) => (before && JSON.stringify(before) === JSON.stringify(now) ? before : now);
-
-/** How frames name a conversation or a thread. @param {import("./list.js").Entry} place */
-export const addressOf = ({ id, view: { conversation = id, thread } }) =>
-  thread ? { conversation, thread } : { conversation };
-
-/** Stands for the id and for the name of an erased user. */
-export const DELETED_USER = "deleted-user";

@@ -39,6 +39,7 @@ const REFUSED_TOKENS = 3;
  * @property {boolean} [threads] The client knows threads. Its `hello` says so to all tabs.
  * @property {{ spreadMs: () => number }} [guest] The login is without an account. The wait keeps a crowd from acting at once.
  * @property {boolean} [hasOneToken] If it is refused, there is no use in asking for another.
+ * @property {true} [toLogOut] The session ends no other one, and may only send `logout`.
  * @property {() => number} random From 0 to below 1.
  * @property {(epoch: number, now: number) => Positions} positions What the client holds, the most recently active first.
  * @property {() => number | undefined} since When the client last resumed, by the service's clock.
@@ -259,11 +260,11 @@ export class Link {
   #login(now, proof) {
     if (!this.#credentials) return;
     this.#enter("login", now + ANSWER_MS);
-    const { device, stay, threads } = this.options;
+    const { device, stay, threads, toLogOut } = this.options;
     const { factor, ...auth } = this.#credentials;
     // A second factor and a provider's ticket are not good for the next connection, so that one needs a secret.
     const asksToStay = factor || "provider" in auth || (stay && ("password" in auth || "new_password" in auth));
-    const more = { ...(proof && { proof }), ...(asksToStay && { stay: true }), ...(threads && { threads }) };
+    const more = { proof, stay: asksToStay ? true : undefined, threads: threads || undefined, to_log_out: toLogOut };
     this.#asked.phase = this.#transmit({ type: "login", auth, device, factor, ...more });
   }
 
@@ -294,7 +295,7 @@ export class Link {
 
   /** @param {Hello} hello @param {number} now */
   #welcomed({ stay: secret, ...hello }, now) {
-    const { user, threads, guest } = this.options;
+    const { user, threads, guest, toLogOut } = this.options;
     if (guest ? !hello.guest : hello.user !== user) {
       const message = `The login is of "${hello.user}", but this client is for "${user}".`;
       // The second factor is used up, so the client for the right spelling needs what it has earned.
@@ -309,7 +310,7 @@ export class Link {
     this.#refusedTokens = 0;
     this.#requests.limit = hello.limits.in_flight - 2;
     this.#accepted(hello.expires_ms, now);
-    if (guest) return this.#online(this.#live.resumed(), now);
+    if (guest || toLogOut) return this.#online(this.#live.resumed(), now);
     this.#enter("resuming", now + ANSWER_MS);
     const have = fitting(this.options.positions(hello.epoch, now), hello.limits);
     this.#asked.phase = this.#transmit({ type: "resume", have, items: true, since_ms: this.options.since() });

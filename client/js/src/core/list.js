@@ -1,6 +1,7 @@
 import { shelfOf } from "./folders.js";
-import { countBefore, peerOf, stable } from "./ids.js";
+import { countBefore, peerOf } from "./ids.js";
 import { changed, RECOUNTED, shown } from "./message.js";
+import { stable } from "./stable.js";
 
 /** @import { Conversation, ConversationList, Message } from "../types.js" */
 

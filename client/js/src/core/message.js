@@ -1,6 +1,6 @@
-import { pollOf, recounted } from "./polls.js";
+import { stable } from "./stable.js";
 
-/** @import { Attachment, Body, Change, FileContent, Message } from "../types.js" */
+/** @import { Attachment, Change, Message, Poll } from "../types.js" */
 /** @typedef {any} Wire An event of the service, perhaps a newer one. */
 
 /** Changes of the group and its members: they have a place of their own between the messages. */
@@ -19,13 +19,6 @@ function textOf(body) {
   const { kind, text, question, title, name, label, latitude, longitude } = body ?? {};
   return text || question || title || name || (kind === "location" ? label || `${latitude}, ${longitude}` : "");
 }
-
-/**
- * A file of the app's, where a body of the service has the address of one.
- * @param {string | Body | FileContent} content
- * @returns {content is FileContent}
- */
-export const isFile = (content) => typeof content !== "string" && "file" in content && typeof content.file !== "string";
 
 /**
  * The file of a body, if it has one.
@@ -115,6 +108,31 @@ export function changed(message, change, user) {
   return { type, id, conversation, seq, from, time, status, thread, answers, ...nothing, recalledBy: by };
 }
 
+/** What the app sees of a poll of the service, or of the body of one that is not sent yet. @param {any} poll @returns {Poll} */
+export function pollOf(poll) {
+  const {
+    question,
+    options = [],
+    multiple = false,
+    secret = false,
+    vote_once: voteOnce = false,
+    ends_ms: endsAt,
+  } = poll;
+  const { counts = options.map(() => 0), voters = 0, version = 0, closed = false, mine = [] } = poll;
+  return { question, options, multiple, secret, voteOnce, endsAt, counts, voters, version, closed, mine };
+}
+
+/** A message with what is new of its poll. @param {Message} message @param {Partial<Poll>} news @returns {Message} */
+export function recounted(message, news) {
+  const before = message.poll;
+  if (!before) return message;
+  const { counts, voters, version, closed, mine } = { ...before, ...news };
+  if (version < before.version) return message;
+  // The counts of the end are final.
+  const poll = stable(before, { ...before, ...(!before.closed && { counts, voters, closed }), version, mine });
+  return poll === before ? message : { ...message, poll };
+}
+
 /** A thread's first message after another answer. @param {Message} message @param {Wire} answer @returns {Message} */
 function answered(message, { seq, time_ms, from }) {
   const { count = 0, lastSeq = 0 } = message.answers ?? {};
@@ -140,3 +158,10 @@ function reacted(reactions, { reaction, by, on }, user) {
   if (!before.count) return [...reactions, after];
   return reactions.map((one) => (one === before ? after : one)).filter((one) => one.count > 0);
 }
+
+/** Stands for the id and for the name of an erased user. */
+export const DELETED_USER = "deleted-user";
+
+/** How frames name a conversation or a thread. @param {import("./list.js").Entry} place */
+export const addressOf = ({ id, view: { conversation = id, thread } }) =>
+  thread ? { conversation, thread } : { conversation };

@@ -31,7 +31,8 @@ export class Outbox {
   #store;
   /** @type {Map<string, Pending>} */
   all = new Map();
-  #lastTime = 0;
+  /** Of the newest message or change of membership. */
+  lastTime = 0;
   /** Those that were written without a connection, or on an earlier page, and have not left. @type {Set<Pending>} */
   #backlog = new Set();
   /** When the next of them could leave if all had left one by one. */
@@ -69,7 +70,7 @@ export class Outbox {
     this.all.set(id, pending);
     if (waits && !error) this.#backlog.add(pending);
     conversation.pending.push(pending);
-    this.#lastTime = Math.max(this.#lastTime, time);
+    this.lastTime = Math.max(this.lastTime, time);
     const attachment = attachmentHere(stored, error ? undefined : Number(!isLoading(stored)));
     if (error) this.show(pending, { attachment, status: "failed", error: serviceError(error) });
     else this.show(pending, { attachment, status: "sending" });
@@ -95,7 +96,7 @@ export class Outbox {
   send(conversation, frame, more) {
     const { user, now, makeId, out, epoch, online } = this.#store;
     // No two have the same time, so that their order outlives a restart.
-    const time = Math.max(now, this.#lastTime + 1);
+    const time = Math.max(now, this.lastTime + 1);
     /** @type {Stored} */
     const stored = { id: makeId(), user, conversation, time, frame, epoch, ...more };
     this.next(this.#add(stored, !online));
@@ -108,7 +109,7 @@ export class Outbox {
   #first({ pending }) {
     let isFileBefore = false;
     return pending.find(({ stored, view }) => {
-      if (view.status !== "sending") return false;
+      if (view.status !== "sending" || this.#store.acts.holds(stored)) return false;
       if (!isLoading(stored)) return !stored.upload || !isFileBefore;
       isFileBefore ||= !stored.upload?.paused;
       return false;
@@ -180,6 +181,7 @@ export class Outbox {
     // Until its event comes it stays where it is.
     this.held(conversation);
     this.next(conversation);
+    this.#store.acts.next();
   }
 
   /** It is not sent, unless the user wants it once more. @param {Pending} pending @param {ServiceError} error */
@@ -193,6 +195,7 @@ export class Outbox {
     this.#store.out.push({ save: { ...stored } });
     this.#settle({ status: "refused", error, id: stored.id });
     this.show(pending, { status: "failed", error, attachment: attachmentHere(stored) });
+    this.#store.acts.next();
     this.next(conversation);
   }
 
@@ -235,6 +238,7 @@ export class Outbox {
     const conversation = this.#store.conversation(pending.stored.conversation);
     conversation.pending = conversation.pending.filter((one) => one !== pending);
     this.show(pending, {});
+    this.#store.acts.next();
     return true;
   }
 

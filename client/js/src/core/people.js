@@ -1,4 +1,6 @@
-import { conversationId, DELETED_USER, stable } from "./ids.js";
+import { conversationId } from "./ids.js";
+import { DELETED_USER } from "./message.js";
+import { stable } from "./stable.js";
 
 /** @import { Presence, Profile } from "../types.js" */
 /** @typedef {import("./list.js").Entry} Conversation */

@@ -1,37 +1,12 @@
 // Polls. A vote is no event: counts come with the message, in frames of their own and in answers, and their `version` orders them.
-import { stable } from "./ids.js";
+import { pollOf, recounted } from "./message.js";
 
-/** @import { Message, Poll, Target } from "../types.js" */
+/** @import { Poll, Target } from "../types.js" */
 /** @import { Store } from "./store.js" */
-
-/** What the app sees of a poll of the service, or of the body of one that is not sent yet. @param {any} poll @returns {Poll} */
-export function pollOf(poll) {
-  const {
-    question,
-    options = [],
-    multiple = false,
-    secret = false,
-    vote_once: voteOnce = false,
-    ends_ms: endsAt,
-  } = poll;
-  const { counts = options.map(() => 0), voters = 0, version = 0, closed = false, mine = [] } = poll;
-  return { question, options, multiple, secret, voteOnce, endsAt, counts, voters, version, closed, mine };
-}
 
 /** A new poll that asks the same. @param {Poll} poll */
 export function pollBody({ question, options, multiple, secret, voteOnce }) {
   return { kind: "poll", question, options, multiple, secret, vote_once: voteOnce };
-}
-
-/** A message with what is new of its poll. @param {Message} message @param {Partial<Poll>} news @returns {Message} */
-export function recounted(message, news) {
-  const before = message.poll;
-  if (!before) return message;
-  const { counts, voters, version, closed, mine } = { ...before, ...news };
-  if (version < before.version) return message;
-  // The counts of the end are final.
-  const poll = stable(before, { ...before, ...(!before.closed && { counts, voters, closed }), version, mine });
-  return poll === before ? message : { ...message, poll };
 }
 
 /** Wherever the message is held. @param {Store} store @param {Target} target @param {number} seq @param {Partial<Poll>} news */

@@ -1,7 +1,7 @@
 // Frames that answer no request.
-import { DELETED_USER } from "./ids.js";
+
 import { keep, sync } from "./marks.js";
-import { messageId } from "./message.js";
+import { DELETED_USER, messageId } from "./message.js";
 import { recount } from "./polls.js";
 import { readBy } from "./reading.js";
 

@@ -1,7 +1,7 @@
 // How far users have read, and what an app loads to read on.
 
-import { addressOf } from "./ids.js";
 import { mark } from "./marks.js";
+import { addressOf } from "./message.js";
 
 /** @import { Message, Target } from "../types.js" */
 /** @import { Store } from "./store.js" */
@@ -13,7 +13,11 @@ const READ_MS = 1_000;
 export function markRead(store, target, seq = Infinity) {
   const conversation = store.place(target);
   const { read, head, thread } = conversation.view;
-  if (conversation.marked) {
+  let { marked } = conversation;
+  for (const { frame, refusal } of store.acts.all) {
+    if (!refusal && frame.conversation === conversation.id) marked = frame.unread ?? marked;
+  }
+  if (marked) {
     conversation.marked = false;
     store.list.update(conversation);
     mark(store, target, { unread: false });

@@ -5,6 +5,7 @@ import { Acts } from "./acts.js";
 import { Delivery } from "./delivery.js";
 import { Drafts } from "./drafts.js";
 import { conversationId } from "./ids.js";
+import { serviceError } from "./link-error.js";
 import { List } from "./list.js";
 import { sync } from "./marks.js";
 import { Outbox } from "./outbox.js";
@@ -57,17 +58,20 @@ export class Store {
   /** @type {Map<unknown, { at: number, action: () => void }>} */
   timers = new Map();
   #lastPromise = 0;
+  /** For code that loads later. If that imported it, bundlers would make one more file for the first paint. */
+  serviceError = serviceError;
   /** With the option `offline`, once its code is here. @type {import("../offline/copy.js").OfflineCopy | undefined} */
   copy;
   /** Once its code is here. @type {Pick<typeof import("./erased.js"), "forgetUser" | "rereadSoon"> | undefined} */
   erasure;
 
   /**
-   * @param {{ user: string, makeId: () => string, random?: () => number, outbox?: import("./outbox.js").Stored[],
+   * @param {{ user: string, tab?: string, makeId: () => string, random?: () => number, outbox?: import("./outbox.js").Stored[],
    *   positions?: Record<string, number>, epoch?: number, threads?: boolean }} options `epoch`: that of the positions, as `hello` had it.
    */
-  constructor({ user, makeId, random = Math.random, outbox = [], positions, epoch, threads = false }) {
+  constructor({ user, tab, makeId, random = Math.random, outbox = [], positions, epoch, threads = false }) {
     this.user = user;
+    this.tab = tab;
     this.makeId = makeId;
     this.random = random;
     this.epoch = epoch;

@@ -1,9 +1,7 @@
 // What the service says of threads: their answers, how far the user has read, and the list of those that the user follows.
 // This is loaded when it is first needed. Nothing is known of any thread before, so no event is missed.
 
-import { addressOf } from "./ids.js";
-import { serviceError } from "./link-error.js";
-import { changed, RECOUNTED, shown } from "./message.js";
+import { addressOf, changed, RECOUNTED, shown } from "./message.js";
 
 /** @import { Conversation as View, Message, ServiceError, Thread, ThreadList } from "../types.js" */
 /** @import { Done } from "./requests.js" */
@@ -58,7 +56,7 @@ export class ThreadViews {
   /** An older node would not answer at all. @param {any} frame @param {Done} done */
   #ask(frame, done) {
     const { online, limits, requests } = this.#store;
-    if (online && !limits.followed_threads) done(undefined, serviceError(NO_THREADS), NO_THREADS);
+    if (online && !limits.followed_threads) done(undefined, this.#store.serviceError(NO_THREADS), NO_THREADS);
     else requests.ask(frame, done);
   }
 
@@ -124,7 +122,7 @@ export class ThreadViews {
   /** @param {Conversation} thread @param {boolean} on @param {(error?: ServiceError) => void} done */
   follow(thread, on, done) {
     const { online, limits, acts } = this.#store;
-    if (online && !limits.followed_threads) return done(serviceError(NO_THREADS));
+    if (online && !limits.followed_threads) return done(this.#store.serviceError(NO_THREADS));
     acts.add({ type: "follow_thread", ...addressOf(thread), on }, (error) => {
       if (!error) this.moved(thread, on, 0);
       done(error);

@@ -1,8 +1,9 @@
 // Threads. Each is a conversation inside a conversation: it has a view and a timeline of its own, and shares its conversation's
 // events, seqs and outbox.
-import { conversationId, stable } from "./ids.js";
+import { conversationId } from "./ids.js";
 import { entry } from "./list.js";
 import { shown } from "./message.js";
+import { stable } from "./stable.js";
 
 /** @import { Conversation as View, Message, Target, ThreadList } from "../types.js" */
 /** @import { ThreadViews } from "./thread-views.js" */

@@ -1,7 +1,6 @@
 // Messages that the user sends and changes.
 import { groupOf } from "./ids.js";
 import { serviceError } from "./link-error.js";
-import { isFile } from "./message.js";
 import { pollBody } from "./polls.js";
 import { NOT_FOUND } from "./requests.js";
 
@@ -105,3 +104,10 @@ function fileBody({ file, name, kind, text, duration }) {
   const named = name || /** @type {File} */ (file).name || `${usual}.${type.split(/\W/)[1]}`;
   return { kind: kind ?? usual, name: named, type, text: text?.trim() ? text : undefined, duration_ms: duration };
 }
+
+/**
+ * A file of the app's, where a body of the service has the address of one.
+ * @param {string | Body | FileContent} content
+ * @returns {content is FileContent}
+ */
+export const isFile = (content) => typeof content !== "string" && "file" in content && typeof content.file !== "string";

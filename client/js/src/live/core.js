@@ -1,6 +1,7 @@
 // The state of one live room, and when to ask for it again. Pure: live.js brings frames and the time, and sends the requests.
-import { PASSING, serviceError } from "../core/link-error.js";
+import { serviceError } from "../core/link-error.js";
 import { changed, shown } from "../core/message.js";
+import { PASSING } from "../core/passing.js";
 
 /** @import { Connection, LiveMessage, LiveRoomState, ServiceError } from "../types.js" */
 

@@ -1,8 +1,8 @@
 // The offline copy: the list and the newest messages. Pure. It only stands in until the service answers: no position and no
 // timeline is ever made of it, so a copy that is old or wrong can neither lose nor double a message.
-import { stable } from "../core/ids.js";
-import { changed } from "../core/message.js";
-import { recounted } from "../core/polls.js";
+
+import { changed, recounted } from "../core/message.js";
+import { stable } from "../core/stable.js";
 import { afterEvent, PAGE_LINES, pageOf, readable, rewritten, seqOf } from "./pages.js";
 import { removeRow, rowOf, showRow, yieldRow } from "./rows.js";
 

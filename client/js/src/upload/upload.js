@@ -1,5 +1,5 @@
 /** @import { Stored } from "../core/outbox.js" */
-import { PASSING } from "../core/link-error.js";
+import { PASSING } from "../core/passing.js";
 import { isUnreadable } from "./clean.js";
 import { fittingName } from "./name.js";
 import { prepare } from "./prepare.js";

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { leave } from "../../src/core/groups.js";
+import { invite, leave } from "../../src/core/groups.js";
+import { mark } from "../../src/core/marks.js";
 import { vote } from "../../src/core/polls.js";
 import { markRead } from "../../src/core/reading.js";
 import * as writing from "../../src/core/writing.js";
@@ -131,4 +132,62 @@ test("leaving a group has worked if the next page finds the user outside", () =>
   const next = nextPage(stored(talk));
   next.refuse(next.asked("leave")[0], "not_a_member");
   assert.deepEqual(next.store.acts.requests, []);
+});
+
+const TEAM = "g:team";
+const leaving = (talk) => talk.take("ask", ({ type }) => /^(send|leave|invite|create_group|mark)$/.test(type));
+
+/** Answers one frame after the other, and returns what left together. */
+function rounds(talk, answer = (frame) => talk.answer(frame, { ...ACK, seq: 10 })) {
+  const all = [];
+  for (let frames = leaving(talk); frames.length; frames = leaving(talk)) {
+    all.push(frames.map(({ type, body }) => body?.text ?? type).join());
+    frames.forEach(answer);
+  }
+  return all;
+}
+
+test("messages and changes of membership keep their order, also after refusals", () => {
+  for (const isRefused of [false, true]) {
+    const talk = offline();
+    for (const text of ["one", "two"]) writing.send(talk.store, TEAM, text);
+    invite(talk.store, TEAM, ["carol"]);
+    writing.send(talk.store, TEAM, "three");
+    leave(talk.store, TEAM);
+    talk.up([line(TEAM, 9)]);
+    const answer = isRefused ? (frame) => talk.refuse(frame, "forbidden") : undefined;
+    assert.deepEqual(rounds(talk, answer), ["one", "two", "invite", "three", "leave"]);
+  }
+});
+
+test("a mark waits for an earlier message, until that is taken back", () => {
+  const talk = nextPage([]);
+  const id = writing.send(talk.store, BOB, { file: new Blob(["Soup"]) });
+  mark(talk.store, BOB, { pinned: true });
+  assert.deepEqual(leaving(talk), []);
+  writing.discard(talk.store, id);
+  assert.deepEqual(rounds(talk), ["mark"]);
+});
+
+test("the tab that sends changes waits for the earlier messages of another one", () => {
+  const [leader, follower] = [offline(), offline()];
+  Object.assign(leader.store, { tab: "first" });
+  Object.assign(follower.store, { tab: "second" }).acts.isSender = false;
+  writing.send(follower.store, TEAM, "Goodbye");
+  leave(follower.store, TEAM);
+  leader.store.acts.take(stored(follower));
+  for (const talk of [leader, follower]) talk.up([line(TEAM, 9)]);
+  assert.deepEqual([rounds(leader), rounds(follower)], [[], ["Goodbye"]]);
+  leader.store.acts.take(stored(follower));
+  assert.deepEqual(rounds(leader), ["leave"]);
+});
+
+test("reading takes back a mark as unread that still waits", () => {
+  const talk = offline();
+  mark(talk.store, BOB, { unread: true });
+  for (const seq of [8, 9]) markRead(talk.store, BOB, seq);
+  assert.deepEqual(
+    talk.store.acts.requests.map(({ request }) => request.unread),
+    [true, false],
+  );
 });

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isOver, shareOf, takesVote, toggled } from "../../../chat/src/polls/rules.js";
-import { loadPoll, pollOf, vote } from "../../src/core/polls.js";
+import { pollOf } from "../../src/core/message.js";
+import { loadPoll, vote } from "../../src/core/polls.js";
 import { forward } from "../../src/core/writing.js";
 import { BOB, change, line, message, Talk } from "./talk.js";
 

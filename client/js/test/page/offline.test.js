@@ -218,6 +218,36 @@ test("a draft that is changed and sent on another device leaves the field", asyn
   assert.equal(await field(page).inputValue(), "Or at two");
 });
 
+test("a draft that another device has replaced comes back with undo", async (t) => {
+  const { page, phone } = await atTheDesk(t);
+  const bob = { user: "bob" };
+  await field(page).fill("A long and careful text");
+  await until(() => phone.getConversation(bob).draft, "the phone has the draft");
+  await page.clock.setFixedTime(Date.now() + 60_000);
+  phone.setDraft(bob, "ok");
+  await phone.send(bob, "ok");
+  await holds(page, "");
+  await field(page).press("ControlOrMeta+z");
+  await holds(page, "A long and careful text");
+});
+
+test("two tabs have the same files in a draft, and send them once", async (t) => {
+  const { page, heard, attach } = await atTheDesk(t);
+  const other = await page.context().newPage();
+  await other.goto(page.url());
+  await row(other, "bob").click();
+  await attach();
+  await stored(page, "/files/draft/", 2);
+  await other.evaluate(() => dispatchEvent(new Event("focus")));
+  await see(other.locator(".tray"), "menu.txt");
+  await field(page).fill("See the menu");
+  await holds(other, "See the menu");
+  await field(page).press("Enter");
+  await other.locator(".tray").waitFor({ state: "hidden" });
+  await until(() => heard.length === 1, "the message");
+  await stored(page, "/files/", 0);
+});
+
 test("offline, a text can be taken back, a mute waits, and a file no longer needs its original", async (t) => {
   const { page, phone, heard, setOnline, path, attach, fileOf } = await atTheDesk(t);
   await setOnline(false);

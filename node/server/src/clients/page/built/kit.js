@@ -1,5 +1,4 @@
-import "./page/kit-U6NECTXH.js";
-import "./page/chunk-R4HMYGG2.js";
-import "./page/chunk-CY64EI3U.js";
-import "./page/chunk-HYIF45QB.js";
-import "./page/chunk-ZZNOV4Y7.js";
+import "./page/kit-PK4Q24IL.js";
+import "./page/chunk-Q47G2G5H.js";
+import "./page/chunk-BECAZPLG.js";
+import "./page/chunk-IMDCOXNH.js";
