@@ -48,6 +48,11 @@ fn is_read(frame: &Value) -> bool {
     matches!(frame.text("type"), "read" | "read_thread")
 }
 
+/// A mark does too, because a private conversation exists only once its first message has arrived.
+fn follows_messages(frame: &Value) -> bool {
+    is_membership(frame) || frame["type"] == "mark"
+}
+
 /// These keep their order with the messages of their group.
 fn is_membership(frame: &Value) -> bool {
     frame.has("group")
@@ -109,8 +114,7 @@ impl Views {
 
     fn is_behind_message(&self, act: &Act) -> bool {
         let mut earlier = self.outbox.waiting().map(|pending| &pending.unsent).filter(|one| one.time_ms < act.time_ms);
-        // A private conversation exists only once its first message has arrived.
-        (is_membership(&act.frame) || act.frame["type"] == "mark")
+        follows_messages(&act.frame)
             && earlier.any(|one| conversation_of(&act.frame).as_ref() == Some(&one.conversation))
     }
 
@@ -138,7 +142,7 @@ impl Views {
     pub(super) fn new_act(&mut self, frame: Value, call: Option<u64>) -> String {
         let id = self.make_id();
         let mut time_ms = self.now_ms.max(self.acts.last().map_or(0, |last| last.time_ms + 1));
-        if is_membership(&frame) {
+        if follows_messages(&frame) {
             time_ms = time_ms.max(self.outbox.last_time_ms + 1);
         }
         let act =
