@@ -225,6 +225,7 @@ task("an officer finds a person by name, holds an address back, answers a court 
   // These roles read no messages, so they get no way into the account.
   await page.getByRole("alert").getByText("app_admin").waitFor();
   await look(page, "a refused reset");
+  assert.match(problems.pop(), /^403 .*password\/reset$/);
   assert.equal(await page.locator(".secret code").count(), 0);
 
   await go(page, "Held back");
