@@ -36,6 +36,9 @@ async fn a_silent_node_its_replaced_certificate_and_its_return_after_a_removal_a
     let paths = ["node.pem", "node.key"].map(|name| stage.cluster.dir().join(format!("node-{lost}/{name}")));
     let old = [std::fs::read(&paths[0])?, std::fs::read(&paths[1])?];
     done(&["node", "renew", "--config", &stage.config_file(lost)]).await?;
+    let has_heard =
+        async || Ok(std::fs::read_to_string(stage.cluster.log(1))?.contains("has another certificate since"));
+    until("the others have heard of it", has_heard).await?;
     stage.equal_digests().await?;
     stage.cluster.kill(lost)?;
     until("the silence is found", async || has_fired(&stage, &others, "N04.silence").await).await?;
@@ -60,22 +63,31 @@ async fn a_silent_node_its_replaced_certificate_and_its_return_after_a_removal_a
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn replicas_that_go_on_differing_and_leaders_that_keep_changing_are_found() -> Result<()> {
+async fn a_replica_that_differs_and_cannot_be_rebuilt_is_found() -> Result<()> {
     let files = tempfile::tempdir()?;
     let mut stage = start(3, &files).await?;
-    // No two agree, so none can be rebuilt.
-    for node in [2, 3] {
+    for node in [1, 2, 3] {
         ensure!(stage.cluster.stop(node, DEADLINE).await?);
         let config = stage.cluster.config(node)?;
         let engine = Engine::open(config.storage_options(&config.load_keys()?))?;
-        engine.state(ShardId(1))?.diverge(vec![(b"\xfewrong".as_slice().into(), Some(node.to_string().into()))])?;
+        // With so many records, a rebuild outlasts its sources. Node 3 has one more.
+        let records = (0..100_000 + u32::from(node == 3)).map(|number| [&[0xfe][..], &number.to_be_bytes()].concat());
+        engine.state(ShardId(1))?.diverge(records.map(|key| (key.into(), Some(vec![7; 200].into()))).collect())?;
         engine.close();
         stage.cluster.start(node)?;
         stage.cluster.wait_ready(node, DEADLINE).await?;
     }
-    stage.cluster.admin(1)?.verify(ShardId(1)).await?;
-    until("the difference is found", async || has_fired(&stage, &[1, 2, 3], "N03.divergence").await).await?;
+    let admin = stage.cluster.admin(1)?;
+    until("node 3 differs", async || Ok(admin.verify(ShardId(1)).await?.divergent() == [3])).await?;
+    stage.cluster.kill(1)?;
+    stage.cluster.kill(2)?;
+    until("the difference is found", async || has_fired(&stage, &[3], "N03.divergence").await).await
+}
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn leaders_that_keep_changing_are_found() -> Result<()> {
+    let files = tempfile::tempdir()?;
+    let stage = start(3, &files).await?;
     until("the elections are found", async || {
         let Some(old) = leader(&stage, 1, 2).await? else { return Ok(false) };
         stage.cluster.freeze(old)?;
