@@ -1,5 +1,6 @@
 //! Requests as JSON, on the queue that the Rust client uses too. Each gets one frame back, if need be a local error.
 
+use std::cell::RefCell;
 use std::collections::VecDeque;
 
 use campanile_core::requests::{Failure, Pending, Requests, Settled};
@@ -128,6 +129,19 @@ impl Asks {
         self.requests.retain(|ask| !which(&ask.asker));
     }
 
+    /// Cancels the app's requests that name a message by its seq, and returns the ids of their commands.
+    pub(crate) fn cancel_with_seqs(&mut self) -> Vec<u64> {
+        let ids = RefCell::new(Vec::new());
+        self.requests.retain(|ask| match ask.asker {
+            Asker::Command { id, .. } if names_seq(&ask.frame) => {
+                ids.borrow_mut().push(id);
+                false
+            }
+            _ => true,
+        });
+        ids.into_inner()
+    }
+
     /// Returns the next frame that may be sent now.
     pub(crate) fn next_text(&mut self, shell: &mut Shell) -> Option<String> {
         self.requests.transmit(shell.take_id(), shell.now_ms)
@@ -201,6 +215,11 @@ impl Asks {
         frame["type"] = json!("error");
         self.answers.push_back((ask, frame));
     }
+}
+
+fn names_seq(frame: &Value) -> bool {
+    ["seq", "reply_to", "thread", "returns_after"].iter().any(|name| frame[name].as_u64() > Some(0))
+        || frame.get("message").is_some_and(names_seq)
 }
 
 /// Returns whether the refusal only says that an earlier attempt has succeeded.

@@ -244,6 +244,12 @@ impl Engine {
         let wall_ms = self.shell.wall_ms;
         match news {
             LinkNews::LoggedIn { epoch } => {
+                // After a restore from a backup, a seq may be that of another message.
+                if self.views.epoch().is_some_and(|old| old != epoch) {
+                    for id in self.asks.cancel_with_seqs() {
+                        self.settle(id, Err(ChatError::restored()));
+                    }
+                }
                 self.asks.up(&self.link.hello);
                 self.link.resume(self.views.positions(epoch, wall_ms), &mut self.shell);
             }

@@ -78,7 +78,7 @@ impl ServiceError {
         Self::new("discarded", 0, "it was discarded before it was sent")
     }
 
-    pub(crate) fn restored() -> Self {
+    pub fn restored() -> Self {
         Self::not_found("the service was restored from a backup meanwhile")
     }
 

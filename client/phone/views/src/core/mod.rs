@@ -119,6 +119,11 @@ impl Views {
         Ok(views)
     }
 
+    /// That of the seqs which the views show, if the service has told one.
+    pub fn epoch(&self) -> Option<u64> {
+        self.epoch
+    }
+
     /// The positions for `resume`, those of the list's top first. Call it with the epoch of each `hello`.
     pub fn positions(&mut self, epoch: u64, now_ms: u64) -> Vec<(String, u64)> {
         self.set_time(now_ms);
