@@ -1,5 +1,6 @@
 // Each command of the client takes effect, waits visibly, or fails, whatever happens to its connection, its page or its login.
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
 import { createClient } from "../src/index.js";
 import { BOB } from "./core/talk.js";
@@ -10,52 +11,46 @@ const THREAD = { conversation: BOB, thread: 5 };
 const GROUP = "0b5c9a52-7c1e-4d0e-9d53-2f6f3c1a7e10";
 const FORWARDED = { conversation: BOB, seq: 9, from: "bob", body: { kind: "text", text: "Lunch at one?" } };
 
-/**
- * By what becomes of them without a connection. A row has the command, its arguments, the type of its frame, and whether that names a seq.
- * A `message` or a `request` is stored, listed, and can be cancelled. A `note` is stored, and shows in its conversation. One that is
- * `awaited` lasts as long as its promise. A `passing` one is void.
- */
-const COMMANDS = {
-  message: [
-    ["send", [BOB, "Hello"], "send"],
-    ["send", [BOB, "Yes, agreed", { replyTo: 9 }], "send", true],
-    ["send", [THREAD, "Yes, agreed"], "send", true],
-    ["send", [BOB, { file: new Blob([]), name: "empty" }], "send"],
-    ["send", [BOB, { file: new Blob([]), name: "empty" }, { replyTo: 9 }], "send", true],
-    ["forward", [BOB, FORWARDED], "send"],
-  ],
-  request: [
-    ["edit", [BOB, 9, "At two"], "edit", true],
-    ["recall", [BOB, 9], "recall", true],
-    ["react", [BOB, 9, "+"], "react", true],
-    ["pin", [BOB, 9], "pin", true],
-    ["vote", [BOB, 9, [0]], "vote", true],
-    ["closePoll", [BOB, 9], "close_poll", true],
-    ["report", [BOB, 9], "report", true],
-    ["followThread", [THREAD], "follow_thread", true],
-    ["mark", [BOB, { mutedUntil: 1 }], "mark"],
-    ["arrange", [BOB, { shelf: "archive" }], "arrange", true],
-    ["arrange", [BOB, { shelf: "archive", stay: true }], "arrange"],
-    ["setFolder", [{ name: "Work" }], "set_folder"],
-    ["removeFolder", ["work"], "remove_folder"],
-    ["invite", [GROUP, ["carol"]], "invite"],
-    ["leave", [GROUP], "leave"],
-    ["createGroup", ["Team", ["bob"]], "create_group"],
-    ["setProfile", [{ name: "Alice" }], "set_profile"],
-    ["disablePush", [], "set_push"],
-  ],
-  note: [
-    ["markRead", [BOB], "read", true],
-    ["setDraft", [BOB, "Half a thought"], "mark"],
-  ],
-  awaited: [
-    ["changePassword", ["old", "new"], "change_password"],
-    ["request", [{ type: "block", user: "bob" }], "block"],
-    ["request", [{ type: "save", conversation: BOB, seq: 9 }], "save", true],
-    ["request", [{ type: "schedule", message: { reply_to: 9 } }], "schedule", true],
-  ],
-  passing: [["typing", [BOB], "typing"]],
+const TABLE = JSON.parse(readFileSync(new URL("fates.json", import.meta.url)));
+
+/** The table's commands. A row has the method, its arguments, and the type of its frame. */
+const SHARED = {
+  text: ["send", [BOB, "Hello"], "send"],
+  reply: ["send", [BOB, "Yes, agreed", { replyTo: 9 }], "send"],
+  "answer in a thread": ["send", [THREAD, "Yes, agreed"], "send"],
+  file: ["send", [BOB, { file: new Blob([]), name: "empty" }], "send"],
+  "file as a reply": ["send", [BOB, { file: new Blob([]), name: "empty" }, { replyTo: 9 }], "send"],
+  "forwarded text": ["forward", [BOB, FORWARDED], "send"],
+  edit: ["edit", [BOB, 9, "At two"], "edit"],
+  recall: ["recall", [BOB, 9], "recall"],
+  react: ["react", [BOB, 9, "+"], "react"],
+  pin: ["pin", [BOB, 9], "pin"],
+  "follow a thread": ["followThread", [THREAD], "follow_thread"],
+  mute: ["mark", [BOB, { mutedUntil: 1 }], "mark"],
+  "set the profile": ["setProfile", [{ name: "Alice" }], "set_profile"],
+  "create a group": ["createGroup", ["Team", ["bob"]], "create_group"],
+  invite: ["invite", [GROUP, ["carol"]], "invite"],
+  leave: ["leave", [GROUP], "leave"],
+  "end notifications": ["disablePush", [], "set_push"],
+  "mark as read": ["markRead", [BOB], "read"],
+  request: ["request", [{ type: "block", user: "bob" }], "block"],
+  "request about a message": ["request", [{ type: "save", conversation: BOB, seq: 9 }], "save"],
+  "request that holds a reply": ["request", [{ type: "schedule", message: { reply_to: 9 } }], "schedule"],
+  typing: ["typing", [BOB], "typing"],
 };
+/** Each row begins with its kind in the table. Phones lack those that are written out here. */
+const COMMANDS = [
+  ...Object.entries(SHARED).map(([name, row]) => [TABLE.commands[name], ...row]),
+  ["stored with a seq", "vote", [BOB, 9, [0]], "vote"],
+  ["stored with a seq", "closePoll", [BOB, 9], "close_poll"],
+  ["stored with a seq", "report", [BOB, 9], "report"],
+  ["stored with a seq", "arrange", [BOB, { shelf: "archive" }], "arrange"],
+  ["stored", "arrange", [BOB, { shelf: "archive", stay: true }], "arrange"],
+  ["stored", "setFolder", [{ name: "Work" }], "set_folder"],
+  ["stored", "removeFolder", ["work"], "remove_folder"],
+  ["noted", "setDraft", [BOB, "Half a thought"], "mark"],
+  ["awaited", "changePassword", ["old", "new"], "change_password"],
+];
 const READS =
   /^(get|load)[A-Z]|^(user|subscribe|on|conversationId|search|open|watchPresence|hasThreads|supports|linkPreview)$/;
 /** The situations are made of the first three. The next four act on what waits already. The last two have tests of their own. */
@@ -73,7 +68,8 @@ const OTHERS = [
 
 test("the table has every command of the client", () => {
   const client = createClient({ url: "wss://chat.example", user: "alice", getToken: () => "" });
-  const listed = Object.values(COMMANDS).flatMap((rows) => rows.map(([name]) => name));
+  const listed = COMMANDS.map(([, name]) => name);
+  assert.deepEqual(Object.keys(SHARED), Object.keys(TABLE.commands));
   const commands = Object.keys(client).filter((name) => !READS.test(name));
   assert.deepEqual(commands.sort(), [...new Set([...listed, ...OTHERS])].sort());
 });
@@ -97,66 +93,64 @@ function restart({ service, chat }) {
   return service.client({ offline: true });
 }
 
-/**
- * What happens after a command was given without a connection. Each returns the client that is online afterwards. `ends` says that the
- * first client stops, `drops` that nothing is to be sent, and `restores` that seqs are void.
- */
-const SITUATIONS = {
-  offline: { go: reconnect },
-  restarted: { ends: true, go: restart },
-  restored: {
-    restores: true,
-    go(scene) {
-      scene.service.epoch += 1;
-      return reconnect(scene);
-    },
+/** The steps of the table's situations. */
+const STEPS = {
+  cut: ({ service, chat }) => service.cut(chat),
+  connect(scene) {
+    scene.service.refusal = undefined;
+    return reconnect(scene);
   },
-  "restarted and restored": {
-    ends: true,
-    restores: true,
-    go(scene) {
-      scene.service.epoch += 1;
-      return restart(scene);
-    },
+  async give(scene, { name, values, isListed, before }) {
+    const { service, chat } = scene;
+    if (before.includes("restart")) await until(() => chat.getMessages(BOB).items.length, "the offline copy");
+    scene.outcome = give(chat, name, values);
+    if (!isListed || before.length === 0) return;
+    const { id } = await until(() => listed(chat).length === 1 && listed(chat)[0], "it waits visibly");
+    const isKept = async () => (await service.storage.keys("")).some((key) => key.endsWith(id));
+    if (before.includes("expire")) await until(isKept, "it is stored");
+    if (before.includes("logout")) assert.equal(await chat.loadDraftFiles(BOB).then(isKept), false);
   },
-  "logged out": {
-    ends: true,
-    drops: true,
-    async go(scene) {
-      await scene.chat.logout();
-      return restart(scene);
-    },
+  restart(scene) {
+    scene.chat.close();
+    scene.chat = scene.service.unconnected({ offline: true });
+    scene.chat.connect();
+    scene.chat.open(BOB);
   },
-  "token expired": {
-    ends: true,
-    async go(scene) {
-      const { service, chat } = scene;
-      Object.assign(service, { isReachable: true, refusal: "token_expired" });
-      await service.reaches(chat, "closed");
-      assert.equal(chat.getConnection().error.name, "token_expired");
-      assert.equal(chat.getMessages(BOB).items[0]?.text, "Lunch at one?");
-      assert.equal((await service.storage.keys("campanile/chat.example/alice/copy/")).length, 1);
-      service.refusal = undefined;
-      return reconnect(scene);
-    },
+  restore({ service }) {
+    service.epoch += 1;
+  },
+  logout: ({ chat }) => chat.logout(),
+  async expire({ service, chat }) {
+    Object.assign(service, { isReachable: true, refusal: "token_expired" });
+    await service.reaches(chat, "closed");
+    assert.equal(chat.getConnection().error.name, "token_expired");
+    assert.equal(chat.getMessages(BOB).items[0]?.text, "Lunch at one?");
+    assert.equal((await service.storage.keys("campanile/chat.example/alice/copy/")).length, 1);
+  },
+  discard({ chat }) {
+    for (const { id, cancellable } of listed(chat)) assert.deepEqual([cancellable, chat.discard(id)], [true, true]);
   },
 };
 
-/** A command that comes after the end of a login waits for the next `connect`. */
-const ENDS = {
-  "a logout": { end: ({ chat }) => chat.logout() },
-  "the token's end": {
-    isStored: true,
-    async end({ service, chat }) {
-      await service.cut(chat);
-      Object.assign(service, { isReachable: true, refusal: "token_expired" });
-      await service.reaches(chat, "closed");
-    },
-  },
-};
+function fateOf(kind, situation) {
+  const own = TABLE.differences.find(
+    (one) => one.client === "js" && one.situation === situation && one.kinds.includes(kind),
+  );
+  return own?.fate ?? Object.keys(TABLE.fates).find((fate) => TABLE.kinds[kind][fate]?.includes(situation));
+}
+
+/** What a promise gives. `later` are the steps after its command. */
+function outcomeOf(fate, later, isListed) {
+  if (isListed && later.includes("discard")) return /^discarded$/;
+  if (later.includes("logout")) return /^logged_out$/;
+  if (later.includes("restart") || later.includes("expire")) return /^(closed|token_expired|unknown)$/;
+  return fate === "sent" ? /^done$/ : /^event_not_found$/;
+}
 
 async function begin(t) {
   const service = pretendService(t);
+  // Only what the offline copy has can be read without a connection.
+  service.counts = { read: 8, unread: 1 };
   const chat = await service.client({ offline: true });
   chat.open(BOB);
   const pages = async () => (await service.storage.get("campanile/chat.example/alice/copy/main"))?.pages.length;
@@ -178,84 +172,47 @@ async function countOf({ service }, chat, type) {
 }
 
 describe("each command", { concurrency: true }, () => {
-  for (const [kind, rows] of Object.entries(COMMANDS)) {
-    const isListed = kind === "message" || kind === "request";
-    const hasPromise = isListed || kind === "awaited";
-    for (const [name, values, type, namesSeq] of rows) {
-      const title = `${name}(${JSON.stringify(values).slice(1, -1)})`;
+  for (const [kind, name, values, type] of COMMANDS) {
+    const isListed = kind.startsWith("stored");
+    const title = `${name}(${JSON.stringify(values).slice(1, -1)})`;
 
-      test(`${title}, online`, async (t) => {
-        const { service, chat } = await begin(t);
-        assert.equal(await give(chat, name, values), "done");
-        await until(() => service.heard.some((frame) => frame.type === type), type);
-        assert.deepEqual(listed(chat), []);
-      });
-
-      for (const [situation, { go, ends, drops, restores }] of Object.entries(SITUATIONS)) {
-        test(`${title}, ${situation}`, async (t) => {
-          const scene = await begin(t);
-          await scene.service.cut(scene.chat);
-          const outcome = give(scene.chat, name, values);
-          if (isListed) await until(() => listed(scene.chat).length === 1, "it waits visibly");
-          const chat = await go(scene);
-          chat.open(BOB);
-
-          const isVoid = restores && namesSeq;
-          const isLost = drops || kind === "passing" || (ends && kind === "awaited");
-          if (hasPromise) {
-            const reason = drops ? /^logged_out$/ : /^(closed|token_expired|unknown)$/;
-            assert.match(await outcome, ends ? reason : isVoid ? /^event_not_found$/ : /^done$/);
-          }
-          // A file's message follows its upload.
-          await until(() => listed(chat).every(({ error }) => error), "nothing waits");
-          const count = await countOf(scene, chat, type);
-          // A note is safe to repeat, and its own page sends it too.
-          assert.equal(kind === "note" ? Math.min(count, 1) : count, isVoid || isLost ? 0 : 1);
-          const failures = listed(chat).map(({ error }) => error?.name);
-          assert.deepEqual(failures, isListed && isVoid ? ["event_not_found"] : []);
-        });
-      }
-
-      if (!isListed) continue;
-      for (const [situation, { end, isStored }] of Object.entries(ENDS)) {
-        test(`${title}, given after ${situation}`, async (t) => {
-          const scene = await begin(t);
-          await end(scene);
-          const outcome = give(scene.chat, name, values);
-          const { id } = await until(() => listed(scene.chat)[0], "it waits visibly");
-          const isKept = async () => (await scene.service.storage.keys("")).some((key) => key.endsWith(id));
-          if (isStored) await until(isKept, "it is stored");
-          else assert.equal(await scene.chat.loadDraftFiles(BOB).then(isKept), false);
-          scene.service.refusal = undefined;
-          await reconnect(scene);
-          assert.equal(await outcome, "done");
-          assert.equal(await countOf(scene, scene.chat, type), 1);
-        });
-      }
-
-      test(`${title}, cancelled`, async (t) => {
+    for (const [situation, steps] of Object.entries(TABLE.situations)) {
+      test(`${title}, ${situation}`, async (t) => {
+        const fate = fateOf(kind, situation);
+        assert.ok(fate, "the table has its fate");
+        const before = steps.slice(0, steps.indexOf("give"));
         const scene = await begin(t);
-        await scene.service.cut(scene.chat);
-        const outcome = give(scene.chat, name, values);
-        const { id, cancellable } = await until(() => listed(scene.chat)[0], "it waits visibly");
-        assert.deepEqual([cancellable, scene.chat.discard(id)], [true, true]);
-        assert.equal(await outcome, "discarded");
-        assert.equal(await countOf(scene, await restart(scene), type), 0);
-      });
+        for (const step of steps) await STEPS[step](scene, { name, values, isListed, before });
+        const { service, chat, outcome } = scene;
+        chat.open(BOB);
 
-      test(`${title}, cancelled too late`, async (t) => {
-        const scene = await begin(t);
-        scene.service.ignored = type;
-        const outcome = give(scene.chat, name, values);
-        await until(() => countOf(scene, scene.chat, type), "it has left");
-        await scene.service.cut(scene.chat);
-        scene.service.ignored = undefined;
-        const { id, cancellable } = await until(() => listed(scene.chat)[0], "it waits visibly");
-        assert.deepEqual([Boolean(cancellable), scene.chat.discard(id)], [false, false]);
-        await reconnect(scene);
-        assert.equal(await outcome, "done");
+        if (isListed || kind.startsWith("awaited")) {
+          assert.match(await outcome, outcomeOf(fate, steps.slice(before.length), isListed));
+        }
+        if (fate === "sent") await until(() => service.heard.some((frame) => frame.type === type), type);
+        // A file's message follows its upload.
+        await until(() => listed(chat).every(({ error }) => error), "nothing waits");
+        const count = await countOf(scene, chat, type);
+        // A note is safe to repeat, and its own page sends it too.
+        assert.equal(kind.startsWith("noted") ? Math.min(count, 1) : count, fate === "sent" ? 1 : 0);
+        const failures = listed(chat).map(({ error }) => error?.name);
+        assert.deepEqual(failures, fate === "failed" ? ["event_not_found"] : []);
       });
     }
+
+    if (!isListed) continue;
+    test(`${title}, cancelled too late`, async (t) => {
+      const scene = await begin(t);
+      scene.service.ignored = type;
+      const outcome = give(scene.chat, name, values);
+      await until(() => countOf(scene, scene.chat, type), "it has left");
+      await scene.service.cut(scene.chat);
+      scene.service.ignored = undefined;
+      const { id, cancellable } = await until(() => listed(scene.chat)[0], "it waits visibly");
+      assert.deepEqual([Boolean(cancellable), scene.chat.discard(id)], [false, false]);
+      await reconnect(scene);
+      assert.equal(await outcome, "done");
+    });
   }
 });
 

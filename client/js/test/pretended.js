@@ -25,6 +25,7 @@ export function pretendService(t) {
     storage,
     heard: [],
     profiles: [],
+    counts: { read: 2, unread: 7 },
     epoch: 1,
     isReachable: true,
     refusal: undefined,
@@ -39,7 +40,7 @@ export function pretendService(t) {
       const stay = auth.password && `secret of ${user}`;
       return { type: "hello", user, app: "main", epoch, time_ms: Date.now(), limits: LIMITS, stay };
     }
-    if (type === "resume") return { type: "resumed", conversations: [line(BOB, 9, { read: 2, unread: 7 })] };
+    if (type === "resume") return { type: "resumed", conversations: [line(BOB, 9, service.counts)] };
     // An empty file needs no request by HTTP.
     if (type === "upload") return { type, url: "/v1/files/empty" };
     if (type === "profiles") return { type, profiles: service.profiles };
