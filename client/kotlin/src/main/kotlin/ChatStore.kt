@@ -3,6 +3,7 @@ package campanile
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.withContext
 import java.io.File
+import java.nio.file.Files
 import java.util.Base64
 
 /**
@@ -15,10 +16,24 @@ import java.util.Base64
 class ChatStore(val file: File, private val key: ByteArray, internal val destroyKey: () -> Unit = {}) {
     internal fun toJson() = jsonOf("path" to file.absolutePath, "key" to Base64.getEncoder().encodeToString(key))
 
+    /** An empty file that only this app can read, for a stream that the library has not copied yet. */
+    internal fun createSpool(): File =
+        Files.createTempFile(file.absoluteFile.toPath().parent, file.spoolPrefix, null).toFile()
+
     companion object {
         /** Deletes a store that is not open, with its unsent messages. */
         suspend fun delete(file: File) {
-            withContext(Dispatchers.IO) { Library.call(jsonOf("type" to "delete_store", "path" to file.absolutePath)) }
+            withContext(Dispatchers.IO) {
+                Library.call(jsonOf("type" to "delete_store", "path" to file.absolutePath))
+                deleteSpools(file)
+            }
         }
     }
+}
+
+private val File.spoolPrefix get() = "$name.spool-"
+
+/** An app that was killed may have left some, and they are not encrypted. */
+internal fun deleteSpools(store: File) {
+    store.absoluteFile.parentFile?.listFiles()?.filter { it.name.startsWith(store.spoolPrefix) }?.forEach(File::delete)
 }

@@ -20,6 +20,8 @@ import org.junit.Test
 import org.junit.rules.TemporaryFolder
 import java.io.File
 import java.io.IOException
+import java.io.InputStream
+import java.io.SequenceInputStream
 
 /** What the Kotlin shell adds to the real library. All that needs a node is in `client/phone/acceptance`. */
 class ChatClientTest {
@@ -72,6 +74,47 @@ class ChatClientTest {
         assertEquals("closed", waiting.await())
         assertEquals("closed", refusal { chat.send("u:bob", "late") })
         assertEquals((0..20).map { "$it" }, storedTexts())
+    }
+
+    private fun readableFiles() = folder.root.walk().filter { it.isFile && "marzipan" in it.readText() }.toList()
+
+    @Test
+    fun `a stream waits as a sealed copy, and leaves no other`() = test {
+        val bytes = "marzipan".repeat(20_000).toByteArray()
+        val first = open()
+        val id = first.sendFileFrom("u:bob", bytes.inputStream(), "cake.txt", "text/plain") { it.copy(text = "Cake") }
+        assertEquals(emptyList<File>(), readableFiles())
+        first.close()
+        val chat = open()
+        val message = chat.messages("u:bob").first().items.single() as Message
+        chat.close()
+        assertEquals(listOf(id, "Cake", "cake.txt"), listOf(message.id, message.text, message.attachment?.name))
+        assertEquals(bytes.size.toLong(), message.attachment?.size)
+        assertTrue(File("$file.files").walk().single { it.isFile }.length() > bytes.size)
+    }
+
+    @Test
+    fun `a stream that breaks, or has no store, sends and leaves nothing`() = test {
+        val broken = object : InputStream() {
+            override fun read(): Int = throw IOException("the picker has ended")
+        }
+        val stream = SequenceInputStream("marzipan".byteInputStream(), broken)
+        val storeless = ChatClient.open(ChatOptions(listOf("ws://127.0.0.1/v1/connect"), "alice"))
+        for ((chat, error) in listOf(storeless to "invalid_input", open() to "file_unreadable")) {
+            assertEquals(error, refusal { chat.sendFileFrom("u:bob", stream, "cake.txt", "text/plain") })
+            chat.close()
+        }
+        assertEquals(emptyList<File>(), readableFiles())
+        assertEquals(emptyList<String>(), storedTexts())
+    }
+
+    @Test
+    fun `what a killed app has left of a stream goes at the next start, or with the store`() = test {
+        for (cleanUp in listOf(suspend { open().close() }, suspend { ChatStore.delete(file) })) {
+            ChatStore(file, ByteArray(32)).createSpool().writeText("marzipan")
+            cleanUp()
+            assertEquals(emptyList<File>(), readableFiles())
+        }
     }
 
     @Test
