@@ -1,12 +1,12 @@
 // A journey: the life of one phone, whose push token stays the same. Bob writes to its users.
 import assert from "node:assert/strict";
 import { becomes, eventually, isOnline, play, say } from "./checks.js";
+import { startServiceWithClock } from "./clock.js";
 import { Phone } from "./phone.js";
-import { startService } from "./service.js";
 
 const TOKEN = "the-phone";
 const NOTIFIED_WITHIN_MS = 15_000;
-const service = await startService({ nodes: 1 });
+const service = await startServiceWithClock();
 const phone = await Phone.withApp(service, "alice");
 const bob = service.web("bob");
 
@@ -82,14 +82,30 @@ async function goOffline() {
   return writeAndNotify("alice", "While she is away");
 }
 
+async function stayAway() {
+  service.passDays(7);
+  const figure = await writeAndNotify("alice", "A week later");
+  phone.start();
+  await phone.open();
+  await phone.do("watch", { conversation: "u:bob", view: "bob" });
+  await becomes(() => phone.texts("bob"), [...written.alice.slice(0, -2), "From the mountains"]);
+  written.alice.push("From the mountains", "Still up here");
+  await phone.do("send", { conversation: "u:bob", text: "Still up here" });
+  await phone.kill();
+  return figure;
+}
+
 async function moveFolder() {
+  phone.options.token = await service.token("alice");
   phone.moveFolder();
   service.network("up");
   phone.start();
   await startApp();
-  written.alice.push("From the mountains");
   await showsAll();
-  await becomes(() => bob.getConversation({ user: "alice" }).lastMessage?.text, "From the mountains");
+  bob.open({ user: "alice" });
+  const seen = () => bob.getMessages({ user: "alice" }).items;
+  await becomes(() => seen().map(({ text }) => text), written.alice);
+  assert.ok(seen().at(-1).time - seen()[0].time > 7 * 86_400_000, "a week has passed on the node");
 }
 
 async function installAnew() {
@@ -125,7 +141,8 @@ const story = {
   "a suspended app is notified": suspend,
   "woken by the notification, it shows the message and answers": wake,
   "offline, it shows what it has, and is notified of the rest": goOffline,
-  "in a moved folder, it sends what has waited": moveFolder,
+  "a week later by the node's clock, it is still notified, and writes on": stayAway,
+  "in a moved folder, it sends once what has waited": moveFolder,
   "installed anew, it is notified once": installAnew,
   "handed on, it gets nothing of its last user": handOn,
 };

@@ -25,7 +25,7 @@ async function startPushBackend(notifications) {
   return `http://127.0.0.1:${server.address().port}/`;
 }
 
-export async function startService({ nodes = 3, detectsSpam = false } = {}) {
+export async function startService({ nodes = 3, detectsSpam = false, now = Date.now } = {}) {
   assert.ok(process.env.CAMPANILE_BIN, "CAMPANILE_BIN names no server");
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
   const secret = join(tmpdir(), `relay-${randomUUID()}`);
@@ -38,7 +38,7 @@ export async function startService({ nodes = 3, detectsSpam = false } = {}) {
   const path = (name) => join(cluster.dir, "cluster", name);
   const read = (name) => readFileSync(path(name), "utf8");
   const ca = read("ca.pem");
-  const token = await tokenSigner(cluster);
+  const token = await tokenSigner(cluster, now);
   const ports = cluster.nodes.map((_, index) => Number(new URL(cluster.clients).port) + 10 * index);
   const identity = !process.env.ACCEPTANCE_PLAIN && { cert: read("node-1/node.pem"), key: read("node-1/node.key") };
   const frames = [];

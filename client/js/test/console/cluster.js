@@ -152,12 +152,12 @@ export async function logIn(url, user, password, firstPassword = "") {
 }
 
 /** Returns a function that signs a user's token, as the app's backend does. @param {{ dir: string }} cluster */
-export async function tokenSigner({ dir }) {
+export async function tokenSigner({ dir }, now = Date.now) {
   const key = await importPKCS8(await readFile(join(dir, "cluster/apps/main.key"), "utf8"), "EdDSA");
   return (/** @type {string} */ sub) =>
     new SignJWT({ sub, aud: "main" })
-      .setIssuedAt()
-      .setExpirationTime("1h")
+      .setIssuedAt(new Date(now()))
+      .setExpirationTime(new Date(now() + 3_600_000))
       .setProtectedHeader({ alg: "EdDSA" })
       .sign(key);
 }

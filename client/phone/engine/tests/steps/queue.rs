@@ -62,6 +62,29 @@ fn what_is_written_online_is_paced_only_behind_a_backlog() {
 }
 
 #[test]
+fn after_a_week_offline_a_message_leaves_with_its_id_or_fails_visibly() {
+    let week_ms = hello()["limits"]["dedupe_window_ms"].as_u64().unwrap();
+    for (away_ms, is_repeated) in [(week_ms - 60_000, true), (week_ms, false)] {
+        let mut phone = Phone::online([].into());
+        phone.receive(json!({"kind": "text", "text": "Lunch at one?"}));
+        // Only the first leaves, and its answer is lost.
+        let ids = ["left", "waited"].map(|text| phone.send(text)["value"].take());
+        phone.close(1006);
+        phone.now_ms += away_ms;
+
+        let mut phone = phone.restart();
+        assert!(phone.stores("Lunch at one?"));
+        phone.log_in(hello());
+        phone.serve();
+        let sent = phone.sent.iter().filter(|(_, frame)| frame["type"] == "send");
+        assert!(sent.map(|(_, frame)| &frame["client_msg_id"]).eq(&ids[usize::from(!is_repeated)..]));
+        let items = phone.view("messages")["items"].take();
+        let errors = items.as_array().unwrap().iter().filter_map(|item| item["error"]["name"].as_str());
+        assert!(errors.eq((!is_repeated).then_some("outcome_unknown")), "{items}");
+    }
+}
+
+#[test]
 fn a_message_that_has_left_cannot_be_discarded() {
     let mut phone = Phone::online([].into());
     let [first, second] = ["first", "second"].map(|text| phone.send(text)["value"].take());
