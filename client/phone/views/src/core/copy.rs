@@ -3,14 +3,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::Views;
 use super::list::List;
 use super::pages::{PageRequest, RENEW_MS};
 use super::people::Profile;
-use super::place::{Row, Slot};
-use super::records::{COPY, decode, encode};
+use super::place::{Place, Row, Slot};
+use super::records::decode;
 use super::waiting::Timer;
 use crate::message::{Line, Message};
 
@@ -22,6 +23,10 @@ const LIFE_MS: u64 = 14 * 86_400_000;
 const SAVE_MS: u64 = 1_000;
 /// The record of the list. Those of pages have the ids of their conversations.
 const LIST: &str = "list";
+/// How the names of the other records begin. What changes alone is written alone.
+const ROW: &str = "row/";
+const PROFILE: &str = "profile/";
+const PAGE_READ: &str = "read/";
 
 #[derive(Serialize, Deserialize)]
 struct StoredList {
@@ -30,10 +35,23 @@ struct StoredList {
     clock_offset_ms: i64,
     threads_are_wanted: bool,
     threads_are_apart: bool,
-    rows: Vec<(String, Row)>,
     has_more: bool,
-    profiles: Vec<(String, Profile)>,
     blocked: Vec<String>,
+    // Older libraries wrote these here. They refuse a list without them, and make their copy anew.
+    #[serde(default, skip_serializing)]
+    rows: Vec<(String, Row)>,
+    #[serde(default, skip_serializing)]
+    profiles: Vec<(String, Profile)>,
+}
+
+/// Takes the readable records whose names begin with `prefix`, each with the rest of its name.
+fn take_all<T: DeserializeOwned>(records: &mut BTreeMap<&str, &[u8]>, prefix: &str) -> Vec<(String, T)> {
+    let mut taken = Vec::new();
+    records.retain(|name, bytes| {
+        let one = name.strip_prefix(prefix).and_then(|rest| Some((rest.to_owned(), decode(bytes)?)));
+        one.map(|one| taken.push(one)).is_none()
+    });
+    taken
 }
 
 #[derive(Default)]
@@ -46,8 +64,6 @@ pub(super) struct OfflineCopy {
     pub(super) is_behind: bool,
     pub(super) is_urgent: bool,
     pub(super) changed_pages: BTreeSet<Slot>,
-    /// The record of the list, so that a sign of typing writes nothing.
-    saved_list: Vec<u8>,
     pub(super) request: Option<PageRequest>,
 }
 
@@ -83,14 +99,13 @@ impl Views {
         self.list = List::default();
         self.list_changed();
         self.copy.confirmed_ms = None;
-        self.copy.saved_list.clear();
-        self.records.delete(format!("{COPY}{LIST}"));
+        self.records.delete_copies(|_| true);
     }
 
     pub(super) fn restore_copy(&mut self, mut records: BTreeMap<&str, &[u8]>) {
         let list: Option<StoredList> = records.get(LIST).and_then(|bytes| decode(bytes));
         if let Some(list) = list.filter(|list| list.threads_are_wanted == self.threads.are_wanted) {
-            self.copy.saved_list = records.remove(LIST).unwrap_or_default().to_vec();
+            records.remove(LIST);
             self.copy.confirmed_ms = Some(list.confirmed_ms);
             self.epoch = list.epoch;
             self.clock_offset_ms = list.clock_offset_ms;
@@ -99,24 +114,24 @@ impl Views {
             self.list.is_loaded = true;
             self.list.is_restored = true;
             self.list.has_more = list.has_more;
-            for (user, profile) in list.profiles {
+            for (user, profile) in list.profiles.into_iter().chain(take_all(&mut records, PROFILE)) {
                 self.take_profile(&user, profile);
             }
-            for (id, row) in list.rows {
+            for (id, row) in list.rows.into_iter().chain(take_all(&mut records, ROW)) {
                 let slot = self.slot(&id);
                 let place = &mut self.places[slot];
                 place.row = row;
                 place.is_listed = true;
                 place.is_restored = true;
                 place.page = records.get(id.as_str()).and_then(|bytes| decode(bytes));
-                if place.page.is_some() {
+                if let Some(page) = &mut place.page {
                     records.remove(id.as_str());
+                    let read_ms = records.remove(format!("{PAGE_READ}{id}").as_str()).and_then(decode);
+                    page.read_ms = read_ms.unwrap_or(page.read_ms);
                 }
             }
         }
-        for unusable in records.keys() {
-            self.records.delete(format!("{COPY}{unusable}"));
-        }
+        self.records.delete_copies(|name| records.contains_key(name));
         self.copy.is_behind = false;
     }
 
@@ -183,10 +198,13 @@ impl Views {
             self.review_pages_soon();
         }
         for slot in std::mem::take(&mut self.copy.changed_pages) {
-            let name = format!("{COPY}{}", self.places[slot].id);
-            match &mut self.places[slot].page {
-                Some(page) => self.records.put(name, page.fit()),
-                None => self.records.delete(name),
+            let Place { id, page, .. } = &mut self.places[slot];
+            let read = format!("{PAGE_READ}{id}");
+            if let Some(page) = page {
+                self.records.put_copy(id, page.fit());
+                self.records.put_copy(&read, &page.read_ms);
+            } else {
+                self.records.delete_copies(|name| name == id || name == read);
             }
         }
         self.copy.is_behind = false;
@@ -203,30 +221,37 @@ impl Views {
         let rows = slots.iter().map(|slot| {
             let mut row = self.places[*slot].row.clone();
             row.last.iter_mut().for_each(Message::make_storable);
-            (self.places[*slot].id.clone(), row)
+            (format!("{ROW}{}", self.places[*slot].id), row)
         });
         let profiles = users.into_iter().filter_map(|user| {
             let mut profile = self.people.profiles.get(&user)?.clone();
             if user != self.user {
                 profile.fields.clear();
             }
-            Some((user, profile))
+            Some((format!("{PROFILE}{user}"), profile))
         });
+        let mut names = BTreeSet::new();
+        for (name, row) in rows {
+            self.records.put_copy(&name, &row);
+            names.insert(name);
+        }
+        for (name, profile) in profiles.take(STORED_PROFILES) {
+            self.records.put_copy(&name, &profile);
+            names.insert(name);
+        }
+        self.records
+            .delete_copies(|name| (name.starts_with(ROW) || name.starts_with(PROFILE)) && !names.contains(name));
         let list = StoredList {
             confirmed_ms,
             epoch: self.epoch,
             clock_offset_ms: self.clock_offset_ms,
             threads_are_wanted: self.threads.are_wanted,
             threads_are_apart: self.threads.are_apart,
-            rows: rows.collect(),
             has_more: self.list.has_more || self.listed_rows() > STORED_ROWS,
-            profiles: profiles.take(STORED_PROFILES).collect(),
             blocked: self.people.blocked.clone(),
+            rows: Vec::new(),
+            profiles: Vec::new(),
         };
-        let bytes = encode(&list);
-        if bytes != self.copy.saved_list {
-            self.records.put(format!("{COPY}{LIST}"), &list);
-            self.copy.saved_list = bytes;
-        }
+        self.records.put_copy(LIST, &list);
     }
 }

@@ -30,8 +30,9 @@ pub(super) struct StoredPage {
     first: u64,
     head: u64,
     pub(super) has_earlier: bool,
-    /// When the service last showed all of them.
-    read_ms: u64,
+    /// When the service last showed all of them. It has a record of its own, but older libraries wrote it here.
+    #[serde(default, skip_serializing)]
+    pub(super) read_ms: u64,
 }
 
 /// The page that is on its way, and the events that may have overtaken it.

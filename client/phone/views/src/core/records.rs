@@ -14,7 +14,7 @@ use crate::output::{ServiceError, ViewEffect};
 pub(super) const UNSENT: &str = "views/unsent/";
 pub(super) const ACT: &str = "views/act/";
 pub(super) const PACE: &str = "views/pace";
-pub(super) const COPY: &str = "views/copy/";
+const COPY: &str = "views/copy/";
 
 const VERSION: u8 = 1;
 const RETRY_WRITE_MS: u64 = 10_000;
@@ -38,6 +38,8 @@ pub(super) struct Records {
     given_promises: Vec<Promise>,
     /// These go with the next batch.
     failed: Batch,
+    /// The records of the offline copy, as the store has them after all batches. Their names lack [`COPY`].
+    copy: BTreeMap<String, Vec<u8>>,
 }
 
 pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
@@ -55,6 +57,21 @@ impl Records {
         self.next.insert(name, Some(encode(value)));
     }
 
+    /// Puts a record of the offline copy, unless the store has it as it is.
+    pub(super) fn put_copy(&mut self, name: &str, value: &impl Serialize) {
+        let bytes = encode(value);
+        if self.copy.get(name) != Some(&bytes) {
+            self.next.insert(format!("{COPY}{name}"), Some(bytes.clone()));
+            self.copy.insert(name.to_owned(), bytes);
+        }
+    }
+
+    pub(super) fn delete_copies(&mut self, is_gone: impl Fn(&str) -> bool) {
+        for (name, _) in self.copy.extract_if(.., |name, _| is_gone(name)) {
+            self.next.insert(format!("{COPY}{name}"), None);
+        }
+    }
+
     pub(super) fn delete(&mut self, name: String) {
         self.next.insert(name, None);
     }
@@ -66,9 +83,9 @@ impl Records {
 
 impl Views {
     pub(super) fn restore(&mut self, records: &[(String, Vec<u8>)]) -> Result<(), String> {
-        self.restore_copy(
-            records.iter().filter_map(|(name, bytes)| Some((name.strip_prefix(COPY)?, &bytes[..]))).collect(),
-        );
+        let copy = records.iter().filter_map(|(name, bytes)| Some((name.strip_prefix(COPY)?, &bytes[..])));
+        self.records.copy = copy.clone().map(|(name, bytes)| (name.to_owned(), bytes.to_vec())).collect();
+        self.restore_copy(copy.collect());
         for (name, bytes) in records {
             if name.starts_with(UNSENT) {
                 self.add_unsent(decode(bytes).ok_or(name)?);

@@ -47,11 +47,65 @@ fn the_copy_is_bounded_and_has_what_the_user_opened() {
     phone.run("open", json!({"target": ids[70]}));
     phone.answer("history", page(&[last(&ids[70])]));
 
-    assert_eq!(phone.disk.len(), 1 + 20 + 1);
+    assert_eq!(phone.disk.len(), 1 + 100 + 2 * (20 + 1), "the list, its rows, and pages with their times");
     let list = phone.restart(1).list();
     assert_eq!(list["items"].as_array().unwrap().len(), 100);
     assert_eq!(list["items"][99]["lastMessage"]["text"], "hello");
     assert_eq!(list["hasMore"], true);
+}
+
+/// Connects to a service with 301 conversations of 30 messages, and returns the bytes that this writes.
+fn connect_to_many(phone: &mut Phone) -> usize {
+    let events = |id: &Value| {
+        let text = "A message of an ordinary length, as people write them";
+        Vec::from_iter((1..=30).map(|seq| with(message(seq, text), json!({"conversation": id}))))
+    };
+    let ids = (0..300).map(|number| format!("p:alice:user{number}")).chain([CHAT.to_owned()]);
+    phone.connect(1, &Vec::from_iter(ids.map(|id| resumption(&events(&json!(id))[29]))));
+    while let Some((ticket, request)) = phone.asked("history").pop() {
+        phone.step(|views, now_ms| views.answered(ticket, &page(&events(&request["conversation"])), now_ms));
+    }
+    phone.wait(2_000);
+    std::mem::take(&mut phone.written_bytes)
+}
+
+#[test]
+fn what_is_written_follows_what_has_changed() {
+    let mut phone = Phone::start(Disk::new(), START_MS);
+    let first = connect_to_many(&mut phone);
+    phone.step(Views::down);
+    phone.wait(60_000);
+    let reconnect = connect_to_many(&mut phone);
+    // After this time, all pages are read again.
+    let mut phone = phone.restart(DAY_MS);
+    let next_day = connect_to_many(&mut phone);
+    phone.hear(message(31, "news"));
+    phone.wait(2_000);
+    let written = [first, reconnect, next_day, phone.written_bytes];
+    assert!(first > 200_000 && reconnect < 500 && next_day < 2_000 && phone.written_bytes < 15_000, "{written:?}");
+
+    let mut phone = phone.restart(1);
+    assert_eq!(phone.shown("text")[29], "news");
+    phone.connect(1, &[resumption(&message(31, "news"))]);
+    assert_eq!(phone.asked("history"), [], "the copy knows when its pages were read");
+}
+
+#[test]
+fn a_list_that_holds_its_rows_is_read_and_keeps_no_removed_text() {
+    let mut disk = with_secret().disk;
+    let mut take = |name: &str| serde_json::from_slice::<Value>(&disk.remove(name).unwrap()[1..]).unwrap();
+    let rows = json!([[CHAT, take(&format!("views/copy/row/{CHAT}"))]]);
+    let list = with(take("views/copy/list"), json!({"rows": rows, "profiles": []}));
+    disk.insert("views/copy/list".to_owned(), format!("\u{1}{list}").into_bytes());
+
+    let mut phone = Phone::start(disk, START_MS);
+    assert_eq!(phone.list()["items"][0]["lastMessage"]["text"], "secret");
+    phone.step(Views::down);
+    let mut phone = phone.restart(1);
+    assert_eq!(phone.list()["items"][0]["lastMessage"]["text"], "secret");
+    phone.connect(1, &[resumption(&message(2, "secret"))]);
+    phone.hear(recall());
+    assert_secret_is_gone(&mut phone, "a recall");
 }
 
 #[test]

@@ -51,6 +51,8 @@ pub(crate) struct Phone {
     pub(crate) disk: Disk,
     pub(crate) is_full: bool,
     pub(crate) commits: usize,
+    /// Of the names and the values of records.
+    pub(crate) written_bytes: usize,
     pub(crate) effects: Vec<ViewEffect>,
     now_ms: u64,
     calls: u64,
@@ -60,7 +62,8 @@ impl Phone {
     pub(crate) fn start(disk: Disk, now_ms: u64) -> Self {
         let views =
             Views::new("alice", false, u128::from(now_ms).to_be_bytes(), Vec::from_iter(disk.clone()), now_ms).unwrap();
-        let mut phone = Self { views, disk, is_full: false, commits: 0, effects: Vec::new(), now_ms, calls: 0 };
+        let mut phone =
+            Self { views, disk, is_full: false, commits: 0, written_bytes: 0, effects: Vec::new(), now_ms, calls: 0 };
         phone.wait(0);
         phone
     }
@@ -82,6 +85,8 @@ impl Phone {
         input(&mut self.views, self.now_ms);
         let writes = self.views.writes();
         self.commits += usize::from(!writes.is_empty());
+        self.written_bytes +=
+            writes.iter().map(|(name, value)| name.len() + value.as_ref().map_or(0, Vec::len)).sum::<usize>();
         if self.is_full && !writes.is_empty() {
             self.views.write_failed(ServiceError::new("disk_full", 0, ""));
         } else {
