@@ -84,13 +84,15 @@ pub(super) async fn attack(cluster: &LocalCluster, node: NodeId, number: u8) -> 
     let victim = people::samples(people::TEAM).pop().ok_or("there are no sample users")?;
     let name = &victim.user;
     let admin = cluster.admin(node)?;
-    let evicted_before = incident(&admin).await?.as_ref().and_then(last_eviction);
+    let before = incident(&admin).await?;
     let inside = intruder.log_in(name, &victim.password).await.ok();
     intruder.guess(&victim).await?;
-    // A later attack joins the incident, whose steps are done already.
+    // A later attack joins the incident, whose steps are done already. The answer to the earlier one may put this
+    // intruder out, so only the block of his own address shows that he was noticed.
     let is_answered = |view: &IncidentView| {
         let is_busy = |step: &StepInfo| matches!(step.status, StepStatus::Waiting | StepStatus::Running);
-        let is_new = inside.is_none() || last_eviction(view) != evicted_before;
+        let is_repeated = |verb| last_time(view, verb) != before.as_ref().and_then(|before| last_time(before, verb));
+        let is_new = inside.is_none() || is_repeated(Verb::NetBlock) && is_repeated(Verb::SessionKill);
         !view.runs.is_empty() && !containing_steps(view).any(is_busy) && is_new
     };
     let deadline = Instant::now() + RESPONSE;
@@ -140,9 +142,9 @@ fn step_line(step: &StepInfo) -> Option<String> {
     }
 }
 
-/// Changes each time that the playbook puts somebody out.
-fn last_eviction(view: &IncidentView) -> Option<u64> {
-    containing_steps(view).filter(|step| step.verb == Some(Verb::SessionKill)).map(|step| step.until_ms).max()
+/// Changes each time that the playbook takes this step.
+fn last_time(view: &IncidentView, verb: Verb) -> Option<u64> {
+    containing_steps(view).filter(|step| step.verb == Some(verb)).map(|step| step.until_ms).max()
 }
 
 /// The newest open incident about guessed passwords.
