@@ -56,6 +56,8 @@ struct StrangerLogins {
     first: BTreeMap<(String, IpAddr), (u64, String)>,
     /// Users who came from the same addresses on their own devices.
     on_known_devices: BTreeSet<UserId>,
+    /// The network of the newest alert, until a login from it is found. Those of earlier alerts say nothing about it.
+    awaited: Option<IpNet>,
 }
 
 impl StrangerLogins {
@@ -137,6 +139,8 @@ impl NotifierInner {
         let victims = args.get("victims").and_then(|victims| victims.first());
         let mut logins =
             StrangerLogins { only_passwords: victims.is_some_and(|of| of == "passwords"), ..StrangerLogins::default() };
+        let newest = context.values.get("alert.networks").and_then(|networks| networks.last()?.parse().ok());
+        logins.awaited = newest.filter(|_| logins.only_passwords);
         let now_ms = unix_ms();
         let mut records_read = 0;
         let mut missing = Vec::new();
@@ -150,14 +154,15 @@ impl NotifierInner {
             self.record_access(effect, "evidence.search", next.len()).await?;
             // Users of a drill have no logins.
             let is_alert = round == 0 && !effect.drill && !context.drill;
+            let read_before = records_read;
             for _ in 0..if is_alert { ATTEMPTS } else { 1 } {
                 if is_alert {
                     sleep(CHECKPOINT_DELAY).await;
                     missing.clear();
                 }
                 let found = self.search_logins(&query, (&mut pivot, &mut logins), &mut missing).await;
-                records_read += found;
-                if found > 0 {
+                records_read = read_before + found;
+                if found > 0 && logins.awaited.is_none() {
                     break;
                 }
             }
@@ -203,6 +208,7 @@ impl NotifierInner {
                 if logins.only_passwords && !matches!(what, RecordedEvent::Login { .. }) {
                     continue;
                 }
+                logins.awaited.take_if(|network| network.contains(&visit.ip.to_canonical()));
                 let is_in = logins.counts(&what);
                 pivot.observe(&visit, is_in);
                 if is_in && pivot.is_connected(&visit) {
