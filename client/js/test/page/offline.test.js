@@ -243,9 +243,10 @@ test("two tabs have the same files in a draft, and send them once", async (t) =>
   await field(page).fill("See the menu");
   await holds(other, "See the menu");
   await field(page).press("Enter");
-  await other.locator(".tray").waitFor({ state: "hidden" });
   await until(() => heard.length === 1, "the message");
   await stored(page, "/files/", 0);
+  await other.evaluate(() => dispatchEvent(new Event("focus")));
+  await other.locator(".tray").waitFor({ state: "hidden" });
 });
 
 test("offline, a text can be taken back, a mute waits, and a file no longer needs its original", async (t) => {

@@ -91,7 +91,7 @@ pub(super) async fn attack(cluster: &LocalCluster, node: NodeId, number: u8) -> 
     // intruder out, so only the block of his own address shows that he was noticed.
     let is_answered = |view: &IncidentView| {
         let is_busy = |step: &StepInfo| matches!(step.status, StepStatus::Waiting | StepStatus::Running);
-        let is_repeated = |verb| last_time(view, verb) != before.as_ref().and_then(|before| last_time(before, verb));
+        let is_repeated = |verb| last_time(view, verb) > before.as_ref().and_then(|before| last_time(before, verb));
         let is_new = inside.is_none() || is_repeated(Verb::NetBlock) && is_repeated(Verb::SessionKill);
         !view.runs.is_empty() && !containing_steps(view).any(is_busy) && is_new
     };
@@ -142,9 +142,12 @@ fn step_line(step: &StepInfo) -> Option<String> {
     }
 }
 
-/// Changes each time that the playbook takes this step.
+/// Changes each time that the playbook has done this step. One that had no target yet may still get one.
 fn last_time(view: &IncidentView, verb: Verb) -> Option<u64> {
-    containing_steps(view).filter(|step| step.verb == Some(verb)).map(|step| step.until_ms).max()
+    containing_steps(view)
+        .filter(|step| step.verb == Some(verb) && step.status == StepStatus::Done)
+        .map(|step| step.until_ms)
+        .max()
 }
 
 /// The newest open incident about guessed passwords.
