@@ -73,7 +73,11 @@ async fn only_files_that_were_scanned_whole_and_are_clean_are_sent() -> Result<(
     let offset = files.patch(&url, 0, &marked[..marked.len() - 30]).await?.offset()?;
     client(&stage, 2)?.patch(&url, offset, &marked).await?;
     is_refused(&ask(&mut eve, 1, message(&to, &url)).await?, "has a virus")?;
-    until("the rule fires", async || Ok(fired(&stage, 1).await?.contains("B06"))).await?;
+    until("the rule fires on the node that has scanned", async || {
+        let rules = [fired(&stage, 1).await?, fired(&stage, 2).await?, fired(&stage, 3).await?];
+        Ok(rules.iter().any(|fired| fired.contains("B06")))
+    })
+    .await?;
     let config = stage.config_file(1);
     until("the finding is on record", async || {
         Ok(done(&["audit", "search", "--user", "eve", "--config", &config]).await?.contains("Test.Marker"))
