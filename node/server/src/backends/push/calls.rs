@@ -140,7 +140,7 @@ impl Audience {
         let tokens = read.await.unwrap_or(Ok(Vec::new()))?.into_iter().filter_map(|(device, known)| {
             let opened = self.texts.open(app, user, TextKind::Push(&device), &known.target);
             let target: Value = serde_json::from_str(&opened).ok()?;
-            Some((device, target["call_token"].as_str()?.to_owned()))
+            Some((device, target[super::owners::CALL_TOKEN].as_str()?.to_owned()))
         });
         Ok(tokens.collect())
     }
