@@ -24,6 +24,7 @@ async function startApp() {
   await phone.do("watch", { conversation: "u:bob", view: "bob" });
   await isOnline(phone);
   await phone.do("request", { frame: { type: "set_push", push: { carrier: "backend", token: TOKEN } } });
+  await phone.do("request", { frame: { type: "set_call_push", token: "ca11" } });
 }
 
 async function write(user, text) {

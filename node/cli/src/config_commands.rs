@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
+use security::response::Tables;
 use serde_json::json;
 
-use super::output::{print_raw, print_result};
+use super::output::{eprint, print_raw, print_result};
 use super::{Code, CommandFailure, Exit, load_config};
 use node_base::config::DEFAULT;
 use node_base::quoting::shell_quoted;
@@ -20,6 +21,11 @@ pub(super) fn check(file: &Path, text_only: bool, as_json: bool) -> Result<(), C
             None => failure.detail(&problem.message),
         });
         return Err(failure.next("campanile cluster init --dir DIR --nodes 3 creates everything that a node needs"));
+    }
+    if !text_only && let Ok(tables) = Tables::open(&config.security.tables(), config.security.situation()) {
+        for rule in &tables.rules.retired {
+            eprint(format_args!("warning: the rule {rule} is ignored: no node sees what it looks for"));
+        }
     }
     let members = config.members().len();
     let result = json!({ "ok": true, "node": config.node.id, "cluster": config.cluster.id, "members": members });

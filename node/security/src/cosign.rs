@@ -69,6 +69,11 @@ impl SecurityActor {
         if self.cosigning.newest_note(log, size).is_some_and(is_valid) {
             self.cosigning.add_cosignature(from, log, size, line);
         }
+        if let Some(note) = self.cosigning.take_complete(log)
+            && let Err(why) = self.journal.store_cosigned(log, &note)
+        {
+            self.fail(why);
+        }
     }
 }
 

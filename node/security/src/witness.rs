@@ -51,8 +51,9 @@ struct WitnessStanding {
 struct NewestCheckpoint {
     signed: SignedCheckpoint,
     epoch: u64,
-    /// Its cosignatures that are not stored yet.
     cosignatures: String,
+    /// It is in the log's files with its cosignatures.
+    is_stored: bool,
 }
 
 /// A checkpoint to propose to a node.
@@ -83,10 +84,20 @@ impl Cosigning {
         if self.newest.get(&log).is_some_and(|newest| newest.signed.tree == signed.tree) {
             return None;
         }
-        let before = self.newest.insert(log, NewestCheckpoint { signed, epoch, cosignatures: String::new() })?;
+        let newest = NewestCheckpoint { signed, epoch, cosignatures: String::new(), is_stored: false };
+        let before = self.newest.insert(log, newest)?;
         let (size, note) = with_cosignatures(&before)?;
         self.last_cosigned.insert(log, (size, note.clone()));
-        Some((log, note))
+        (!before.is_stored).then_some((log, note))
+    }
+
+    /// Returns the newest checkpoint once, when all witnesses have cosigned it. In a quiet log no other one follows,
+    /// and readers prefer the last one that was stored with cosignatures.
+    pub(super) fn take_complete(&mut self, log: LogName) -> Option<SignedNote> {
+        let newest = self.newest.get_mut(&log).filter(|newest| !newest.is_stored)?;
+        let (size, note) = with_cosignatures(newest)?;
+        newest.is_stored = self.witnesses.iter().all(|((_, of), standing)| *of != log || standing.size >= size);
+        newest.is_stored.then_some(note)
     }
 
     /// True in the rounds in which checkpoints are exchanged with the cluster's state.
@@ -217,6 +228,19 @@ mod tests {
         assert_eq!(kept(&mut cosigning), [(3, true)]);
         cosigning.add_cosignature(2, LogName::Login, 5, "line\n");
         assert_eq!(kept(&mut cosigning), [(5, true)]);
+    }
+
+    #[test]
+    fn a_checkpoint_that_all_have_cosigned_is_stored_once_and_waits_for_no_other() {
+        let mut cosigning = Cosigning::default();
+        cosigning.set_newest(signed(3), 0);
+        cosigning.due_proposals(&[2, 3]);
+        cosigning.add_cosignature(2, LogName::Login, 3, "two\n");
+        assert!(cosigning.take_complete(LogName::Login).is_none());
+        cosigning.add_cosignature(3, LogName::Login, 3, "three\n");
+        assert!(cosigning.take_complete(LogName::Login).unwrap().encode().ends_with("two\nthree\n"));
+        assert!(cosigning.take_complete(LogName::Login).is_none());
+        assert!(cosigning.set_newest(signed(5), 0).is_none());
     }
 
     #[test]

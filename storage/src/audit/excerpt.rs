@@ -18,6 +18,8 @@ use crate::secret::NodeKey;
 
 /// A cosigned checkpoint is preferred to a newer one without cosignatures if it is at most this much older.
 const COSIGNED_MS: u64 = 10_000;
+/// The newest checkpoint waits this long for cosignatures. Then its records are read without them.
+const COSIGNING_MS: u64 = 3_000;
 
 /// The evidence for records: a signed checkpoint, and the statements of all keys up to the one that signed it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,13 +87,13 @@ fn last_checkpoint(
 }
 
 /// Returns the newest evidence for the records of a node's log, or none if it has signed nothing yet.
-pub fn anchor(audit: &Path, log: LogName) -> Result<Option<(Anchor, LogCheckpoint)>, ArchiveError> {
+pub fn anchor(audit: &Path, log: LogName, now_ms: u64) -> Result<Option<(Anchor, LogCheckpoint)>, ArchiveError> {
     let directory = LogDirectory::of_node(audit, log.as_str())?;
     let leaves = HashFiles::open(&audit.join(log.as_str()))?.complete_leaves()?;
     let Some(newest) = last_checkpoint(&directory, archive::NOTES, leaves)? else { return Ok(None) };
     let cosigned = last_checkpoint(&directory, archive::COSIGNED, leaves)?;
     // The last checkpoint of a copy may never get a cosignature.
-    let can_wait = !archive::is_copy(audit);
+    let can_wait = !archive::is_copy(audit) && now_ms.abs_diff(newest.1.time_ms) < COSIGNING_MS;
     let recent = |(_, cosigned): &(SignedNote, LogCheckpoint)| {
         cosigned.tree == newest.1.tree || (can_wait && cosigned.time_ms + COSIGNED_MS >= newest.1.time_ms)
     };

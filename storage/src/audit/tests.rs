@@ -339,7 +339,7 @@ fn what_was_ever_written_is_still_verified() {
 fn an_excerpt_proves_its_records_and_every_bit_of_them() {
     let dir = tempfile::tempdir().unwrap();
     let logs = small(dir.path());
-    let (anchor, checkpoint) = anchor(dir.path(), LogName::Login).unwrap().unwrap();
+    let (anchor, checkpoint) = anchor(dir.path(), LogName::Login, START).unwrap().unwrap();
     let span = ExcerptSpan { since_ms: START, until_ms: START + 2 * DAY, from: 0, size: checkpoint.tree.size };
     let events = |record: &AuditRecord| matches!(&record.entry, RecordEntry::Event(facts) if facts == b"b");
     let page = excerpt(dir.path(), LogName::Login, &span, 1 << 20, events).unwrap();

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use cluster::process_clock::unix_ms;
 use serde::{Deserialize, Serialize};
 use storage::audit::{self, Anchor, ArchiveError, AuditRecord, ExcerptPage, ExcerptSpan, LogName, RecordEntry};
 
@@ -51,7 +52,7 @@ impl AuditReader {
         let RecordsRequest { log, wanted, from, size } = request;
         let (anchor, size) = match size {
             Some(size) => (None, *size),
-            None => match audit::anchor(&self.audit, *log)? {
+            None => match audit::anchor(&self.audit, *log, unix_ms())? {
                 Some((anchor, checkpoint)) => (Some(anchor), checkpoint.tree.size),
                 None => (None, 0),
             },

@@ -392,8 +392,9 @@ impl Packer {
         };
         let manifest = lines([manifest]);
         let unreadable = |error: audit::ArchiveError| PackageError::Unreadable(error.to_string());
-        let (anchor, checkpoint) =
-            audit::anchor(&parts.audit, LogName::Incident).map_err(unreadable)?.ok_or(PackageError::Unsigned)?;
+        let (anchor, checkpoint) = audit::anchor(&parts.audit, LogName::Incident, unix_ms())
+            .map_err(unreadable)?
+            .ok_or(PackageError::Unsigned)?;
         let text = format!("sha256 {}\n", storage::hex(&sha256(&manifest)));
         let signed = audit::sign_beside(&parts.audit, &parts.node_key, &checkpoint, &text).map_err(failed)?;
         archive.add(MANIFEST, &manifest).map_err(failed)?;

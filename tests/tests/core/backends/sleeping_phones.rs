@@ -74,7 +74,7 @@ async fn an_address_belongs_to_its_newest_owner() -> Result<()> {
     let admin = stage.cluster.admin(1)?;
     // Whether the next registration is the same user's, whether it is shared, and the devices that the first user keeps.
     for (row, (is_same_user, shared, kept)) in
-        [(false, false, 0), (false, true, 1), (true, false, 1), (true, true, 2)].into_iter().enumerate()
+        [(false, false, 0), (false, true, 1), (true, false, 1), (true, true, 1)].into_iter().enumerate()
     {
         for common in ["token", "call token"] {
             let first = format!("first{row}{}", common.len());
@@ -89,6 +89,8 @@ async fn an_address_belongs_to_its_newest_owner() -> Result<()> {
                 does(&mut phone, push).await?;
                 does(&mut phone, json!({"type": "set_call_push", "token": token("call token")})).await?;
             }
+            // A backend's token may stand for the user.
+            let kept = kept + usize::from(is_same_user && common == "token");
             let devices = async |name: &str| admin.test_push(&app(), &user(name)).await.map_or(0, |all| all.len());
             assert_eq!(
                 (devices(&first).await, devices(&next).await),

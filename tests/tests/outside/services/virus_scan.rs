@@ -9,7 +9,7 @@ use anyhow::{Result, ensure};
 use node_base::clamd::test_file;
 use serde_json::{Value, json};
 use tests::attachments::{ask, brought, client, content, message, place};
-use tests::cli::campanile;
+use tests::cli::{campanile, done};
 use tests::rules::fired;
 use tests::{TestStage, until};
 use tokio::process::{Child, Command};
@@ -78,11 +78,9 @@ async fn only_files_that_were_scanned_whole_and_are_clean_are_sent() -> Result<(
         Ok(rules.iter().any(|fired| fired.contains("B06")))
     })
     .await?;
-    let mut records = Vec::new();
-    for node in 1..=3 {
-        records.extend(stage.cluster.admin(node)?.get::<Vec<Value>>("/v1/security/log?limit=1000").await?);
-    }
-    ensure!(records.iter().any(|record| record.to_string().contains("file.virus")), "{records:?}");
+    let config = stage.config_file(1);
+    let search = ["audit", "search", "--all-nodes", "--user", "eve", "--config", &config];
+    until("the finding is on record", async || Ok(done(&search).await?.contains("file.virus"))).await?;
 
     clamd.kill().await?;
     let clean = message(&to, &brought(&files, &mut eve, &content(MIB, 3)).await?);

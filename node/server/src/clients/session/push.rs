@@ -98,12 +98,16 @@ async fn take_over(reader: &SessionReader, target: &Value) -> Result<Option<Vec<
     let found = try_join_all((1..=cluster.shards()).map(|shard| read_fresh(cluster, ShardId(shard), owners))).await;
     // Apps register at each start, which need not wait for every shard.
     let found = if is_repeated { found.unwrap_or_default() } else { found? };
-    for owner in found.into_iter().flatten().flatten() {
-        let is_own = owner.user == *user;
-        // A backend's token may stand for all devices of a user.
-        let is_shared = target[SHARED] == true && (!is_own || target["carrier"] == "backend");
-        if !(is_shared || is_own && owner.device == *reader.device) {
-            propose_for(cluster, app, &owner.user, UserCommand::SetPush { device: owner.device, target: None }).await?;
+    for (number, owners) in found.into_iter().flat_map(|of_shard| of_shard.into_iter().enumerate()) {
+        // A backend's token, which comes before the call token, may stand for all devices of a user.
+        let is_of_user = number == 0 && target["carrier"] == "backend";
+        for owner in owners {
+            let stays =
+                if owner.user == *user { is_of_user || owner.device == *reader.device } else { target[SHARED] == true };
+            if !stays {
+                let end = UserCommand::SetPush { device: owner.device, target: None };
+                propose_for(cluster, app, &owner.user, end).await?;
+            }
         }
     }
     Ok((!is_repeated).then_some(addresses))

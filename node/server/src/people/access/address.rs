@@ -5,7 +5,6 @@ use std::num::NonZeroU32;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use chat::command::Revoked;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::state::{apps, query};
@@ -196,9 +195,7 @@ impl AccountAccess {
         }
         let intrusion = Intrusion { identity, since_ms: changed_ms, own_device: None };
         let earlier = Intrusion { since_ms: changed_ms.saturating_sub(LOGIN_BEFORE_MS), ..intrusion.clone() };
-        for device in self.devices_of(&earlier).await? {
-            self.revoke(&earlier.identity, Revoked::Device(device)).await?;
-        }
+        self.forget_devices(AccessLoss::AddressUndone, &earlier).await?;
         self.take_back(AccessLoss::AddressUndone, &[intrusion]).await?;
         self.0.detector.observe(signals::of_denial(&earlier.identity, None));
         Ok(())

@@ -1,10 +1,11 @@
 //! Puts a stranger out of an account, and takes back what the stranger has set up.
 
 use chat::command::{Command, Revoked, UserCommand};
-use chat::containment::{Contained, Containment, SecurityCommand, is_playbook_step};
+use chat::containment::{Contained, Containment, LoginScope, SecurityCommand, is_playbook_step};
+use chat::erasure::ErasureStep;
 use chat::errors::ErrorCode;
 use chat::factor::{FactorAction, FactorCommand, FactorEdit, StoredFactors};
-use chat::ids::{DeviceId, ShardId};
+use chat::ids::{DeviceId, ShardId, UserId};
 use chat::limits;
 use chat::login::LoginCommand;
 use chat::state::record::Device;
@@ -22,7 +23,7 @@ use uuid::Uuid;
 
 use super::AccountAccess;
 use super::address::UNDO_MS;
-use super::history::AddressHistory;
+use super::history::{AddressHistory, has_asked_for_right};
 use crate::people::notify::NoticeTo;
 
 /// Accounts that are secured at once.
@@ -77,6 +78,20 @@ impl AccountAccess {
         }
     }
 
+    /// Puts the devices out that the account has got since the stranger came. Only a measure stops what they have scheduled.
+    pub(super) async fn forget_devices(&self, loss: AccessLoss, intrusion: &Intrusion) -> Result<(), ErrorCode> {
+        let identity @ Identity { app, user } = &intrusion.identity;
+        for device in self.devices_of(intrusion).await? {
+            self.revoke(identity, Revoked::Device(device.clone())).await?;
+            let what = Contained::LoginsEnded { app: app.clone(), whose: LoginScope::Device(user.clone(), device) };
+            // A playbook has ended all logins of the account in this way.
+            if loss != AccessLoss::Response {
+                self.contain_for(user, what).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Ends each way into these accounts that ends with `loss`, and checks that it has. One account that fails keeps no
     /// other from being secured.
     pub(crate) async fn take_back(&self, loss: AccessLoss, intrusions: &[Intrusion]) -> Result<(), ErrorCode> {
@@ -92,13 +107,14 @@ impl AccountAccess {
         let only = if let [only] = intrusions { Some(&only.identity) } else { None };
         let history = AddressHistory::read(&self.0.records, only, since_ms).await?;
         let finish = async |one: &Intrusion| {
+            let is_kept = self.cancel_erasure(one).await?;
             let replaced = self.mail_address(&one.identity).await?;
             let changed = self.apply(loss, &later, one, &history).await?;
             // A request of the stranger that was under way may have set a new password.
             self.password_hold(&one.identity).await?.ok_or(ErrorCode::Unavailable)?;
             // Who has denied an act is there, and sees what to do.
             if one.own_device.is_none() {
-                self.tell_secured(one, &changed, &history, replaced).await?;
+                self.tell_secured(one, (&changed, is_kept), &history, replaced).await?;
             }
             Ok(changed)
         };
@@ -125,11 +141,7 @@ impl AccountAccess {
                 Remedy::RevokeLogins => {
                     self.revoke(identity, own_device.clone().map_or(Revoked::All, Revoked::Others)).await?
                 }
-                Remedy::ForgetDevices => {
-                    for device in self.devices_of(intrusion).await? {
-                        self.revoke(identity, Revoked::Device(device)).await?;
-                    }
-                }
+                Remedy::ForgetDevices => self.forget_devices(loss, intrusion).await?,
                 Remedy::RestoreAddress => {
                     // A search may miss his first visit, and no owner is there to say which address is hers.
                     let undo_from_ms = unix_ms().saturating_sub(UNDO_MS);
@@ -154,11 +166,27 @@ impl AccountAccess {
             return Ok(());
         }
         let Identity { app, user } = identity.clone();
+        self.contain_for(&identity.user, Contained::PasswordReset { app, user }).await
+    }
+
+    async fn contain_for(&self, user: &UserId, what: Contained) -> Result<(), ErrorCode> {
         let by = format!("{BY_USER}{user}").chars().take(limits::REASON_BYTES / 4).collect();
         let reason = "the user says that somebody else was in the account".to_owned();
-        let what = Contained::PasswordReset { app, user };
-        let contain = SecurityCommand::Contain { what, for_ms: limits::CONTAINMENT_MS_MAX, reason, by };
+        let for_ms = what.duration_ms(limits::CONTAINMENT_MS_MAX);
+        let contain = SecurityCommand::Contain { what, for_ms, reason, by };
         propose(&self.0.cluster, ShardId::META, Command::Security(contain)).await.map(drop)
+    }
+
+    /// Cancels an erasure that was asked for from inside the account: with a void password, the owner could not.
+    async fn cancel_erasure(&self, Intrusion { identity, since_ms, .. }: &Intrusion) -> Result<bool, ErrorCode> {
+        let erasure = self.read_home(identity, |home| query::erasure(home, &identity.app, &identity.user)).await?;
+        let Some(erasure) = erasure.filter(|it| it.begun_ms.is_none() && it.asked_ms >= *since_ms) else {
+            return Ok(false);
+        };
+        if !has_asked_for_right(&self.0.records, identity, erasure.asked_ms).await? {
+            return Ok(false);
+        }
+        self.change(identity, UserCommand::Erase { step: ErasureStep::Keep }).await.map(|()| true)
     }
 
     async fn restore_address(
@@ -192,11 +220,11 @@ impl AccountAccess {
         }
     }
 
-    /// `replaced` is the address before the remedies.
+    /// `is_kept`: an erasure was cancelled. `replaced` is the address before the remedies.
     async fn tell_secured(
         &self,
         of: &Intrusion,
-        changed: &[Remedy],
+        (changed, is_kept): (&[Remedy], bool),
         history: &AddressHistory,
         replaced: Option<String>,
     ) -> Result<(), ErrorCode> {
@@ -216,6 +244,7 @@ impl AccountAccess {
         let texts = vec![
             ("by_link", flag(by_link)),
             ("address_restored", flag(is_restored)),
+            ("erasure_cancelled", flag(is_kept)),
             ("factor_stays", flag(of.next_edit(&factors).is_some())),
             ("factors_removed", flag(changed.contains(&Remedy::RemoveFactors))),
         ];

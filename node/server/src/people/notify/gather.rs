@@ -30,8 +30,8 @@ use super::NotifierInner;
 
 /// The period in which other activity of an attacker is searched.
 const SEARCH_BACK_MS: u64 = 7 * 24 * 3_600 * 1_000;
-/// Only signed records are found. Logs are signed every second, and an alert can be faster than that.
-const CHECKPOINT_DELAY: Duration = Duration::from_millis(limits::AUDIT_CHECKPOINT_MS * 3 / 2);
+/// A record is found when it is signed and its cosignatures are stored. Each takes up to a second; an alert is faster.
+const CHECKPOINT_DELAY: Duration = Duration::from_millis(limits::AUDIT_CHECKPOINT_MS * 5 / 2);
 /// Number of searches for the record of the event that caused the alert, if none is found.
 const ATTEMPTS: u32 = 5;
 /// The period of evidence before an incident, if the playbook names none.

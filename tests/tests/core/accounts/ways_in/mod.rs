@@ -9,12 +9,15 @@ use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result, ensure};
 use chat::incident::Stage;
+use chat::wire::DueTime;
 use node_auth::ways_in::{AccessLoss, WayFate, WayIn, WayWords};
+use node_base::clock::unix_ms;
 use serde_json::{Value, json};
 use tests::cli::Operator;
 use tests::developer::repository;
 use tests::logins::password;
 use tests::until;
+use uuid::Uuid;
 
 use self::thief::AccountThief;
 use self::town::{MailTown, PASSWORD, request, succeed};
@@ -146,6 +149,38 @@ async fn the_owner_gets_back_in_by_a_link_to_her_own_address() -> Result<()> {
         assert_eq!(town.use_reset_link(&user, &secret, NEW).await?, "");
         let (_, hello) = town.come(Ipv4Addr::LOCALHOST, OWN_DEVICE, &password(&user, NEW)).await?;
         ensure!(hello["type"] == "hello", "{loss:?}: {hello}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_the_thief_has_ordered_does_not_happen() -> Result<()> {
+    let town = MailTown::open().await?;
+    town.run(&["app", "set", "main", "--cooling-off", "7"]).await?;
+    town.add("ina").await?;
+    for loss in [AccessLoss::Response, AccessLoss::Denial, AccessLoss::AddressUndone] {
+        let (user, mut thief, from) = robbed(&town, loss).await?;
+        let message = json!({"to": {"user": "ina"}, "body": {"kind": "text", "text": "send money"}});
+        let when = DueTime::at(unix_ms() + 3_600_000);
+        let schedule = json!({"type": "schedule", "later_id": Uuid::now_v7(), "when": when, "message": message});
+        succeed(&mut thief.session, schedule).await?;
+        // An owner whose account is being erased is not asked anything.
+        if loss != AccessLoss::Denial {
+            let auth = json!({"token": town.stage.token(&user)?});
+            let erase = json!({"type": "ask_right", "request": Uuid::now_v7(), "right": "deletion", "auth": auth});
+            drop(request(&mut thief.session, erase).await);
+            let path = format!("/v1/privacy/erasures/main/{user}");
+            assert_eq!(town.stage.cluster.admin(1)?.get::<Value>(&path).await?["stage"], "waiting");
+        }
+        cause(&town, loss, &user, &thief, from).await?;
+        if loss != AccessLoss::Denial {
+            town.mail_with(&format!("{user}@home.example"), "was cancelled").await?;
+        }
+        let (mut own, _) = town.come_by_token(Ipv4Addr::LOCALHOST, OWN_DEVICE, &user).await?;
+        until("his message is stopped", async || {
+            Ok(succeed(&mut own, json!({"type": "later"})).await?["items"][0]["state"] == "failed")
+        })
+        .await?;
     }
     Ok(())
 }
