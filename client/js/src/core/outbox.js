@@ -249,6 +249,7 @@ export class Outbox {
     // All at once, because a refusal lets the next one leave. They stand in their conversation then, where `resend` sends them plainly.
     for (const pending of stale) {
       pending.stored.frame = { ...pending.stored.frame, reply_to: undefined, thread: undefined };
+      delete pending.stored.frame.forwarded?.seq;
       this.show(pending, { status: "failed", replyTo: undefined, thread: undefined });
     }
     for (const pending of stale) this.refuse(pending, serviceError(NOT_FOUND));

@@ -21,7 +21,14 @@ export const DISCARDED = { name: "discarded", message: "It was taken back." };
 
 /** @param {Frame} frame @returns {number | undefined} */
 const seqIn = (frame) =>
-  frame && (frame.seq || frame.reply_to || frame.thread || frame.returns_after || seqIn(frame.message));
+  frame &&
+  (frame.seq ||
+    frame.reply_to ||
+    frame.thread ||
+    frame.returns_after ||
+    frame.first ||
+    frame.last ||
+    seqIn(frame.message ?? frame.forwarded));
 
 /**
  * After a restore from a backup, a seq may be that of another message.

@@ -218,8 +218,8 @@ impl Asks {
 }
 
 fn names_seq(frame: &Value) -> bool {
-    ["seq", "reply_to", "thread", "returns_after"].iter().any(|name| frame[name].as_u64() > Some(0))
-        || frame.get("message").is_some_and(names_seq)
+    ["seq", "reply_to", "thread", "returns_after", "first", "last"].iter().any(|name| frame[name].as_u64() > Some(0))
+        || ["message", "forwarded"].iter().filter_map(|name| frame.get(name)).any(names_seq)
 }
 
 /// Returns whether the refusal only says that an earlier attempt has succeeded.

@@ -12,5 +12,6 @@ mod metadata;
 mod phone;
 mod queue;
 mod requests;
+mod seqs;
 mod table;
 mod watches;

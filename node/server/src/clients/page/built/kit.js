@@ -1,4 +1,4 @@
-import "./page/kit-PK4Q24IL.js";
-import "./page/chunk-Q47G2G5H.js";
-import "./page/chunk-BECAZPLG.js";
+import "./page/kit-MRC25QPA.js";
+import "./page/chunk-66LUJWZG.js";
+import "./page/chunk-P2PG2IAT.js";
 import "./page/chunk-IMDCOXNH.js";
