@@ -43,6 +43,8 @@ Future<void> newerValues(ChatStore _) async {
 }
 
 Future<void> badInput(ChatStore store) async {
+  final shortKey = ChatStore(store.path, key: store.key, logoutKey: 'AAAA');
+  expect(await errorOf(open(shortKey)), 'invalid_input');
   final chat = await open(store);
   final notJson = CustomBody(data: DateTime(2000));
   expect(await errorOf(chat.send(bob, notJson)), 'JsonUnsupportedObjectError');

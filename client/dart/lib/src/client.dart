@@ -58,7 +58,12 @@ final class ChatClient extends ChatCommands {
           'user': user,
           'app': app,
           'service': ?service,
-          if (store != null) 'store': {'path': store.path, 'key': store.key},
+          if (store != null)
+            'store': {
+              'path': store.path,
+              'key': store.key,
+              'logoutKey': ?store.logoutKey,
+            },
           'platform': Platform.isAndroid || Platform.isIOS
               ? Platform.operatingSystem
               : 'desktop',

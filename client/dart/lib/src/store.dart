@@ -6,7 +6,12 @@ import 'native.dart';
 
 /// The encrypted file with one user's newest and unsent messages.
 final class ChatStore {
-  const ChatStore(this.path, {required this.key, this.destroyKey});
+  const ChatStore(
+    this.path, {
+    required this.key,
+    this.destroyKey,
+    this.logoutKey,
+  });
 
   /// The file, in a folder that is not part of the phone's backup.
   final String path;
@@ -17,6 +22,10 @@ final class ChatStore {
   /// Deletes [key] and the keys for notifications. It is called when the store
   /// has been deleted, after a logout or the erasure of the account.
   final FutureOr<void> Function()? destroyKey;
+
+  /// Another result of [newKey], which is the same for all users and is never
+  /// destroyed. It encrypts a logout that waits for a network.
+  final String? logoutKey;
 
   /// Returns 32 random bytes in base64.
   static String newKey() {

@@ -7,7 +7,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use campanile_engine::{FileStamp, FileSystem};
-use campanile_store::{FileCopies, Store};
+use campanile_store::{FileCopies, NoteCipher, Store};
 
 use crate::disk::PhoneDisk;
 
@@ -19,11 +19,13 @@ pub(crate) struct StoreDisk {
     copies: FileCopies,
     /// The store's own, which those of other users may share.
     folder: PathBuf,
+    /// The store's key cannot serve here: a logout destroys it, and the next user has another one.
+    logout_cipher: Option<NoteCipher>,
 }
 
 impl StoreDisk {
-    pub(crate) fn new(store: &Store) -> Self {
-        Self { copies: store.copies(), folder: store.folder().to_owned() }
+    pub(crate) fn new(store: &Store, logout_cipher: Option<NoteCipher>) -> Self {
+        Self { copies: store.copies(), folder: store.folder().to_owned(), logout_cipher }
     }
 }
 
@@ -54,14 +56,17 @@ impl FileSystem for StoreDisk {
     fn logouts(&self) -> Vec<Vec<u8>> {
         let paths = fs::read_dir(&self.folder).into_iter().flatten().flatten().map(|entry| entry.path());
         let paths = paths.filter(|path| path.extension().is_some_and(|extension| extension == LOGOUT));
-        paths.filter_map(|path| fs::read(path).ok()).collect()
+        let notes = paths.filter_map(|path| fs::read(path).ok());
+        // A note may be from before the app had the key. The engine passes over one that it cannot read.
+        notes.map(|note| self.logout_cipher.as_ref().and_then(|cipher| cipher.open(&note)).unwrap_or(note)).collect()
     }
 
     fn set_logout(&self, name: &str, note: Option<&[u8]>) -> io::Result<()> {
         let path = self.folder.join(Path::new(name).with_extension(LOGOUT));
         let Some(note) = note else { return fs::remove_file(path) };
+        let sealed = self.logout_cipher.as_ref().map(|cipher| cipher.seal(note)).transpose()?;
         let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(path)?;
-        file.write_all(note)?;
+        file.write_all(sealed.as_deref().unwrap_or(note))?;
         file.sync_all()
     }
 }

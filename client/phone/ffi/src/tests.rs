@@ -89,6 +89,7 @@ fn a_store_opens_only_once_with_its_key_and_for_its_account() {
     for (option, value, name) in [
         ("store", json!({ "path": path, "key": KEY.replace('A', "B") }), "wrong_key"),
         ("store", json!({ "path": path, "key": "AAAA" }), "invalid_input"),
+        ("store", json!({ "path": path, "key": KEY, "logoutKey": "AAAA" }), "invalid_input"),
         ("store", json!({ "path": path.join("below a file"), "key": KEY }), "store_failed"),
         ("user", json!("carol"), "wrong_account"),
         ("app", json!("shop"), "wrong_account"),
@@ -172,6 +173,50 @@ fn a_logout_leaves_no_file() {
     app.command(json!({ "type": "logout" })).unwrap();
     assert_eq!(app.send("too late").unwrap_err(), "logged_out");
     assert_eq!(fs::read_dir(&directory).unwrap().count(), 0);
+}
+
+/// Opens a store, and connects with a token. Returns the socket and the frame `login`.
+fn dial(options: &Value, token: &str) -> (App, Value, Value) {
+    let app = App(open(options)["handle"].as_u64().unwrap());
+    let effect = |input: Value, field: &str| {
+        let output = app.step(json!([input]));
+        output["effects"].as_array().unwrap().iter().rev().find_map(|effect| effect.get(field)).cloned()
+    };
+    let connect = json!({ "type": "connect", "login": { "type": "token" } });
+    app.command(connect).unwrap();
+    app.step(json!([{ "type": "token", "token": token }]));
+    let socket = effect(json!({ "type": "device", "features": {} }), "socket").unwrap();
+    let login = effect(json!({ "type": "socket_opened", "socket": socket }), "text").unwrap();
+    (app, socket, login.as_str().unwrap().parse().unwrap())
+}
+
+#[test]
+fn a_waiting_logout_is_encrypted_with_its_own_key_and_the_next_user_completes_it() {
+    let other_key = KEY.replace('A', "B");
+    for (logout_key, is_clear) in [(Some(KEY), false), (None, true)] {
+        let directory = tempfile::tempdir().unwrap();
+        let options_of = |user: &str, key: &str, logout_key: Option<&str>| {
+            let mut options = options(Path::new(""));
+            options["user"] = json!(user);
+            options["store"] = json!({ "path": directory.path().join(user), "key": key, "logoutKey": logout_key });
+            options
+        };
+        let (alice, socket, login) = dial(&options_of("alice", &other_key, logout_key), "of.alice.token");
+        let mut hello: Value = include_str!("../../../../chat/golden/frames/server_hello.json").parse().unwrap();
+        hello["re"] = login["id"].clone();
+        alice.step(json!([{ "type": "socket_text", "socket": socket, "text": hello.to_string() }]));
+        alice.step(json!([{ "type": "command", "id": 3, "command": { "type": "logout" } }]));
+        drop(alice);
+
+        let note = fs::read(fs::read_dir(&directory).unwrap().next().unwrap().unwrap().path()).unwrap();
+        assert_eq!(String::from_utf8_lossy(&note).contains("alice"), is_clear);
+        let first_token = |logout_key| {
+            let options = options_of("cat", &KEY.replace('A', "C"), Some(logout_key));
+            dial(&options, "of.cat.token").2["auth"]["token"].take()
+        };
+        assert_eq!(first_token(&other_key), if is_clear { "of.alice.token" } else { "of.cat.token" });
+        assert_eq!(first_token(KEY), "of.alice.token");
+    }
 }
 
 /// Changes the file with valid checksums, as another program would.

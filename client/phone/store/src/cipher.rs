@@ -50,6 +50,24 @@ impl Cipher {
     }
 }
 
+/// Encrypts what must outlive a store and its key, with a key of its own.
+pub struct NoteCipher(Cipher);
+
+impl NoteCipher {
+    pub fn new(key: &[u8; 32]) -> Self {
+        Self(Cipher::new(key))
+    }
+
+    pub fn seal(&self, note: &[u8]) -> io::Result<Vec<u8>> {
+        self.0.seal("note", note)
+    }
+
+    /// Returns the note, unless another key has sealed it or it was changed.
+    pub fn open(&self, sealed: &[u8]) -> Option<Vec<u8>> {
+        self.0.open(sealed).map(|(_, note)| note)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use cipher::Cipher;
+pub use cipher::NoteCipher;
 pub use copies::FileCopies;
 pub use error::StoreError;
 use file::{Batch, Rows, StoreFile};

@@ -14,6 +14,14 @@ public struct Store: Sendable {
         self.destroyKey = destroyKey
     }
 
+    /// With a `logoutKey`, a logout that waits for a network is encrypted. That key is from ``makeKey()`` too, is the
+    /// same for all users, and is never destroyed.
+    public init(file: URL, key: Data, logoutKey: Data, destroyKey: @escaping @Sendable () -> Void) {
+        options = StoreOptions(
+            path: file.path, key: key.base64EncodedString(), logoutKey: logoutKey.base64EncodedString())
+        self.destroyKey = destroyKey
+    }
+
     /// Returns 32 bytes from the system's secure generator.
     public static func makeKey() -> Data {
         Data((0..<32).map { _ in UInt8.random(in: .min ... .max) })

@@ -14,7 +14,26 @@ import java.util.Base64
  * @param destroyKey Deletes that key and the [NotificationKeys]. It is called after a logout or an erasure.
  */
 class ChatStore(val file: File, private val key: ByteArray, internal val destroyKey: () -> Unit = {}) {
-    internal fun toJson() = jsonOf("path" to file.absolutePath, "key" to Base64.getEncoder().encodeToString(key))
+    private var logoutKey: ByteArray? = null
+
+    /**
+     * @param logoutKey Like `key`, but the same for all users, and never destroyed. It encrypts a logout that waits for
+     * a network.
+     */
+    constructor(
+        file: File,
+        key: ByteArray,
+        logoutKey: ByteArray,
+        destroyKey: () -> Unit = {},
+    ) : this(file, key, destroyKey) {
+        this.logoutKey = logoutKey
+    }
+
+    internal fun toJson() = jsonOf(
+        "path" to file.absolutePath,
+        "key" to Base64.getEncoder().encodeToString(key),
+        "logoutKey" to logoutKey?.let(Base64.getEncoder()::encodeToString),
+    )
 
     /** An empty file that only this app can read, for a stream that the library has not copied yet. */
     internal fun createSpool(): File =

@@ -48,6 +48,13 @@ class ChatClientTest {
     private suspend fun ChatClient.failure() = connection.mapNotNull { (it as? Connection.Closed)?.error?.name }.first()
 
     @Test
+    fun `the key for logouts reaches the library`() = test {
+        val store = ChatStore(file, ByteArray(32), logoutKey = ByteArray(3))
+        val options = ChatOptions(listOf("ws://127.0.0.1/v1/connect"), "alice", store)
+        assertEquals("invalid_input", refusal { ChatClient.open(options) })
+    }
+
+    @Test
     fun `a bad command fails alone, and text stays text`() = test {
         val chat = open()
         val bodies = listOf(Body.Text("\u0000 🔔"), Body.Location(Double.NaN, 0.0), Body.Text("half \uD83D"))

@@ -3482,22 +3482,27 @@ struct StoreOptions: Codable, Hashable, Sendable {
     var path: String
     /// 32 random bytes in base64.
     var key: String
+    /// Like `key`, but the same for all users, and never destroyed. It encrypts a logout that waits for a network.
+    var logoutKey: String?
 
-    init(path: String, key: String) {
+    init(path: String, key: String, logoutKey: String? = nil) {
         self.path = path
         self.key = key
+        self.logoutKey = logoutKey
     }
 
     init(from decoder: any Decoder) throws {
         let values = try decoder.container(keyedBy: FieldName.self)
         self.path = try values.required("path")
         self.key = try values.required("key")
+        self.logoutKey = try values.optional("logoutKey")
     }
 
     func encode(to encoder: any Encoder) throws {
         var values = encoder.container(keyedBy: FieldName.self)
         try values.encode(self.path, forKey: "path")
         try values.encode(self.key, forKey: "key")
+        try values.encodeIfPresent(self.logoutKey, forKey: "logoutKey")
     }
 }
 
