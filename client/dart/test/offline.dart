@@ -90,6 +90,26 @@ Future<void> closing(ChatStore store) async {
   expect(File(store.path).existsSync(), false);
 }
 
+Future<void> drafts(ChatStore store) async {
+  final picked = File('${store.path}.picked')..writeAsStringSync('plan');
+  final file = LocalFile(path: picked.path, size: 4, name: 'plan', type: '');
+  var chat = await open(store);
+  await chat.setDraft(
+    bob,
+    MessageDraft(text: 'Yes', replyTo: 1, files: [file]),
+  );
+  await chat.close();
+  picked.deleteSync();
+  chat = await open(store);
+  final draft = await chat.loadDraft(bob);
+  expect([draft.text, draft.replyTo], ['Yes', 1]);
+  await chat.sendFile(bob, draft.files.single);
+  await chat.setDraft(bob, const MessageDraft());
+  expect(texts(await chat.messages(bob).first), ['plan']);
+  expect((await chat.loadDraft(bob)).files, <LocalFile>[]);
+  await chat.close();
+}
+
 Future<void> logout(ChatStore store) async {
   Future<ChatClient> openWith(Future<void> Function() destroyKey) => open(
     ChatStore(store.path, key: ChatStore.newKey(), destroyKey: destroyKey),
@@ -145,6 +165,7 @@ const tests = {
   'bad input fails only its own call': badInput,
   'a paused listener gets the newest view': pausedListener,
   'closing stores what came before, and refuses the rest': closing,
+  'a draft keeps its reply and its file': drafts,
   'logout waits until the key is destroyed': logout,
   "the store opens at once after the app's isolate has ended": endedIsolate,
   'isolates share a store': manyIsolates,

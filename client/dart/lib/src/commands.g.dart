@@ -93,6 +93,16 @@ sealed class ChatCommands {
   Future<String> sendFile(String conversation, LocalFile file, {int? thread, int? replyTo, Mentions? mentions, Map<String, Object?>? more}) =>
       _session.run({'type': 'send_file', 'conversation': conversation, 'file': file, 'thread': ?thread, 'replyTo': ?replyTo, 'mentions': ?mentions, 'more': ?more}).then((json) => json as String);
 
+  /// Stores a conversation's draft on this device. An empty one deletes it.
+  /// Returns it with the paths of the store's copies of its files: pass these
+  /// next time, and nothing is copied again.
+  Future<MessageDraft> setDraft(String conversation, MessageDraft draft) =>
+      _session.run({'type': 'set_draft', 'conversation': conversation, 'draft': draft}).then((json) => MessageDraft.fromJson(json));
+
+  /// Returns a conversation's draft, which is empty if there is none.
+  Future<MessageDraft> loadDraft(String conversation) =>
+      _session.run({'type': 'load_draft', 'conversation': conversation}).then((json) => MessageDraft.fromJson(json));
+
   /// Waits until the service has stored a message, and returns its seq. Fails
   /// if the message is refused.
   Future<int> waitSent(String id) =>

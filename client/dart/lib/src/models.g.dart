@@ -1512,6 +1512,28 @@ final class MessageCall extends ChatModel {
   Map<String, Object?> toJson() => {'state': state, 'video': video, 'reason': ?reason, 'duration': ?duration};
 }
 
+/// What the user has begun to write.
+final class MessageDraft extends ChatModel {
+  const MessageDraft({this.text = '', this.replyTo, this.files = const []});
+
+  factory MessageDraft.fromJson(Object? json) {
+    final fields = json as Json;
+    return MessageDraft(
+      text: fields['text'] == null ? '' : fields['text'] as String,
+      replyTo: fields['replyTo'] == null ? null : readInt(fields['replyTo']),
+      files: fields['files'] == null ? const [] : readList(fields['files'], (item) => LocalFile.fromJson(item)),
+    );
+  }
+
+  final String text;
+  /// It is dropped when the service was restored from a backup.
+  final int? replyTo;
+  final List<LocalFile> files;
+
+  @override
+  Map<String, Object?> toJson() => {'text': text, 'replyTo': ?replyTo, 'files': files};
+}
+
 /// Oldest first. Unsent messages are at the end, unless `hasLater`.
 final class MessageList extends ChatModel {
   const MessageList({required this.items, required this.hasEarlier, required this.hasLater, required this.loading, this.stored = false});

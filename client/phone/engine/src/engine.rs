@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::asks::{Asker, Asks};
 use crate::calls::DeviceCalls;
 use crate::device::{DEVICE_RECORD, DeviceRecord};
+use crate::drafts::Drafts;
 use crate::error::{ChatError, invalid_input, logged_out};
 use crate::files::FileSystem;
 use crate::input::{Input, StepInput, with_target, without_nulls};
@@ -46,6 +47,7 @@ pub struct Engine {
     asks: Asks,
     uploads: Uploads,
     calls: DeviceCalls,
+    drafts: Drafts,
     views: Views,
     watches: Watches,
     life: Life,
@@ -77,6 +79,7 @@ impl Engine {
         let stored_device: Option<DeviceRecord> = stored_device.transpose().map_err(|_| damaged(DEVICE_RECORD))?;
         let (seeds, _) = seed.as_chunks::<16>();
         let random = u128::from_le_bytes(seeds[0]);
+        let drafts = Drafts::new(&records);
         let views = Views::new(options.user.as_str(), options.threads, seeds[1], records.into_iter().collect(), now_ms);
         let views = views.map_err(|name| damaged(&name))?;
         let views = if options.store.is_some() { views } else { views.without_copy() };
@@ -87,6 +90,7 @@ impl Engine {
             link: Link::new(options, device, random as u64),
             asks: Asks::new(),
             uploads: Uploads::default(),
+            drafts,
             views,
             watches: Watches::default(),
             life: Life::Active,
@@ -115,6 +119,7 @@ impl Engine {
             return Ok(StoreChanges { writes: Vec::new(), wipe: was_active });
         }
         let mut writes = self.views.writes();
+        writes.extend(self.drafts.writes());
         if self.stored_device.as_ref() != Some(&self.link.device) {
             writes.push((DEVICE_RECORD.to_owned(), Some(json!(self.link.device).to_string().into_bytes())));
         }
@@ -146,6 +151,9 @@ impl Engine {
     }
 
     fn on_stored(&mut self, stored: Result<(), ChatError>) {
+        for (id, result) in self.drafts.on_stored(&stored) {
+            self.settle(id, result);
+        }
         match stored {
             Ok(()) if self.has_written => {
                 self.is_store_failing = false;
@@ -161,13 +169,14 @@ impl Engine {
         }
     }
 
-    /// Deletes the copies of files whose messages have left the outbox.
+    /// Deletes the copies of files that no draft and no message in the outbox needs.
     fn drop_copies(&mut self) {
         // After a logout, the folder may be the next client's.
         if self.life != Life::Active {
             return;
         }
         let parts = self.views.upload_sources().flat_map(|source| [&source["file"], &source["thumbnail"]]);
+        let parts = parts.chain(self.drafts.copies());
         let needed: BTreeSet<String> = parts.filter_map(|part| Some(part["path"].as_str()?.to_owned())).collect();
         if self.copies.as_ref() != Some(&needed) {
             self.shell.disk.retain_copies(self.copies.insert(needed));
@@ -361,6 +370,7 @@ impl Engine {
         self.uploads.stop_all(&mut self.shell);
         let views = Views::new(self.link.options.user.as_str(), false, [0; 16], Vec::new(), self.shell.wall_ms);
         self.views = views.expect("only a record can be unreadable");
+        self.drafts = Drafts::default();
         self.watches.reset();
     }
 

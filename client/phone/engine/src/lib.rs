@@ -8,6 +8,7 @@ mod asks;
 mod calls;
 mod device;
 mod differences;
+mod drafts;
 mod engine;
 mod error;
 mod files;

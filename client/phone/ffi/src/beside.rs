@@ -45,6 +45,10 @@ impl FileSystem for StoreDisk {
     }
 
     fn copy(&self, path: &str, name: &str) -> io::Result<String> {
+        // A copy never changes, so a draft and its message can share it.
+        if path.starts_with(COPY) {
+            return Ok(path.to_owned());
+        }
         self.copies.add(name, File::open(path)?)?;
         Ok(format!("{COPY}{name}"))
     }

@@ -166,6 +166,35 @@ fn the_copy_of_a_file_moves_with_its_store_and_goes_with_its_message() {
 }
 
 #[test]
+fn the_file_of_a_draft_outlives_its_source_and_passes_to_its_message() {
+    let directory = tempfile::tempdir().unwrap();
+    let [path, source] = ["chat", "picked"].map(|name| directory.path().join(name));
+    let run = |app: &App, mut command: Value| {
+        command["conversation"] = json!("u:bob");
+        let mut result = app.ask(json!({ "type": "command", "id": 1, "command": command }));
+        assert_eq!(result.get("error"), None);
+        result["value"].take()
+    };
+    fs::write(&source, "plan").unwrap();
+    let file =
+        json!({ "path": source, "size": 4, "name": "plan", "type": "", "thumbnail": { "path": source, "size": 4 } });
+    run(&App::open(&path), json!({ "type": "set_draft", "draft": { "files": [file] } }));
+    fs::remove_file(source).unwrap();
+
+    let app = App::open(&path);
+    let copies = || fs::read_dir(directory.path().join("chat.files")).unwrap().count();
+    let mut draft = run(&app, json!({ "type": "load_draft" }));
+    draft["text"] = json!("Here it is");
+    assert_eq!(run(&app, json!({ "type": "set_draft", "draft": draft })), draft);
+    let id = run(&app, json!({ "type": "send_file", "file": draft["files"][0] }));
+    assert_eq!(copies(), 2);
+    run(&app, json!({ "type": "set_draft", "draft": {} }));
+    assert_eq!(copies(), 2);
+    run(&app, json!({ "type": "discard", "id": id }));
+    assert_eq!(copies(), 0);
+}
+
+#[test]
 fn a_logout_leaves_no_file() {
     let (directory, path) = written_store();
     let app = App::open(&path);

@@ -148,6 +148,25 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
         return engine.execute(command).asString
     }
 
+    /**
+     * Stores a conversation's draft on this device. An empty one deletes it. Returns it with the paths of the
+     * store's copies of its files: pass these next time, and nothing is copied again.
+     */
+    suspend fun setDraft(conversation: String, draft: MessageDraft): MessageDraft {
+        val command = jsonOf(
+            "type" to "set_draft",
+            "conversation" to conversation,
+            "draft" to draft.toJson(),
+        )
+        return engine.execute(command).toMessageDraft()
+    }
+
+    /** Returns a conversation's draft, which is empty if there is none. */
+    suspend fun loadDraft(conversation: String): MessageDraft {
+        val command = jsonOf("type" to "load_draft", "conversation" to conversation)
+        return engine.execute(command).toMessageDraft()
+    }
+
     /** Waits until the service has stored a message, and returns its seq. Fails if the message is refused. */
     suspend fun waitSent(id: String): Long {
         val command = jsonOf("type" to "wait_sent", "id" to id)

@@ -282,6 +282,22 @@ internal fun JsonElement.toLimits(): Limits = Limits(
     at("followed_threads").orNull()?.toLong() ?: 0,
 )
 
+internal fun JsonElement.toLocalFile(): LocalFile = LocalFile(
+    at("path").asString,
+    at("size").toLong(),
+    at("name").asString,
+    at("type").asString,
+    at("kind").orNull()?.toFileKind(),
+    at("text").orNull()?.asString,
+    at("width").orNull()?.toLong(),
+    at("height").orNull()?.toLong(),
+    at("duration").orNull()?.toLong(),
+    at("preview").orNull()?.asString,
+    at("thumbnail").orNull()?.toLocalThumbnail(),
+)
+
+internal fun JsonElement.toLocalThumbnail(): LocalThumbnail = LocalThumbnail(at("path").asString, at("size").toLong())
+
 internal fun JsonElement.toMentions(): Mentions = Mentions(
     at("all").orNull()?.asBoolean ?: false,
     at("roles").orNull()?.toList { it.asString } ?: emptyList(),
@@ -328,6 +344,12 @@ internal fun JsonElement.toMessageCall(): MessageCall = MessageCall(
     at("video").asBoolean,
     at("reason").orNull()?.toCallEnd(),
     at("duration").orNull()?.toLong(),
+)
+
+internal fun JsonElement.toMessageDraft(): MessageDraft = MessageDraft(
+    at("text").orNull()?.asString ?: "",
+    at("replyTo").orNull()?.toLong(),
+    at("files").orNull()?.toList { it.toLocalFile() } ?: emptyList(),
 )
 
 internal fun JsonElement.toMessageList(): MessageList = MessageList(

@@ -135,6 +135,12 @@ internal fun MergedItem.toJson(): JsonElement = jsonOf(
 
 internal fun MessageButton.toJson(): JsonElement = jsonOf("id" to id, "text" to text)
 
+internal fun MessageDraft.toJson(): JsonElement = jsonOf(
+    "text" to text,
+    "replyTo" to replyTo,
+    "files" to files.map { it.toJson() },
+)
+
 internal fun PasskeyAssertion.toJson(): JsonElement = jsonOf(
     "id" to id,
     "client_data" to clientData,

@@ -662,6 +662,14 @@ data class MessageCall(
     val duration: Long? = null,
 )
 
+/** What the user has begun to write. */
+data class MessageDraft(
+    val text: String = "",
+    /** It is dropped when the service was restored from a backup. */
+    val replyTo: Long? = null,
+    val files: List<LocalFile> = emptyList(),
+)
+
 /** Oldest first. Unsent messages are at the end, unless `hasLater`. */
 data class MessageList(
     val items: List<TimelineItem>,

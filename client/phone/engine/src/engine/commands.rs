@@ -37,6 +37,15 @@ impl Engine {
             }
             "edit" if command["body"]["kind"] == "text" => self.edit_text(id, command)?,
             "send_file" => self.send_file(id, command)?,
+            "set_draft" => {
+                // The command may yet fail, and leave its copies behind.
+                self.copies = None;
+                self.drafts.set(id, &command, &mut self.views, &*self.shell.disk)?;
+            }
+            "load_draft" => {
+                let draft = self.drafts.load(&field::<String>(&command, "conversation")?, self.views.epoch());
+                self.settle(id, Ok(draft));
+            }
             _ => self.pass_to_views(id, command),
         }
         Ok(())

@@ -4,6 +4,7 @@
 mod calls;
 mod connection;
 mod disk;
+mod drafts;
 mod ending;
 mod files;
 #[path = "../../../../../chat/src/mangled.rs"]

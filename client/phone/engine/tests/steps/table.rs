@@ -79,6 +79,8 @@ fn examples(kind: &str) -> Vec<(Value, Promise)> {
             (json!({}), Local)
         }
         "load_around" => (json!({"seq": 1}), Local),
+        "set_draft" => (json!({"draft": {"text": "Yes, at", "replyTo": 1, "files": [file]}}), Local),
+        "load_draft" => (json!({}), Local),
         "wait_all_sent" => (json!({"timeout": 1}), Local),
         "wait_sent" | "resend" | "discard" => (json!({"id": "unknown"}), Fails),
         "file_url" => (json!({"seq": 1}), Fails),

@@ -106,6 +106,19 @@ extension Chat {
         )
     }
 
+    /// Stores a conversation's draft on this device. An empty one deletes it. Returns it with the paths of the
+    /// store's copies of its files: pass these next time, and nothing is copied again.
+    @MainActor @discardableResult
+    public func setDraft(in conversation: String, draft: MessageDraft) async throws -> MessageDraft {
+        try await run(.setDraft(conversation: conversation, draft: draft))
+    }
+
+    /// Returns a conversation's draft, which is empty if there is none.
+    @MainActor @discardableResult
+    public func loadDraft(in conversation: String) async throws -> MessageDraft {
+        try await run(.loadDraft(conversation: conversation))
+    }
+
     /// Waits until the service has stored a message, and returns its seq. Fails if the message is refused.
     @MainActor @discardableResult
     public func waitUntilSent(_ id: String) async throws -> Int {

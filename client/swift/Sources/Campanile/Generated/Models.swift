@@ -433,6 +433,11 @@ indirect enum Command: Codable, Sendable {
         mentions: Mentions? = nil,
         more: JSON? = nil
     )
+    /// Stores a conversation's draft on this device. An empty one deletes it. Returns it with the paths of the
+    /// store's copies of its files: pass these next time, and nothing is copied again.
+    case setDraft(conversation: String, draft: MessageDraft)
+    /// Returns a conversation's draft, which is empty if there is none.
+    case loadDraft(conversation: String)
     /// Waits until the service has stored a message, and returns its seq. Fails if the message is refused.
     case waitSent(id: String)
     /// Waits until no message and no change waits any more, as before `disconnect`. Returns false if the time is over
@@ -528,6 +533,10 @@ indirect enum Command: Codable, Sendable {
                 mentions: values.optional("mentions"),
                 more: values.optional("more")
             )
+        case "set_draft":
+            self = try .setDraft(conversation: values.required("conversation"), draft: values.required("draft"))
+        case "load_draft":
+            self = try .loadDraft(conversation: values.required("conversation"))
         case "wait_sent":
             self = try .waitSent(id: values.required("id"))
         case "wait_all_sent":
@@ -688,6 +697,13 @@ indirect enum Command: Codable, Sendable {
             try values.encodeIfPresent(replyTo, forKey: "replyTo")
             try values.encodeIfPresent(mentions, forKey: "mentions")
             try values.encodeIfPresent(more, forKey: "more")
+        case let .setDraft(conversation, draft):
+            try values.encode("set_draft", forKey: "type")
+            try values.encode(conversation, forKey: "conversation")
+            try values.encode(draft, forKey: "draft")
+        case let .loadDraft(conversation):
+            try values.encode("load_draft", forKey: "type")
+            try values.encode(conversation, forKey: "conversation")
         case let .waitSent(id):
             try values.encode("wait_sent", forKey: "type")
             try values.encode(id, forKey: "id")
@@ -2514,6 +2530,34 @@ public struct MessageCall: Codable, Hashable, Sendable {
         try values.encode(self.video, forKey: "video")
         try values.encodeIfPresent(self.reason, forKey: "reason")
         try values.encodeIfPresent(self.duration, forKey: "duration")
+    }
+}
+
+/// What the user has begun to write.
+public struct MessageDraft: Codable, Hashable, Sendable {
+    public var text: String
+    /// It is dropped when the service was restored from a backup.
+    public var replyTo: Int?
+    public var files: [LocalFile]
+
+    public init(text: String = "", replyTo: Int? = nil, files: [LocalFile] = []) {
+        self.text = text
+        self.replyTo = replyTo
+        self.files = files
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: FieldName.self)
+        self.text = try values.optional("text") ?? ""
+        self.replyTo = try values.optional("replyTo")
+        self.files = try values.optional("files") ?? []
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: FieldName.self)
+        try values.encodeIfPresent(self.text, forKey: "text")
+        try values.encodeIfPresent(self.replyTo, forKey: "replyTo")
+        try values.encodeIfPresent(self.files, forKey: "files")
     }
 }
 

@@ -1,0 +1,119 @@
+//! What the user has begun to write in each conversation. It stays on this device.
+
+use std::collections::BTreeMap;
+
+use campanile_views::Views;
+use protocol::limits;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::error::{ChatError, invalid_input};
+use crate::files::FileSystem;
+use crate::input::{field, without_nulls};
+use crate::uploads::body_and_upload;
+
+/// How the names of the records begin. The number is the version of their layout, and the conversation follows.
+const RECORD: &str = "draft/1/";
+/// As JSON, without the contents of its files. A message is no larger.
+const DRAFT_BYTES: usize = limits::FRAME_BYTES;
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Draft {
+    text: String,
+    reply_to: Option<u64>,
+    /// Each is a `LocalFile` with the paths of its copies.
+    files: Vec<Value>,
+    /// That of `reply_to`.
+    epoch: Option<u64>,
+}
+
+impl Draft {
+    fn is_empty(&self) -> bool {
+        self.text.is_empty() && self.reply_to.is_none() && self.files.is_empty()
+    }
+
+    /// After a restore from a backup, the seq may be that of another message.
+    fn show(&self, epoch: Option<u64>) -> Value {
+        let reply_to = self.reply_to.filter(|_| epoch.is_none() || epoch == self.epoch);
+        without_nulls(json!({"text": self.text, "replyTo": reply_to, "files": self.files}))
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Drafts {
+    stored: BTreeMap<String, Draft>,
+    /// This step's commands, with their conversations. They count once the store has them.
+    unstored: Vec<(u64, String, Draft)>,
+}
+
+impl Drafts {
+    /// A draft that cannot be read is not worth refusing the store for.
+    pub(crate) fn new(records: &BTreeMap<String, Vec<u8>>) -> Self {
+        let stored = records.iter().filter_map(|(name, record)| {
+            Some((name.strip_prefix(RECORD)?.to_owned(), serde_json::from_slice(record).ok()?))
+        });
+        Self { stored: stored.collect(), unstored: Vec::new() }
+    }
+
+    /// Takes the command `set_draft`. Unless this fails, [`Self::on_stored`] has its result.
+    pub(crate) fn set(
+        &mut self,
+        id: u64,
+        command: &Value,
+        views: &mut Views,
+        disk: &dyn FileSystem,
+    ) -> Result<(), ChatError> {
+        let conversation = field(command, "conversation")?;
+        let mut draft = Draft { epoch: views.epoch(), ..field(command, "draft")? };
+        if json!(draft).to_string().len() > DRAFT_BYTES {
+            return Err(invalid_input(format!("a draft holds {DRAFT_BYTES} bytes")));
+        }
+        for file in &mut draft.files {
+            *file = copied(file.take(), &views.make_id(), disk)?;
+        }
+        self.unstored.push((id, conversation, draft));
+        Ok(())
+    }
+
+    pub(crate) fn load(&self, conversation: &str, epoch: Option<u64>) -> Value {
+        let newest = self.unstored.iter().rfind(|(_, other, _)| other == conversation).map(|(.., draft)| draft);
+        newest.or(self.stored.get(conversation)).unwrap_or(&Draft::default()).show(epoch)
+    }
+
+    pub(crate) fn writes(&self) -> impl Iterator<Item = (String, Option<Vec<u8>>)> {
+        self.unstored.iter().map(|(_, conversation, draft)| {
+            (format!("{RECORD}{conversation}"), (!draft.is_empty()).then(|| json!(draft).to_string().into_bytes()))
+        })
+    }
+
+    /// Takes the outcome of [`Self::writes`], and returns the results of their commands.
+    pub(crate) fn on_stored(&mut self, outcome: &Result<(), ChatError>) -> Vec<(u64, Result<Value, ChatError>)> {
+        let mut results = Vec::new();
+        for (id, conversation, draft) in self.unstored.drain(..) {
+            results.push((id, outcome.clone().map(|()| draft.show(None))));
+            match outcome {
+                Ok(()) if draft.is_empty() => self.stored.remove(&conversation),
+                Ok(()) => self.stored.insert(conversation, draft),
+                Err(_) => None,
+            };
+        }
+        results
+    }
+
+    /// The files and their thumbnails, each with its `path`.
+    pub(crate) fn copies(&self) -> impl Iterator<Item = &Value> {
+        self.stored.values().flat_map(|draft| &draft.files).flat_map(|file| [file, &file["thumbnail"]])
+    }
+}
+
+/// Checks and copies a `LocalFile` as `send_file` does, which also does without a thumbnail that cannot be read.
+fn copied(mut file: Value, name: &str, disk: &dyn FileSystem) -> Result<Value, ChatError> {
+    let (_, mut upload) = body_and_upload(&file, name, disk)?;
+    file["path"] = upload["file"]["path"].take();
+    file["thumbnail"] = match &upload["thumbnail"] {
+        Value::Null => Value::Null,
+        copy => json!({"path": copy["path"], "size": copy["size"]}),
+    };
+    Ok(without_nulls(file))
+}

@@ -1,0 +1,82 @@
+//! What the user has begun to write. The tests of the C interface have the copies of files.
+
+use serde_json::{Value, json};
+
+use crate::phone::{Phone, hello, refusal};
+
+fn set(phone: &mut Phone, draft: Value) -> Value {
+    phone.call(json!({"type": "set_draft", "conversation": "u:bob", "draft": draft}))
+}
+
+fn load(phone: &mut Phone) -> Value {
+    phone.call(json!({"type": "load_draft", "conversation": "p:alice:bob"}))["value"].take()
+}
+
+fn draft(text: &str) -> Value {
+    json!({"text": text, "replyTo": 1, "files": [{"path": "/small", "size": 9, "name": "cat", "type": "image/png"}]})
+}
+
+#[test]
+fn a_draft_outlives_a_restart_until_it_is_emptied() {
+    let mut phone = Phone::online([].into());
+    assert_eq!(set(&mut phone, draft("Yes, at"))["value"], draft("Yes, at"));
+    let mut phone = phone.restart();
+    assert_eq!(load(&mut phone), draft("Yes, at"));
+    phone.log_in(hello());
+    assert_eq!(load(&mut phone), draft("Yes, at"));
+    assert_eq!(phone.call(json!({"type": "load_draft", "conversation": "u:cat"}))["value"]["text"], "");
+
+    set(&mut phone, json!({}));
+    assert_eq!(load(&mut phone), json!({"text": "", "files": []}));
+    assert!(!phone.records.keys().any(|name| name.contains("draft")));
+}
+
+#[test]
+fn a_restore_takes_only_the_reply_of_a_draft() {
+    let mut phone = Phone::online([].into());
+    set(&mut phone, draft("Yes, agreed"));
+    let mut phone = phone.restart();
+    let mut restored = hello();
+    restored["epoch"] = json!(restored["epoch"].as_u64().unwrap() + 1);
+    phone.log_in(restored);
+    assert_eq!(load(&mut phone), json!({"text": "Yes, agreed", "files": draft("")["files"]}));
+    set(&mut phone, draft("No"));
+    assert_eq!(load(&mut phone), draft("No"));
+}
+
+#[test]
+fn a_draft_that_is_refused_leaves_the_last_one() {
+    let mut phone = Phone::online([].into());
+    set(&mut phone, draft("first"));
+    for (next, name) in [
+        (json!({"replyTo": "one"}), "invalid_input"),
+        (draft(&"x".repeat(70_000)), "invalid_input"),
+        (json!({"files": [3]}), "invalid_input"),
+        (json!({"files": [{"path": "/gone", "size": 9, "name": "cat", "type": ""}]}), "file_unreadable"),
+        (draft("second"), "disk_full"),
+    ] {
+        phone.is_disk_full = name == "disk_full";
+        assert_eq!(set(&mut phone, next)["error"]["name"], name);
+        assert_eq!(load(&mut phone), draft("first"));
+    }
+    phone.is_disk_full = false;
+    phone.send("another write");
+    assert_eq!(load(&mut phone.restart()), draft("first"));
+}
+
+#[test]
+fn a_logout_and_an_erasure_take_the_drafts() {
+    for is_erased in [false, true] {
+        let mut phone = Phone::online([].into());
+        set(&mut phone, draft("a secret"));
+        assert!(phone.stores("a secret"));
+        phone.close(1006);
+        if is_erased {
+            phone.dial();
+            phone.answer("login", refusal("user_erased", false));
+        } else {
+            phone.call(json!({"type": "logout"}));
+        }
+        assert!(load(&mut phone).is_null() && phone.records.is_empty());
+    }
+}
