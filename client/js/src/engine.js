@@ -220,10 +220,10 @@ export class Engine {
     if (this.#loadFailures >= LOAD_FAILURES) this.act(() => this.store.uploads.stalled());
   }
 
-  /** If it does not arrive, the next connection asks again. */
-  async #loadErasure() {
-    const code = await import("./core/erased.js").catch(() => undefined);
-    this.act(() => code?.forgetErased(this.store));
+  /** If it does not arrive, the next change of the connection asks again. */
+  async #loadExtras() {
+    const code = await import("./core/extras.js").catch(() => undefined);
+    this.act(() => code?.extend(this));
   }
 
   async #loadThreads() {
@@ -252,13 +252,13 @@ export class Engine {
         this.store.acts.isSender = Boolean(this.#line?.sendsActs);
         this.store.up(news.up, news.resumed);
         this.#tellFiles("wake");
-        this.#loadErasure();
       } else if ("down" in news) this.store.down(news.down && serviceError(news.down));
       else if ("frame" in news) this.store.frame(news.frame);
       else if ("answer" in news) this.store.frame(news.answer);
       else {
         this.connection = connectionOf(news.state);
         this.store.version += 1;
+        this.#loadExtras();
       }
     });
     if ("state" in news && news.state.status === "closed") this.#ended(news.state.refusal);

@@ -61,8 +61,14 @@ test("a released offline copy shows what the release showed", async (t) => {
   const client = await updatedClient(t, { stay: true, WebSocket: SilentSocket });
   client.open(PRIVATE);
   client.open(GROUP);
+  // The release only listed its waiting reaction.
+  const expected = structuredClone(released.shown);
+  const { conversation, seq, reaction } = expected.changes.find(({ request }) => request.type === "react").request;
+  const messages = [...expected.private.items, ...expected.group.items];
+  const { reactions } = messages.find((one) => one.conversation === conversation && one.seq === seq);
+  reactions.push({ reaction, count: 1, users: [client.user], mine: true });
   const shown = () =>
-    withFieldsOf(released.shown, {
+    withFieldsOf(expected, {
       conversations: client.getConversations(),
       unread: client.getUnread(),
       changes: client.getPendingChanges(),
@@ -71,8 +77,8 @@ test("a released offline copy shows what the release showed", async (t) => {
       group: client.getMessages(GROUP),
     });
   // The assertion names the difference.
-  await until(() => isDeepStrictEqual(shown(), released.shown), "the copy is shown").catch(() => {});
-  assert.deepEqual(shown(), released.shown);
+  await until(() => isDeepStrictEqual(shown(), expected), "the copy is shown").catch(() => {});
+  assert.deepEqual(shown(), expected);
 });
 
 test("the message and the file in a released outbox arrive with their ids", async (t) => {

@@ -1,4 +1,4 @@
-// Drops the texts and the id of erased users from all that the client keeps. This is loaded after the login.
+// Drops the texts and the id of erased users from all that the client keeps. This begins after the login.
 import { changed, DELETED_USER } from "./message.js";
 
 /** @import { Store } from "./store.js" */

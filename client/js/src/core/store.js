@@ -64,6 +64,8 @@ export class Store {
   copy;
   /** Once its code is here. @type {Pick<typeof import("./erased.js"), "forgetUser" | "rereadSoon"> | undefined} */
   erasure;
+  /** What the app reads. Once its code is here, it has the waiting changes too. @type {Store | import("./overlay.js").Overlay} */
+  views = this;
 
   /**
    * @param {{ user: string, tab?: string, makeId: () => string, random?: () => number, outbox?: import("./outbox.js").Stored[],

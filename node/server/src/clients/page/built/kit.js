@@ -1,4 +1,4 @@
-import "./page/kit-MRC25QPA.js";
-import "./page/chunk-66LUJWZG.js";
-import "./page/chunk-P2PG2IAT.js";
+import "./page/kit-ZGGLNV54.js";
+import "./page/chunk-G7JQJNCC.js";
+import "./page/chunk-CA4HXCSR.js";
 import "./page/chunk-IMDCOXNH.js";

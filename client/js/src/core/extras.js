@@ -1,0 +1,12 @@
+// What a store gains after the first paint, which does not wait for this code.
+import { forgetErased } from "./erased.js";
+import { Overlay } from "./overlay.js";
+
+/** At each change of the connection. @param {{ store: import("./store.js").Store, connection: { status: string } }} client */
+export function extend({ store, connection }) {
+  // Not sooner, so that it finds the messages of the offline copy.
+  if (connection.status === "online") forgetErased(store);
+  if (store.views !== store) return;
+  store.views = new Overlay(store);
+  if (store.acts.requests.length) store.version += 1;
+}
