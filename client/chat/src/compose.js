@@ -1,7 +1,7 @@
 // The field. Each conversation has a desk of its own, with its text and what the text is for, and the field shows the one that is open:
 // both change in one step, so nothing typed to one person ever stands in front of another.
 
-import { set, tell } from "./dom.js";
+import { make, set, tell } from "./dom.js";
 import { emoji, loadEmoji, mayHaveShortcode, withEmoji } from "./emoji/shortcodes.js";
 import { isOn } from "./features.js";
 import { isFile } from "./files/about.js";
@@ -118,6 +118,9 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     if (!isShared || text === draft || !isOnline(client) || Date.now() - typedAt < TYPING_MS) return;
     field.value = draft;
     change({ text: draft, answers: draft ? answers : undefined });
+    if (!lastTyped.get(id) || lastTyped.get(id) === draft) return;
+    const button = make("button", { className: "link", type: "button", onclick: undo }, t("Undo"));
+    problem.replaceChildren(t("The draft was changed or sent elsewhere."), " ", button);
   }
 
   function show(next) {
@@ -299,6 +302,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     event.preventDefault();
     field.value = text;
     field.dispatchEvent(new Event("input"));
+    field.focus();
   }
 
   function pressed(event) {

@@ -587,6 +587,7 @@ export default {
   "This group has ended.": "انتهت هذه المجموعة.",
   "This message is too old for that.": "الرسالة أقدم من أن تسمح بذلك.",
   "This message was deleted.": "حُذفت هذه الرسالة.",
+  "The draft was changed or sent elsewhere.": "عُدّلت المسودة أو أُرسلت من مكان آخر.",
   "The message that this answers is no longer kept.": "لم تعد الرسالة التي يُرَدّ عليها محفوظة.",
   "The file has a virus.": "الملف يحتوي على فيروس.",
   "This message is no longer kept.": "لم تعد هذه الرسالة محفوظة.",

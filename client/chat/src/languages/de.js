@@ -600,6 +600,7 @@ export default {
   "This group has ended.": "Diese Gruppe wurde aufgelöst.",
   "This message is too old for that.": "Dafür ist diese Nachricht zu alt.",
   "This message was deleted.": "Diese Nachricht wurde gelöscht.",
+  "The draft was changed or sent elsewhere.": "Der Entwurf wurde anderswo geändert oder gesendet.",
   "The message that this answers is no longer kept.": "Die beantwortete Nachricht wird nicht mehr aufbewahrt.",
   "The file has a virus.": "Die Datei enthält einen Virus.",
   "This message is no longer kept.": "Diese Nachricht wird nicht mehr aufbewahrt.",

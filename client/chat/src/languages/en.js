@@ -589,6 +589,7 @@ export default {
   "This group has ended.": "This group has ended.",
   "This message is too old for that.": "This message is too old for that.",
   "This message was deleted.": "This message was deleted.",
+  "The draft was changed or sent elsewhere.": "The draft was changed or sent elsewhere.",
   "The message that this answers is no longer kept.": "The message that this answers is no longer kept.",
   "The file has a virus.": "The file has a virus.",
   "This message is no longer kept.": "This message is no longer kept.",

@@ -599,6 +599,7 @@ export default {
   "This group has ended.": "Este grupo se ha disuelto.",
   "This message is too old for that.": "El mensaje es demasiado antiguo para eso.",
   "This message was deleted.": "Se eliminó este mensaje.",
+  "The draft was changed or sent elsewhere.": "El borrador se cambió o se envió desde otro lugar.",
   "The message that this answers is no longer kept.": "El mensaje al que responde ya no se conserva.",
   "The file has a virus.": "El archivo tiene un virus.",
   "This message is no longer kept.": "Este mensaje ya no se conserva.",

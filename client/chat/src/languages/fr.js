@@ -603,6 +603,7 @@ export default {
   "This group has ended.": "Ce groupe est dissous.",
   "This message is too old for that.": "Ce message est trop ancien pour cela.",
   "This message was deleted.": "Ce message a été supprimé.",
+  "The draft was changed or sent elsewhere.": "Le brouillon a été modifié ou envoyé ailleurs.",
   "The message that this answers is no longer kept.": "Le message auquel ceci répond n’est plus conservé.",
   "The file has a virus.": "Le fichier contient un virus.",
   "This message is no longer kept.": "Ce message n’est plus conservé.",

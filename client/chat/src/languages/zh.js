@@ -568,6 +568,7 @@ export default {
   "This group has ended.": "群组已解散。",
   "This message is too old for that.": "这条消息时间太久，无法操作。",
   "This message was deleted.": "这条消息已被删除。",
+  "The draft was changed or sent elsewhere.": "草稿已在别处修改或发送。",
   "The message that this answers is no longer kept.": "所回复的消息已不再保留。",
   "The file has a virus.": "文件含有病毒。",
   "This message is no longer kept.": "这条消息已不再保留。",

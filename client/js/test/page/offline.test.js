@@ -229,6 +229,17 @@ test("a draft that another device has replaced comes back with undo", async (t) 
   await holds(page, "");
   await field(page).press("ControlOrMeta+z");
   await holds(page, "A long and careful text");
+
+  // A touch screen has no such key.
+  await page.clock.setFixedTime(Date.now() + 120_000);
+  await until(() => phone.getConversation(bob).draft === "A long and careful text", "the phone has it again");
+  phone.setDraft(bob, "No");
+  await holds(page, "No");
+  const undo = page.locator("#compose").getByRole("button", { name: "Undo" });
+  await inspect(page, "a replaced draft", { ownColours: true });
+  await undo.click();
+  await holds(page, "A long and careful text");
+  await undo.waitFor({ state: "detached" });
 });
 
 test("two tabs have the same files in a draft, and send them once", async (t) => {

@@ -1,4 +1,4 @@
-import "./page/kit-ZGGLNV54.js";
-import "./page/chunk-G7JQJNCC.js";
-import "./page/chunk-CA4HXCSR.js";
+import "./page/kit-UNEP6Z6E.js";
+import "./page/chunk-VDMP3XWQ.js";
+import "./page/chunk-7WD5B2EL.js";
 import "./page/chunk-IMDCOXNH.js";
