@@ -89,6 +89,7 @@ fn a_store_opens_only_once_with_its_key_and_for_its_account() {
     for (option, value, name) in [
         ("store", json!({ "path": path, "key": KEY.replace('A', "B") }), "wrong_key"),
         ("store", json!({ "path": path, "key": "AAAA" }), "invalid_input"),
+        ("store", json!({ "path": path, "key": KEY, "logoutKey": "AAAA" }), "invalid_input"),
         ("store", json!({ "path": path.join("below a file"), "key": KEY }), "store_failed"),
         ("user", json!("carol"), "wrong_account"),
         ("app", json!("shop"), "wrong_account"),
@@ -165,6 +166,35 @@ fn the_copy_of_a_file_moves_with_its_store_and_goes_with_its_message() {
 }
 
 #[test]
+fn the_file_of_a_draft_outlives_its_source_and_passes_to_its_message() {
+    let directory = tempfile::tempdir().unwrap();
+    let [path, source] = ["chat", "picked"].map(|name| directory.path().join(name));
+    let run = |app: &App, mut command: Value| {
+        command["conversation"] = json!("u:bob");
+        let mut result = app.ask(json!({ "type": "command", "id": 1, "command": command }));
+        assert_eq!(result.get("error"), None);
+        result["value"].take()
+    };
+    fs::write(&source, "plan").unwrap();
+    let file =
+        json!({ "path": source, "size": 4, "name": "plan", "type": "", "thumbnail": { "path": source, "size": 4 } });
+    run(&App::open(&path), json!({ "type": "set_draft", "draft": { "files": [file] } }));
+    fs::remove_file(source).unwrap();
+
+    let app = App::open(&path);
+    let copies = || fs::read_dir(directory.path().join("chat.files")).unwrap().count();
+    let mut draft = run(&app, json!({ "type": "load_draft" }));
+    draft["text"] = json!("Here it is");
+    assert_eq!(run(&app, json!({ "type": "set_draft", "draft": draft })), draft);
+    let id = run(&app, json!({ "type": "send_file", "file": draft["files"][0] }));
+    assert_eq!(copies(), 2);
+    run(&app, json!({ "type": "set_draft", "draft": {} }));
+    assert_eq!(copies(), 2);
+    run(&app, json!({ "type": "discard", "id": id }));
+    assert_eq!(copies(), 0);
+}
+
+#[test]
 fn a_logout_leaves_no_file() {
     let (directory, path) = written_store();
     let app = App::open(&path);
@@ -172,6 +202,50 @@ fn a_logout_leaves_no_file() {
     app.command(json!({ "type": "logout" })).unwrap();
     assert_eq!(app.send("too late").unwrap_err(), "logged_out");
     assert_eq!(fs::read_dir(&directory).unwrap().count(), 0);
+}
+
+/// Opens a store, and connects with a token. Returns the socket and the frame `login`.
+fn dial(options: &Value, token: &str) -> (App, Value, Value) {
+    let app = App(open(options)["handle"].as_u64().unwrap());
+    let effect = |input: Value, field: &str| {
+        let output = app.step(json!([input]));
+        output["effects"].as_array().unwrap().iter().rev().find_map(|effect| effect.get(field)).cloned()
+    };
+    let connect = json!({ "type": "connect", "login": { "type": "token" } });
+    app.command(connect).unwrap();
+    app.step(json!([{ "type": "token", "token": token }]));
+    let socket = effect(json!({ "type": "device", "features": {} }), "socket").unwrap();
+    let login = effect(json!({ "type": "socket_opened", "socket": socket }), "text").unwrap();
+    (app, socket, login.as_str().unwrap().parse().unwrap())
+}
+
+#[test]
+fn a_waiting_logout_is_encrypted_with_its_own_key_and_the_next_user_completes_it() {
+    let other_key = KEY.replace('A', "B");
+    for (logout_key, is_clear) in [(Some(KEY), false), (None, true)] {
+        let directory = tempfile::tempdir().unwrap();
+        let options_of = |user: &str, key: &str, logout_key: Option<&str>| {
+            let mut options = options(Path::new(""));
+            options["user"] = json!(user);
+            options["store"] = json!({ "path": directory.path().join(user), "key": key, "logoutKey": logout_key });
+            options
+        };
+        let (alice, socket, login) = dial(&options_of("alice", &other_key, logout_key), "of.alice.token");
+        let mut hello: Value = include_str!("../../../../chat/golden/frames/server_hello.json").parse().unwrap();
+        hello["re"] = login["id"].clone();
+        alice.step(json!([{ "type": "socket_text", "socket": socket, "text": hello.to_string() }]));
+        alice.step(json!([{ "type": "command", "id": 3, "command": { "type": "logout" } }]));
+        drop(alice);
+
+        let note = fs::read(fs::read_dir(&directory).unwrap().next().unwrap().unwrap().path()).unwrap();
+        assert_eq!(String::from_utf8_lossy(&note).contains("alice"), is_clear);
+        let first_token = |logout_key| {
+            let options = options_of("cat", &KEY.replace('A', "C"), Some(logout_key));
+            dial(&options, "of.cat.token").2["auth"]["token"].take()
+        };
+        assert_eq!(first_token(&other_key), if is_clear { "of.alice.token" } else { "of.cat.token" });
+        assert_eq!(first_token(KEY), "of.alice.token");
+    }
 }
 
 /// Changes the file with valid checksums, as another program would.

@@ -4,6 +4,7 @@
 mod calls;
 mod connection;
 mod disk;
+mod drafts;
 mod ending;
 mod files;
 #[path = "../../../../../chat/src/mangled.rs"]
@@ -12,5 +13,6 @@ mod metadata;
 mod phone;
 mod queue;
 mod requests;
+mod seqs;
 mod table;
 mod watches;

@@ -1,4 +1,4 @@
-import "./page/kit-PK4Q24IL.js";
-import "./page/chunk-Q47G2G5H.js";
-import "./page/chunk-BECAZPLG.js";
+import "./page/kit-UNEP6Z6E.js";
+import "./page/chunk-VDMP3XWQ.js";
+import "./page/chunk-7WD5B2EL.js";
 import "./page/chunk-IMDCOXNH.js";
