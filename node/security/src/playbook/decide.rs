@@ -258,6 +258,17 @@ impl<'a> RunStep<'a> {
             }
             StepStatus::Asking if state.is_approved() => Some(self.begin(state.targets)),
             StepStatus::Asking => (self.now_ms >= state.until_ms).then(|| self.skip(SkipReason::NotApproved)),
+            // Another playbook has done it since this step began. As a failure, it would answer no later alert.
+            StepStatus::Running if self.is_covered() => {
+                let (step, attempt) = (self.number, state.attempt);
+                Some(Decision::Propose(RunCommand::End {
+                    step,
+                    attempt,
+                    done: true,
+                    undo_ms: None,
+                    detail: Sealed::new(),
+                }))
+            }
             StepStatus::Running if self.now_ms >= state.until_ms => Some(self.fail_attempt()),
             StepStatus::Running => Some(self.execute(state.attempt, false)),
             StepStatus::Failed => {
@@ -274,6 +285,10 @@ impl<'a> RunStep<'a> {
             StepStatus::UndoFailed => (state.attempt < self.step().attempts).then(|| self.undo(state.attempt + 1)),
             StepStatus::Skipped(_) | StepStatus::Undone => None,
         }
+    }
+
+    fn is_covered(&self) -> bool {
+        is_done_once(self.step().verb) && self.context.covered.contains_key(&self.number) && self.targets().is_empty()
     }
 
     /// True if later alerts name targets on which the step has not acted, or about which no officer was asked.

@@ -353,6 +353,20 @@ fn networks_of_mobile_operators_and_wide_ones_wait_for_a_person() {
 }
 
 #[test]
+fn a_step_whose_targets_another_playbook_takes_meanwhile_is_done_and_answers_later_alerts() {
+    let mut stage = Stage::new(small(), Context { widen_after_ms: Some(0), ..context() });
+    stage.advance(1);
+    assert_eq!(stage.step("lock").status, StepStatus::Running);
+    stage.context.covered.insert(0, [("alice".to_owned(), stage.now_ms)].into());
+    stage.advance(1);
+    assert_eq!((stage.step("lock").status, stage.executions.len()), (StepStatus::Done, 0));
+
+    stage.context.values.insert("alert.subjects".to_owned(), vec!["alice".to_owned(), "bob".to_owned()]);
+    let next = decide(&stage.playbook, &stage.run_state(), &stage.context, &stage.executed, stage.now_ms);
+    assert_eq!(next[0], Decision::Propose(RunCommand::Widen { step: 0 }));
+}
+
+#[test]
 fn a_run_does_not_go_on_with_another_text() {
     let stage = Stage::new(small(), context());
     let other = Playbook::built_in("x", &SMALL.replace("version=1", "version=2")).unwrap();

@@ -33,6 +33,7 @@ use crate::people::privacy::PrivacyService;
 use crate::people::privacy::controls::{EvidencePack, shipped};
 use crate::people::privacy::readers::next_page;
 use crate::people::privacy::record_search::RecordsQuery;
+use crate::people::privacy::record_search::without_people;
 use crate::people::privacy::records::RECORDS_FOUND;
 use crate::people::vault::KeySync;
 
@@ -135,8 +136,8 @@ impl PeriodFiles {
         let all = incidents.list(true, limits::INCIDENTS as usize, None).await?;
         let all = all.into_iter().filter(|incident| is_within(incident, period));
         // An auditor needs no names of users.
-        let without_people = |incident| IncidentInfo { people: Vec::new(), addresses: Vec::new(), ..incident };
-        let all: Vec<IncidentInfo> = all.map(without_people).collect();
+        let unnamed = |incident| IncidentInfo { people: Vec::new(), addresses: Vec::new(), ..incident };
+        let all: Vec<IncidentInfo> = all.map(unnamed).collect();
         files.prove("incidents", &all);
         files.prove("keys", &keys.status()?);
         files.prove("status", &node.status());
@@ -219,7 +220,7 @@ impl StaffAction {
             node: record["node"].take(),
             by: act["by"].clone(),
             verb: act["verb"].clone(),
-            subject: if is_about_staff { act["subject"].clone() } else { Value::Null },
+            subject: act["subject"].as_str().filter(|_| is_about_staff).map(without_people).into(),
             result: act["result"].clone(),
         })
     }

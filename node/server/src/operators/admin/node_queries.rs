@@ -22,7 +22,7 @@ use super::server::{AdminShared, refusal_response, respond};
 use super::staff::{AdminCaller, StaffService};
 use crate::operators::node_reports::{LocalReport, NodeReports, ReportKind};
 use crate::people::privacy::PrivacyService;
-use crate::people::privacy::record_search::{FoundRecord, RecordsQuery};
+use crate::people::privacy::record_search::{FoundRecord, RecordsQuery, people_in};
 use crate::people::privacy::records::RECORDS_FOUND;
 
 /// Number of records in a response, unless the request names another one.
@@ -105,13 +105,16 @@ pub(super) async fn records(
         }
         found.sort_by_key(|found| Reverse(found.time_ms));
         found.truncate(query.limit);
+        let records: Vec<serde_json::Value> =
+            found.iter().filter_map(|found| serde_json::from_str(&found.line).ok()).collect();
         if let Some(reason) = reason {
+            let subjects = records.iter().filter_map(|record| record["event"]["administration"]["subject"].as_str());
+            let named = subjects.flat_map(people_in).collect();
             let mut people: BTreeSet<String> = found.iter().filter_map(|found| found.person.clone()).collect();
             // A search for a user's records counts as a read even if it finds none.
             people.extend(query.user.as_ref().map(|(app, user)| format!("{app}/{user}")));
-            record_opened(&request, &shared, caller.name(), (found.len(), people, &reason)).await?;
+            record_opened(&request, &shared, caller.name(), (found.len(), people, &reason), named).await?;
         }
-        let records = found.iter().filter_map(|found| serde_json::from_str(&found.line).ok()).collect();
         Ok(Records { records, missing: LogGap::nodes(&gaps), gaps })
     };
     respond(found.await)

@@ -10,7 +10,7 @@ use chat::ids::{AppId, UserId};
 use node_base::operator_error::OperatorRefusal;
 use node_control::audit::{Agree, PersonSearch};
 use parking_lot::Mutex;
-use security::record::{Administration, AdministrationResult};
+use security::record::{Administration, AdministrationResult, SecurityEvent};
 use serde::Deserialize;
 
 use super::audit_records::record_data_read;
@@ -18,7 +18,7 @@ use super::node_parts::NodeParts;
 use super::server::{AdminShared, respond};
 use super::staff::{AdminCaller, require_person};
 use crate::people::privacy::readers::describe_people;
-use crate::people::privacy::record_search::{open_for_staff, person, redact};
+use crate::people::privacy::record_search::{open_for_staff, people_in, person, redact};
 
 /// Number of users whose records one person may read within an hour, on each node, without the approval of another
 /// person.
@@ -127,7 +127,12 @@ pub(super) async fn security_log(
             return Ok(entries);
         };
         let people: BTreeSet<String> = entries.iter_mut().filter_map(person).collect();
-        record_opened(&request, &shared, caller.name(), (entries.len(), people, &reason)).await?;
+        let subjects = entries.iter().filter_map(|entry| match &entry.record.event {
+            SecurityEvent::Administration(act) => Some(act.subject.as_str()),
+            _ => None,
+        });
+        let named = subjects.flat_map(people_in).collect();
+        record_opened(&request, &shared, caller.name(), (entries.len(), people, &reason), named).await?;
         if let Some(node) = request.app_data::<web::Data<NodeParts>>() {
             open_for_staff(&node.cluster, &mut entries).await;
         }
@@ -136,16 +141,19 @@ pub(super) async fn security_log(
     respond(opened.await)
 }
 
-/// Records that a staff member opens records of these users (`app/user`), if that is within the limit.
+/// Records that a staff member opens records of these users (`app/user`), if that is within the limit. The users who
+/// are only `named` in records of staff do not count for it.
 pub(super) async fn record_opened(
     request: &HttpRequest,
     shared: &AdminShared,
     reader: &str,
     (records, people, reason): (usize, BTreeSet<String>, &str),
+    mut named: BTreeSet<(AppId, UserId)>,
 ) -> Result<(), OperatorRefusal> {
     let admitted = shared.opened_records.admit(reader, &people, Instant::now());
     admitted.map_err(|all| too_many(reader, all))?;
-    let people: Vec<_> = people.iter().filter_map(|person| parse_person(person)).collect();
+    named.extend(people.iter().filter_map(|person| parse_person(person)));
+    let people = Vec::from_iter(named);
     let subject = format!("records={records} {} reason={reason}", describe_people(&people));
     record_data_read(request, shared, ("log.read", &subject), &people).await
 }

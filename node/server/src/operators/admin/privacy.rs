@@ -2,7 +2,7 @@
 //! users.
 
 use actix_web::HttpResponse;
-use actix_web::web::{Data, Json, Path, Query};
+use actix_web::web::{Data, Json, Path, Query, ReqData};
 use chat::app::AppCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
@@ -17,6 +17,8 @@ use super::apps;
 use super::node_parts::NodeParts;
 use super::server::respond;
 use super::targets::require_user;
+use crate::people::privacy::readers::PeopleRead;
+use crate::people::privacy::record_search::people_in;
 use crate::people::privacy::{ErasureService, PrivacyService};
 
 /// Runs the check now.
@@ -25,8 +27,15 @@ pub(super) async fn claims(node: Data<NodeParts>) -> HttpResponse {
 }
 
 /// The instructions for the app that all nodes have received.
-pub(super) async fn instructions(service: Data<PrivacyService>, app: Path<AppId>) -> HttpResponse {
+pub(super) async fn instructions(
+    service: Data<PrivacyService>,
+    app: Path<AppId>,
+    shown: ReqData<PeopleRead>,
+) -> HttpResponse {
     let found = service.instructions(&app).await;
+    for instruction in found.iter().flat_map(|found| &found.instructions) {
+        people_in(&instruction.subject).iter().for_each(|(app, user)| shown.add(app, user));
+    }
     respond(found.map_err(|code| OperatorRefusal::new(code, "cannot read the admin logs yet")))
 }
 

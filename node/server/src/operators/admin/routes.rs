@@ -14,6 +14,7 @@ use serde_json::Value;
 use super::audit_records::{ReadBody, record_requests};
 use super::console::session;
 use super::server::{self, not_found, refusal_response};
+use super::staff::StaffService;
 use super::staff::{AdminCaller, accounts, authenticate, factors, ldap_login, provider_login, root};
 use super::{
     app_people, apps, case_files, containments, deferred, directories, disclosures, evidence, exports, filters,
@@ -271,11 +272,14 @@ async fn check_roles(
     let roles = endpoint.and_then(|endpoint| endpoint.access.roles()).unwrap_or(&StaffRole::ALL);
     let caller = request.extensions().get::<AdminCaller>().cloned();
     let app = named_app(&request);
-    if caller.as_ref().is_some_and(|caller| caller.is_allowed(roles, app.as_ref())) {
-        return Ok(match endpoint {
-            Some(_) => next.call(request).await?.map_into_boxed_body(),
-            None => request.into_response(not_found()),
-        });
+    if let Some(caller) = caller.as_ref().filter(|caller| caller.is_allowed(roles, app.as_ref())) {
+        let Some(endpoint) = endpoint else { return Ok(request.into_response(not_found())) };
+        if let Some(staff) = request.app_data::<web::Data<StaffService>>().cloned()
+            && let Err(refusal) = staff.check_approver(endpoint.name, caller).await
+        {
+            return Ok(request.into_response(refusal_response(&refusal)));
+        }
+        return Ok(next.call(request).await?.map_into_boxed_body());
     }
     let name = caller.map_or_else(String::new, |caller| caller.name().to_owned());
     let requirement = match roles {

@@ -96,8 +96,8 @@ impl AddressHistory {
     }
 }
 
-/// True if a session of the user has made a privacy request at that time, and so neither the app nor staff.
-pub(super) async fn has_asked_for_right(
+/// True if a session of the user has asked for the erasure at that time, and so neither the app nor staff.
+pub(super) async fn has_asked_for_erasure(
     records: &RecordsService,
     Identity { app, user }: &Identity,
     at_ms: u64,
@@ -113,7 +113,8 @@ pub(super) async fn has_asked_for_right(
         opened: true,
     };
     let (found, _) = records.find(&query).await?;
-    Ok(found.iter().filter_map(parse_record).any(|(_, record)| record.operation == RecordedOperation::AskRight))
+    let is_erasure = |record: OperationRecord| record.operation == RecordedOperation::AskRight && record.amount > 0;
+    Ok(found.iter().filter_map(parse_record).any(|(_, record)| is_erasure(record)))
 }
 
 fn parse_record(found: &FoundRecord) -> Option<(String, OperationRecord)> {

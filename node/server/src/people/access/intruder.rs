@@ -23,7 +23,7 @@ use uuid::Uuid;
 
 use super::AccountAccess;
 use super::address::UNDO_MS;
-use super::history::{AddressHistory, has_asked_for_right};
+use super::history::{AddressHistory, has_asked_for_erasure};
 use crate::people::notify::NoticeTo;
 
 /// Accounts that are secured at once.
@@ -183,7 +183,7 @@ impl AccountAccess {
         let Some(erasure) = erasure.filter(|it| it.begun_ms.is_none() && it.asked_ms >= *since_ms) else {
             return Ok(false);
         };
-        if !has_asked_for_right(&self.0.records, identity, erasure.asked_ms).await? {
+        if !has_asked_for_erasure(&self.0.records, identity, erasure.asked_ms).await? {
             return Ok(false);
         }
         self.change(identity, UserCommand::Erase { step: ErasureStep::Keep }).await.map(|()| true)

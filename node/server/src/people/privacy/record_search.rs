@@ -81,9 +81,28 @@ pub(crate) fn redact(entry: &mut LoggedRecord) {
 /// The fields of an administrative operation's subject that name users.
 const PERSONAL: [&str; 6] = ["of", "subjects", "targets", "user", "wanted", "what"];
 
+/// The id of a private chat names both of its users.
+const PRIVATE_CHAT: &str = "conversation=p:";
+
+/// The users whom the subject of an administrative operation names.
+pub(crate) fn people_in(subject: &str) -> Vec<(AppId, UserId)> {
+    let values = |name: &str| {
+        let (plain, in_json) = (format!(" {name}="), format!("\"{name}\":\""));
+        let text = format!(" {subject}");
+        let rests = text.split(&plain).skip(1).chain(text.split(&in_json).skip(1));
+        rests.filter_map(|rest| rest.split([' ', '"']).next()).map(str::to_owned).collect::<Vec<_>>()
+    };
+    let (app, users, chats, lists) = (values("app"), values("user"), values("conversation"), values("of"));
+    let in_chats = chats.iter().filter_map(|id| id.strip_prefix("p:")).flat_map(|pair| pair.split(':'));
+    let of_app =
+        users.iter().map(String::as_str).chain(in_chats).filter_map(|user| Some((app.first()?.as_str(), user)));
+    let listed = lists.iter().flat_map(|list| list.split(',')).filter_map(|person| person.split_once('/'));
+    of_app.chain(listed).filter_map(|(app, user)| Some((app.parse().ok()?, user.parse().ok()?))).collect()
+}
+
 /// Removes the fields that name users from the subject of an administrative operation: `app=main user=eve` becomes
 /// `app=main`. Numbers of users stay.
-fn without_people(subject: &str) -> String {
+pub(crate) fn without_people(subject: &str) -> String {
     let name = |part: &str| {
         let (name, _) = part.split_once('=')?;
         name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_').then(|| name.to_owned())
@@ -95,7 +114,7 @@ fn without_people(subject: &str) -> String {
         if let Some(name) = name(part) {
             let is_number =
                 part.len() > name.len() + 1 && part[name.len() + 1..].bytes().all(|byte| byte.is_ascii_digit());
-            is_hidden = PERSONAL.contains(&name.as_str()) && !is_number;
+            is_hidden = PERSONAL.contains(&name.as_str()) && !is_number || part.starts_with(PRIVATE_CHAT);
         }
         if !is_hidden {
             kept.push(part);
@@ -196,8 +215,12 @@ mod tests {
             (r#"wanted={"user":"eve","reason":"She asked us"} for_ms=3600000"#, "for_ms=3600000"),
             ("category=leak subjects=1200", "category=leak subjects=1200"),
             ("node=3", "node=3"),
+            ("app=main conversation=p:bob:eve days=3", "app=main days=3"),
+            (r#"what={"locked":{"app":"main","user":"eve"}} for_ms=5"#, "for_ms=5"),
         ] {
             assert_eq!(without_people(subject), expected);
+            let names_eve = people_in(subject).iter().any(|(_, user)| user.as_str() == "eve");
+            assert_eq!(names_eve, subject.contains("eve") && subject.contains("main"), "{subject}");
         }
     }
 }

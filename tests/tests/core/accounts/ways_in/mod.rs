@@ -186,6 +186,19 @@ async fn what_the_thief_has_ordered_does_not_happen() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_erasure_by_staff_outlasts_the_undoing_of_an_address() -> Result<()> {
+    let town = MailTown::open().await?;
+    town.run(&["app", "set", "main", "--cooling-off", "7"]).await?;
+    // He has just asked for a copy of the data.
+    let (user, thief, from) = robbed(&town, AccessLoss::AddressUndone).await?;
+    town.run(&["user", "erase", &user, "--yes"]).await?;
+    cause(&town, AccessLoss::AddressUndone, &user, &thief, from).await?;
+    let erasure: Value = town.stage.cluster.admin(1)?.get(&format!("/v1/privacy/erasures/main/{user}")).await?;
+    assert_eq!(erasure["stage"], "waiting");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_second_wave_into_the_same_account_is_answered_again_and_a_colleague_is_left_alone() -> Result<()> {
     let town = MailTown::open().await?;
     town.add("vic").await?;

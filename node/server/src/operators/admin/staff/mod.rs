@@ -9,6 +9,7 @@ pub(super) mod provider_login;
 mod refused;
 pub(super) mod root;
 mod secret;
+mod twins;
 
 use std::sync::Arc;
 
