@@ -10,6 +10,7 @@ pub mod check;
 pub mod compare;
 pub mod corpus;
 pub mod crowds;
+pub mod day;
 pub mod engine;
 pub mod files;
 pub mod idle;

@@ -7,9 +7,14 @@
 //!
 //! The delays of a node's shards end together where they can. Their entries then share one sync of each disk and one
 //! write to each peer.
+//!
+//! Read positions are many times as frequent as messages, and no user waits for them. While several users move theirs,
+//! they wait for the next other command, or for [`POSITIONS_DELAY`].
 
 use std::time::Duration;
 
+use chat::command::{Command, ConversationCommand};
+use chat::ids::UserId;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -24,6 +29,33 @@ const DELAY_MAX: Duration = Duration::from_millis(100);
 const DELAY_FACTOR: u32 = 2;
 /// A shard waits up to this many times its own delay in order to propose together with others.
 const JOIN_FACTOR: u32 = 2;
+pub(crate) const POSITIONS_DELAY: Duration = Duration::from_millis(400);
+/// A position waits only if that of another user has come within this time.
+const POSITIONS_RECENT: Duration = Duration::from_secs(2);
+
+/// The user whose position the command moves, if it does nothing else.
+pub(crate) fn reader_of(command: &Command) -> Option<&UserId> {
+    use ConversationCommand::{MarkDelivered, MarkRead, MarkReadFor};
+    match command {
+        Command::Conversation {
+            actor, command: MarkRead { .. } | MarkReadFor { .. } | MarkDelivered { .. }, ..
+        } => Some(actor),
+        _ => None,
+    }
+}
+
+/// The last position of a shard.
+#[derive(Debug, Default)]
+pub(crate) struct LastReader(Option<(UserId, Instant)>);
+
+impl LastReader {
+    /// Notes a position, and returns true if others are likely to follow. A client that sends its own one after the
+    /// other would only be slowed.
+    pub(crate) fn is_among_others(&mut self, reader: &UserId, now: Instant) -> bool {
+        let before = self.0.replace((reader.clone(), now));
+        before.is_some_and(|(other, then)| other != *reader && now - then < POSITIONS_RECENT)
+    }
+}
 
 #[derive(Debug)]
 pub(crate) struct BatchDelay {
@@ -54,10 +86,18 @@ impl BatchDelay {
 pub(crate) struct SharedDelay {
     /// The end of the running delay.
     end: Mutex<Option<Instant>>,
+    positions_end: Mutex<Option<Instant>>,
     pub(crate) pause: WritePause,
 }
 
 impl SharedDelay {
+    /// Returns the time until which positions wait that come now.
+    pub(crate) fn positions_end(&self, now: Instant) -> Instant {
+        let mut shared = self.positions_end.lock();
+        let end = shared.filter(|end| *end > now).unwrap_or(now + POSITIONS_DELAY);
+        *shared.insert(end)
+    }
+
     /// Returns the end of a shard's delay that begins now.
     pub(crate) fn end(&self, now: Instant, delay: Duration) -> Instant {
         let mut shared = self.end.lock();
@@ -96,6 +136,14 @@ mod tests {
         assert_eq!(end(5, 2), 7, "a short delay stays short");
         assert_eq!((end(10, 15), end(30, 90)), (40, 40), "others become longer or shorter");
         assert_eq!((end(40, 20), end(41, 20)), (60, 60), "the next delay begins anew");
+    }
+
+    #[test]
+    fn only_a_position_that_follows_that_of_another_user_waits() {
+        let (mut last, start) = (LastReader::default(), Instant::now());
+        let reads = [("ann", 0), ("ann", 1), ("bob", 2), ("ann", 9_000)];
+        let waits = reads.map(|(user, at_ms)| last.is_among_others(&user.parse().unwrap(), start + MS * at_ms));
+        assert_eq!(waits, [false, false, true, false]);
     }
 
     #[test]

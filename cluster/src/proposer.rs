@@ -7,6 +7,7 @@
 //! Commands enter the log in the order of their arrival. A command that depends on an earlier one names the [`Fence`]
 //! under which that one was proposed. A refused entry ends the fence, and later commands with it are refused too.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -17,11 +18,11 @@ use chat::command::{Command, EntryBatch, Outcome};
 use chat::ids::{NodeId, ShardId};
 use chat::limits::{ENTRY_BYTES, ENTRY_COMMANDS, LEASE_WAIT_MS, PROPOSER_QUEUE};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::admission::{AdmissionCore as Admission, AdmissionGate};
 use crate::clock::stamps::EntryTimestamps;
-use crate::gathering::{BatchDelay, SharedDelay};
+use crate::gathering::{BatchDelay, LastReader, SharedDelay, reader_of};
 use crate::level::FeatureLevels;
 use crate::proposal::{Fence, ProposeError, ProposeReply, Proposed};
 
@@ -150,28 +151,33 @@ async fn run(
     gate: Arc<AdmissionGate>,
     shared_delay: Arc<SharedDelay>,
 ) {
-    let mut carried_over = None;
+    // Commands that have left the queue, and are in no entry yet.
+    let mut next: VecDeque<PendingCommand> = VecDeque::new();
+    let mut last_reader = LastReader::default();
     let mut admission = Admission::new();
     let mut batch_delay = BatchDelay::new();
     let mut last_delay = Duration::ZERO;
     loop {
-        if carried_over.is_none() && waiting.is_empty() {
+        if next.is_empty() && waiting.is_empty() {
             admission.idle();
             gate.open();
         }
-        let first = match carried_over.take() {
-            Some(pending) => pending,
-            None => match waiting.recv().await {
-                Some(pending) => pending,
-                None => return,
-            },
-        };
-        let since = first.since;
+        if next.is_empty() {
+            let Some(first) = waiting.recv().await else { return };
+            let now = Instant::now();
+            let can_wait = reader_of(&first.command).is_some_and(|reader| last_reader.is_among_others(reader, now));
+            next.push_back(first);
+            if can_wait {
+                hold_positions(&mut next, &mut waiting, shared_delay.positions_end(now)).await;
+                last_delay += now.elapsed();
+            }
+        }
+        let since = next[0].since;
         // Other tasks that are ready to run may add a command to the same entry.
         tokio::task::yield_now().await;
         let (permission, paused) = shared_delay.pause.admit().await;
         last_delay += paused;
-        let (commands, replies) = gather(Fence(fence.load(Ordering::Relaxed)), first, &mut waiting, &mut carried_over);
+        let (commands, replies) = gather(Fence(fence.load(Ordering::Relaxed)), &mut next, &mut waiting);
         let now = Instant::now();
         let taken = commands.len() as u64;
         // The deliberate delay is no sign of overload.
@@ -211,31 +217,44 @@ async fn run(
     }
 }
 
-/// Takes waiting commands up to the limits of one entry. A command that no longer fits is kept in `carried_over` for
-/// the next one.
+/// Adds positions to `held` until `end`. Any other command ends the wait, and so does a full entry.
+async fn hold_positions(
+    held: &mut VecDeque<PendingCommand>,
+    waiting: &mut mpsc::Receiver<PendingCommand>,
+    end: Instant,
+) {
+    while held.len() < ENTRY_COMMANDS
+        && held.back().is_some_and(|last| reader_of(&last.command).is_some())
+        && let Ok(Some(pending)) = timeout(end.saturating_duration_since(Instant::now()), waiting.recv()).await
+    {
+        held.push_back(pending);
+    }
+}
+
+/// Takes commands from `next` and then from the queue, up to the limits of one entry. A command that no longer fits is
+/// kept in `next`.
 fn gather(
     fence: Fence,
-    first: PendingCommand,
+    next: &mut VecDeque<PendingCommand>,
     waiting: &mut mpsc::Receiver<PendingCommand>,
-    carried_over: &mut Option<PendingCommand>,
 ) -> (Vec<Command>, Vec<CommandReply>) {
     let mut bytes = 0;
     let mut commands = Vec::new();
     let mut replies = Vec::new();
-    let mut next = Some(first);
-    while let Some(pending) = next {
+    while commands.len() < ENTRY_COMMANDS
+        && let Some(pending) = next.pop_front().or_else(|| waiting.try_recv().ok())
+    {
         let size = pending.command.size_bound();
         if pending.fence.is_some_and(|named| named != fence) {
             pending.reply.send(Err(ProposeError::Unavailable));
         } else if !commands.is_empty() && bytes + size > ENTRY_BYTES {
-            *carried_over = Some(pending);
+            next.push_front(pending);
             break;
         } else {
             bytes += size;
             commands.push(pending.command);
             replies.push(pending.reply);
         }
-        next = if commands.len() < ENTRY_COMMANDS { waiting.try_recv().ok() } else { None };
     }
     (commands, replies)
 }
@@ -273,8 +292,6 @@ async fn propose(shard: ShardId, log: &impl EntryLog, batch: EntryBatch) -> Resu
 
 #[cfg(test)]
 mod tests {
-    use std::collections::VecDeque;
-
     use parking_lot::Mutex;
 
     use super::*;
@@ -317,6 +334,31 @@ mod tests {
     /// Commands differ in `through`.
     fn command(through: u64) -> Command {
         Command::OutboxDelivered { through }
+    }
+
+    #[tokio::test]
+    async fn positions_wait_for_each_other_and_delay_no_other_command() {
+        let position = || Command::Conversation {
+            app: "main".parse().unwrap(),
+            conversation: "p:ann:bob".parse().unwrap(),
+            actor: "ann".parse().unwrap(),
+            command: chat::command::ConversationCommand::MarkRead { seq: 1 },
+        };
+        let pending =
+            |command| PendingCommand { since: Instant::now(), command, fence: None, reply: CommandReply(None) };
+        let (queue, mut waiting) = mpsc::channel(8);
+        for next in [position(), command(1), position()] {
+            assert!(queue.try_send(pending(next)).is_ok());
+        }
+        let mut held = VecDeque::from([pending(position())]);
+        hold_positions(&mut held, &mut waiting, Instant::now() + Duration::from_secs(3_600)).await;
+        assert_eq!(held.len(), 3);
+        let (entry, _) = gather(Fence(0), &mut held, &mut waiting);
+        assert_eq!(entry, [position(), position(), command(1), position()]);
+
+        held.push_back(pending(position()));
+        hold_positions(&mut held, &mut waiting, Instant::now()).await;
+        assert_eq!(held.len(), 1, "the end of the delay is enough");
     }
 
     /// The number of the command, and its error if there is one.

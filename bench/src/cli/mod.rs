@@ -9,6 +9,7 @@ mod compare;
 mod connections;
 mod corpus;
 mod crowds;
+mod day;
 mod failover;
 mod groups;
 mod growth;
@@ -69,6 +70,9 @@ enum BenchCommand {
     /// An ordinary day: groups of many sizes, private pairs, logins, reads, history.
     #[command(after_help = EXIT_CODES)]
     Mixed(Box<connections::Mixed>),
+    /// People who type and read in groups: measures CPU and frames for each message.
+    #[command(after_help = EXIT_CODES)]
+    Day(day::DayArgs),
     /// Kills, freezes or disconnects leaders while messages are sent: measures pauses, and checks for lost and
     /// duplicated messages.
     #[command(after_help = EXIT_CODES)]
@@ -150,6 +154,7 @@ pub(crate) fn main() -> ExitCode {
         BenchCommand::Connect(connect) => connect.run(),
         BenchCommand::Reconnect(reconnect) => reconnect.run(),
         BenchCommand::Mixed(mixed) => mixed.run(),
+        BenchCommand::Day(day) => day.run(),
         BenchCommand::Failover(failover) => failover.run(),
         BenchCommand::Growth(growth) => growth.run(),
         BenchCommand::Scenario(scenario) => scenario.run(),

@@ -75,7 +75,7 @@ impl LoadConnection {
         &mut self.socket
     }
 
-    pub(super) fn outbox(&mut self) -> Outbox<'_> {
+    pub(crate) fn outbox(&mut self) -> Outbox<'_> {
         Outbox::new(&mut self.out)
     }
 

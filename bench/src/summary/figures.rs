@@ -19,7 +19,7 @@ pub enum Unit {
     PerSecond,
     Us,
     Bytes,
-    /// 1 is one core.
+    /// 1 is one core, or all requests.
     Share,
     Count,
 }
@@ -53,6 +53,7 @@ const PLAIN: &[(&str, Unit, Better, SummaryValue)] = &[
     ("backlog_peak", Unit::Count, Better::Lower, |s| Some(s.counts.backlog_peak as f64)),
     ("reconnects", Unit::Count, Better::Lower, |s| Some(s.counts.reconnects as f64)),
     ("errors", Unit::Count, Better::Lower, |s| Some(s.counts.errors.values().sum::<u64>() as f64)),
+    ("error_rate", Unit::Share, Better::Lower, error_rate),
     ("lost", Unit::Count, Better::Lower, |s| Some(s.checks.lost as f64)),
     ("duplicated", Unit::Count, Better::Lower, |s| Some(s.checks.duplicated as f64)),
     ("reordered", Unit::Count, Better::Lower, |s| Some(s.checks.reordered as f64)),
@@ -65,6 +66,13 @@ const PLAIN: &[(&str, Unit, Better, SummaryValue)] = &[
 /// That of the largest server.
 fn server_rss_peak(summary: &Summary) -> Option<f64> {
     summary.servers.iter().map(|server| server.rss_peak_bytes as f64).max_by(f64::total_cmp)
+}
+
+/// Errors of the whole run, among those and the successes of the measured window. So it is never too low.
+fn error_rate(summary: &Summary) -> Option<f64> {
+    let errors: u64 = summary.counts.errors.values().sum();
+    let all = errors + summary.counts.acked + summary.counts.reads + summary.counts.logins;
+    (all > 0).then(|| errors as f64 / all as f64)
 }
 
 fn server_cpu(summary: &Summary) -> Option<f64> {

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 /// until it is ready again; the time without any acks after a kill.
 pub const NAMES: [&str; 8] = ["ack", "delivery", "completion", "login", "read", "history", "reconnect", "pause"];
 /// The quantiles' names in metrics, and in [`LatencySummary::quantile_ms`].
-pub const QUANTILES: [&str; 6] = ["p50", "p90", "p99", "p99.9", "max", "mean"];
+pub const QUANTILES: [&str; 7] = ["p50", "p90", "p95", "p99", "p99.9", "max", "mean"];
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct LatencySummary {
@@ -65,6 +65,7 @@ impl LatencySummary {
         Some(match name {
             "p50" => self.p50_ms,
             "p90" => self.p90_ms,
+            "p95" => self.histogram().ok()?.value_at_quantile(0.95) as f64 / 1_000.0,
             "p99" => self.p99_ms,
             "p99.9" => self.p999_ms,
             "max" => self.max_ms,

@@ -45,6 +45,10 @@ fn every_figure_is_found_by_its_name() {
     let summary = sample::summary();
     assert_eq!(summary.figure("ack_p99.9"), Some(summary.latencies["ack"].p999_ms));
     assert_eq!((summary.figure("errors"), summary.figure("acked_rate")), (Some(190.0), Some(499.5)));
+    let [p90, p95, p99] = ["ack_p90", "ack_p95", "ack_p99"].map(|name| summary.figure(name).unwrap());
+    assert!(p90 < p95 && p95 < p99, "{p90} {p95} {p99}");
+    let successes = (summary.counts.acked + summary.counts.reads + summary.counts.logins) as f64;
+    assert_eq!(summary.figure("error_rate"), Some(190.0 / (190.0 + successes)));
     assert_eq!((summary.figure("login_p99"), summary.figure("ack"), summary.figure("x_p99")), (None, None, None));
     let latencies = all().iter().filter(|figure| figure.unit == Unit::Ms && figure.name != "timer_lag_p99").count();
     assert_eq!(latencies, NAMES.len() * QUANTILES.len());

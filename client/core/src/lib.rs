@@ -169,6 +169,8 @@ impl<T> Core<T> {
             factor,
             #[cfg(feature = "latest")]
             to_log_out: false,
+            #[cfg(feature = "latest")]
+            skip_group_receipts: false,
         };
         self.transmit(&ClientFrame { id, request });
     }

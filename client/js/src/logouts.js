@@ -40,8 +40,9 @@ export function makeLogouts(prefix, Connection, Login, deviceId, wayOf) {
     const isPossible = options.getToken || (auth && "stay" in auth);
     if (isPossible) device.id = await deviceId(kept, store.makeId);
     async function keep() {
-      const before = /** @type {Owed | undefined} */ (await kept.storage.get(key));
-      if (isPossible) await kept.storage.set(key, { urls, user, device, auth: auth ?? before?.auth });
+      // Another tab may be adding its token to the one that is there.
+      if (!isPossible || (!auth && (await kept.storage.get(key)))) return;
+      await kept.storage.set(key, { urls, user, device, auth });
     }
     await kept.queued(keep);
 

@@ -36,6 +36,7 @@ mod backups {
 }
 
 mod bench {
+    mod day;
     mod load;
     mod long_history;
     mod replay;
@@ -89,6 +90,7 @@ mod messaging {
     mod messages;
     mod polls;
     mod presence;
+    mod receipts;
     mod recent;
     mod scripts;
     mod search;

@@ -50,6 +50,9 @@ requests! {
         /// Completes a logout that could not be sent. The session ends no other one, and takes only `logout`.
         #[serde(default, skip_serializing_if = "is_default")]
         to_log_out if "latest": bool,
+        /// The client gets no `read_moved` and `delivered_moved` of other members of groups. `readers` still has them.
+        #[serde(default, skip_serializing_if = "is_default")]
+        skip_group_receipts if "latest": bool,
     },
     /// Starts live delivery, once per connection after the login. `have` lists the events that the client has.
     Resume = "resume" -> "resumed", Session {

@@ -304,6 +304,7 @@ impl Link {
             "factor": self.login.factor(),
             "stay": self.login.is_entered(),
             "threads": threads,
+            "skip_group_receipts": true,
         })
     }
 

@@ -16,7 +16,7 @@ use super::gap::{ConversationProgress, MissedConversation, MissedEvents};
 use super::interest::{Interest, WorkerMask};
 use super::message::SessionNumber;
 use super::overflow::OverflowedEvents;
-use crate::messaging::delivery::live::LiveDelivery;
+use crate::messaging::delivery::live::{LiveDelivery, LivePosition};
 
 /// A session as delivery sees it. It must not call delivery back.
 pub(crate) trait Listener {
@@ -158,8 +158,12 @@ impl DeliveryCore {
                     self.deliver_listed(now_ms, app, user, (conversation, *seq));
                 }
                 Committed::ReadMoved { app, conversation, user, receipt, seq, to_all } => {
-                    let live = LiveDelivery::ReadMoved { conversation, user, receipt: *receipt, seq: *seq };
-                    self.deliver_read_moved(now_ms, app, live, *to_all);
+                    self.deliver_read_moved(
+                        now_ms,
+                        app,
+                        &LivePosition::new(conversation, user, *receipt, *seq),
+                        *to_all,
+                    );
                 }
                 Committed::ReadMovedFor { app, conversation, user, seq, viewers } => {
                     self.deliver_hidden_read(now_ms, app, conversation, HiddenPosition { user, seq: *seq, viewers });
@@ -221,8 +225,7 @@ impl DeliveryCore {
             self.deliver_listed(now_ms, app, user, (conversation, *seq));
         }
         for ((app, conversation, user, receipt), (seq, to_all)) in &overflow.reads {
-            let live = LiveDelivery::ReadMoved { conversation, user, receipt: *receipt, seq: *seq };
-            self.deliver_read_moved(now_ms, app, live, *to_all);
+            self.deliver_read_moved(now_ms, app, &LivePosition::new(conversation, user, *receipt, *seq), *to_all);
         }
         for ((app, conversation, user), (seq, viewers)) in &overflow.hidden_reads {
             self.deliver_hidden_read(now_ms, app, conversation, HiddenPosition { user, seq: *seq, viewers });
@@ -279,8 +282,7 @@ impl DeliveryCore {
             LiveDelivery::HeadMoved { conversation, head: progress.head },
         );
         for (user, receipt, seq) in progress.receipts.iter().filter(|(.., seq)| *seq > 0) {
-            let live = LiveDelivery::ReadMoved { conversation, user, receipt: *receipt, seq: *seq };
-            self.deliver_read_moved(now_ms, app, live, false);
+            self.deliver_read_moved(now_ms, app, &LivePosition::new(conversation, user, *receipt, *seq), false);
         }
         for (user, seq, viewers) in &progress.hidden_reads {
             self.deliver_hidden_read(now_ms, app, conversation, HiddenPosition { user, seq: *seq, viewers });
@@ -325,8 +327,9 @@ impl DeliveryCore {
 
     /// Notifies the reader's own devices, and the peer of a private conversation or the members of a small group. The
     /// user's own devices need no notification of what was delivered to them.
-    fn deliver_read_moved(&self, now_ms: u64, app: &AppId, live: LiveDelivery<'_>, to_all: bool) {
-        let LiveDelivery::ReadMoved { conversation: at, user, receipt, .. } = live else { return };
+    fn deliver_read_moved(&self, now_ms: u64, app: &AppId, position: &LivePosition<'_>, to_all: bool) {
+        let &LivePosition { conversation: at, user, receipt, .. } = position;
+        let live = LiveDelivery::ReadMoved(position);
         if to_all && matches!(at, ConversationId::Group(_)) {
             return deliver(self.listeners(app, at), now_ms, live);
         }
@@ -346,7 +349,8 @@ impl DeliveryCore {
         conversation: &ConversationId,
         HiddenPosition { user, seq, viewers }: HiddenPosition<'_>,
     ) {
-        let live = LiveDelivery::ReadMoved { conversation, user, receipt: Receipt::Read, seq };
+        let position = LivePosition::new(conversation, user, Receipt::Read, seq);
+        let live = LiveDelivery::ReadMoved(&position);
         let receivers = std::iter::once(user).chain(viewers);
         receivers.for_each(|receiver| deliver(self.sessions_of(app, receiver), now_ms, live));
     }

@@ -50,7 +50,7 @@ impl Listener for RecordingListener {
             }
             LiveDelivery::HeadMoved { head, .. } => format!("moved {head}"),
             LiveDelivery::Listed { .. } => "listed".to_owned(),
-            LiveDelivery::ReadMoved { seq, .. } => format!("read {seq}"),
+            LiveDelivery::ReadMoved(position) => format!("read {}", position.seq),
             LiveDelivery::ThreadMoved { thread, .. } => format!("thread {thread}"),
             LiveDelivery::JoinAsked { user, .. } => format!("{user} asks"),
             LiveDelivery::ItemsChanged { version, frame } => format!("items {version} {}", frame.is_some()),

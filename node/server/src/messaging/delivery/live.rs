@@ -1,5 +1,6 @@
 //! Deliveries to a session, by the delivery of its own thread.
 
+use std::cell::OnceCell;
 use std::sync::Arc;
 
 use bytestring::ByteString;
@@ -65,6 +66,32 @@ impl LiveEvent {
     }
 }
 
+/// A member's new position. The first session that writes it encodes it for all.
+#[derive(Debug)]
+pub(crate) struct LivePosition<'a> {
+    pub(crate) conversation: &'a ConversationId,
+    pub(crate) user: &'a UserId,
+    pub(crate) receipt: Receipt,
+    pub(crate) seq: u64,
+    frame: OnceCell<ByteString>,
+}
+
+impl<'a> LivePosition<'a> {
+    pub(crate) fn new(conversation: &'a ConversationId, user: &'a UserId, receipt: Receipt, seq: u64) -> Self {
+        Self { conversation, user, receipt, seq, frame: OnceCell::new() }
+    }
+
+    pub(crate) fn frame(&self) -> &ByteString {
+        self.frame.get_or_init(|| {
+            let (conversation, user, seq) = (self.conversation.clone(), self.user.clone(), self.seq);
+            encode(&match self.receipt {
+                Receipt::Read => ServerFrame::ReadMoved { conversation, user, seq },
+                Receipt::Delivered => ServerFrame::DeliveredMoved { conversation, user, seq },
+            })
+        })
+    }
+}
+
 /// A direct call on the session's own thread, which never waits.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum LiveDelivery<'a> {
@@ -83,12 +110,7 @@ pub(crate) enum LiveDelivery<'a> {
         conversation: &'a ConversationId,
         seq: u64,
     },
-    ReadMoved {
-        conversation: &'a ConversationId,
-        user: &'a UserId,
-        receipt: Receipt,
-        seq: u64,
-    },
+    ReadMoved(&'a LivePosition<'a>),
     /// The user followed, read or left a thread. `read` is none unless the user follows it.
     ThreadMoved {
         conversation: &'a ConversationId,

@@ -1,4 +1,4 @@
-import "./page/kit-UNEP6Z6E.js";
-import "./page/chunk-VDMP3XWQ.js";
-import "./page/chunk-7WD5B2EL.js";
+import "./page/kit-QWEHHIV2.js";
+import "./page/chunk-EUODETEE.js";
+import "./page/chunk-2KXMXZDS.js";
 import "./page/chunk-IMDCOXNH.js";

@@ -4,14 +4,13 @@ use std::collections::BTreeMap;
 
 use bytestring::ByteString;
 use chat::errors::{CloseCode, ErrorCode};
-use chat::event::Receipt;
 use chat::ids::{ConversationId, UserId};
 use chat::limits;
 use chat::wire::{Resumption, ResyncReason, ServerFrame};
 
 use super::super::reads::Backfill;
 use super::{AddingConversation, ConversationStatus, SessionCore, SessionEffect, SessionPhase};
-use crate::messaging::delivery::live::{LiveDelivery, LiveEvent};
+use crate::messaging::delivery::live::{LiveDelivery, LiveEvent, LivePosition};
 
 fn must_resync(conversation: ConversationId, reason: ResyncReason, oldest_seq: u64) -> ServerFrame {
     ServerFrame::MustResync { conversation, reason, oldest_seq }
@@ -139,9 +138,7 @@ impl SessionCore {
             LiveDelivery::Events { conversation, events } => self.on_events(now_ms, conversation, events),
             LiveDelivery::HeadMoved { conversation, head } => self.on_head_moved(conversation, head),
             LiveDelivery::Listed { conversation, seq } => self.on_listed(conversation.clone(), seq),
-            LiveDelivery::ReadMoved { conversation, user, receipt, seq } => {
-                self.on_read_moved((conversation.clone(), user.clone(), receipt), seq);
-            }
+            LiveDelivery::ReadMoved(position) => self.on_read_moved(position),
             LiveDelivery::ThreadMoved { conversation, thread, read } => {
                 self.on_thread_moved(conversation, thread, read)
             }
@@ -257,9 +254,19 @@ impl SessionCore {
         true
     }
 
-    fn on_read_moved(&mut self, key: (ConversationId, UserId, Receipt), seq: u64) {
-        if self.phase == SessionPhase::Live {
-            self.pending_receipts.insert(key, seq);
+    /// If the client is slow, only the newest position of each member is kept.
+    fn on_read_moved(&mut self, position: &LivePosition<'_>) {
+        let &LivePosition { conversation, user, receipt, seq, .. } = position;
+        let is_skipped = self.skips_group_receipts
+            && matches!(conversation, ConversationId::Group(_))
+            && self.user.as_ref() != Some(user);
+        if is_skipped || self.phase != SessionPhase::Live {
+            return;
+        }
+        if self.pending_receipts.is_empty() && self.has_space() && self.cursors.has(conversation) {
+            self.write_encoded(position.frame().clone());
+        } else {
+            self.pending_receipts.insert((conversation.clone(), user.clone(), receipt), seq);
         }
     }
 
@@ -319,10 +326,7 @@ impl SessionCore {
             }
             let Some(((conversation, user, receipt), seq)) = self.pending_receipts.pop_first() else { return };
             if self.cursors.has(&conversation) {
-                self.write(&match receipt {
-                    Receipt::Read => ServerFrame::ReadMoved { conversation, user, seq },
-                    Receipt::Delivered => ServerFrame::DeliveredMoved { conversation, user, seq },
-                });
+                self.write_encoded(LivePosition::new(&conversation, &user, receipt, seq).frame().clone());
             }
         }
     }

@@ -240,6 +240,8 @@ pub(super) struct SessionCore {
     /// The client said at its login that it shows threads.
     pub(super) knows_threads: bool,
     pub(super) only_logs_out: bool,
+    /// The client shows no positions of other members of groups.
+    skips_group_receipts: bool,
     cursors: Cursors,
     adding: BTreeMap<ConversationId, AddingConversation>,
     /// The newest seqs of conversations whose events arrived before the answer to `resume`.
@@ -297,6 +299,7 @@ impl SessionCore {
             restraint: Restraint::default(),
             knows_threads: false,
             only_logs_out: false,
+            skips_group_receipts: false,
             cursors: Cursors::default(),
             adding: BTreeMap::new(),
             early_heads: BTreeMap::new(),
@@ -383,7 +386,11 @@ impl SessionCore {
         }
         self.usage.count(now_ms, &request);
         match (&self.phase, request) {
-            (SessionPhase::Connected, Request::Login { auth, device, proof, stay, threads, factor, to_log_out }) => {
+            (
+                SessionPhase::Connected,
+                Request::Login { auth, device, proof, stay, threads, factor, to_log_out, skip_group_receipts },
+            ) => {
+                self.skips_group_receipts = skip_group_receipts;
                 self.only_logs_out = to_log_out;
                 self.knows_threads = threads;
                 self.phase = SessionPhase::LoggingIn;

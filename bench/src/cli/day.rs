@@ -1,0 +1,64 @@
+//! `campanile-bench day`.
+
+use std::time::Duration;
+
+use anyhow::anyhow;
+use bench::day::{self, DayOptions};
+use bench::spawn::{SpawnOptions, Spawned};
+use clap::Args;
+
+use super::args;
+use super::outcome::{BenchFailure, print};
+
+/// Starts its own cluster.
+#[derive(Args)]
+pub(super) struct DayArgs {
+    /// Nodes of the cluster.
+    #[arg(long, value_name = "NODES", default_value_t = 3, value_parser = args::nodes())]
+    spawn: u16,
+    /// Shards of the cluster.
+    #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..=1024))]
+    shards: u16,
+    /// People who are online. Each is in one group.
+    #[arg(long, value_name = "COUNT", default_value_t = 600)]
+    people: usize,
+    /// Members of each group.
+    #[arg(long, value_name = "COUNT", default_value_t = 20, value_parser = clap::value_parser!(u16).range(2..=500))]
+    members: u16,
+    /// Messages per second, in all groups together.
+    #[arg(long, value_name = "PER_SECOND", default_value = "10", value_parser = args::rate)]
+    rate: f64,
+    /// Members who are looking, and mark each message as read within two seconds.
+    #[arg(long, value_name = "PERCENT", default_value_t = 100, value_parser = clap::value_parser!(u8).range(0..=100))]
+    looking: u8,
+    /// The clients get the read positions of all members, as those do that log in without `skip_group_receipts`.
+    #[arg(long)]
+    group_receipts: bool,
+    /// Measured time.
+    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = args::duration)]
+    duration: Duration,
+    #[arg(long)]
+    json: bool,
+}
+
+impl DayArgs {
+    pub(super) fn run(&self) -> Result<u8, BenchFailure> {
+        let &Self { spawn: nodes, shards, people, rate, group_receipts, duration, .. } = self;
+        let (members, looking) = (usize::from(self.members), f64::from(self.looking) / 100.0);
+        if people == 0 || people % members != 0 {
+            return Err(BenchFailure { code: 2, error: anyhow!("--people must be a multiple of --members") });
+        }
+        let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
+        let cluster = runtime.block_on(Spawned::start(SpawnOptions { nodes, shards, tls: true }));
+        let cluster = cluster.map_err(|error| BenchFailure { code: 3, error: error.into() })?;
+        let figures = day::run(&cluster, DayOptions { people, members, rate, looking, group_receipts, duration });
+        runtime.block_on(cluster.stop(false));
+        let figures = figures.map_err(|error| BenchFailure { code: 3, error })?;
+        if self.json {
+            print(&serde_json::json!(figures));
+        } else {
+            print(&figures);
+        }
+        Ok(0)
+    }
+}

@@ -1,0 +1,91 @@
+//! A day of people who chat in groups: the author types, and those who are looking mark each message as read.
+
+mod people;
+
+use std::fmt;
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, ensure};
+use serde::Serialize;
+
+use self::people::DayPeople;
+use crate::engine::LoadConnector;
+use crate::spawn::Spawned;
+use crate::target::ClusterAccess;
+
+/// Until then, the first reads have not begun.
+const WARMUP: Duration = Duration::from_secs(4);
+
+#[derive(Debug, Clone, Copy, Serialize)]
+pub struct DayOptions {
+    pub people: usize,
+    pub members: usize,
+    /// Messages a second, in all groups together.
+    pub rate: f64,
+    /// The share of members who are looking, from 0 to 1.
+    pub looking: f64,
+    /// The clients get the read positions of all members of a group.
+    pub group_receipts: bool,
+    #[serde(skip)]
+    pub duration: Duration,
+}
+
+/// CPU is that of all nodes together, with what they need when idle.
+#[derive(Debug, Clone, Serialize)]
+pub struct DayFigures {
+    #[serde(flatten)]
+    pub options: DayOptions,
+    pub messages: u64,
+    pub cpu_ms_per_message: f64,
+    /// 1 is one core.
+    pub cpu_share: f64,
+    /// Frames of all kinds that clients have received.
+    pub frames_per_message: f64,
+    pub ack_p50_ms: f64,
+    pub ack_p99_ms: f64,
+    pub read_ack_p99_ms: f64,
+}
+
+/// Blocks its thread. Fails unless each request is answered and each member gets each message once, in order.
+pub fn run(cluster: &Spawned, options: DayOptions) -> Result<DayFigures> {
+    let target = cluster.target()?;
+    let connector = LoadConnector::new(&target.urls, &target.ca_pem)?;
+    let mut people = DayPeople::gather(&connector, &ClusterAccess::new(target)?, options)?;
+    let cpu_us = || cluster.processes().iter().map(|node| Ok(node.usage()?.cpu_us)).sum::<Result<u64>>();
+    people.chat(WARMUP)?;
+    people.take_tally();
+    let (begun, cpu_before_us) = (Instant::now(), cpu_us()?);
+    people.chat(options.duration)?;
+    let (took, cpu_ms) = (begun.elapsed(), cpu_us()?.saturating_sub(cpu_before_us) as f64 / 1e3);
+    let tally = people.take_tally();
+    people.finish()?;
+    ensure!(tally.messages > 0, "no message was sent: choose a higher --rate or a longer --duration");
+    Ok(DayFigures {
+        options,
+        messages: tally.messages,
+        cpu_ms_per_message: cpu_ms / tally.messages as f64,
+        cpu_share: cpu_ms / 1e3 / took.as_secs_f64(),
+        frames_per_message: tally.frames as f64 / tally.messages as f64,
+        ack_p50_ms: tally.acks.ms(0.5),
+        ack_p99_ms: tally.acks.ms(0.99),
+        read_ack_p99_ms: tally.read_acks.ms(0.99),
+    })
+}
+
+impl fmt::Display for DayFigures {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let DayOptions { people, members, rate, looking, .. } = self.options;
+        let looking = 100.0 * looking;
+        writeln!(f, "{people} people in groups of {members}, {looking:.0} % looking, {rate} messages a second")?;
+        writeln!(f, "messages  {}, each received once by each member", self.messages)?;
+        writeln!(
+            f,
+            "CPU       {:.1} ms a message, {:.0} % of a core",
+            self.cpu_ms_per_message,
+            100.0 * self.cpu_share
+        )?;
+        writeln!(f, "frames    {:.0} a message", self.frames_per_message)?;
+        writeln!(f, "ack       p50 {:.1} ms, p99 {:.1} ms", self.ack_p50_ms, self.ack_p99_ms)?;
+        write!(f, "read ack  p99 {:.1} ms", self.read_ack_p99_ms)
+    }
+}
