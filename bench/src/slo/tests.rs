@@ -27,7 +27,7 @@ fn what_cannot_be_judged_is_refused_with_the_way_out() {
     assert!(matches!(error("ack_p99"), SloError::Comparison(_)));
     assert!(error("ack_p999<5ms").to_string().starts_with("there is no figure `ack_p999`; the nearest is `ack_p99`"));
     assert!(error("delivry_p99<5ms").to_string().contains("nearest is `delivery_p99`"));
-    assert!(error("delivry_p99<5ms").to_string().ends_with("pause_{p50,p90,p99,p99.9,max,mean}"));
+    assert!(error("delivry_p99<5ms").to_string().ends_with("pause_{p50,p90,p95,p99,p99.9,max,mean}"));
     let value = error("ack_p99<50kg").to_string();
     assert_eq!(value, "`50kg` is not a value of ack_p99, which is measured in ms, us, µs, s");
     assert_eq!(error("lost<1%").to_string(), "`1%` is not a value of lost, which is measured in plain numbers");

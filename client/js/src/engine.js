@@ -104,7 +104,7 @@ export class Engine {
   connect() {
     if (this.#dialing) return this.#line?.wake();
     if (!(this.options.WebSocket ?? globalThis.WebSocket))
-      throw new TypeError("WebSocket is missing: pass the class of the package ws as an option");
+      throw new TypeError("WebSocket is missing: pass that of the package ws");
     this.isForgotten = false;
     this.#dial();
     this.#news({ state: { status: "connecting" } });

@@ -264,8 +264,17 @@ export class Link {
     const { factor, ...auth } = this.#credentials;
     // A second factor and a provider's ticket are not good for the next connection, so that one needs a secret.
     const asksToStay = factor || "provider" in auth || (stay && ("password" in auth || "new_password" in auth));
-    const more = { proof, stay: asksToStay ? true : undefined, threads: threads || undefined, to_log_out: toLogOut };
-    this.#asked.phase = this.#transmit({ type: "login", auth, device, factor, ...more, skip_group_receipts: true });
+    this.#asked.phase = this.#transmit({
+      type: "login",
+      auth,
+      device,
+      factor,
+      proof,
+      stay: asksToStay ? true : undefined,
+      threads: threads || undefined,
+      to_log_out: toLogOut,
+      skip_group_receipts: true,
+    });
   }
 
   /** @param {Refusal} refusal @param {number} now */

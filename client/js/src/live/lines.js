@@ -40,7 +40,7 @@ export function userLine(client, core, act) {
 /** @param {GuestOptions} options @param {RoomCore} core @returns {Connector["options"]} */
 function guestLink(options, core) {
   const WebSocket = /** @type {typeof globalThis.WebSocket} */ (options.WebSocket ?? globalThis.WebSocket);
-  if (!WebSocket) throw new TypeError("WebSocket is missing: pass the class of the package ws as an option");
+  if (!WebSocket) throw new TypeError("WebSocket is missing: pass that of the package ws");
   return {
     urls: [options.url].flat(),
     user: "a guest",

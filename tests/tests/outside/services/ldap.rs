@@ -361,6 +361,13 @@ async fn staff_come_and_go(office: &Office) -> Result<()> {
     assert_eq!(taken.name(), "account_exists");
     let subject = taken.body["message"].as_str().and_then(|text| text.rsplit(' ').next()).context("a subject")?;
     let subject = subject.replace('\'', "");
+    // Earlier releases gave him this name by themselves.
+    root(&["staff", "assign", "ben-bell", "--provider", "bell", subject.as_str()]).await?;
+    let second = office.admin(log_in("ben", PASSWORD).await?.body["token"].as_str().context("a token")?)?;
+    let agreed = second.ask("POST", "/v1/disclosures/1/agree", None).await?;
+    assert!(agreed.body.to_string().contains("ben-bell and ben may be one person"), "{agreed:?}");
+    root(&["staff", "revoke", "ben-bell"]).await?;
+    root(&["staff", "forget", "ben-bell"]).await?;
     root(&["staff", "assign", "ben", "--provider", "bell", subject.as_str()]).await?;
     root(&["staff", "revoke", "ben"]).await?;
     assert_eq!(log_in("ben", PASSWORD).await?.name(), "forbidden");

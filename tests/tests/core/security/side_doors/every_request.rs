@@ -230,6 +230,10 @@ async fn seen_despite(stage: &TestStage, guard: Guard) -> Result<BTreeSet<String
         json!({"type": "sync"}),
     ];
     for example in examples()? {
+        // A node closes silent connections.
+        for waiting in [&mut clerk, &mut ann] {
+            waiting.does(json!({"type": "ping"})).await?;
+        }
         for request in aims.iter().flat_map(|aim| aim.requests(&example)) {
             let answer = eve.asks(request.clone()).await?;
             ensure!(answer["name"] != "rate_limited" || example["type"] == "start_call", "{request}: {answer}");

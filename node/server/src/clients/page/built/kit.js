@@ -1,4 +1,4 @@
-import "./page/kit-QWEHHIV2.js";
-import "./page/chunk-EUODETEE.js";
-import "./page/chunk-2KXMXZDS.js";
+import "./page/kit-ADXNX25P.js";
+import "./page/chunk-FAJFTCPU.js";
+import "./page/chunk-NUMGWVRX.js";
 import "./page/chunk-IMDCOXNH.js";
