@@ -75,9 +75,9 @@ class Answers(unittest.IsolatedAsyncioTestCase):
                 await self.check(case)
 
     async def test_a_question_that_expires_is_waited_for_no_longer(self) -> None:
-        await Device(self.bob, self.frames, {"group": self.group}).say("Code?", expires_in_ms=2_000)
+        await Device(self.bob, self.frames, {"group": self.group}).say("Code?")
         (message,) = (await until(lambda: self.messages)).values()
-        self.assertIsNone(await asyncio.wait_for(message.ask("soon", "4711?", BUTTONS), 30))
+        self.assertIsNone(await asyncio.wait_for(message.ask("soon", "4711?", BUTTONS, expires_in_ms=1_000), 30))
 
     async def check(self, case: dict[str, Any]) -> None:
         bob = Device(self.bob, self.frames, {"user": "helper"} if case.get("private") else {"group": self.group})

@@ -64,8 +64,11 @@ impl Drafts {
         views: &mut Views,
         disk: &dyn FileSystem,
     ) -> Result<(), ChatError> {
-        let conversation = field(command, "conversation")?;
-        let mut draft = Draft { epoch: views.epoch(), ..field(command, "draft")? };
+        let conversation: String = field(command, "conversation")?;
+        let mut draft: Draft = field(command, "draft")?;
+        // A field that was open during a restore still answers the message from before.
+        let before = self.stored.get(&conversation).filter(|before| before.reply_to == draft.reply_to);
+        draft.epoch = before.and_then(|before| before.epoch).or(views.epoch());
         if json!(draft).to_string().len() > DRAFT_BYTES {
             return Err(invalid_input(format!("a draft holds {DRAFT_BYTES} bytes")));
         }

@@ -265,7 +265,7 @@ impl<'a> RunStep<'a> {
                     step,
                     attempt,
                     done: true,
-                    undo_ms: None,
+                    undo_ms: state.undo_ms,
                     detail: Sealed::new(),
                 }))
             }

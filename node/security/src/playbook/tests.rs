@@ -364,6 +364,18 @@ fn a_step_whose_targets_another_playbook_takes_meanwhile_is_done_and_answers_lat
     stage.context.values.insert("alert.subjects".to_owned(), vec!["alice".to_owned(), "bob".to_owned()]);
     let next = decide(&stage.playbook, &stage.run_state(), &stage.context, &stage.executed, stage.now_ms);
     assert_eq!(next[0], Decision::Propose(RunCommand::Widen { step: 0 }));
+
+    // What it has done itself still ends at its time.
+    stage.advance(4);
+    let undo_ms = stage.step("lock").undo_ms;
+    assert!(undo_ms.is_some());
+    stage.context.covered.entry(0).or_default().insert("bob".to_owned(), stage.now_ms);
+    stage.context.values.insert("alert.subjects".to_owned(), vec!["cid".to_owned()]);
+    stage.advance(2);
+    assert_eq!(stage.step("lock").status, StepStatus::Running);
+    stage.context.covered.entry(0).or_default().insert("cid".to_owned(), stage.now_ms);
+    stage.advance(1);
+    assert_eq!((stage.step("lock").status, stage.step("lock").undo_ms), (StepStatus::Done, undo_ms));
 }
 
 #[test]

@@ -102,13 +102,18 @@ impl Receivers<'_> {
         let mut follower = start(backend, self.follower, "followed")?;
         until("the programs have begun", async || {
             server.keep()?;
+            follower.keep()?;
             Ok(backend.is_listening() && !backend.project.read("events.json").is_empty())
         })
         .await?;
         ensure!(forged_call(backend)?.starts_with("HTTP/1.1 400 "), "it is not signed");
         let mut rounds = 0;
         write(&alice, &mut rounds).await?;
-        until("the first events are handled", async || Ok(handled(backend, "received") >= BUSY)).await?;
+        until("the first events are handled", async || {
+            worker.as_mut().map_or(Ok(()), Service::keep)?;
+            Ok(handled(backend, "received") >= BUSY)
+        })
+        .await?;
 
         // The receiver is away, and alice goes on.
         server.kill()?;
@@ -118,9 +123,14 @@ impl Receivers<'_> {
         }
         let before = handled(backend, "received");
         server.restart()?;
-        until("it is back", async || Ok(backend.is_listening())).await?;
+        until("it is back", async || server.keep().map(|()| backend.is_listening())).await?;
         let away = left.elapsed();
-        until("it is called", async || Ok(handled(backend, "received") > before)).await?;
+        until("it is called", async || {
+            server.keep()?;
+            worker.as_mut().map_or(Ok(()), Service::keep)?;
+            Ok(handled(backend, "received") > before)
+        })
+        .await?;
         let waited = left.elapsed() - away;
         let what = format!("{}: first call after {:.1} s without a receiver", self.name, away.as_secs_f64());
         bound(&what, waited, ..FIRST_CALL)?;
