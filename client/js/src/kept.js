@@ -13,6 +13,12 @@ export class Kept {
   #hasTriedSealing = false;
   /** The storage as it was given. */
   #clear;
+  /** Each does a waiting write at once. @type {Set<() => unknown>} */
+  #waiting = new Set();
+  /** All in one moment, so that a storage can write them together. */
+  #writeAll = () => {
+    for (const atOnce of this.#waiting) atOnce();
+  };
 
   /**
    * @param {KeyValueStorage} storage
@@ -92,8 +98,12 @@ export class Kept {
   #write(key, value, maySeal) {
     const write = (storage = this.storage) => (value ? storage.set(key, value) : this.storage.delete(key));
     const atOnce = () => write(this.#clear);
-    globalThis.addEventListener?.("pagehide", atOnce);
-    return this.queued(() => write(), maySeal).then(() => globalThis.removeEventListener?.("pagehide", atOnce));
+    this.#waiting.add(atOnce);
+    globalThis.addEventListener?.("pagehide", this.#writeAll);
+    return this.queued(() => write(), maySeal).then(() => {
+      this.#waiting.delete(atOnce);
+      if (!this.#waiting.size) globalThis.removeEventListener?.("pagehide", this.#writeAll);
+    });
   }
 
   /** A file lies beside its message, so that it is written once. @param {Stored} entry */

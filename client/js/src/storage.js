@@ -59,10 +59,27 @@ export function browserStorage(factory) {
     return request.result;
   };
 
+  /** @type {{ changes: ((values: IDBObjectStore) => IDBRequest<any>)[], done?: Promise<unknown> } | undefined} */
+  let batch;
+  /**
+   * Changes of one moment share a transaction. Of several, the browser drops all but the first if the user leaves the page.
+   * @param {(values: IDBObjectStore) => IDBRequest<any>} change
+   */
+  const write = async (change) => {
+    batch ??= { changes: [] };
+    const own = batch;
+    own.changes.push(change);
+    // The others of this moment join it meanwhile.
+    await own;
+    batch = undefined;
+    own.done ??= use("readwrite", (values) => own.changes.map((one) => one(values))[0]);
+    await own.done;
+  };
+
   return {
     get: (key) => use("readonly", (values) => values.get(key)),
-    set: async (key, value) => void (await use("readwrite", (values) => values.put(value, key))),
-    delete: (key) => use("readwrite", (values) => values.delete(key)),
+    set: (key, value) => write((values) => values.put(value, key)),
+    delete: (key) => write((values) => values.delete(key)),
     keys: async (prefix) => {
       const range = IDBKeyRange.bound(prefix, `${prefix}\uffff`);
       return /** @type {string[]} */ (await use("readonly", (values) => values.getAllKeys(range)));

@@ -88,7 +88,9 @@ test("waiting marks, reactions and pins show at once, until they are taken back 
 
   change(alice, seq);
   await reconnect();
-  await until(() => JSON.stringify(seen(alice, seq)) === JSON.stringify(MADE), "the service has all of it");
+  // The assertion says what differs.
+  await until(() => JSON.stringify(seen(alice, seq)) === JSON.stringify(MADE), "all is made").catch(() => {});
+  assert.deepEqual(seen(alice, seq), MADE);
 });
 
 test("a reaction that is refused is no longer shown", async (t) => {

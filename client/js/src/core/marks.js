@@ -7,10 +7,14 @@ import { keepFolders } from "./folders.js";
 
 /** Asks what changed. @param {Store} store */
 export function sync(store, after = 0) {
+  /** The answer may be older than these. @type {any[]} */
+  const pushed = [];
+  store.syncs.add(pushed);
   store.requests.ask({ type: "sync", after, limit: 200, list: true }, (answer) => {
+    store.syncs.delete(pushed);
     // The service forgets old removals.
     if (answer && !after) for (const user of store.people.blocked) setBlocked(store, user, false);
-    keep(store, answer?.items ?? []);
+    keep(store, answer?.items.concat(pushed) ?? []);
     if (answer?.more) sync(store, answer.version);
   });
 }

@@ -49,6 +49,7 @@ export const PUSHED = {
     store.threads.views?.recount();
   },
   items_changed(store, { items }) {
+    for (const pushed of store.syncs) pushed.push(...items);
     if (items.length) keep(store, items);
     else sync(store);
   },

@@ -49,6 +49,8 @@ export class Store {
   /** Grows with everything that a `get…` shows. */
   version = 0;
   online = false;
+  /** For each `sync` without an answer, the items that were pushed since. @type {Set<any[]>} */
+  syncs = new Set();
   limits = LIMITS;
   /** What `hello` says of calls, if the service has them. @type {object | undefined} */
   calls;

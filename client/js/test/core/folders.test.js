@@ -8,6 +8,16 @@ const CAROL = "p:alice:carol";
 const changed = (talk, ...items) => talk.say({ type: "items_changed", items });
 const arrangement = (value) => ({ item: "arrangement", conversation: BOB, arrangement: value });
 
+test("a late answer to sync does not undo what was pushed meanwhile", () => {
+  const talk = new Talk();
+  const marks = (value) => ({ item: "marks", conversation: BOB, marks: value });
+  talk.up([line(BOB, 4)]);
+  const [sync] = talk.asked("sync");
+  changed(talk, marks({ pinned: true, muted_until_ms: 9 }));
+  talk.answer(sync, { type: "synced", items: [marks({ muted_until_ms: 9 })] });
+  assert.equal(talk.store.getConversation(BOB).pinned, true);
+});
+
 test("a message brings an archived conversation back, unless it is to stay", () => {
   const talk = new Talk();
   const shelf = () => talk.store.getConversation(BOB).shelf;

@@ -41,8 +41,10 @@ test("a whole sync drops blocks whose removal the service has forgotten", () => 
   const talk = new Talk();
   const blocked = (user) => ({ item: "blocked", user, since_ms: 1 });
   talk.up();
+  talk.answer(talk.asked("sync")[0], { type: "synced", items: [] });
   talk.say({ type: "items_changed", items: [blocked("eve"), blocked("bob"), blocked("bob")] });
   assert.deepEqual(talk.store.people.blocked, ["eve", "bob"]);
+  talk.say({ type: "items_changed", items: [] });
   talk.answer(talk.asked("sync")[0], { type: "synced", items: [blocked("bob")] });
   assert.deepEqual(talk.store.people.blocked, ["bob"]);
 });

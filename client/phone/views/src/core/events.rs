@@ -23,7 +23,10 @@ impl Views {
         self.set_time(now_ms);
         match frame.text("type") {
             "items_changed" if frame.list("items").is_empty() => self.sync_items(0),
-            "items_changed" => self.take_items(frame.list("items")),
+            "items_changed" => {
+                self.pushed_items.iter_mut().for_each(|pushed| pushed.extend_from_slice(frame.list("items")));
+                self.take_items(frame.list("items"));
+            }
             "presence" => self.take_presence(frame.list("users")),
             _ if frame.has("conversation") => self.conversation_frame(frame),
             _ => {}

@@ -316,7 +316,9 @@ impl Views {
 
     /// Loads what the service keeps the same on all devices of the user.
     pub(super) fn sync_items(&mut self, after: u64) {
+        self.pushed_items = Some(Vec::new());
         self.ask(json!({"type": "sync", "after": after, "limit": 200, "list": true}), move |views, answer| {
+            let pushed = views.pushed_items.take().unwrap_or_default();
             let Ok(answer) = answer else { return };
             // The service forgets old removals.
             if after == 0 {
@@ -324,7 +326,7 @@ impl Views {
                     views.set_blocked(&user, false);
                 }
             }
-            views.take_items(answer.list("items"));
+            views.take_items(&[answer.list("items"), &pushed].concat());
             if answer.flag("more") {
                 views.sync_items(answer.number("version"));
             }

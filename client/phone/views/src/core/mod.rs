@@ -47,6 +47,8 @@ pub struct Views {
     draws: u64,
     online: bool,
     down_at_ms: u64,
+    /// While `sync` has no answer, which may be older than these.
+    pushed_items: Option<Vec<Value>>,
     epoch: Option<u64>,
     /// As `hello` has them.
     limits: Value,
@@ -93,6 +95,7 @@ impl Views {
             seed,
             draws: 0,
             online: false,
+            pushed_items: None,
             down_at_ms: 0,
             epoch: None,
             limits: Value::Null,

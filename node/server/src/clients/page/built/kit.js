@@ -1,4 +1,4 @@
-import "./page/kit-ADXNX25P.js";
-import "./page/chunk-FAJFTCPU.js";
-import "./page/chunk-NUMGWVRX.js";
+import "./page/kit-QYSBAZLW.js";
+import "./page/chunk-XYFOFZQR.js";
+import "./page/chunk-KINOLQXF.js";
 import "./page/chunk-IMDCOXNH.js";
