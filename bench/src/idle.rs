@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use serde::Serialize;
 
 use crate::spawn::{SpawnError, SpawnOptions, Spawned};
-use crate::usage::ProcessUsage;
 
 /// Usage of one idle cluster, summed over its nodes.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -25,11 +24,11 @@ pub async fn run(nodes: u16, shards: &[u16], settle: Duration, span: Duration) -
     }
     tokio::time::sleep(settle).await;
     let begun = Instant::now();
-    let before = clusters.iter().map(|(_, cluster)| usage(cluster)).collect::<Result<Vec<_>, _>>()?;
+    let before = clusters.iter().map(|(_, cluster)| cluster.usage()).collect::<Result<Vec<_>, _>>()?;
     tokio::time::sleep(span).await;
     let mut idle = Vec::new();
     for ((shards, cluster), before) in clusters.iter().zip(before) {
-        let after = usage(cluster)?;
+        let after = cluster.usage()?;
         let cpu_us = after.cpu_us.saturating_sub(before.cpu_us) as f64;
         idle.push(IdleCluster {
             nodes,
@@ -42,17 +41,6 @@ pub async fn run(nodes: u16, shards: &[u16], settle: Duration, span: Duration) -
         cluster.stop(false).await;
     }
     Ok(idle)
-}
-
-/// Sums the usage of a cluster's nodes.
-fn usage(cluster: &Spawned) -> Result<ProcessUsage, SpawnError> {
-    let mut sum = ProcessUsage::default();
-    for process in cluster.processes() {
-        let usage = process.usage()?;
-        sum.cpu_us += usage.cpu_us;
-        sum.resident_bytes += usage.resident_bytes;
-    }
-    Ok(sum)
 }
 
 impl std::fmt::Display for IdleCluster {

@@ -25,6 +25,7 @@ pub mod people;
 pub mod plan;
 pub mod progress;
 pub mod protocol;
+mod random;
 pub mod replay;
 pub mod report;
 pub mod retries;

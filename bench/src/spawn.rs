@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use crate::namespaces::NodeNetworks;
 use crate::target::TargetOptions;
-use crate::usage::WatchedProcess;
+use crate::usage::{ProcessUsage, WatchedProcess};
 
 const READY_WITHIN: Duration = Duration::from_secs(60);
 const STOP_WITHIN: Duration = Duration::from_secs(20);
@@ -89,6 +89,17 @@ impl Spawned {
         self.cluster.start_all()?;
         self.cluster.wait_all_ready(READY_WITHIN).await?;
         Ok(self)
+    }
+
+    /// CPU time and memory of all nodes together.
+    pub(crate) fn usage(&self) -> Result<ProcessUsage, SpawnError> {
+        let mut sum = ProcessUsage::default();
+        for process in self.processes() {
+            let usage = process.usage()?;
+            sum.cpu_us += usage.cpu_us;
+            sum.resident_bytes += usage.resident_bytes;
+        }
+        Ok(sum)
     }
 
     pub fn target(&self) -> Result<TargetOptions, SpawnError> {

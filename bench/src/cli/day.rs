@@ -44,7 +44,8 @@ pub(super) struct DayArgs {
 impl DayArgs {
     pub(super) fn run(&self) -> Result<u8, BenchFailure> {
         let &Self { spawn: nodes, shards, people, rate, group_receipts, duration, .. } = self;
-        let (members, looking) = (usize::from(self.members), f64::from(self.looking) / 100.0);
+        let members = usize::from(self.members);
+        let looking = f64::from(self.looking) / 100.0;
         if people == 0 || people % members != 0 {
             return Err(BenchFailure { code: 2, error: anyhow!("--people must be a multiple of --members") });
         }

@@ -51,12 +51,13 @@ pub fn run(cluster: &Spawned, options: DayOptions) -> Result<DayFigures> {
     let target = cluster.target()?;
     let connector = LoadConnector::new(&target.urls, &target.ca_pem)?;
     let mut people = DayPeople::gather(&connector, &ClusterAccess::new(target)?, options)?;
-    let cpu_us = || cluster.processes().iter().map(|node| Ok(node.usage()?.cpu_us)).sum::<Result<u64>>();
     people.chat(WARMUP)?;
     people.take_tally();
-    let (begun, cpu_before_us) = (Instant::now(), cpu_us()?);
+    let begun = Instant::now();
+    let before = cluster.usage()?;
     people.chat(options.duration)?;
-    let (took, cpu_ms) = (begun.elapsed(), cpu_us()?.saturating_sub(cpu_before_us) as f64 / 1e3);
+    let took = begun.elapsed();
+    let cpu_ms = cluster.usage()?.cpu_us.saturating_sub(before.cpu_us) as f64 / 1e3;
     let tally = people.take_tally();
     people.finish()?;
     ensure!(tally.messages > 0, "no message was sent: choose a higher --rate or a longer --duration");

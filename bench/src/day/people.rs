@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
-use std::hash::{BuildHasher, RandomState};
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 
@@ -18,6 +17,7 @@ use super::DayOptions;
 use crate::engine::LoadConnector;
 use crate::engine::connection::{Buffers, ConnectionStep, LoadConnection};
 use crate::protocol::Handshake;
+use crate::random::random_below;
 use crate::target::ClusterAccess;
 use crate::times::LatencyTimes;
 
@@ -79,16 +79,13 @@ fn name(person: usize) -> String {
     format!("person{person}")
 }
 
-fn random_below(bound: u64) -> u64 {
-    RandomState::new().hash_one(0) % bound
-}
-
 impl<'a> DayPeople<'a> {
     /// Returns when all are online and in their groups.
     pub(super) fn gather(connector: &'a LoadConnector, access: &ClusterAccess, options: DayOptions) -> Result<Self> {
         let groups = (0..options.people / options.members).map(|_| (GroupId(Uuid::now_v7()), 0)).collect();
         let (people, planned, asked, tally) = Default::default();
-        let (poll, buffers) = (Poll::new()?, Buffers::new());
+        let poll = Poll::new()?;
+        let buffers = Buffers::new();
         let mut day = Self { options, connector, poll, buffers, people, groups, planned, asked, last_id: 0, tally };
         for person in 0..options.people {
             let mut connection = connector.connect(person)?;
@@ -190,7 +187,8 @@ impl<'a> DayPeople<'a> {
                 let group = self.group(person);
                 self.groups[group].1 += 1;
                 self.tally.messages += 1;
-                let (to, body) = (json!({"group": self.groups[group].0}), json!({"kind": "text", "text": "Lunch?"}));
+                let to = json!({"group": self.groups[group].0});
+                let body = json!({"kind": "text", "text": "Lunch?"});
                 json!({"type": "send", "to": to, "client_msg_id": Uuid::now_v7(), "body": body})
             } else {
                 self.people[person].is_reading = false;

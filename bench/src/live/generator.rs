@@ -3,7 +3,6 @@
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
-use std::hash::{BuildHasher, RandomState};
 use std::io::{ErrorKind, Write};
 use std::sync::mpsc::{TryRecvError, sync_channel};
 use std::time::{Duration, Instant};
@@ -18,6 +17,7 @@ use super::tally::CrowdTally;
 use crate::engine::LoadConnector;
 use crate::engine::connection::{Buffers, ConnectionStep, LoadConnection};
 use crate::protocol::Handshake;
+use crate::random::random_below;
 use crate::target::unix_ms;
 
 const TICK: Duration = Duration::from_millis(10);
@@ -190,8 +190,4 @@ impl ViewerLoop {
         let pause_ms = random_below((session.screen.count / 2).min(SPREAD_MAX_MS)) + random_below(RETRY_MS);
         self.returning.push(Reverse((Instant::now() + Duration::from_millis(pause_ms), index)));
     }
-}
-
-fn random_below(bound: u64) -> u64 {
-    RandomState::new().hash_one(0) % bound.max(1)
 }
