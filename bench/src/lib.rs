@@ -14,6 +14,7 @@ pub mod day;
 pub mod engine;
 pub mod files;
 pub mod idle;
+pub mod interrupt;
 pub mod ledger;
 pub mod live;
 pub mod logins;

@@ -44,6 +44,9 @@ pub struct Summary {
     pub rates: WindowRates,
     /// By name, see [`latency::NAMES`].
     pub latencies: BTreeMap<String, LatencySummary>,
+    /// Empty if the load has only one.
+    #[serde(default)]
+    pub phases: Vec<PhaseFigures>,
     pub timeline: Vec<SummarySecond>,
     pub servers: Vec<ServerUsage>,
     pub cost: Cost,
@@ -57,7 +60,7 @@ pub struct Summary {
     /// the median rate of acks, while `checks` and `counts.errors` cover all runs.
     #[serde(default)]
     pub runs: Vec<RunFigures>,
-    /// 0 passed, 1 an SLO missed, 3 the target unhealthy, 4 a promise broken.
+    /// 0 passed, 1 an SLO missed, 3 the target unhealthy, 4 a promise broken, 130 interrupted.
     pub exit_code: u8,
 }
 
@@ -131,6 +134,17 @@ pub struct WindowRates {
     pub acked_per_s: f64,
     pub delivered_per_s: f64,
     pub logins_per_s: f64,
+}
+
+/// The part of a phase that was measured.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct PhaseFigures {
+    pub name: String,
+    pub measured_s: f64,
+    /// Of the seconds that began in the phase.
+    pub errors: u64,
+    /// `ack` and `delivery` of the messages that were due in the phase, whenever they arrived.
+    pub latencies: BTreeMap<String, LatencySummary>,
 }
 
 /// One second of the run.

@@ -15,7 +15,7 @@ use bench::slo::{self, Slo};
 use bench::summary::Summary;
 use bench::systems::{Clients, RivalSystem};
 use bench::workload::Shape;
-use bench::{beside, budget, files};
+use bench::{beside, budget, files, interrupt};
 use clap::{ArgGroup, Args, ValueEnum};
 use serde_json::{Value, json};
 
@@ -134,9 +134,13 @@ impl CommonArgs {
         if self.budget {
             return self.run_with_budget(plan, kills, slos);
         }
+        // Ctrl-C also reaches other systems and further generators, and ends them.
+        if self.system.is_none() && self.processes == 1 {
+            interrupt::listen().context("cannot listen for Ctrl-C")?;
+        }
         self.with_subject(plan.shape.users, |subject, progress| {
             let mut summaries = Vec::new();
-            for number in 1..=self.runs {
+            for number in (1..=self.runs).take_while(|_| !interrupt::has_come()) {
                 if self.runs > 1 {
                     progress.print_line(&format!("run {number} of {}", self.runs));
                 }
@@ -239,6 +243,9 @@ impl CommonArgs {
     /// Evaluates, prints and writes a summary. Returns the program's exit code.
     pub(super) fn output(&self, mut summary: Summary, slos: &[Slo]) -> Result<u8, BenchFailure> {
         slo::judge_all(slos, &mut summary);
+        if interrupt::has_come() && summary.checks.broken() == 0 {
+            summary.exit_code = interrupt::EXIT_CODE;
+        }
         print(&terminal::text(&summary));
         if let Some(dir) = &self.out {
             report::write_all(dir, &summary).context("cannot write the run's files")?;

@@ -31,7 +31,7 @@ mod years;
 use std::process::ExitCode;
 
 use bench::progress::Progress;
-use clap::{Parser, Subcommand};
+use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 use outcome::BenchFailure;
 use tracing_subscriber::EnvFilter;
 
@@ -40,7 +40,13 @@ const EXIT_CODES: &str = "Exit codes:
   1  an SLO missed
   2  wrong usage
   3  the cluster does not start, does not answer, or did not take every send
-  4  a promise is broken: something lost, duplicated, out of order, or replicas that differ";
+  4  a promise is broken: something lost, duplicated, out of order, or replicas that differ
+  130  interrupted";
+
+/// The commands that are no loads, under their headings in the help.
+const TOOLS: [&str; 3] = ["sizing", "compare", "report"];
+const OWN_CHECKS: [&str; 10] =
+    ["soak", "years", "corpus", "bans", "retries", "simulate", "logins", "people", "crowds", "idle"];
 
 /// Loads a chat cluster, measures it, and checks every promise about what was sent.
 #[derive(Parser)]
@@ -141,8 +147,27 @@ enum BenchCommand {
     Report(compare::CompareArgs),
 }
 
+/// clap has no headings for commands, so it renders each list by itself.
+fn with_headings(cli: Command) -> Command {
+    let is_load = |name: &str| !TOOLS.contains(&name) && !OWN_CHECKS.contains(&name);
+    let list = |is_listed: &dyn Fn(&str) -> bool| {
+        let commands = cli.get_subcommands().filter(|command| is_listed(command.get_name())).cloned();
+        let list = Command::new("list").subcommands(commands).disable_help_subcommand(true);
+        list.help_template("{subcommands}").render_help()
+    };
+    let template = format!(
+        "{{about}}\n\nUsage: {{usage}}\n\nLoads:\n{}\nPlanning and results:\n{}\nChecks of Campanile itself:\n{}\n\
+         Options:\n{{options}}{{after-help}}",
+        list(&is_load),
+        list(&|name| TOOLS.contains(&name)),
+        list(&|name| OWN_CHECKS.contains(&name)),
+    );
+    cli.help_template(template)
+}
+
 pub(crate) fn main() -> ExitCode {
-    let command = BenchCli::parse().command;
+    let matches = with_headings(BenchCli::command()).get_matches();
+    let command = BenchCli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit()).command;
     // Simulated faults cause errors all the time.
     let level = if matches!(command, BenchCommand::Simulate(_)) { "off" } else { "error" };
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(level));

@@ -50,6 +50,7 @@ impl ScenarioArgs {
 fn load(scenario: &LoadScenario, log_acks: bool) -> Load {
     let phase = |(begin, phase): (Duration, &scenario::ScenarioPhase)| LoadPhase {
         begin,
+        ramp: phase.pace.map_or(0.0, |pace| pace.ramp(phase.ramp_to, phase.duration)),
         reads_per_s: phase.reads_per_s,
         history_per_s: phase.history_per_s,
         cut: phase.cut,

@@ -1,7 +1,20 @@
 use bench::plan::ReplayPace;
-use clap::CommandFactory;
 
 use super::*;
+
+#[test]
+fn the_help_lists_each_command_once_and_the_loads_first() {
+    let cli = BenchCli::command();
+    let help = with_headings(cli.clone()).render_help().to_string();
+    for command in cli.get_subcommands() {
+        let line = format!("\n  {} ", command.get_name());
+        assert_eq!(help.matches(&line).count(), usize::from(!command.is_hide_set()), "{line}");
+    }
+    assert!(TOOLS.iter().chain(&OWN_CHECKS).all(|name| cli.find_subcommand(name).is_some()));
+    assert!(
+        ["  day ", "Planning", "  sizing ", "Checks of", "  bans "].map(|word| help.find(word).unwrap()).is_sorted()
+    );
+}
 
 #[test]
 fn the_command_line_is_consistent() {

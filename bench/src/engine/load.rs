@@ -13,6 +13,8 @@ pub struct LoadPhase {
     pub begin: Duration,
     /// `None` if no messages are sent.
     pub pace: Option<Loop>,
+    /// The change of an open loop's rate in each second. It does not change during the warm-up.
+    pub ramp: f64,
     /// Requests per second over all users: for positions and lists, and for pages of history.
     pub reads_per_s: f64,
     pub history_per_s: f64,
@@ -30,6 +32,7 @@ impl LoadPhase {
         Self {
             begin: Duration::ZERO,
             pace,
+            ramp: 0.0,
             reads_per_s: 0.0,
             history_per_s: 0.0,
             relogins_per_s: 0.0,
@@ -63,7 +66,7 @@ impl Load {
     /// The requested rate, if all phases are open loops with the same one.
     pub fn rate(&self) -> Option<f64> {
         let rate = |phase: &LoadPhase| match phase.pace {
-            Some(Loop::Open { per_second }) => Some(per_second),
+            Some(Loop::Open { per_second }) if phase.ramp == 0.0 => Some(per_second),
             _ => None,
         };
         let first = rate(self.phases.first()?)?;

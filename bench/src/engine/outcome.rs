@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hdrhistogram::Histogram;
 
 use super::interval::LoadCounters;
-use super::record::Latencies;
+use super::record::{Latencies, PhaseLatencies, merge};
 use crate::check::Broken;
 use crate::protocol::MessageNumber;
 
@@ -33,6 +33,8 @@ pub struct LoadOutcome {
     pub measured_us: u64,
     pub drain_us: u64,
     pub latencies: Latencies,
+    /// Empty if the load has only one phase.
+    pub phases: Vec<PhaseLatencies>,
     pub broken: Broken,
     pub violations: Vec<String>,
     pub errors: BTreeMap<String, u64>,
@@ -62,6 +64,11 @@ impl LoadOutcome {
         self.measured_us = self.measured_us.max(more.measured_us);
         self.drain_us = self.drain_us.max(more.drain_us);
         self.latencies.add(&more.latencies);
+        self.phases.resize_with(self.phases.len().max(more.phases.len()), PhaseLatencies::default);
+        for (sum, more) in self.phases.iter_mut().zip(more.phases) {
+            merge(&mut sum.ack, more.ack);
+            merge(&mut sum.delivery, more.delivery);
+        }
         self.broken.add(&more.broken);
         self.violations.extend(more.violations);
         for (error, count) in more.errors {

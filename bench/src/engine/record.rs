@@ -66,6 +66,21 @@ impl Latencies {
     }
 }
 
+/// Latencies of the messages that were due in one phase.
+#[derive(Debug, Clone, Default)]
+pub struct PhaseLatencies {
+    pub ack: Option<Histogram<u64>>,
+    pub delivery: Option<Histogram<u64>>,
+}
+
+pub(crate) fn merge(sum: &mut Option<Histogram<u64>>, more: Option<Histogram<u64>>) {
+    match (sum.as_mut(), more) {
+        (Some(sum), Some(more)) => *sum += more,
+        (None, more) => *sum = more,
+        (Some(_), None) => {}
+    }
+}
+
 /// Counts messages that are due in the window, whenever they arrive, so that a system that stalls at the end does not
 /// look better for it.
 #[derive(Debug, Default)]
@@ -73,6 +88,8 @@ pub(crate) struct LatencyRecord {
     pub(crate) window: Latencies,
     pub(crate) second_ack: Option<Histogram<u64>>,
     pub(crate) second_delivery: Option<Histogram<u64>>,
+    /// With the time at which each begins. Empty if the load has only one.
+    pub(crate) phases: Vec<(u64, PhaseLatencies)>,
     from_us: u64,
     until_us: u64,
 }
@@ -87,11 +104,19 @@ impl LatencyRecord {
         (self.from_us..self.until_us).contains(&due_us)
     }
 
+    fn phase(&mut self, due_us: u64) -> Option<&mut PhaseLatencies> {
+        let begun = self.phases.partition_point(|(begin_us, _)| *begin_us <= due_us);
+        self.phases[..begun].last_mut().map(|(_, phase)| phase)
+    }
+
     pub(crate) fn ack(&mut self, due_us: u64, now_us: u64) {
         let latency_us = now_us.saturating_sub(due_us);
         self.second_ack.get_or_insert_with(histogram).saturating_record(latency_us);
         if self.counts(due_us) {
             self.window.ack.saturating_record(latency_us);
+            if let Some(phase) = self.phase(due_us) {
+                phase.ack.get_or_insert_with(histogram).saturating_record(latency_us);
+            }
         }
     }
 
@@ -100,6 +125,9 @@ impl LatencyRecord {
         self.second_delivery.get_or_insert_with(histogram).saturating_record(latency_us);
         if self.counts(due_us) {
             self.window.delivery.saturating_record(latency_us);
+            if let Some(phase) = self.phase(due_us) {
+                phase.delivery.get_or_insert_with(histogram).saturating_record(latency_us);
+            }
         }
     }
 

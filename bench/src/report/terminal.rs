@@ -6,14 +6,21 @@ use super::numbers::{bytes, count, duration_ms, percent, significant, with_unit}
 use super::table::{TextTable, WIDTH, paragraph};
 use crate::slo;
 use crate::summary::figures::Figure;
-use crate::summary::{Checks, LatencySummary, Summary, SystemInfo};
+use crate::summary::{Checks, LatencySummary, PhaseFigures, Summary, SystemInfo};
 
 /// Maximum number of marks to print. The report has all of them.
 const MARKS: usize = 12;
 
 pub fn text(summary: &Summary) -> String {
-    let sections =
-        [head(summary), figures(summary), latencies(summary), servers(summary), promises(summary), runs(summary)];
+    let sections = [
+        head(summary),
+        figures(summary),
+        latencies(summary),
+        phases(summary),
+        servers(summary),
+        promises(summary),
+        runs(summary),
+    ];
     sections.into_iter().filter(|section| !section.is_empty()).collect::<Vec<_>>().join("\n")
 }
 
@@ -24,6 +31,7 @@ pub fn verdict(summary: &Summary) -> &'static str {
         1 => "SLO MISSED",
         3 => "TARGET UNHEALTHY",
         4 => "PROMISE BROKEN",
+        crate::interrupt::EXIT_CODE => "INTERRUPTED",
         _ => "FAILED",
     }
 }
@@ -117,6 +125,29 @@ fn latencies(summary: &Summary) -> String {
         let LatencySummary { count: number, p50_ms, p90_ms, p99_ms, p999_ms, max_ms, mean_ms, .. } = latency;
         let quantiles = [p50_ms, p90_ms, p99_ms, p999_ms, max_ms, mean_ms].map(|ms| significant(*ms));
         table.row([name.to_owned(), count(*number)].into_iter().chain(quantiles));
+    }
+    table.lines()
+}
+
+pub const PHASE_COLUMNS: [&str; 8] = ["phase, ms", "acked/s", "errors", "ack p50", "p95", "p99", "delivery p50", "p99"];
+
+/// The cells below [`PHASE_COLUMNS`].
+pub fn phase_row(phase: &PhaseFigures) -> Vec<String> {
+    let acked = phase.latencies.get("ack").map_or(0, |ack| ack.count) as f64 / phase.measured_s;
+    let wanted = [("ack", "p50"), ("ack", "p95"), ("ack", "p99"), ("delivery", "p50"), ("delivery", "p99")];
+    let quantiles = wanted.map(|(name, quantile)| {
+        phase.latencies.get(name).and_then(|latency| latency.quantile_ms(quantile)).map_or("-".to_owned(), significant)
+    });
+    [phase.name.clone(), significant(acked), count(phase.errors)].into_iter().chain(quantiles).collect()
+}
+
+fn phases(summary: &Summary) -> String {
+    if summary.phases.is_empty() {
+        return String::new();
+    }
+    let mut table = TextTable::new(PHASE_COLUMNS);
+    for phase in &summary.phases {
+        table.row(phase_row(phase));
     }
     table.lines()
 }

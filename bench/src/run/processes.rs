@@ -2,6 +2,7 @@
 //! are merged. They communicate through pipes, a line per message: a process receives a job and [`BEGIN`], and sends
 //! [`READY`] and a summary.
 
+use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -50,6 +51,7 @@ fn plans(plan: &RunPlan, processes: usize) -> Vec<RunPlan> {
             if let Some(Loop::Open { per_second }) = &mut phase.pace {
                 *per_second *= of_lanes;
             }
+            phase.ramp *= of_lanes;
             phase.reads_per_s *= of_users;
             phase.history_per_s *= of_users;
             phase.relogins_per_s *= of_users;
@@ -221,12 +223,10 @@ fn merge(parts: Vec<Summary>) -> Result<Summary, RunError> {
     for part in parts {
         add_counts(&mut all.counts, part.counts);
         add_rates(&mut all.rates, part.rates);
-        for (name, latency) in part.latencies {
-            let sum = match all.latencies.get(&name) {
-                Some(before) => add_latency(before, &latency)?,
-                None => latency,
-            };
-            all.latencies.insert(name, sum);
+        add_latencies(&mut all.latencies, part.latencies)?;
+        for (sum, more) in all.phases.iter_mut().zip(part.phases) {
+            sum.errors += more.errors;
+            add_latencies(&mut sum.latencies, more.latencies)?;
         }
         add_timeline(&mut all.timeline, part.timeline);
         add_checks(&mut all.checks, part.checks);
@@ -240,6 +240,20 @@ fn merge(parts: Vec<Summary>) -> Result<Summary, RunError> {
     (all.generator.bottleneck, all.generator.verdict) =
         verdict(&all.generator.worker_cpu_shares, all.generator.timer_lag_p99_ms);
     Ok(all)
+}
+
+fn add_latencies(
+    all: &mut BTreeMap<String, LatencySummary>,
+    more: BTreeMap<String, LatencySummary>,
+) -> Result<(), RunError> {
+    for (name, latency) in more {
+        let sum = match all.get(&name) {
+            Some(before) => add_latency(before, &latency)?,
+            None => latency,
+        };
+        all.insert(name, sum);
+    }
+    Ok(())
 }
 
 fn add_latency(one: &LatencySummary, other: &LatencySummary) -> Result<LatencySummary, RunError> {

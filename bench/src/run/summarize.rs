@@ -8,8 +8,8 @@ use super::{MeasuredLoad, RunPlan, machine, watch};
 use crate::check::Broken;
 use crate::engine::WorkerLoad;
 use crate::summary::{
-    Checks, Cost, Generator, LatencySummary, MeasuredWindow, SCHEMA_VERSION, ScenarioInfo, ServerSecond, ServerUsage,
-    Summary, SummarySecond, SystemInfo, Tool, WindowCounts, WindowRates,
+    Checks, Cost, Generator, LatencySummary, MeasuredWindow, PhaseFigures, SCHEMA_VERSION, ScenarioInfo, ServerSecond,
+    ServerUsage, Summary, SummarySecond, SystemInfo, Tool, WindowCounts, WindowRates,
 };
 use crate::usage::UsageSpan;
 
@@ -55,6 +55,7 @@ pub fn summarize(plan: &RunPlan, system: SystemInfo, processes: u32, mut measure
         counts,
         rates,
         latencies: latencies(&measured),
+        phases: phases(plan, &measured),
         timeline: timeline(&measured.timeline, &measured.servers),
         servers: measured.servers.iter().map(server).collect(),
         cost,
@@ -116,6 +117,29 @@ fn latencies(measured: &MeasuredLoad) -> BTreeMap<String, LatencySummary> {
     let named = measured.outcome.latencies.named();
     let recorded = named.into_iter().filter(|(_, histogram)| !histogram.is_empty());
     recorded.map(|(name, histogram)| (name.to_owned(), LatencySummary::of(histogram))).collect()
+}
+
+/// Leaves out the phases that an early end has cut off.
+fn phases(plan: &RunPlan, measured: &MeasuredLoad) -> Vec<PhaseFigures> {
+    let window_s = plan.load.measured.as_secs_f64().min(measured.outcome.measured_us as f64 / 1e6);
+    let begin_s =
+        |number: usize| plan.load.phases.get(number).map_or(window_s, |it| it.begin.as_secs_f64().min(window_s));
+    let mut phases = Vec::new();
+    for (number, phase) in measured.outcome.phases.iter().enumerate().filter(|(number, _)| begin_s(*number) < window_s)
+    {
+        let span = begin_s(number)..begin_s(number + 1);
+        let seconds = measured.timeline.iter().filter(|moment| span.contains(&(moment.second as f64)));
+        let recorded = [("ack", &phase.ack), ("delivery", &phase.delivery)].into_iter();
+        phases.push(PhaseFigures {
+            name: plan.phase_names.get(number).cloned().unwrap_or_else(|| (number + 1).to_string()),
+            measured_s: span.end - span.start,
+            errors: seconds.map(|moment| moment.counters.errors).sum(),
+            latencies: recorded
+                .filter_map(|(name, it)| Some((name.to_owned(), LatencySummary::of(it.as_ref()?))))
+                .collect(),
+        });
+    }
+    phases
 }
 
 fn cost(measured: &MeasuredLoad) -> Cost {

@@ -8,7 +8,9 @@ use hdrhistogram::Histogram;
 
 use super::RunPlan;
 use crate::engine::interval::LoadCounters;
+use crate::engine::record::merge;
 use crate::engine::{LoadEngine, LoadSecond};
+use crate::interrupt;
 use crate::progress::Progress;
 use crate::summary::{MarkKind, SummaryMark};
 use crate::target::TargetOptions;
@@ -63,14 +65,6 @@ impl PartialSecond {
             backlog: self.sum.backlog,
             cpu_us: self.sum.cpu_us,
         }
-    }
-}
-
-fn merge(sum: &mut Option<Histogram<u64>>, more: Option<Histogram<u64>>) {
-    match (sum.as_mut(), more) {
-        (Some(sum), Some(more)) => *sum += more,
-        (None, more) => *sum = more,
-        (Some(_), None) => {}
     }
 }
 
@@ -137,7 +131,11 @@ pub(super) fn watch(
     }
     let mut next_look = from - load.warmup + Duration::from_secs(1);
     let mut gathered = MergedSeconds::default();
+    interrupt::set_loading(true);
     while !engine.ended() {
+        if interrupt::has_come() {
+            engine.enough();
+        }
         if let Some(second) = engine.next_second(Instant::now() + POLL_INTERVAL) {
             gathered.add(second, engine.workers(), progress);
         }
@@ -157,6 +155,7 @@ pub(super) fn watch(
         let at = TimeFromWindow(signed_seconds(from, now));
         conductor.on_tick(at, &mut ConductorContext { engine, watch: &mut watch, marks, progress });
     }
+    interrupt::set_loading(false);
     while let Some(second) = engine.next_second(Instant::now()) {
         gathered.add(second, engine.workers(), progress);
     }

@@ -51,6 +51,12 @@ pub(crate) fn summary() -> Summary {
             ("delivery".to_owned(), latency(2_400, 60_000)),
             ("completion".to_owned(), latency(4_200, 20_000)),
         ]),
+        phases: vec![super::PhaseFigures {
+            name: "storm".to_owned(),
+            measured_s: 10.0,
+            errors: 2,
+            latencies: BTreeMap::from([("ack".to_owned(), latency(1_500, 50))]),
+        }],
         timeline: (-2..40).map(second).collect(),
         servers: (0..3).map(server).collect(),
         cost: Cost {

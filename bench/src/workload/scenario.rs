@@ -48,6 +48,8 @@ pub struct ScenarioPhase {
     pub duration: Duration,
     /// `None` if no messages are sent.
     pub pace: Option<Loop>,
+    /// The rate at the end of the phase, if it changes.
+    pub ramp_to: Option<f64>,
     /// Per second, over all users.
     pub reads_per_s: f64,
     pub history_per_s: f64,
@@ -196,7 +198,13 @@ fn append(shape: &mut Shape, more: Shape) {
 fn phase(table: &mut ScenarioTable<'_, '_>) -> Option<ScenarioPhase> {
     let name = table.text("name");
     let duration = table.duration("duration", SHORTEST_PHASE..=LONGEST);
-    let rate = table.number("rate", RATE_MAX).filter(|rate| *rate > 0.0);
+    let rate = table.number("rate", RATE_MAX);
+    let ramp_to = table.number("ramp_to", RATE_MAX);
+    if ramp_to.is_some() && rate.is_none() {
+        return table
+            .problem(table.at(), "ramp_to needs the rate at which the phase begins, which may be 0".to_owned());
+    }
+    let rate = rate.filter(|rate| *rate > 0.0 || ramp_to.is_some());
     let window = table.integer("window", 1..=WINDOW_MAX);
     let pace = match (rate, window) {
         (Some(_), Some(_)) => {
@@ -213,7 +221,7 @@ fn phase(table: &mut ScenarioTable<'_, '_>) -> Option<ScenarioPhase> {
     let kill = kill(table);
     let name = name.or_else(|| table.missing("name"))?;
     let duration = duration.or_else(|| table.missing("duration"))?;
-    Some(ScenarioPhase { name, duration, pace, reads_per_s, history_per_s, cut, kill })
+    Some(ScenarioPhase { name, duration, pace, ramp_to, reads_per_s, history_per_s, cut, kill })
 }
 
 fn kill(table: &mut ScenarioTable<'_, '_>) -> Option<ScenarioKill> {
@@ -242,6 +250,9 @@ fn to_json(phase: &ScenarioPhase) -> Value {
         Some(Loop::Open { per_second }) => add("rate", json!(per_second)),
         Some(Loop::Closed { window }) => add("window", json!(window)),
         None => {}
+    }
+    if let Some(rate) = phase.ramp_to {
+        add("ramp_to", json!(rate));
     }
     for (name, value) in
         [("reads_per_s", phase.reads_per_s), ("history_per_s", phase.history_per_s), ("cut_connections", phase.cut)]

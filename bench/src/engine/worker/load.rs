@@ -9,7 +9,7 @@ use super::running::{LoadSnapshot, LoadStage, Paces, RunningLoad};
 use crate::engine::load::{Load, LoadPhase};
 use crate::engine::outcome::{LoadOutcome, LoadSecond, WorkerLoad};
 use crate::engine::pacing::Pacing;
-use crate::engine::record::histogram;
+use crate::engine::record::{PhaseLatencies, histogram};
 use crate::engine::traffic::LanePace;
 use crate::protocol::{DriverRequest, MessageNumber, Protocol};
 use crate::workload::Loop;
@@ -36,6 +36,10 @@ impl<P: Protocol> LoadWorker<P> {
         let from_us = begin_us + load.warmup.as_micros() as u64;
         let until_us = from_us + load.measured.as_micros() as u64;
         self.traffic.record.measure(from_us, until_us);
+        if load.phases.len() > 1 {
+            let empty = |phase: &LoadPhase| (from_us + phase.begin.as_micros() as u64, PhaseLatencies::default());
+            self.traffic.record.phases = load.phases.iter().map(empty).collect();
+        }
         self.traffic.ack_log = load.log_acks.then(Vec::new);
         let late: Vec<u32> = self.users.iter().copied().filter(|user| *user >= self.setup.first).rev().collect();
         let all_late = self.setup.shape.users.saturating_sub(self.setup.first).max(1);
@@ -134,8 +138,10 @@ impl<P: Protocol> LoadWorker<P> {
         let of_users = self.users.len() as f64 / f64::from(self.setup.shape.users.max(1));
         let pacing = |per_s: f64| (per_s > 0.0).then(|| Pacing::new(begin_us, per_s));
         let sends = match phase.pace {
-            Some(Loop::Open { per_second }) => pacing(per_second * of_lanes),
-            Some(Loop::Closed { .. }) | None => None,
+            Some(Loop::Open { per_second }) if of_lanes > 0.0 && (per_second > 0.0 || phase.ramp > 0.0) => {
+                Some(Pacing::new(begin_us, per_second * of_lanes).with_ramp(running.from_us, phase.ramp * of_lanes))
+            }
+            Some(Loop::Open { .. } | Loop::Closed { .. }) | None => None,
         };
         Paces {
             sends,
@@ -232,6 +238,7 @@ impl<P: Protocol> LoadWorker<P> {
         let mut outcome = LoadOutcome {
             total: traffic.counters,
             latencies: std::mem::take(&mut traffic.record.window),
+            phases: traffic.record.phases.into_iter().map(|(_, phase)| phase).collect(),
             broken: traffic.broken,
             violations: traffic.violations,
             errors: traffic.errors,

@@ -100,6 +100,11 @@ pub(super) fn latencies(summary: &Summary) -> String {
             &rows,
         );
     }
+    if !summary.phases.is_empty() {
+        let row = |phase| crate::report::terminal::phase_row(phase).iter().map(|cell| escape(cell)).collect();
+        let rows: Vec<Vec<String>> = summary.phases.iter().map(row).collect();
+        text += &table("The messages that were due in each phase", &crate::report::terminal::PHASE_COLUMNS, &rows);
+    }
     text += &table("Throughput over the measured window", &["", "count", "per second"], &throughput);
     text + "</section>\n"
 }

@@ -27,6 +27,7 @@ users = 10
 name = "calm"
 duration = "10s"
 rate = 50.5
+ramp_to = 0
 reads_per_s = 20
 
 [[phase]]
@@ -56,6 +57,8 @@ fn phases_and_people_are_read() {
     assert_eq!((&evening.shape.groups[5].members[..], evening.shape.groups[5].private), (&[114, 115][..], true));
     let [calm, storm, night] = &evening.phases[..] else { panic!("three phases") };
     assert_eq!((calm.pace, calm.reads_per_s), (Some(Loop::Open { per_second: 50.5 }), 20.0));
+    assert_eq!(calm.pace.unwrap().ramp(calm.ramp_to, calm.duration), -5.05);
+    assert!(problems(&EVENING.replace("rate = 50.5", ""))[0].contains("ramp_to needs the rate"));
     assert_eq!((storm.pace, storm.cut), (Some(Loop::Closed { window: 8 }), 0.25));
     assert_eq!(
         storm.kill,
@@ -75,8 +78,8 @@ fn unknown_keys_name_their_line_and_the_nearest_right_key() {
         problems(&text),
         [
             "line 15, column 2: unknown key `peers`; the nearest is `pairs`",
-            "line 27, column 1: `duration` is missing in [[phase]]",
-            "line 29, column 1: unknown key `durration` in [[phase]]; the nearest is `duration`",
+            "line 28, column 1: `duration` is missing in [[phase]]",
+            "line 30, column 1: unknown key `durration` in [[phase]]; the nearest is `duration`",
         ]
     );
 }

@@ -2,6 +2,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom};
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::OnceLock;
@@ -32,6 +33,8 @@ impl NodeProcess {
             .args(["node", "start", "--exit-with-stdin", "--config"])
             .arg(config)
             .envs(settings)
+            // Ctrl-C reaches only the parent, which decides when its nodes stop.
+            .process_group(0)
             .stdin(Stdio::piped())
             .stdout(log.try_clone()?)
             .stderr(log)

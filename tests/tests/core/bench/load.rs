@@ -62,6 +62,8 @@ fn check(summary: &Summary) -> Result<()> {
     let ack = latency("ack")?;
     let delivery = latency("delivery")?;
     assert!(ack.count > 0 && delivery.count == ack.count * 5, "{} acks, {} deliveries", ack.count, delivery.count);
+    let in_phases = summary.phases.iter().filter_map(|phase| phase.latencies.get("ack")).map(|ack| ack.count);
+    assert_eq!(in_phases.sum::<u64>(), ack.count);
     assert_eq!(latency("reconnect")?.count, 20);
     assert_eq!(summary.servers.len(), 3);
     assert!(summary.servers.iter().all(|server| server.rss_end_bytes > 0));
