@@ -1,4 +1,4 @@
-// What a store gains after the first paint, which does not wait for this code.
+// The parts of the store that are loaded after the first paint.
 import { forgetErased } from "./erased.js";
 import { Overlay } from "./overlay.js";
 

@@ -128,12 +128,12 @@ export class List {
     return found;
   }
 
+  /** @param {Conversation} a @param {Conversation} b */
+  inOrder = (a, b) => +b.pinned - +a.pinned || b.activeAt - a.activeAt || (a.id < b.id ? -1 : 1);
+
   /** Its place in the list, or where it belongs. @param {Entry} conversation */
-  #at({ id, view }) {
-    return countBefore(this.order, ({ id: other, view: { pinned, activeAt } }) => {
-      if (pinned !== view.pinned) return pinned;
-      return activeAt === view.activeAt ? other < id : activeAt > view.activeAt;
-    });
+  #at({ view }) {
+    return countBefore(this.order, (other) => this.inOrder(other.view, view) < 0);
   }
 
   /** Shows what has changed. @param {Entry} conversation @param {Partial<Conversation>} [changes] */

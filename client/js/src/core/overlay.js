@@ -6,9 +6,6 @@ import { stable } from "./stable.js";
 /** @import { Conversation, Target } from "../types.js" */
 /** @import { Store } from "./store.js" */
 
-/** As the list has them. @param {Conversation} a @param {Conversation} b */
-const inOrder = (a, b) => Number(b.pinned) - Number(a.pinned) || b.activeAt - a.activeAt || (a.id < b.id ? -1 : 1);
-
 /** The store's views, with the changes that are listed as waiting. */
 export class Overlay {
   #store;
@@ -33,7 +30,7 @@ export class Overlay {
     return same;
   }
 
-  /** @template {{ items: any[] }} List @param {List} list @param {(item: any) => any} show @param {typeof inOrder} [order] */
+  /** @template {{ items: any[] }} List @param {List} list @param {(item: any) => any} show @param {Store["list"]["inOrder"]} [order] */
   #list(list, show, order) {
     return this.#laid(list, () => {
       const items = list.items.map(show);
@@ -58,7 +55,7 @@ export class Overlay {
     });
 
   getConversations() {
-    return this.#list(this.#store.getConversations(), this.#conversation, inOrder);
+    return this.#list(this.#store.getConversations(), this.#conversation, this.#store.list.inOrder);
   }
 
   /** @param {Target} target */

@@ -24,7 +24,9 @@ impl Views {
         match frame.text("type") {
             "items_changed" if frame.list("items").is_empty() => self.sync_items(0),
             "items_changed" => {
-                self.pushed_items.iter_mut().for_each(|pushed| pushed.extend_from_slice(frame.list("items")));
+                if self.open_syncs > 0 {
+                    self.pushed_items.extend_from_slice(frame.list("items"));
+                }
                 self.take_items(frame.list("items"));
             }
             "presence" => self.take_presence(frame.list("users")),

@@ -316,9 +316,14 @@ impl Views {
 
     /// Loads what the service keeps the same on all devices of the user.
     pub(super) fn sync_items(&mut self, after: u64) {
-        self.pushed_items = Some(Vec::new());
+        self.open_syncs += 1;
+        let pushed_before = self.pushed_items.len();
         self.ask(json!({"type": "sync", "after": after, "limit": 200, "list": true}), move |views, answer| {
-            let pushed = views.pushed_items.take().unwrap_or_default();
+            let pushed = views.pushed_items[pushed_before..].to_vec();
+            views.open_syncs -= 1;
+            if views.open_syncs == 0 {
+                views.pushed_items.clear();
+            }
             let Ok(answer) = answer else { return };
             // The service forgets old removals.
             if after == 0 {

@@ -47,8 +47,9 @@ pub struct Views {
     draws: u64,
     online: bool,
     down_at_ms: u64,
-    /// While `sync` has no answer, which may be older than these.
-    pushed_items: Option<Vec<Value>>,
+    /// The number of `sync` requests without an answer, which may be older than the items that were pushed meanwhile.
+    open_syncs: usize,
+    pushed_items: Vec<Value>,
     epoch: Option<u64>,
     /// As `hello` has them.
     limits: Value,
@@ -95,7 +96,8 @@ impl Views {
             seed,
             draws: 0,
             online: false,
-            pushed_items: None,
+            open_syncs: 0,
+            pushed_items: Vec::new(),
             down_at_ms: 0,
             epoch: None,
             limits: Value::Null,

@@ -2,6 +2,7 @@
 #![cfg(test)]
 
 mod comparison;
+mod marks;
 mod offline;
 mod outbox;
 mod phone;

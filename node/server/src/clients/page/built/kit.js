@@ -1,4 +1,4 @@
-import "./page/kit-QYSBAZLW.js";
-import "./page/chunk-XYFOFZQR.js";
-import "./page/chunk-KINOLQXF.js";
+import "./page/kit-IX7KFTIO.js";
+import "./page/chunk-NMFGLTLX.js";
+import "./page/chunk-DRCG4UTU.js";
 import "./page/chunk-IMDCOXNH.js";
