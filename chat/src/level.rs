@@ -230,7 +230,8 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
         description: "a contained incident is declared again while a stranger may be in an account; \
                  an invite ends with its maker's rights, and does not let a removed member back in; \
                  a push address has one owner; a muted member sets no nickname and adds nobody; \
-                 a report makes no member of a live room, and its writers leave when the group closes",
+                 a report makes no member of a live room, and its writers leave when the group closes; \
+                 audit logs keep one checkpoint a minute; an erasure that an intruder asked for is cancelled",
     },
 ];
 
@@ -273,6 +274,12 @@ pub(crate) mod since {
 
 /// From this level on, a push address has one owner.
 pub const PUSH_OWNERS: u16 = 8;
+
+/// From this level on, an erasure notes that a session of the user has asked for it.
+pub const OWN_ERASURES: u16 = 8;
+
+/// From this level on, audit logs keep one checkpoint a minute, and copies get the newest one apart.
+pub const FEWER_CHECKPOINTS: u16 = 8;
 
 /// From this level on, the app itself can revoke invites.
 pub const APP_REVOKES_INVITES: u16 = since::ACCESS_ENDS;
@@ -379,6 +386,8 @@ pub fn required_level(command: &Command) -> u16 {
             | UserCommand::BeginSession { .. } => 1,
             UserCommand::Later { .. } => LATER,
             UserCommand::SetMailAddress { .. } => 4,
+            #[cfg(feature = "latest")]
+            UserCommand::Right { command: crate::privacy::RightCommand::VerifyOwnErasure { .. } } => OWN_ERASURES,
             UserCommand::Consent { .. } | UserCommand::Right { .. } | UserCommand::Erase { .. } => 4,
             UserCommand::SetKind { .. }
             | UserCommand::BeginSessionOn { .. }

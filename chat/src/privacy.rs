@@ -62,6 +62,9 @@ pub enum RightCommand {
     /// Creates a link to the archive, which is valid for a limited time and one download. `secret` is a hash of the
     /// link's secret.
     Link { id: Uuid, secret: [u8; 32] },
+    /// Feature level 8: verifies a request for erasure that a session of the user has made, and notes its origin.
+    #[cfg(feature = "latest")]
+    VerifyOwnErasure { id: Uuid },
 }
 
 impl RightCommand {
@@ -73,6 +76,8 @@ impl RightCommand {
             Self::Ask { right: Right::Access | Right::Restriction(_) | Right::Deletion, .. } => 32,
             Self::Move { reason, .. } => 32 + reason.len(),
             Self::Link { .. } => 64,
+            #[cfg(feature = "latest")]
+            Self::VerifyOwnErasure { .. } => 32,
         }
     }
 }

@@ -1480,6 +1480,11 @@ fn records_and_commands_of_erasures() {
     let gone = ErasedCounts { records: 300, conversations: 7, messages: 70_000 };
     state("erasure", Erasure { asked_ms: TIME_MS, begun_ms: Some(TIME_MS), gone: Some(gone) });
     state("erasure_due", ErasureDue { app: app(), user: user("alice") });
+    let id = Uuid::from_u128(7);
+    state("own_erasure", chat::state::record::OwnErasure::new(id));
+    let command = UserCommand::Right { command: RightCommand::VerifyOwnErasure { id } };
+    let commands = vec![Command::User { app: app(), user: user("alice"), command }];
+    golden(Kind::Entry, "entry_own_erasure", &EntryBatch { time_ms: TIME_MS, commands });
     let subject = Subject { app: 300, user: Some(7) };
     let asked_ms = TIME_MS;
     let begun_ms = TIME_MS + 1;

@@ -108,6 +108,8 @@ fn of_right(command: &RightCommand) -> bool {
         // A deletion that a backend has filed takes effect when it is verified.
         RightCommand::Move { .. } => true,
         RightCommand::Link { .. } => false,
+        #[cfg(feature = "latest")]
+        RightCommand::VerifyOwnErasure { .. } => true,
     }
 }
 

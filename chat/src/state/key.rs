@@ -46,7 +46,9 @@ pub(crate) use app::{
 };
 pub(crate) use call::{call, call_due, calls, calls_due, calls_due_at, open_call, open_calls, parse_call};
 pub(crate) use disclosure::{disclosure, disclosure_head, disclosures, parse_disclosure};
-pub(crate) use erasure::{certificate, certificate_open, certificates_open, erasure, erasure_due, erasures_due};
+pub(crate) use erasure::{
+    certificate, certificate_open, certificates_open, erasure, erasure_due, erasures_due, own_erasure,
+};
 pub(crate) use factor::{factor_roles, factors, staff_factors};
 pub(crate) use feed::{
     account_event, account_events, consumer, consumers, feed_head, feed_page, webhook, webhook_options, webhooks,

@@ -52,7 +52,7 @@ pub use directory::{
     DirectoryView, accounts_of_name, app_domains, directory_domains, directory_of_group, indexed_account,
     linked_account, linked_staff, scim_key, scim_keys,
 };
-pub use erasure::{certificate, conversations_that_know, erasure, erasures};
+pub use erasure::{certificate, conversations_that_know, erasure, erasures, own_erasure};
 pub use feed::{account_events, consumer, consumers, feed, feed_head, feed_since, webhook, webhook_options, webhooks};
 pub use findable::{findable_names, findable_version, has_asked_to_join, is_findable};
 pub use import::{imported_history, imported_id, imported_person};

@@ -61,7 +61,7 @@ pub use call::{CallDue, OpenCall, StoredCall};
 pub use deferred::{RestorePause, RetiredApiKey};
 pub use directory::{GroupOfName, LinkedAccount, LinkedGroup, LinkedStaff, PersonOfName, ScimKey};
 pub use disclosure::{DisclosedCopy, Disclosure, DisclosureHead};
-pub use erasure::{Certificate, CertificateOpen, Erasure, ErasureDue};
+pub use erasure::{Certificate, CertificateOpen, Erasure, ErasureDue, OwnErasure};
 pub use factor::{FactorRoles, StaffFactors};
 pub use feed::{FeedHead, FeedPage, StoredAccountEvent, SwitchedOff, Webhook, WebhookSecret};
 pub use findable::{FindableGroup, FindableHead};

@@ -380,9 +380,9 @@ pub(crate) struct InitArgs {
     /// Number of nodes, 1 to 64. A majority of them must be running
     #[arg(long, default_value_t = 3)]
     pub(crate) nodes: u16,
-    /// Number of shards for users and conversations. It cannot be changed later
-    #[arg(long, default_value_t = chat::limits::SHARDS_DEFAULT)]
-    pub(crate) shards: u16,
+    /// Number of shards for users and conversations. It cannot be changed later. By default four for each node, and at least 16
+    #[arg(long)]
+    pub(crate) shards: Option<u16>,
     /// First port: node i listens on PORT + 10 * i + 1 (clients), 2 (peers) and 3 (admin)
     #[arg(long, default_value_t = 7400)]
     pub(crate) port: u16,

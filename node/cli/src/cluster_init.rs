@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use chat::limits::SHARDS_DEFAULT;
 use serde_json::json;
 
 use super::args::InitArgs;
@@ -10,11 +11,14 @@ use super::{Code, CommandFailure, Exit};
 use node_base::quoting::shell_quoted;
 use node_control::init::{Created, InitError, InitOptions, MAIN_APP, create};
 
+/// A node leads whole shards, so fewer would load the nodes unevenly.
+const SHARDS_PER_NODE: u16 = 4;
+
 pub(super) fn run(args: InitArgs) -> Result<(), CommandFailure> {
     let options = InitOptions {
         dir: args.dir,
         nodes: args.nodes,
-        shards: args.shards,
+        shards: args.shards.unwrap_or(SHARDS_DEFAULT.max(args.nodes.saturating_mul(SHARDS_PER_NODE))),
         port: args.port,
         hosts: args.host,
         client_tls: true,

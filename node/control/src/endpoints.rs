@@ -14,6 +14,8 @@ pub struct Endpoint {
     pub path: &'static str,
     pub access: Access,
     pub audit: Audit,
+    /// By this request a second person agrees.
+    pub is_approval: bool,
     /// The heading in the manual.
     pub section: &'static str,
     pub sentence: &'static str,
@@ -99,7 +101,7 @@ macro_rules! endpoints {
     ($($section:literal: $(
         #[doc = $sentence:literal]
         $method:ident $path:literal $name:ident($($parameter:ident),*) $($part:ident: $request:ty),* => $response:ty,
-        $access:tt, $audit:ident $(($($record:literal),+))?;
+        $access:tt, $audit:ident $(($($record:literal),+))? $(, $approval:ident)?;
     )*)*) => {
         /// The name of a row. It is spelt like the client's method, so that one search finds row, handler and calls.
         #[allow(non_camel_case_types)]
@@ -118,6 +120,7 @@ macro_rules! endpoints {
             path: $path,
             access: endpoints!(@access $access),
             audit: Audit::$audit $(($($record),+))?,
+            is_approval: endpoints!(@approval $($approval)?),
             section: $section,
             sentence: $sentence,
         },)*)*];
@@ -132,6 +135,8 @@ macro_rules! endpoints {
 
         $($(endpoints!(@request $method $path ($($parameter)*) $($part $request),* => $response);)*)*
     };
+    (@approval) => { false };
+    (@approval Approval) => { true };
     (@access [$($role:ident),*]) => { Access::Roles(&[$(StaffRole::$role),*]) };
     (@access $access:ident) => { Access::$access };
     (@request $method:ident $path:literal () body $request:ty => $response:ty) => {

@@ -8,10 +8,10 @@ use storage::audit::{CosignRefusal, LogName, PublicKey, SignedCheckpoint, Signed
 
 use super::SecurityActor;
 use super::message::ReceivedAuditMessage;
-use super::witness::{AuditMessage, DueProposal, Peers};
+use super::witness::{AuditMessage, DueProposal, Peers, witnesses};
 
 impl SecurityActor {
-    /// Stores the cosignatures of the previous checkpoints, and proposes the new ones to all connected nodes.
+    /// Stores the cosignatures of the previous checkpoints, and proposes the new ones to the witnesses.
     pub(super) fn propose_checkpoints(&mut self, signed: Vec<SignedCheckpoint>) {
         for signed in signed {
             let epoch = self.journal.epoch(signed.log);
@@ -22,7 +22,7 @@ impl SecurityActor {
             }
         }
         let Some(peers) = &self.parts.peers else { return };
-        let nodes = peers.connected_nodes();
+        let nodes = witnesses(self.parts.node, peers.connected_nodes());
         self.cosigning.retain_witnesses(&nodes);
         for DueProposal { node, log, from, epoch, signed } in self.cosigning.due_proposals(&nodes) {
             match self.journal.proposal(from, epoch, &signed) {

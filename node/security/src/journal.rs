@@ -52,6 +52,8 @@ pub(super) trait LogJournal: Send + 'static {
     fn sync(&mut self) -> Result<(), String>;
     /// Syncs, and signs the logs where that is due.
     fn checkpoint(&mut self, now_ms: u64) -> Result<Vec<SignedCheckpoint>, String>;
+    /// From now on only one checkpoint a minute stays in the files.
+    fn keep_fewer_checkpoints(&mut self);
     /// Removes expired records. `sure_ms` is a time that has certainly passed. Returns the number of removed days.
     fn expire(&mut self, now_ms: u64, sure_ms: u64) -> Result<u64, String>;
     /// Like `checkpoint`, with a final record. Nothing may follow.
@@ -106,6 +108,10 @@ impl LogJournal for AuditJournal {
 
     fn checkpoint(&mut self, now_ms: u64) -> Result<Vec<SignedCheckpoint>, String> {
         self.logs.checkpoint(now_ms).map_err(|error| error_chain(&error))
+    }
+
+    fn keep_fewer_checkpoints(&mut self) {
+        self.logs.keep_fewer_checkpoints();
     }
 
     fn expire(&mut self, now_ms: u64, sure_ms: u64) -> Result<u64, String> {

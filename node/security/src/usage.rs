@@ -3,7 +3,6 @@
 
 use chat::ids::{ConversationId, UserId};
 use chat::limits;
-use chat::privacy::Right;
 use chat::wire::Request;
 pub use chat::wire::RequestGroup;
 use serde::{Deserialize, Serialize};
@@ -106,8 +105,7 @@ fn operation_record(request: &Request) -> Option<OperationRecord> {
         R::SetPrivacy { .. } => record(RecordedOperation::ChangePrivacy, &"", 0),
         R::RevokeLogins { .. } => record(RecordedOperation::RevokeLogins, &"", 0),
         R::Consent { .. } | R::WithdrawConsent { .. } => record(RecordedOperation::ChangeConsent, &"", 0),
-        // A response to an intrusion tells an erasure by a session from one by the app or by staff in this way.
-        R::AskRight { right, .. } => record(RecordedOperation::AskRight, &"", (*right == Right::Deletion).into()),
+        R::AskRight { .. } => record(RecordedOperation::AskRight, &"", 0),
         R::ChangePassword { .. } => record(RecordedOperation::ChangePassword, &"", 0),
         R::ChangeFactors { change, .. } => record(RecordedOperation::ChangeFactors, &change.name(), 0),
         R::AskContact { user, .. } | R::AnswerContact { user, .. } | R::RemoveContact { user } => {

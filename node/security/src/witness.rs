@@ -1,8 +1,8 @@
 //! Nodes cosign each other's checkpoints: each checks that the others' logs only grow, and keeps the newest checkpoint
 //! of each.
 //!
-//! A node proposes its logs' newest checkpoints to every connected node, with a proof that starts at the size that the
-//! node has seen. The node cosigns if the checkpoint extends what it knows. Lost messages are sent again a second
+//! A node proposes its logs' newest checkpoints to its [`witnesses`], with a proof that starts at the size that the
+//! witness has seen. That one cosigns if the checkpoint extends what it knows. Lost messages are sent again a second
 //! later; nothing waits for them.
 
 use std::collections::BTreeMap;
@@ -25,6 +25,8 @@ pub enum AuditMessage {
 pub trait Peers: Send {
     /// All connected nodes except this one.
     fn connected_nodes(&self) -> Vec<NodeId>;
+    /// The cluster's feature level.
+    fn level(&self) -> u16;
     fn send(&self, node: NodeId, message: AuditMessage);
     /// Stores a checkpoint in the cluster's state if it is newer than the one there. After a failure a later one is
     /// stored.
@@ -35,6 +37,16 @@ pub trait Peers: Send {
     fn has_legal_holds(&self) -> Option<bool>;
     /// Reports to detection that a node's log has two histories.
     fn report_fork(&self, node: NodeId, log: &str);
+}
+
+/// A note with the cosignatures of many more nodes would not fit into the cluster's state.
+const WITNESSES: usize = 4;
+
+/// Selects a node's witnesses by rendezvous hashing: the work is spread, and the next one takes the place of an absent one.
+pub(super) fn witnesses(own: NodeId, mut connected: Vec<NodeId>) -> Vec<NodeId> {
+    connected.sort_by_cached_key(|node| *blake3::hash(&[own.to_be_bytes(), node.to_be_bytes()].concat()).as_bytes());
+    connected.truncate(WITNESSES);
+    connected
 }
 
 /// The part of one of our logs that another node has seen.
@@ -160,7 +172,7 @@ impl Cosigning {
         }
     }
 
-    /// Forgets nodes that are not connected: after a restart they may have lost what they had seen.
+    /// Forgets nodes that are no witnesses now: after a restart they may have lost what they had seen.
     pub(super) fn retain_witnesses(&mut self, nodes: &[NodeId]) {
         self.witnesses.retain(|(node, _), _| nodes.contains(node));
     }
@@ -241,6 +253,28 @@ mod tests {
         assert!(cosigning.take_complete(LogName::Login).unwrap().encode().ends_with("two\nthree\n"));
         assert!(cosigning.take_complete(LogName::Login).is_none());
         assert!(cosigning.set_newest(signed(5), 0).is_none());
+    }
+
+    #[test]
+    fn the_largest_cluster_spreads_its_witnesses_and_can_store_their_cosignatures() {
+        let nodes = 1..=limits::NODES_MAX as NodeId;
+        let cluster = "c".repeat(limits::ID_BYTES);
+        let mut work = BTreeMap::<NodeId, usize>::new();
+        for own in nodes.clone() {
+            let others = |absent| nodes.clone().filter(|node| *node != own && *node != absent).collect();
+            let chosen = witnesses(own, others(own));
+            let next = witnesses(own, others(chosen[0]));
+            assert_eq!((next.len(), &next[..3]), (4, &chosen[1..]));
+            let origin = storage::audit::origin(&cluster, own, LogName::Incident);
+            let mut note = Signer::generate().sign(&origin, &format!("{origin}\n{}\n", "x".repeat(200)));
+            for node in chosen {
+                *work.entry(node).or_default() += 1;
+                let line = Signer::generate().cosign(&storage::audit::witness_name(&cluster, node), &note, 1);
+                note = note.with(&line);
+            }
+            assert!(note.encode().len() <= limits::AUDIT_CHECKPOINT_BYTES);
+        }
+        assert!(work.values().all(|logs| *logs <= 3 * WITNESSES), "{work:?}");
     }
 
     #[test]

@@ -114,7 +114,8 @@ impl LogDirectory {
         let path = audit.join(log);
         if is_copy(audit) {
             let state = LogCopyState::load(audit)?;
-            let live = state.of_log(log).map(|(name, len)| (name.to_owned(), (len, Vec::new()))).collect();
+            let behind = |name| state.provisional.get(&format!("{log}/{name}")).map_or(Vec::new(), |it| it.to_vec());
+            let live = state.of_log(log).map(|(name, len)| (name.to_owned(), (len, behind(name)))).collect();
             return Ok(Self { path, live: Some(live) });
         }
         for _ in 0..SNAPSHOT_TRIES {

@@ -16,6 +16,8 @@ pub(super) struct AppendFile {
     len: u64,
     pending: Vec<u8>,
     dirty: bool,
+    /// The file on disk is longer than `len`.
+    is_rewound: bool,
 }
 
 impl AppendFile {
@@ -28,7 +30,7 @@ impl AppendFile {
             Err(error) => return Err(error),
         };
         let len = file.as_ref().map_or(Ok(0), |file| file.metadata().map(|metadata| metadata.len()))?;
-        Ok(Self { path, file, len, pending: Vec::new(), dirty: false })
+        Ok(Self { path, file, len, pending: Vec::new(), dirty: false, is_rewound: false })
     }
 
     pub(super) fn path(&self) -> &str {
@@ -42,6 +44,13 @@ impl AppendFile {
 
     pub(super) fn append(&mut self, bytes: &[u8]) {
         self.pending.extend_from_slice(bytes);
+    }
+
+    /// Gives up the bytes from `len` on. The caller must append others before the next commit.
+    pub(super) fn rewind(&mut self, len: u64) {
+        self.pending.truncate(len.saturating_sub(self.len) as usize);
+        self.is_rewound |= len < self.len;
+        self.len = self.len.min(len);
     }
 
     /// Returns the pending bytes for the journal.
@@ -68,6 +77,9 @@ impl AppendFile {
         };
         file.write_all_at(&self.pending, self.len)?;
         self.len += self.pending.len() as u64;
+        if std::mem::take(&mut self.is_rewound) {
+            file.set_len(self.len)?;
+        }
         self.pending.clear();
         self.dirty = true;
         Ok(())

@@ -3,8 +3,9 @@
 //! reset.
 //!
 //! `["CAMPJRN1"][generation u64][BLAKE3 16 bytes]`, then batches `[length u32][BLAKE3 32 bytes][pieces]`. Each piece is
-//! `[path length u8][path][offset u64][length u32][bytes]`, and writing it again changes nothing. A second small file
-//! has the durable length of the journal: only bytes behind it may be torn.
+//! `[path length u8][path][offset u64][length u32][bytes]`, and writing it again changes nothing. It ends its file,
+//! and may replace earlier pieces of the same journal. A second small file has the durable length of the journal: only
+//! bytes behind it may be torn.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
@@ -191,9 +192,8 @@ pub(super) fn read_pending(bytes: &[u8], log: &str, files: &mut BTreeMap<String,
             }
             *len = piece.offset;
         }
-        if *len + behind.len() as u64 != piece.offset {
-            return Err(corrupt("the journal has a gap"));
-        }
+        let kept = piece.offset.checked_sub(*len).filter(|kept| *kept <= behind.len() as u64);
+        behind.truncate(kept.ok_or_else(|| corrupt("the journal has a gap"))? as usize);
         behind.extend_from_slice(piece.bytes);
         Ok(())
     })

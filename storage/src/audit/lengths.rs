@@ -1,10 +1,12 @@
-//! The lengths of the files of a node's four logs. The files only grow, so their lengths describe one moment of the logs.
+//! The lengths of the files of a node's four logs. Apart from their provisional notes the files only grow, so lengths and
+//! those notes describe one moment of the logs.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use std::{fs, io};
 
+use bytes::Bytes;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
@@ -17,22 +19,42 @@ pub const COPY_STATE: &str = "copy";
 /// By paths such as `login/2026-11-30.seg`.
 pub type FileLengths = BTreeMap<String, u64>;
 
+/// By path, the last note of a file, which a later one may replace.
+pub type ProvisionalNotes = BTreeMap<String, Bytes>;
+
 /// The lengths after the writer's last commit. Clones share them.
 #[derive(Clone, Default)]
-pub struct CommittedLengths(Arc<Mutex<FileLengths>>);
+pub struct CommittedLengths(Arc<Mutex<CommittedFiles>>);
+
+#[derive(Default)]
+struct CommittedFiles {
+    /// With the provisional notes.
+    lengths: FileLengths,
+    provisional: ProvisionalNotes,
+    commits: u64,
+}
 
 impl CommittedLengths {
-    pub fn get(&self) -> FileLengths {
-        self.0.lock().clone()
+    pub fn state(&self, head: LogCopyHead) -> LogCopyState {
+        let committed = self.0.lock();
+        let provisional = committed.provisional.clone();
+        let settled = |(path, len): (&String, &u64)| {
+            (path.clone(), len.saturating_sub(provisional.get(path).map_or(0, |note| note.len() as u64)))
+        };
+        LogCopyState { head, files: committed.lengths.iter().map(settled).collect(), provisional }
     }
 
-    /// Returns the sum of all lengths.
-    pub fn bytes(&self) -> u64 {
-        self.0.lock().values().sum()
+    /// Returns a number that changes with the files, also if a note is replaced by one of the same length.
+    pub fn version(&self) -> u64 {
+        let committed = self.0.lock();
+        committed.lengths.values().sum::<u64>() + committed.commits
     }
 
-    pub(super) fn extend(&self, grown: Vec<(String, u64)>) {
-        self.0.lock().extend(grown);
+    pub(super) fn extend(&self, grown: Vec<(String, u64)>, provisional: ProvisionalNotes) {
+        let mut committed = self.0.lock();
+        committed.lengths.extend(grown);
+        committed.provisional = provisional;
+        committed.commits += 1;
     }
 
     /// Only the writer calls this, between two commits.
@@ -44,7 +66,7 @@ impl CommittedLengths {
                 lengths.insert(format!("{log}/{}", entry.file_name().to_string_lossy()), entry.metadata()?.len());
             }
         }
-        *self.0.lock() = lengths;
+        self.0.lock().lengths = lengths;
         Ok(())
     }
 }
@@ -54,7 +76,7 @@ impl CommittedLengths {
 pub struct LogCopyHead {
     /// The copy has every record that was durable at this time. Zero if nothing was ever copied.
     pub as_of_ms: u64,
-    /// The size of the original at that time, which shows whether it has changed since.
+    /// The [`CommittedLengths::version`] of the original at that time, which shows whether it has changed since.
     pub bytes: u64,
     /// The node closed its logs to leave the cluster, so there are no later records.
     pub is_final: bool,
@@ -69,11 +91,20 @@ pub struct LogCopyHead {
 pub struct LogCopyState {
     pub head: LogCopyHead,
     pub files: FileLengths,
+    /// Each follows the bytes that `files` counts. Earlier releases lack them, so they are stored and sent apart.
+    #[serde(skip)]
+    pub provisional: ProvisionalNotes,
 }
 
 impl LogCopyState {
     pub(super) fn load(dir: &Path) -> io::Result<Self> {
-        record::decode(&fs::read(dir.join(COPY_STATE))?).map_err(io::Error::other)
+        let bytes = fs::read(dir.join(COPY_STATE))?;
+        let with_notes = record::decode(&bytes).map(|(state, provisional): (Self, _)| Self { provisional, ..state });
+        with_notes.or_else(|_| record::decode(&bytes)).map_err(io::Error::other)
+    }
+
+    pub(super) fn encode(&self) -> Bytes {
+        if self.provisional.is_empty() { record::encode(self) } else { record::encode(&(self, &self.provisional)) }
     }
 
     /// Returns the names and lengths of one log's files.

@@ -4,12 +4,15 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use bytes::Bytes;
+
 use super::archive::{self, LogArchive, LogDirectory};
 use super::day::Day;
 use super::files::{AppendFile, HEIGHTS, HashFiles, hashes_name};
 use super::journal::FilePiece;
 use super::merkle::{Frontier, Hash, Subtrees, TreeHead};
 use super::note::{SignedNote, Signer, Verifier};
+use super::note_file::NoteFile;
 use super::record::{self, AuditRecord, KeyId, RecordEntry};
 use super::statement::{KeyStatement, LogCheckpoint};
 use super::{AuditError, LogName};
@@ -30,8 +33,10 @@ pub(super) struct OpenLog {
     /// The clock's time when the newest checkpoint was made. Its own time may be later.
     checkpoint_ms: u64,
     segment: Option<(Day, AppendFile)>,
-    notes: Option<(Day, AppendFile)>,
-    cosigned: Option<(Day, AppendFile)>,
+    notes: Option<(Day, NoteFile)>,
+    cosigned: Option<(Day, NoteFile)>,
+    /// A checkpoint replaces the one before it for a minute.
+    pub(super) replaces_notes: bool,
     hashes: [AppendFile; HEIGHTS.len()],
     keys: AppendFile,
     /// Files of earlier days, until they are synced.
@@ -67,6 +72,7 @@ impl OpenLog {
             segment: None,
             notes: None,
             cosigned: None,
+            replaces_notes: false,
             hashes: [
                 grow(hashes_name(0)).map_err(io)?,
                 grow(hashes_name(8)).map_err(io)?,
@@ -101,16 +107,16 @@ impl OpenLog {
     }
 
     /// Returns the file of `day` in a series with one file a day. The previous day's file is retired.
-    fn of_day<'a>(
-        slot: &'a mut Option<(Day, AppendFile)>,
+    fn of_day<'a, File: From<AppendFile> + Into<AppendFile>>(
+        slot: &'a mut Option<(Day, File)>,
         retired: &mut Vec<AppendFile>,
         day: Day,
         open: impl FnOnce() -> io::Result<AppendFile>,
-    ) -> io::Result<&'a mut AppendFile> {
+    ) -> io::Result<&'a mut File> {
         if slot.as_ref().is_none_or(|(of, _)| *of != day)
-            && let Some((_, old)) = slot.replace((day, open()?))
+            && let Some((_, old)) = slot.replace((day, open()?.into()))
         {
-            retired.push(old);
+            retired.push(old.into());
         }
         Ok(&mut slot.as_mut().expect("it was filled above").1)
     }
@@ -173,18 +179,19 @@ impl OpenLog {
     /// Signs a checkpoint of all records. The next commit makes it durable.
     pub(super) fn checkpoint(&mut self, dir: &Path, signer: &Signer, now_ms: u64) -> Result<SignedNote, AuditError> {
         let time_ms = now_ms.max(self.last_ms);
-        let origin = self.origin.clone();
         let tree = self.tree();
-        let checkpoint = LogCheckpoint { origin, tree, number: self.next_number, time_ms, epoch: self.epoch };
-        let note = signer.sign(&self.origin, &checkpoint.encode());
         let day = Day::of(time_ms);
         let name = self.name;
         let open = || AppendFile::open(dir, format!("{}/{}", name.as_str(), archive::notes_name(day)));
         let notes = Self::of_day(&mut self.notes, &mut self.retired, day, open);
         let notes =
             notes.map_err(|source| AuditError::Io { what: "opening checkpoints in", path: dir.into(), source })?;
-        notes.append(archive::note_bytes(&note).as_bytes());
-        self.next_number += 1;
+        // It also takes the number of the one that it replaces, so that the numbers in the file have no gap.
+        let number = self.next_number - u64::from(notes.replaces(now_ms));
+        let checkpoint = LogCheckpoint { origin: self.origin.clone(), tree, number, time_ms, epoch: self.epoch };
+        let note = signer.sign(&self.origin, &checkpoint.encode());
+        notes.add(&note, now_ms, self.replaces_notes);
+        self.next_number = number + 1;
         self.checkpointed = checkpoint.tree.size;
         self.checkpoint_ms = now_ms;
         self.last_ms = time_ms;
@@ -204,7 +211,7 @@ impl OpenLog {
         let cosigned = Self::of_day(&mut self.cosigned, &mut self.retired, day, open);
         let cosigned =
             cosigned.map_err(|source| AuditError::Io { what: "opening cosignatures in", path: dir.into(), source })?;
-        cosigned.append(archive::note_bytes(note).as_bytes());
+        cosigned.add(note, self.checkpoint_ms, self.replaces_notes);
         Ok(())
     }
 
@@ -216,6 +223,8 @@ impl OpenLog {
         now_ms: u64,
         (old, next, epoch): (&Signer, &Signer, u64),
     ) -> Result<(), AuditError> {
+        // A later key must not replace what an earlier one has signed.
+        self.settle_notes();
         let origin = self.origin.clone();
         let tree = self.tree();
         let time_ms = now_ms.max(self.last_ms);
@@ -228,16 +237,29 @@ impl OpenLog {
         Ok(())
     }
 
+    fn settle_notes(&mut self) {
+        [&mut self.notes, &mut self.cosigned].into_iter().flatten().for_each(|(_, notes)| notes.settle());
+    }
+
+    pub(super) fn provisional_notes(&self) -> impl Iterator<Item = (String, Bytes)> {
+        [&self.notes, &self.cosigned].into_iter().flatten().filter_map(|(_, notes)| notes.provisional())
+    }
+
     fn all_files(&mut self) -> impl Iterator<Item = &mut AppendFile> {
-        let by_day =
-            [&mut self.segment, &mut self.notes, &mut self.cosigned].into_iter().flatten().map(|(_, file)| file);
+        let notes = [&mut self.notes, &mut self.cosigned].into_iter().flatten().map(|(_, notes)| &mut notes.file);
+        let by_day = self.segment.iter_mut().map(|(_, file)| file).chain(notes);
         by_day.chain(&mut self.hashes).chain([&mut self.keys]).chain(&mut self.retired)
+    }
+
+    fn files_of_day(&self) -> impl Iterator<Item = &AppendFile> {
+        let notes = [&self.notes, &self.cosigned].into_iter().flatten().map(|(_, notes)| &notes.file);
+        self.segment.iter().map(|(_, file)| file).chain(notes)
     }
 
     /// Returns the pending bytes of all files for the journal.
     pub(super) fn pieces(&self) -> impl Iterator<Item = FilePiece<'_>> {
-        let by_day = [&self.segment, &self.notes, &self.cosigned].into_iter().flatten().map(|(_, file)| file);
-        by_day.chain(&self.hashes).chain([&self.keys]).chain(&self.retired).filter_map(AppendFile::pending_piece)
+        let files = self.files_of_day().chain(&self.hashes).chain([&self.keys]).chain(&self.retired);
+        files.filter_map(AppendFile::pending_piece)
     }
 
     pub(super) fn write_pending(&mut self, dir: &Path) -> io::Result<()> {
@@ -245,6 +267,8 @@ impl OpenLog {
     }
 
     pub(super) fn sync(&mut self, dir: &Path) -> io::Result<()> {
+        // Readers take from the journal what may still change in a file, and the journal now begins anew.
+        self.settle_notes();
         self.all_files().try_for_each(|file| file.sync(dir))?;
         self.retired.clear();
         Ok(())
@@ -252,8 +276,7 @@ impl OpenLog {
 
     /// Returns the paths of the open files, which retention must not remove.
     pub(super) fn open_paths(&self) -> Vec<&str> {
-        let by_day = [&self.segment, &self.notes, &self.cosigned].into_iter().flatten().map(|(_, file)| file);
-        by_day.chain(&self.retired).map(AppendFile::path).collect()
+        self.files_of_day().chain(&self.retired).map(AppendFile::path).collect()
     }
 }
 

@@ -24,6 +24,7 @@ mod lengths;
 mod log;
 pub mod merkle;
 mod note;
+mod note_file;
 mod record;
 mod retention;
 mod signing;
@@ -41,7 +42,7 @@ pub use excerpt::{
 };
 pub use export::{Exported, MANIFEST, ManifestError, check_manifest, export, keys_of, newest_checkpoint, seal_export};
 pub use intact::{IntactRecords, LogDamage};
-pub use lengths::{COPY_STATE, CommittedLengths, FileLengths, LogCopyHead, LogCopyState};
+pub use lengths::{COPY_STATE, CommittedLengths, FileLengths, LogCopyHead, LogCopyState, ProvisionalNotes};
 pub use merkle::{Hash, TreeHead};
 pub use note::{NoteError, PublicKey, SignedNote, Signer, Verifier};
 pub use record::{AuditRecord, Before, GapCause, KeyId, RecordEntry};

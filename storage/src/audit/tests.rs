@@ -311,6 +311,7 @@ fn an_export_ends_at_a_checkpoint_and_every_flipped_bit_of_it_is_found() {
 
 mod copied;
 mod hostile;
+mod replaced;
 
 /// A log in its first format. A failure means that old logs can no longer be verified: restore the old layout, or give
 /// the new one a format number of its own. The folder is written if it is missing.

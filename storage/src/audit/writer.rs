@@ -7,7 +7,7 @@ use chat::codec::{self, Kind};
 
 use super::files::HashFiles;
 use super::journal::{FilePiece, RecoveryJournal};
-use super::lengths::CommittedLengths;
+use super::lengths::{CommittedLengths, ProvisionalNotes};
 use super::log::OpenLog;
 use super::merkle::{self, Hash, TreeHead};
 use super::note::{PublicKey, SignedNote, Signer, Verifier};
@@ -191,7 +191,7 @@ impl AuditLogs {
         for log in &mut self.logs {
             log.write_pending(&self.dir)?;
         }
-        self.lengths.extend(grown);
+        self.lengths.extend(grown, self.logs.iter().flat_map(OpenLog::provisional_notes).collect());
         if self.journal.len() > AUDIT_JOURNAL_BYTES { self.sync_files() } else { Ok(()) }
     }
 
@@ -200,6 +200,7 @@ impl AuditLogs {
         for log in &mut self.logs {
             log.sync(&self.dir)?;
         }
+        self.lengths.extend(Vec::new(), ProvisionalNotes::new());
         self.journal.reset(&self.dir)
     }
 
@@ -221,6 +222,12 @@ impl AuditLogs {
         }
         self.commit()?;
         Ok(signed)
+    }
+
+    /// From now on a checkpoint replaces the one before it, and one a minute stays. The keepers of copies must know
+    /// [`ProvisionalNotes`], or their last minute is unsigned.
+    pub fn keep_fewer_checkpoints(&mut self) {
+        self.logs.iter_mut().for_each(|log| log.replaces_notes = true);
     }
 
     /// Introduces a new signing key, which the old one signs, and removes the old one.

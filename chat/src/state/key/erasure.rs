@@ -10,6 +10,10 @@ pub(crate) fn erasure(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::Erasure, &[], user.as_str().as_bytes())
 }
 
+pub(crate) fn own_erasure(app: &AppId, user: &UserId) -> Bytes {
+    of_app(app, Space::OwnErasure, &[], user.as_str().as_bytes())
+}
+
 /// Erasures of all apps in this home shard, in the order of their requests.
 pub(crate) fn erasures_due() -> Bytes {
     of_cluster(Space::ErasureDue, b"")

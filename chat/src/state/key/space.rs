@@ -125,6 +125,7 @@ pub(crate) enum Space {
     ErasureDue = 151,
     Certificate = 152,
     CertificateOpen = 153,
+    OwnErasure = 154,
     Disclosure = 160,
     DisclosureHead = 161,
     Factors = 162,

@@ -16,6 +16,7 @@ use crate::limits;
 use crate::state::groups::{group, members, pair, writers};
 use crate::state::messages::{call, poll, review};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
+use crate::state::record::OwnErasure;
 use crate::state::record::{Conversation, Erasure, Member, Record, RightRequest};
 use crate::state::threads::following;
 use crate::state::users::{account, later};
@@ -70,6 +71,10 @@ pub(crate) fn apply<V: View>(
         }
     }
     overlay.remove(key::erasure_due(erasure.asked_ms, app, user));
+    // Entries of earlier levels must write what they always did.
+    if overlay.load::<OwnErasure>(&key::own_erasure(app, user))?.is_some() {
+        overlay.remove(key::own_erasure(app, user));
+    }
     overlay.remove(key);
     Ok(done(false))
 }

@@ -11,13 +11,18 @@ use crate::ids::{AppId, ConversationId, UserId};
 use crate::ledger::Subject;
 use crate::limits;
 use crate::state::key;
-use crate::state::record::{Certificate, Erasure, ErasureDue, Record};
+use crate::state::record::{Certificate, Erasure, ErasureDue, OwnErasure, Record};
 use crate::state::view::View;
 use crate::user::ItemKey;
 
 /// The state of the user's erasure, if one was requested (home shard).
 pub fn erasure<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Option<Erasure>, V::Error> {
     load(view, &key::erasure(app, user))
+}
+
+/// Exists if a session of the user has asked for the pending erasure (home shard).
+pub fn own_erasure<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Option<OwnErasure>, V::Error> {
+    load(view, &key::own_erasure(app, user))
 }
 
 /// The certificate of the erasure of a user or an app (metadata shard).

@@ -1,6 +1,7 @@
 //! Records of erasures, which exist until every node has destroyed the user's key.
 
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use crate::erasure::{Erased, ErasedCounts};
 use crate::ids::{AppId, NodeId, UserId};
@@ -16,6 +17,19 @@ pub struct Erasure {
     pub begun_ms: Option<u64>,
     /// The counters, once conversations have removed their records of the user.
     pub gone: Option<ErasedCounts>,
+}
+
+/// A session of the user has asked for the [`Erasure`], and so neither the app nor staff. The user is in the key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct OwnErasure {
+    pub request: Uuid,
+}
+
+impl OwnErasure {
+    pub fn new(request: Uuid) -> Self {
+        Self { request }
+    }
 }
 
 /// A pending erasure. The time of its request is in the key.
@@ -48,6 +62,7 @@ pub struct CertificateOpen {
 
 stored! {
     Erasure in Erasure: ERASURE { asked_ms: G2, begun_ms: G2, gone: G1 } => USER_INDEX.erased(ByOwnRule);
+    OwnErasure in OwnErasure: ERASURE { request: G2 } => USER_INDEX.erased(ByOwnRule);
     ErasureDue in ErasureDue: ERASURE { app: G1, user: G3 } => USER_INDEX.erased(ByOwnRule);
     Certificate in Certificate: LEDGER {
         number: G1, at_ms: G1, erased: G1, purged: G1, pending: G1, left: G1,

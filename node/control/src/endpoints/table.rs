@@ -4,7 +4,8 @@
 //! - the method, the path, and a name with the path's parameters;
 //! - the request's `body`, `optional` body, untyped `json`, raw `bytes` or `query`, and after `=>` the response;
 //! - the roles besides the root account, or another [`Access`];
-//! - the [`Audit`] record.
+//! - the [`Audit`] record;
+//! - `Approval`, if a second person agrees by it.
 
 use std::fmt::Display;
 
@@ -403,7 +404,7 @@ endpoints! {
         [Security], Change("incident.grade", "incident={id} .to .internal .statutory .subjects .into .duty .approve");
     /// the second account's answer: `asked`, `approve`, `reason`. Command: `incident approve`, `refuse`
     POST "/v1/incidents/{id}/lower" lower_incident(id) body: Lower => IncidentDone,
-        [Security], Change("incident.lower", "incident={id} .to .internal .statutory .subjects .into .duty .approve");
+        [Security], Change("incident.lower", "incident={id} .to .internal .statutory .subjects .into .duty .approve"), Approval;
     /// changes the `category`, with a `reason`
     POST "/v1/incidents/{id}/classify" classify_incident(id) body: Classify => IncidentDone,
         [Security, Privacy], Change("incident.classify", "incident={id} .to .internal .statutory .subjects .into .duty .approve");
@@ -427,7 +428,7 @@ endpoints! {
         [Security, Privacy], Change("incident.fulfil", "incident={id} .to .internal .statutory .subjects .into .duty .approve");
     /// answers a playbook step: `run`, `step`, `approve`, `reason`. For a notice, `text` is the `sha256` from the step's `notice`. Command: `incident approve`, `refuse`
     POST "/v1/incidents/{id}/answer" answer_step(id) body: StepAnswer => IncidentDone,
-        [Security, Privacy], Change("incident.answer", "incident={id} .run .step .approve");
+        [Security, Privacy], Change("incident.answer", "incident={id} .run .step .approve"), Approval;
     /// ids of the [playbooks](../operate/playbooks.md)
     GET "/v1/playbooks" list_playbooks() => Vec<String>, [Security, Auditor], None;
     /// this node's part of a simulated attack. Command: `incident drill`
@@ -486,7 +487,7 @@ endpoints! {
     GET "/v1/security/records" security_records() query: Value => Value, [Security, Auditor], ByHandler("log.read");
     /// lets a `reader` open many users' records for an hour, with a `reason`. Command: `audit agree`
     POST "/v1/security/log/agree" agree_to_read() body: Agree => Value,
-        [Security, Privacy, Auditor], Change("log.agree", ".reader .reason");
+        [Security, Privacy, Auditor], Change("log.agree", ".reader .reason"), Approval;
     /// records a search in this node's files: `what`, `reason`. Command: `audit search`
     POST "/v1/security/searches" record_search() body: PersonSearch => IgnoredAny,
         [Operator, Security, Privacy, Auditor], Change("log.search", ".what .reason");
@@ -616,7 +617,7 @@ endpoints! {
         [Security, Privacy], Change("disclosure.ask", ".wanted .for_ms");
     /// the second account agrees. Command: `disclosure agree`
     POST "/v1/disclosures/{number}/agree" agree_disclosure(number) => DisclosureInfo,
-        [Security, Privacy], Change("disclosure.agree", "disclosure={number}");
+        [Security, Privacy], Change("disclosure.agree", "disclosure={number}"), Approval;
     /// ends it. Command: `disclosure end`
     POST "/v1/disclosures/{number}/end" end_disclosure(number) => DisclosureInfo,
         [Security, Privacy], Change("disclosure.end", "disclosure={number}");
@@ -627,7 +628,7 @@ endpoints! {
     POST "/v1/exports" ask_export() body: NewExport => DisclosureInfo, [Security, Privacy], Change("export.ask", ".wanted .for_ms");
     /// the second account agrees. Command: `export agree`
     POST "/v1/exports/{number}/agree" agree_export(number) => DisclosureInfo,
-        [Security, Privacy], Change("export.agree", "disclosure={number}");
+        [Security, Privacy], Change("export.agree", "disclosure={number}"), Approval;
     /// the export as a sealed tar file, once. Command: `export fetch`
     POST "/v1/exports/{number}/copy" copy_export(number) => Stream, [Security, Privacy], Change("export.copy", "disclosure={number}");
     // The record does not name the users: the log would keep the ids of erased ones.

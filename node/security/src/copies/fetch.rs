@@ -40,7 +40,7 @@ fn peers(cluster: &Cluster) -> Vec<NodeId> {
     others.map(|(node, _)| node).collect()
 }
 
-/// An original is compared by size, because its time goes on while nothing is recorded.
+/// An original is compared by its version, because its time goes on while nothing is recorded.
 fn is_behind(kept: &LogCopyHead, offered: &LogCopyHead, is_original: bool) -> bool {
     match is_original {
         true => kept.bytes != offered.bytes || kept.is_final != offered.is_final,
@@ -200,12 +200,20 @@ impl LogFetch<'_> {
         Ok(())
     }
 
+    async fn offered(&self, source: &LogSource) -> io::Result<LogCopyState> {
+        let has_notes = self.cluster.level() >= level::FEWER_CHECKPOINTS;
+        let question = if has_notes { LogCopyQuestion::StateWithNotes } else { LogCopyQuestion::State };
+        match self.ask(question(source.clone())).await? {
+            LogCopyAnswer::State(state) => Ok(state),
+            LogCopyAnswer::StateWithNotes(state, provisional) => Ok(LogCopyState { provisional, ..state }),
+            _ => Err(unexpected()),
+        }
+    }
+
     /// Returns false, and leaves the copy as it is, if the peer's files do not continue it.
     async fn catch_up(&self, source: &LogSource) -> io::Result<bool> {
         let kept = self.keeper.on_disk(source, |copies, source| copies.state(source)).await?;
-        let LogCopyAnswer::State(offered) = self.ask(LogCopyQuestion::State(source.clone())).await? else {
-            return Err(unexpected());
-        };
+        let offered = self.offered(source).await?;
         let Some(files) = caught_up(&kept.files, offered.files, self.keeper.first_days()) else { return Ok(false) };
         for (path, end) in &files {
             let start = kept.files.get(path).copied().unwrap_or(0);
@@ -215,7 +223,8 @@ impl LogFetch<'_> {
         }
         let ended_ms = kept.head.ended_ms.or(offered.head.ended_ms);
         let replaced_ms = kept.head.replaced_ms.max(offered.head.replaced_ms);
-        let state = LogCopyState { head: LogCopyHead { ended_ms, replaced_ms, ..offered.head }, files };
+        let head = LogCopyHead { ended_ms, replaced_ms, ..offered.head };
+        let state = LogCopyState { head, files, provisional: offered.provisional };
         self.keeper.on_disk(source, move |copies, source| copies.commit(source, &state)).await?;
         Ok(true)
     }

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use storage::audit::copies::LogSource;
-use storage::audit::{LogCopyHead, LogCopyState};
+use storage::audit::{LogCopyHead, LogCopyState, ProvisionalNotes};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub enum LogCopyMessage {
@@ -31,6 +31,8 @@ pub enum LogCopyQuestion {
         offset: u64,
         end: u64,
     },
+    /// Feature level 8.
+    StateWithNotes(LogSource),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -39,4 +41,5 @@ pub enum LogCopyAnswer {
     Heads(Vec<(LogSource, LogCopyHead)>),
     State(LogCopyState),
     Piece(Bytes),
+    StateWithNotes(LogCopyState, ProvisionalNotes),
 }

@@ -65,6 +65,11 @@ impl LogKeeper {
         match question {
             LogCopyQuestion::Heads { .. } => Ok(LogCopyAnswer::Heads(self.heads(own))),
             LogCopyQuestion::State(source) => self.state(own, &source).map(LogCopyAnswer::State),
+            LogCopyQuestion::StateWithNotes(source) => {
+                let mut state = self.state(own, &source)?;
+                let notes = std::mem::take(&mut state.provisional);
+                Ok(LogCopyAnswer::StateWithNotes(state, notes))
+            }
             LogCopyQuestion::Piece { source, path, offset, end } => {
                 read_piece(&self.dir(own, &source)?, &path, offset, end).map(LogCopyAnswer::Piece)
             }
@@ -79,7 +84,13 @@ impl LogKeeper {
     fn own_head(&self, own: &LogSource) -> LogCopyHead {
         let is_final = self.is_closed();
         let replaced_ms = self.copies.heads().get(own).and_then(|set_aside| set_aside.replaced_ms);
-        LogCopyHead { as_of_ms: unix_ms(), bytes: self.options.lengths.bytes(), is_final, replaced_ms, ended_ms: None }
+        LogCopyHead {
+            as_of_ms: unix_ms(),
+            bytes: self.options.lengths.version(),
+            is_final,
+            replaced_ms,
+            ended_ms: None,
+        }
     }
 
     fn state(&self, own: &LogSource, source: &LogSource) -> io::Result<LogCopyState> {
@@ -87,8 +98,7 @@ impl LogKeeper {
             return self.copies.state(source);
         }
         // The head is read first, so that it never claims more than the files have.
-        let head = self.own_head(own);
-        Ok(LogCopyState { head, files: self.options.lengths.get() })
+        Ok(self.options.lengths.state(self.own_head(own)))
     }
 
     fn dir(&self, own: &LogSource, source: &LogSource) -> io::Result<PathBuf> {

@@ -365,7 +365,7 @@ fn a_step_whose_targets_another_playbook_takes_meanwhile_is_done_and_answers_lat
     let next = decide(&stage.playbook, &stage.run_state(), &stage.context, &stage.executed, stage.now_ms);
     assert_eq!(next[0], Decision::Propose(RunCommand::Widen { step: 0 }));
 
-    // What it has done itself still ends at its time.
+    // The playbook's own lock still ends at its time.
     stage.advance(4);
     let undo_ms = stage.step("lock").undo_ms;
     assert!(undo_ms.is_some());

@@ -24,7 +24,6 @@ pub use self::source::{LogGap, LogSource};
 use super::lengths::{COPY_STATE, CommittedLengths, LogCopyHead, LogCopyState};
 use super::{Day, LogName};
 use crate::limits::AUDIT_PIECE_BYTES;
-use crate::record;
 
 /// Bytes of one file of a node's logs. Backups store it, so its fields do not change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,7 +74,7 @@ pub fn each_piece(
     mut take: impl FnMut(LogPiece) -> io::Result<()>,
 ) -> io::Result<()> {
     state.files = plan::unexpired(state.files, [Day(0); LogName::ALL.len()]);
-    let encoded = record::encode(&state);
+    let encoded = state.encode();
     let files = state.files.iter().map(|(path, len)| (path.as_str(), *len));
     for (path, len) in files.chain([(COPY_STATE, encoded.len() as u64)]) {
         if len == 0 || (path != COPY_STATE && !is_wanted(path, len)?) {
@@ -205,7 +204,7 @@ impl LogCopies {
         LogName::ALL.into_iter().try_for_each(|log| fs::create_dir_all(audit.join(log.as_str())))?;
         let lengths = CommittedLengths::default();
         lengths.measure(audit)?;
-        save(audit, &LogCopyState { files: lengths.get(), ..LogCopyState::default() })?;
+        save(audit, &lengths.state(LogCopyHead::default()))?;
         let head = LogCopyHead { replaced_ms: Some(now_ms), ..LogCopyHead::default() };
         copies.commit(own, &LogCopyState { head, ..LogCopyState::default() })?;
         let aside = copies.dir(own)?.with_extension(format!("replaced-{now_ms}"));
@@ -243,7 +242,7 @@ fn save(dir: &Path, state: &LogCopyState) -> io::Result<()> {
     fs::create_dir_all(dir)?;
     let next = dir.join("copy.next");
     let mut file = File::create(&next)?;
-    file.write_all(&record::encode(state))?;
+    file.write_all(&state.encode())?;
     file.sync_all()?;
     fs::rename(next, dir.join(COPY_STATE))?;
     File::open(dir)?.sync_all()

@@ -47,7 +47,7 @@ fn a_copy_verifies_after_a_broken_transfer_and_while_it_expires() {
     let keeper = tempfile::tempdir().unwrap();
     let copies = LogCopies::beside(&keeper.path().join("audit")).unwrap();
     let source = LogSource { cluster: "c".to_owned(), node: 1 };
-    let state = LogCopyState { files: logs.lengths().get(), ..LogCopyState::default() };
+    let state = logs.lengths().state(LogCopyHead::default());
     let offset = state.files["login/keys"];
     each_piece(original.path(), &source, state, |_, _| Ok(true), |piece| copies.write(&piece)).unwrap();
     let path = "login/keys".to_owned();
@@ -87,8 +87,10 @@ fn records_that_are_in_no_copy_are_named() {
 #[test]
 fn the_stored_forms_do_not_change() {
     let head = LogCopyHead { as_of_ms: 7, bytes: 8, is_final: true, ended_ms: Some(9), replaced_ms: None };
-    let state = LogCopyState { head, files: [("k".to_owned(), 5)].into() };
-    assert_eq!(codec::encode(Kind::Engine, &state).unwrap()[2..], [7, 8, 1, 1, 9, 0, 1, 1, b'k', 5]);
+    let state = LogCopyState { head, files: [("k".to_owned(), 5)].into(), ..LogCopyState::default() };
+    assert_eq!(state.encode()[2..], [7, 8, 1, 1, 9, 0, 1, 1, b'k', 5]);
+    let state = LogCopyState { provisional: [("k".to_owned(), "n".into())].into(), ..state };
+    assert_eq!(state.encode()[12..], [1, 1, b'k', 1, b'n']);
     let source = LogSource { cluster: "c".to_owned(), node: 2 };
     let piece = LogPiece { source, path: "k".to_owned(), offset: 3, bytes: "x".into(), is_last: true };
     assert_eq!(codec::encode(Kind::Engine, &piece).unwrap()[2..], [1, b'c', 2, 1, b'k', 3, 1, b'x', 1]);

@@ -92,7 +92,9 @@ pub(super) async fn hold(scene: &mut Scene) -> Result<()> {
     Box::pin(destroy_as_others(scene, &HELD)).await?;
     all_is_there("the owner, the backend and retention").await?;
     scene.note(calls::are_in(scene, &disclosure(scene, name).await?));
-    scene.run(&format!("user erase {name} --yes")).await;
+    let mut user = scene.user(name).await?;
+    let request = json!({"type": "ask_right", "request": Uuid::now_v7(), "right": "deletion", "auth": user.auth()?});
+    user.does(request).await?;
     wait_for_erasure(scene, name, "held").await?;
     // A refusal is as good as a delay.
     drop(scene.command(&format!("keys destroy --app main --user {name} --yes --config @")).await);

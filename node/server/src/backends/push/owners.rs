@@ -21,12 +21,18 @@ pub(crate) const CALL_TOKEN: &str = "call_token";
 /// Registrations that are read at once.
 const PAGE: usize = 500;
 
+fn address_hash(target: &Value, field: &str) -> Option<[u8; 16]> {
+    let address = format!("{} {}", target["carrier"], target[field].as_str()?);
+    blake3::derive_key("campanile push address", address.as_bytes()).first_chunk().copied()
+}
+
 pub(crate) fn address_hashes(target: &Value) -> Vec<[u8; 16]> {
-    let hash = |token: &str| {
-        let address = format!("{} {token}", target["carrier"]);
-        blake3::derive_key("campanile push address", address.as_bytes()).first_chunk().copied()
-    };
-    ["token", CALL_TOKEN].iter().filter_map(|field| hash(target[field].as_str()?)).collect()
+    ["token", CALL_TOKEN].iter().filter_map(|field| address_hash(target, field)).collect()
+}
+
+/// A backend's token may stand for all devices of a user.
+pub(crate) fn address_of_user(target: &Value) -> Option<[u8; 16]> {
+    address_hash(target, "token").filter(|_| target["carrier"] == "backend")
 }
 
 impl PushNotifier {

@@ -1,7 +1,7 @@
 //! Requests of a user about consent and personal data.
 
 use chat::errors::ErrorCode;
-use chat::privacy::{FieldGroup, RequestState, Right};
+use chat::privacy::{FieldGroup, Right};
 use chat::wire::privacy::parse_hash;
 use chat::wire::{Credentials, ServerFrame};
 use node_auth::LoginPurpose;
@@ -78,8 +78,7 @@ async fn ask_deletion(reader: &SessionReader, re: u64, id: Uuid) -> TaskResult {
     let services = reader.services.clone();
     let identity = caller.clone();
     tokio::spawn(async move {
-        let verified = services.privacy.advance(&identity, id, RequestState::Verified, String::new()).await;
-        if let Err(code) = verified {
+        if let Err(code) = services.privacy.verify_own_erasure(&identity, id).await {
             let code = code.name();
             tracing::warn!(
                 event = "deletion_waits",

@@ -33,8 +33,8 @@ use crate::people::privacy::PrivacyService;
 use crate::people::privacy::controls::{EvidencePack, shipped};
 use crate::people::privacy::readers::next_page;
 use crate::people::privacy::record_search::RecordsQuery;
-use crate::people::privacy::record_search::without_people;
 use crate::people::privacy::records::RECORDS_FOUND;
+use crate::people::privacy::subject::without_people;
 use crate::people::vault::KeySync;
 
 /// Number of searches in the admin logs of all nodes. Older actions are only in the signed logs of the package.

@@ -22,8 +22,9 @@ use super::server::{AdminShared, refusal_response, respond};
 use super::staff::{AdminCaller, StaffService};
 use crate::operators::node_reports::{LocalReport, NodeReports, ReportKind};
 use crate::people::privacy::PrivacyService;
-use crate::people::privacy::record_search::{FoundRecord, RecordsQuery, people_in};
+use crate::people::privacy::record_search::{FoundRecord, RecordsQuery};
 use crate::people::privacy::records::RECORDS_FOUND;
+use crate::people::privacy::subject::people_in;
 
 /// Number of records in a response, unless the request names another one.
 const RECORDS: usize = 100;

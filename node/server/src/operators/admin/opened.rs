@@ -18,7 +18,8 @@ use super::node_parts::NodeParts;
 use super::server::{AdminShared, respond};
 use super::staff::{AdminCaller, require_person};
 use crate::people::privacy::readers::describe_people;
-use crate::people::privacy::record_search::{open_for_staff, people_in, person, redact};
+use crate::people::privacy::record_search::{open_for_staff, person, redact};
+use crate::people::privacy::subject::people_in;
 
 /// Number of users whose records one person may read within an hour, on each node, without the approval of another
 /// person.

@@ -18,7 +18,7 @@ use super::node_parts::NodeParts;
 use super::server::respond;
 use super::targets::require_user;
 use crate::people::privacy::readers::PeopleRead;
-use crate::people::privacy::record_search::people_in;
+use crate::people::privacy::subject::people_in;
 use crate::people::privacy::{ErasureService, PrivacyService};
 
 /// Runs the check now.

@@ -14,8 +14,7 @@ use serde_json::Value;
 use super::audit_records::{ReadBody, record_requests};
 use super::console::session;
 use super::server::{self, not_found, refusal_response};
-use super::staff::StaffService;
-use super::staff::{AdminCaller, accounts, authenticate, factors, ldap_login, provider_login, root};
+use super::staff::{AdminCaller, StaffService, accounts, authenticate, factors, ldap_login, provider_login, root};
 use super::{
     app_people, apps, case_files, containments, deferred, directories, disclosures, evidence, exports, filters,
     identities, imports, incidents, keys, ldap, node_queries, nodes, opened, privacy, providers, push, requests,
@@ -275,7 +274,7 @@ async fn check_roles(
     if let Some(caller) = caller.as_ref().filter(|caller| caller.is_allowed(roles, app.as_ref())) {
         let Some(endpoint) = endpoint else { return Ok(request.into_response(not_found())) };
         if let Some(staff) = request.app_data::<web::Data<StaffService>>().cloned()
-            && let Err(refusal) = staff.check_approver(endpoint.name, caller).await
+            && let Err(refusal) = staff.check_approver(endpoint, caller).await
         {
             return Ok(request.into_response(refusal_response(&refusal)));
         }

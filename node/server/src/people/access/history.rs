@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use chat::errors::ErrorCode;
-use chat::limits;
 use node_auth::Identity;
 use security::envelope::ADDRESS_HISTORY;
 use security::usage::{OperationRecord, RecordedOperation};
@@ -94,27 +93,6 @@ impl AddressHistory {
         chain.reverse();
         chain
     }
-}
-
-/// True if a session of the user has asked for the erasure at that time, and so neither the app nor staff.
-pub(super) async fn has_asked_for_erasure(
-    records: &RecordsService,
-    Identity { app, user }: &Identity,
-    at_ms: u64,
-) -> Result<bool, ErrorCode> {
-    let query = RecordsQuery {
-        user: Some((app.clone(), user.clone())),
-        ip: None,
-        by: None,
-        log: Some(LogName::Usage),
-        since_ms: at_ms.saturating_sub(limits::REQUEST_TIMEOUT_MS),
-        until_ms: at_ms + limits::REQUEST_TIMEOUT_MS,
-        limit: RECORDS_FOUND,
-        opened: true,
-    };
-    let (found, _) = records.find(&query).await?;
-    let is_erasure = |record: OperationRecord| record.operation == RecordedOperation::AskRight && record.amount > 0;
-    Ok(found.iter().filter_map(parse_record).any(|(_, record)| is_erasure(record)))
 }
 
 fn parse_record(found: &FoundRecord) -> Option<(String, OperationRecord)> {

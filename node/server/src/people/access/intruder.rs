@@ -23,7 +23,7 @@ use uuid::Uuid;
 
 use super::AccountAccess;
 use super::address::UNDO_MS;
-use super::history::{AddressHistory, has_asked_for_erasure};
+use super::history::AddressHistory;
 use crate::people::notify::NoticeTo;
 
 /// Accounts that are secured at once.
@@ -179,11 +179,9 @@ impl AccountAccess {
 
     /// Cancels an erasure that was asked for from inside the account: with a void password, the owner could not.
     async fn cancel_erasure(&self, Intrusion { identity, since_ms, .. }: &Intrusion) -> Result<bool, ErrorCode> {
-        let erasure = self.read_home(identity, |home| query::erasure(home, &identity.app, &identity.user)).await?;
-        let Some(erasure) = erasure.filter(|it| it.begun_ms.is_none() && it.asked_ms >= *since_ms) else {
-            return Ok(false);
-        };
-        if !has_asked_for_erasure(&self.0.records, identity, erasure.asked_ms).await? {
+        let Identity { app, user } = identity;
+        let own = |home: &ShardView| Ok(query::own_erasure(home, app, user)?.and(query::erasure(home, app, user)?));
+        if !self.read_home(identity, own).await?.is_some_and(|it| it.begun_ms.is_none() && it.asked_ms >= *since_ms) {
             return Ok(false);
         }
         self.change(identity, UserCommand::Erase { step: ErasureStep::Keep }).await.map(|()| true)

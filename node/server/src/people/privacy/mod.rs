@@ -19,6 +19,7 @@ pub mod readers;
 pub(crate) mod record_search;
 pub(crate) mod records;
 pub(crate) mod service;
+pub(crate) mod subject;
 
 pub use archive::{ArchiveCopies, Archives};
 

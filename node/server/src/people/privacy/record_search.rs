@@ -73,54 +73,9 @@ pub(crate) fn redact(entry: &mut LoggedRecord) {
     }
     match &mut entry.record.event {
         SecurityEvent::Act { object, .. } => object.clear(),
-        SecurityEvent::Administration(act) => act.subject = without_people(&act.subject),
+        SecurityEvent::Administration(act) => act.subject = super::subject::without_people(&act.subject),
         _ => {}
     }
-}
-
-/// The fields of an administrative operation's subject that name users.
-const PERSONAL: [&str; 6] = ["of", "subjects", "targets", "user", "wanted", "what"];
-
-/// The id of a private chat names both of its users.
-const PRIVATE_CHAT: &str = "conversation=p:";
-
-/// The users whom the subject of an administrative operation names.
-pub(crate) fn people_in(subject: &str) -> Vec<(AppId, UserId)> {
-    let values = |name: &str| {
-        let (plain, in_json) = (format!(" {name}="), format!("\"{name}\":\""));
-        let text = format!(" {subject}");
-        let rests = text.split(&plain).skip(1).chain(text.split(&in_json).skip(1));
-        rests.filter_map(|rest| rest.split([' ', '"']).next()).map(str::to_owned).collect::<Vec<_>>()
-    };
-    let (app, users, chats, lists) = (values("app"), values("user"), values("conversation"), values("of"));
-    let in_chats = chats.iter().filter_map(|id| id.strip_prefix("p:")).flat_map(|pair| pair.split(':'));
-    let of_app =
-        users.iter().map(String::as_str).chain(in_chats).filter_map(|user| Some((app.first()?.as_str(), user)));
-    let listed = lists.iter().flat_map(|list| list.split(',')).filter_map(|person| person.split_once('/'));
-    of_app.chain(listed).filter_map(|(app, user)| Some((app.parse().ok()?, user.parse().ok()?))).collect()
-}
-
-/// Removes the fields that name users from the subject of an administrative operation: `app=main user=eve` becomes
-/// `app=main`. Numbers of users stay.
-pub(crate) fn without_people(subject: &str) -> String {
-    let name = |part: &str| {
-        let (name, _) = part.split_once('=')?;
-        name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_').then(|| name.to_owned())
-    };
-    let mut kept = Vec::new();
-    let mut is_hidden = false;
-    for part in subject.split(' ') {
-        // A value can have spaces: its later parts belong to the same field.
-        if let Some(name) = name(part) {
-            let is_number =
-                part.len() > name.len() + 1 && part[name.len() + 1..].bytes().all(|byte| byte.is_ascii_digit());
-            is_hidden = PERSONAL.contains(&name.as_str()) && !is_number || part.starts_with(PRIVATE_CHAT);
-        }
-        if !is_hidden {
-            kept.push(part);
-        }
-    }
-    kept.join(" ")
 }
 
 /// A node's logs, with the keys to open them.
@@ -200,27 +155,4 @@ pub(super) fn to_found_record(mut entry: LoggedRecord, query: &RecordsQuery) -> 
     }
     let line = serde_json::to_string(&entry).unwrap_or_default();
     FoundRecord { time_ms: entry.record.time_ms, person, line }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn without_a_reason_staff_sees_what_was_done_and_not_to_whom() {
-        for (subject, expected) in [
-            ("app=main user=u-7f3a91", "app=main"),
-            ("app=main user=eve state=closed", "app=main state=closed"),
-            ("records=9 people=2 of=main/eve,main/bob reason=ticket 77", "records=9 people=2 reason=ticket 77"),
-            (r#"wanted={"user":"eve","reason":"She asked us"} for_ms=3600000"#, "for_ms=3600000"),
-            ("category=leak subjects=1200", "category=leak subjects=1200"),
-            ("node=3", "node=3"),
-            ("app=main conversation=p:bob:eve days=3", "app=main days=3"),
-            (r#"what={"locked":{"app":"main","user":"eve"}} for_ms=5"#, "for_ms=5"),
-        ] {
-            assert_eq!(without_people(subject), expected);
-            let names_eve = people_in(subject).iter().any(|(_, user)| user.as_str() == "eve");
-            assert_eq!(names_eve, subject.contains("eve") && subject.contains("main"), "{subject}");
-        }
-    }
 }

@@ -314,6 +314,15 @@ impl PrivacyService {
         self.filed_request(identity, id).await
     }
 
+    /// Starts the erasure that a session of the user has asked for.
+    pub(crate) async fn verify_own_erasure(&self, identity: &Identity, id: Uuid) -> Result<(), ErrorCode> {
+        let command = match self.cluster.level() >= chat::level::OWN_ERASURES {
+            true => RightCommand::VerifyOwnErasure { id },
+            false => RightCommand::Move { id, to: RequestState::Verified, reason: SealedText::default() },
+        };
+        self.change(identity, UserCommand::Right { command }).await.map(drop)
+    }
+
     /// Marks the request as running while its archive is created. The link stays valid until the archive has arrived.
     pub(crate) async fn begin_archive(&self, identity: &Identity, id: Uuid) -> Result<(), ErrorCode> {
         let command = RightCommand::Move { id, to: RequestState::Running, reason: SealedText::default() };

@@ -23,6 +23,10 @@ impl Peers for AuditPeers {
         others.map(|(node, _)| node).collect()
     }
 
+    fn level(&self) -> u16 {
+        self.0.get().map_or(level::OLDEST, |cluster| cluster.level())
+    }
+
     fn send(&self, node: NodeId, message: AuditMessage) {
         if let Some(cluster) = self.0.get() {
             // Ignore send errors: the peer asks again.

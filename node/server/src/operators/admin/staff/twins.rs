@@ -5,18 +5,9 @@ use chat::errors::ErrorCode;
 use chat::ids::KeyId;
 use chat::state::{provider, staff};
 use node_base::operator_error::OperatorRefusal;
-use node_control::endpoints::EndpointName;
+use node_control::endpoints::Endpoint;
 
 use super::{AdminCaller, StaffService};
-
-/// The requests by which a second person agrees.
-const APPROVALS: [EndpointName; 5] = [
-    EndpointName::lower_incident,
-    EndpointName::answer_step,
-    EndpointName::agree_to_read,
-    EndpointName::agree_disclosure,
-    EndpointName::agree_export,
-];
 
 /// The name that the account would have, if that had been free.
 fn first_choice<'a>(name: &'a str, provider: Option<&KeyId>) -> &'a str {
@@ -30,10 +21,10 @@ impl StaffService {
     /// Refuses an approval by a caller who may have a second account.
     pub(in crate::operators::admin) async fn check_approver(
         &self,
-        endpoint: EndpointName,
+        endpoint: &Endpoint,
         caller: &AdminCaller,
     ) -> Result<(), OperatorRefusal> {
-        if !APPROVALS.contains(&endpoint) || caller.is_root() {
+        if !endpoint.is_approval || caller.is_root() {
             return Ok(());
         }
         let meta = self.metadata().await?;
