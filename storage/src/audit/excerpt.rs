@@ -3,6 +3,7 @@
 
 use std::io;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
@@ -20,6 +21,8 @@ use crate::secret::NodeKey;
 const COSIGNED_MS: u64 = 10_000;
 /// The newest checkpoint waits this long for cosignatures. Then its records are read without them.
 const COSIGNING_MS: u64 = 3_000;
+const HASHES_WAIT: Duration = Duration::from_secs(5);
+const HASHES_RETRY: Duration = Duration::from_millis(5);
 
 /// The evidence for records: a signed checkpoint, and the statements of all keys up to the one that signed it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,37 +70,43 @@ fn form(what: impl Into<String>) -> ArchiveError {
     ArchiveError::Form { what: what.into() }
 }
 
-/// Returns the last checkpoint in the newest file of a kind whose tree has at most `leaves`.
-fn last_checkpoint(
-    log: &LogDirectory,
-    end: &str,
-    leaves: u64,
-) -> Result<Option<(SignedNote, LogCheckpoint)>, ArchiveError> {
+/// Returns the last checkpoint in the newest file of a kind.
+fn last_checkpoint(log: &LogDirectory, end: &str) -> Result<Option<(SignedNote, LogCheckpoint)>, ArchiveError> {
     let names = log.names()?;
     let Some(newest) = archive::newest(&names, end) else { return Ok(None) };
     let mut last = None;
     for note in archive::notes(log, newest)? {
         let note = note?;
-        let Some(checkpoint) = LogCheckpoint::decode(&note.text) else { continue };
-        if checkpoint.tree.size <= leaves {
-            last = Some((note, checkpoint));
-        }
+        last = LogCheckpoint::decode(&note.text).map(|checkpoint| (note, checkpoint)).or(last);
     }
     Ok(last)
 }
 
-/// Returns the newest evidence for the records of a node's log, or none if it has signed nothing yet.
+/// Proofs are made from the files of hashes, which the writer fills after the journal. An earlier checkpoint would do
+/// without them, but it may be a minute old.
+fn await_hashes(audit: &Path, log: LogName, leaves: u64) -> Result<(), ArchiveError> {
+    let begun = Instant::now();
+    while HashFiles::open(&audit.join(log.as_str()))?.complete_leaves()? < leaves {
+        if archive::is_copy(audit) || begun.elapsed() > HASHES_WAIT {
+            return Err(form("the hashes of the newest signed records are missing"));
+        }
+        std::thread::park_timeout(HASHES_RETRY);
+    }
+    Ok(())
+}
+
+/// Returns the newest evidence for the records of a node's log, or none if it has signed nothing yet. Blocks.
 pub fn anchor(audit: &Path, log: LogName, now_ms: u64) -> Result<Option<(Anchor, LogCheckpoint)>, ArchiveError> {
     let directory = LogDirectory::of_node(audit, log.as_str())?;
-    let leaves = HashFiles::open(&audit.join(log.as_str()))?.complete_leaves()?;
-    let Some(newest) = last_checkpoint(&directory, archive::NOTES, leaves)? else { return Ok(None) };
-    let cosigned = last_checkpoint(&directory, archive::COSIGNED, leaves)?;
+    let Some(newest) = last_checkpoint(&directory, archive::NOTES)? else { return Ok(None) };
+    let cosigned = last_checkpoint(&directory, archive::COSIGNED)?;
     // The last checkpoint of a copy may never get a cosignature.
     let can_wait = !archive::is_copy(audit) && now_ms.abs_diff(newest.1.time_ms) < COSIGNING_MS;
     let recent = |(_, cosigned): &(SignedNote, LogCheckpoint)| {
         cosigned.tree == newest.1.tree || (can_wait && cosigned.time_ms + COSIGNED_MS >= newest.1.time_ms)
     };
     let (note, checkpoint) = cosigned.filter(recent).unwrap_or(newest);
+    await_hashes(audit, log, checkpoint.tree.size)?;
     let keys = archive::key_notes(&directory)?.iter().map(SignedNote::encode).collect();
     Ok(Some((Anchor { checkpoint: note.encode(), keys }, checkpoint)))
 }

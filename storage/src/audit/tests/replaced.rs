@@ -118,3 +118,17 @@ fn the_newest_signature_outlives_a_power_cut_and_shows_that_ten_seconds_are_gone
     assert!(whole.iter().all(|(name, bytes)| after[name].starts_with(bytes)));
     assert_eq!(verified(&after).unwrap().crashes, 1);
 }
+
+#[test]
+fn evidence_never_ends_at_an_older_checkpoint_because_hashes_are_behind() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut logs = thinned(dir.path());
+    (1..=10).for_each(|number| second(&mut logs, START + number * 1_000));
+    let keeper = tempfile::tempdir().unwrap();
+    let copy = copy(&logs, keeper.path());
+    let hashes = fs::read(copy.join("login/hashes.0")).unwrap();
+    for audit in [dir.path(), &copy] {
+        fs::write(audit.join("login/hashes.0"), &hashes[..hashes.len() - 32]).unwrap();
+        assert!(anchor(audit, LOG, START).is_err());
+    }
+}

@@ -20,7 +20,7 @@ impl<'a> SubjectField<'a> {
             "conversation" => value.starts_with("p:"),
             // A user's id may be a number, too.
             "user" => true,
-            _ => PERSONAL.contains(&name) && value.parse::<u64>().is_err(),
+            _ => (PERSONAL.contains(&name) && value.parse::<u64>().is_err()) || !self.values("user").is_empty(),
         })
     }
 
@@ -77,6 +77,7 @@ mod tests {
             (r#"wanted={"user":"eve","reason":"She asked us"} for_ms=3600000"#, "for_ms=3600000"),
             ("category=leak subjects=1200", "category=leak subjects=1200"),
             ("node=3", "node=3"),
+            (r#"node=3 other={"app":"main","user":"eve"}"#, "node=3"),
             ("app=main conversation=p:bob:eve days=3", "app=main days=3"),
             (r#"what={"locked":{"app":"main","user":"eve"}} for_ms=5"#, "for_ms=5"),
         ] {
