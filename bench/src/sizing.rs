@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use chat::limits::{NODES_MAX, REPLICAS_DEFAULT};
+use chat::limits::{NODES_MAX, REPLICAS_DEFAULT, USAGE_WINDOW_MS};
 use serde::Serialize;
 
 use crate::corpus::rng::Rng;
@@ -12,6 +12,8 @@ use crate::corpus::rng::Rng;
 /// Groups in the random sample that estimates how many nodes receive a message.
 const GROUPS: u32 = 2_000;
 const COPIES: f64 = REPLICAS_DEFAULT as f64;
+/// A day is assumed to have this many times the load of its busiest hour.
+const BUSY_HOURS: f64 = 8.0;
 
 /// The expected load.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
@@ -26,6 +28,10 @@ pub struct Crowd {
     pub payload: f64,
     /// Days that messages are kept.
     pub keep_days: f64,
+    /// Of each connected user in a day.
+    pub logins_per_day: f64,
+    /// Days that login and usage logs are kept.
+    pub audit_days: f64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
@@ -40,6 +46,11 @@ pub struct MeasuredCosts {
     pub node_bytes: f64,
     /// Bytes on disk of a message besides its text.
     pub disk_bytes: f64,
+    /// Bytes of audit records for a login with its end, and of one usage record.
+    pub login_audit_bytes: f64,
+    pub usage_audit_bytes: f64,
+    /// Bytes of the signatures of one node's audit logs in a day.
+    pub signature_bytes: f64,
 }
 
 /// Resources of a node.
@@ -65,11 +76,22 @@ pub struct NodeShare {
     pub cores: f64,
     pub memory: f64,
     pub disk: f64,
+    /// The part of `disk` that is audit logs.
+    pub audit: f64,
 }
 
 impl Crowd {
     pub fn messages_per_second(&self) -> f64 {
         self.online * self.messages_per_hour / 3_600.0
+    }
+
+    /// In each window of time, a session has one usage record for each kind of request that it has made: always for
+    /// its pings, for reads if a message has come, and for typing and for messages if it has sent one.
+    fn audit_bytes_per_day(&self, costs: &MeasuredCosts) -> f64 {
+        let windows_per_hour = 3_600_000.0 / USAGE_WINDOW_MS as f64;
+        let has_message = |authors: u32| 1.0 - (-self.messages_per_hour * f64::from(authors) / windows_per_hour).exp();
+        let records = windows_per_hour * BUSY_HOURS * (1.0 + has_message(self.members) + 2.0 * has_message(1));
+        self.online * (self.logins_per_day * costs.login_audit_bytes + records * costs.usage_audit_bytes)
     }
 
     pub fn share(&self, nodes: u32, costs: &MeasuredCosts) -> NodeShare {
@@ -80,15 +102,17 @@ impl Crowd {
         let message_us = copies * costs.replica_us
             + (hearing - copies).max(0.0) * costs.listener_us
             + f64::from(self.members) * costs.delivery_us;
-        // The average over a day is assumed to be a third of the busiest hour.
-        let kept = rate / 3.0 * 86_400.0 * self.keep_days * copies / each;
+        let kept = rate * 3_600.0 * BUSY_HOURS * self.keep_days * copies / each;
+        // Every node has the logs of all.
+        let audit = (self.audit_bytes_per_day(costs) + each * costs.signature_bytes) * self.audit_days;
         NodeShare {
             nodes,
+            audit,
             hearing,
             connections: self.online / each,
             cores: rate * message_us / 1e6 / each,
             memory: costs.node_bytes + self.online / each * costs.connection_bytes,
-            disk: kept * (costs.disk_bytes + self.payload),
+            disk: kept * (costs.disk_bytes + self.payload) + audit,
         }
     }
 }
@@ -131,12 +155,13 @@ impl fmt::Display for NodeShare {
         let gb = |bytes: f64| bytes / 1e9;
         write!(
             f,
-            "{} nodes, each with {:.0} connections, {:.2} cores, {:.1} GB of memory and {:.0} GB of disk in use; {:.1} nodes receive a message",
+            "{} nodes, each with {:.0} connections, {:.2} cores, {:.1} GB of memory and {:.0} GB of disk in use, {:.0} of them for audit logs; {:.1} nodes receive a message",
             self.nodes,
             self.connections,
             self.cores,
             gb(self.memory),
             gb(self.disk),
+            gb(self.audit),
             self.hearing
         )
     }
@@ -153,10 +178,21 @@ mod tests {
         connection_bytes: 20e3,
         node_bytes: 600e6,
         disk_bytes: 600.0,
+        login_audit_bytes: 1_000.0,
+        usage_audit_bytes: 500.0,
+        signature_bytes: 5e6,
     };
 
     fn crowd(online: f64) -> Crowd {
-        Crowd { online, messages_per_hour: 20.0, members: 10, payload: 200.0, keep_days: 30.0 }
+        Crowd {
+            online,
+            messages_per_hour: 20.0,
+            members: 10,
+            payload: 200.0,
+            keep_days: 30.0,
+            logins_per_day: 10.0,
+            audit_days: 0.0,
+        }
     }
 
     #[test]
@@ -167,6 +203,14 @@ mod tests {
         );
         assert!((shares[1].disk * 3.0 - shares[0].disk).abs() < 1.0, "three copies, however many nodes");
         assert!(shares[0].hearing == 3.0 && shares[2].hearing > 11.0 && shares[2].hearing < 13.0, "{shares:?}");
+    }
+
+    #[test]
+    fn more_nodes_do_not_divide_the_audit_logs() {
+        let [three, nine] = [3, 9].map(|nodes| Crowd { audit_days: 180.0, ..crowd(1e4) }.share(nodes, &COSTS));
+        // Ten logins for each user, and 3.62 records in each of 96 windows.
+        assert!((three.audit / 180.0 / (1e4 * 183_900.0 + 15e6) - 1.0).abs() < 0.01, "{three:?}");
+        assert!((nine.audit - three.audit - 6.0 * 5e6 * 180.0).abs() < 1.0 && three.disk > three.audit);
     }
 
     #[test]

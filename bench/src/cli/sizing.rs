@@ -28,6 +28,12 @@ pub(super) struct SizingArgs {
     /// Time for which messages are kept.
     #[arg(long, value_name = "DAYS", default_value_t = 365.0)]
     keep_days: f64,
+    /// Logins of each connected user in a day, including reconnections.
+    #[arg(long, value_name = "COUNT", default_value_t = 10.0)]
+    logins_per_day: f64,
+    /// Time for which login and usage logs are kept.
+    #[arg(long, value_name = "DAYS", default_value_t = 180.0)]
+    audit_days: f64,
     /// Cores of each node. `--memory` and `--disk` are per node too.
     #[arg(long, value_name = "COUNT", default_value_t = 8.0)]
     cores: f64,
@@ -65,6 +71,8 @@ impl SizingArgs {
             members: self.members,
             payload: self.payload,
             keep_days: self.keep_days,
+            logins_per_day: self.logins_per_day,
+            audit_days: self.audit_days,
         };
         let mut config = NodeConfig::default();
         config.client.max_connections = self.max_connections;
@@ -77,6 +85,9 @@ impl SizingArgs {
             connection_bytes: IDLE_CONNECTION_BYTES as f64,
             node_bytes: own_memory_bytes(&config) as f64,
             disk_bytes: 600.0,
+            login_audit_bytes: 640.0,
+            usage_audit_bytes: 316.0,
+            signature_bytes: 5e6,
         };
         let machine = Machine {
             cores: self.cores,

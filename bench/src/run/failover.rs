@@ -333,7 +333,7 @@ pub(super) fn record(
     }
     measured.checks.notes.extend(troubles);
     measured.outcome.acks = Vec::new();
-    if killed.len() < planned {
+    if killed.len() < planned && !crate::interrupt::has_come() {
         let text = format!("{} of {planned} kills happened: nodes did not come back in time", killed.len());
         measured.unhealthy = Some(text);
     }

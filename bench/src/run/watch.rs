@@ -131,7 +131,6 @@ pub(super) fn watch(
     }
     let mut next_look = from - load.warmup + Duration::from_secs(1);
     let mut gathered = MergedSeconds::default();
-    interrupt::set_loading(true);
     while !engine.ended() {
         if interrupt::has_come() {
             engine.enough();
@@ -142,10 +141,12 @@ pub(super) fn watch(
         let now = Instant::now();
         if !begun && now >= from {
             watch.begin();
+            interrupt::set_loading(true);
             begun = true;
         }
         if begun && !ended && (now >= until || engine.has_enough()) {
             watch.end();
+            marks.retain(|mark| mark.kind != MarkKind::Phase || mark.at_s <= signed_seconds(from, now));
             ended = true;
         }
         if now >= next_look && !ended {

@@ -1,6 +1,7 @@
 //! `campanile doctor`: finds problems early, and suggests the next command. Each module evaluates given facts. The
 //! facts are collected here and in `machine`.
 
+mod audit_logs;
 mod backups;
 mod certificates;
 mod clock;
@@ -141,7 +142,7 @@ pub(super) async fn examine(path: &Path) -> Result<Examination, CommandFailure> 
     findings.extend(secrets::judge_guard(&config));
     findings.extend(copies::judge_leaving(peers.unwrap_or_default(), &shown));
     findings.extend(resources(&config, node.as_ref(), pid));
-    findings.extend(disk(&config, node.as_ref()).await);
+    findings.extend(disk(&config, node.as_ref(), now_ms).await);
     let renew = format!("campanile node renew --config {shown}");
     findings.extend(certificates::judge(&config, i64::try_from(now_ms).unwrap_or(i64::MAX), &renew));
     findings.extend(secrets::judge(
@@ -170,15 +171,17 @@ fn resources(config: &NodeConfig, node: Option<&NodeAnswers>, pid: Option<u32>) 
     findings
 }
 
-async fn disk(config: &NodeConfig, node: Option<&NodeAnswers>) -> Vec<Finding> {
+async fn disk(config: &NodeConfig, node: Option<&NodeAnswers>, now_ms: u64) -> Vec<Finding> {
     let dir = config.node.data_dir.clone();
     // An unreadable directory is reported with the other files.
     let Ok(free) = free_bytes(&dir) else { return Vec::new() };
-    let storage = &config.storage;
+    let limits = &config.storage;
     let live = node.map_or(0, |answers| answers.status.storage.live_bytes);
-    let facts = SpaceFacts { free, warn_below: storage.warn_below_bytes, stop_below: storage.stop_below_bytes, live };
+    let facts = SpaceFacts { free, warn_below: limits.warn_below_bytes, stop_below: limits.stop_below_bytes, live };
     let mut findings = vec![disk::judge_space(&dir, facts)];
     findings.extend(disk::judge_kind(&dir));
+    let logs = audit_logs::measure(&config.audit_dir()).unwrap_or_default();
+    findings.extend(audit_logs::judge(&logs, config.security.retention(), storage::audit::Day::of(now_ms), free));
     let measured = tokio::task::spawn_blocking(move || disk::judge_speed(&dir, &disk::write_times(&dir))).await;
     findings.extend(measured.ok());
     findings
