@@ -353,8 +353,12 @@ async fn data_with_segments_of_the_last_release_opens_whole_and_its_nightly_back
     done(&["audit", "verify", &logs, "--log-key", &keys, "--seen", &seen]).await?;
 
     let report = write_and_back_up(&stage, home).await?;
-    ensure!(report["reused_bytes"].as_u64() > Some(0), "nothing is taken from the release's backup: {report}");
-    let again = restored(home, report["dir"].as_str().context("its directory")?, &[]).await?;
+    let made = report["dir"].as_str().context("its directory")?;
+    // How many chunks are reused depends on the date, because the node merges segments as they age.
+    let manifest = std::fs::read_to_string(Path::new(made).join("messages/manifest.toml"))?;
+    let has_base = manifest.lines().any(|line| line == "round = 2") && report["files"]["copied"] == 0;
+    ensure!(has_base, "the release's backup is not its base: {report}");
+    let again = restored(home, made, &[]).await?;
     all_of_level_7_is_there(&again, home, &[AFTER_FULL, AFTER_INCREMENTAL, TODAY]).await
 }
 
