@@ -52,6 +52,8 @@ export class Bot {
   #client;
   /** @type {Sender | undefined} */
   #sender;
+  /** The client tells its listeners later than it shows a connection. A first run that ends before has stored no beginning. */
+  #hasBegun = false;
 
   /**
    * @param {object} options
@@ -90,7 +92,7 @@ export class Bot {
 
   /** The service tells the bot of new messages now. */
   get isOnline() {
-    return this.#client?.getConnection().status === "online";
+    return this.#hasBegun && this.#client?.getConnection().status === "online";
   }
 
   /** For everything else that a user can do, such as typing and reactions. There once the bot runs. */
@@ -278,7 +280,9 @@ export class Bot {
         known = connection;
         if (connection.status === "closed") reject(connection.error ?? new Error(connection.reason));
         if (connection.status === "recovering") console.warn(`Campanile: ${connection.reason}; connecting again`);
-        if (connection.status === "online") online = online.then(() => onOnline(connection.epoch)).catch(tell);
+        if (connection.status !== "online") return;
+        this.#hasBegun = true;
+        online = online.then(() => onOnline(connection.epoch)).catch(tell);
       });
       const { signal } = this.#stopping;
       signal.addEventListener("abort", resolve, { once: true });

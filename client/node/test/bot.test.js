@@ -17,7 +17,7 @@ before(async () => {
   key = await readFile(node.token_key_file, "utf8");
   directory = await mkdtemp(join(tmpdir(), "bots-"));
   server = new Server({ url: node.api, apiKey: node.api_key });
-  const names = ["carol", "dave", "echo", "crashing", "failing", "signalled", "cut"];
+  const names = ["carol", "dave", "echo", "crashing", "failing", "signalled", "cut", "brief"];
   await server.importUsers(names.map((user) => ({ user })));
 });
 after(async () => {
@@ -113,6 +113,22 @@ test("a handler that runs again after a crash sends no second answer", async () 
   await whileRunning(bot, answer, () => until(() => handled.length === 2, "the same message again"));
   assert.deepEqual(handled, [2, undefined]);
   assert.deepEqual(await texts("bob", "crashing"), ["hello", "first words"]);
+});
+
+test("a bot that is stopped as soon as it is online gets what comes afterwards", async () => {
+  const options = { user: "brief", store: memory() };
+  const first = new Bot({ url: node.client, key, ...options });
+  first.onMessage(() => {});
+  const running = first.run();
+  while (!first.isOnline) await new Promise(setImmediate);
+  first.stop();
+  await running;
+  await say("alice", "brief", "hello");
+  await whileRunning(
+    options,
+    (message) => message.reply("here"),
+    () => said("here", "alice", "brief"),
+  );
 });
 
 test("a handler that fails is tried again and blocks nobody else", async (t) => {
