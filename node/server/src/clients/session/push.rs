@@ -98,8 +98,9 @@ async fn take_over(reader: &SessionReader, target: &Value) -> Result<Option<Vec<
     let found = try_join_all((1..=cluster.shards()).map(|shard| read_fresh(cluster, ShardId(shard), owners))).await;
     // Apps register at each start, which need not wait for every shard.
     let found = if is_repeated { found.unwrap_or_default() } else { found? };
+    let address_of_user = owners::address_of_user(target);
     for (address, owners) in found.into_iter().flat_map(|of_shard| addresses.iter().zip(of_shard)) {
-        let is_of_user = owners::address_of_user(target) == Some(*address);
+        let is_of_user = address_of_user == Some(*address);
         for owner in owners {
             let stays =
                 if owner.user == *user { is_of_user || owner.device == *reader.device } else { target[SHARED] == true };

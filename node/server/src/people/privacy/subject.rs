@@ -2,8 +2,8 @@
 
 use chat::ids::{AppId, UserId};
 
-/// The fields that name users, unless their value is a number.
-const PERSONAL: [&str; 6] = ["of", "subjects", "targets", "user", "wanted", "what"];
+/// The fields that name users, unless their value is a count. `user` always names one, also by a number.
+const PERSONAL: [&str; 5] = ["of", "subjects", "targets", "wanted", "what"];
 
 /// A field with its name. A value can have spaces.
 #[derive(Clone, Copy)]
@@ -18,8 +18,6 @@ impl<'a> SubjectField<'a> {
         self.split().is_some_and(|(name, value)| match name {
             // The id of a private chat names both of its users.
             "conversation" => value.starts_with("p:"),
-            // A user's id may be a number, too.
-            "user" => true,
             _ => (PERSONAL.contains(&name) && value.parse::<u64>().is_err()) || !self.values("user").is_empty(),
         })
     }
