@@ -221,16 +221,8 @@ test("a logout without a connection ends the lasting login at the service later"
   await alice.logout();
   way.allow();
 
-  // Each start tries it once, and a busy node may turn that attempt away.
-  const isOwed = async () => (await storage.keys("campanile/logouts/")).length > 0;
-  await until(async () => {
-    const bob = client(t, "bob", { storage });
-    bob.connect();
-    await isOnline(bob);
-    await until(async () => !(await isOwed()), "this attempt", 2_000).catch(() => {});
-    bob.close();
-    return !(await isOwed());
-  }, "nothing is owed");
+  client(t, "bob", { storage }).connect();
+  await until(async () => !(await storage.keys("campanile/logouts/")).length, "nothing is owed");
   await storage.set(name, secret);
   const again = client(t, "alice", login);
   again.connect();

@@ -80,25 +80,29 @@ pub(super) async fn hold(scene: &mut Scene) -> Result<()> {
     let before = disclosure(scene, name).await?.text();
     let mut held: Vec<_> = scene.words_of(name).into_iter().filter(|word| word.is_in(&before)).collect();
     scene.check(held.iter().any(MarkedWord::is_own_content), "the disclosure has no messages");
-    let mut all_is_there = async |after: &str| {
+    let mut all_is_there = async |scene: &Scene, after: &str| {
         let now = disclosure(scene, name).await?.text();
         scene.check_none(format_args!("gone under a hold, by {after}"), held.extract_if(.., |word| !word.is_in(&now)));
         anyhow::Ok(())
     };
     Box::pin(destroy_messages(scene, &HELD)).await?;
-    all_is_there("edits, recalls and expiry").await?;
+    all_is_there(scene, "edits, recalls and expiry").await?;
     Box::pin(destroy_own_data(scene, &HELD)).await?;
-    all_is_there("the user").await?;
+    all_is_there(scene, "the user").await?;
     Box::pin(destroy_as_others(scene, &HELD)).await?;
-    all_is_there("the owner, the backend and retention").await?;
+    all_is_there(scene, "the owner, the backend and retention").await?;
     scene.note(calls::are_in(scene, &disclosure(scene, name).await?));
     let mut user = scene.user(name).await?;
     let request = json!({"type": "ask_right", "request": Uuid::now_v7(), "right": "deletion", "auth": user.auth()?});
     user.does(request).await?;
     wait_for_erasure(scene, name, "held").await?;
+    census::take(scene).await?;
+    scene.run(&format!("user keep {name}")).await;
+    scene.run(&format!("user erase {name} --yes")).await;
+    wait_for_erasure(scene, name, "held").await?;
     // A refusal is as good as a delay.
     drop(scene.command(&format!("keys destroy --app main --user {name} --yes --config @")).await);
-    let after_staff = all_is_there("staff").await;
+    let after_staff = all_is_there(scene, "staff").await;
     scene.note(after_staff);
     scene.run("policy verify").await;
     census::take(scene).await
