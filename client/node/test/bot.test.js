@@ -135,12 +135,13 @@ test("a handler that fails is tried again and blocks nobody else", async (t) => 
   const told = t.mock.method(console, "error", () => {});
   const handled = [];
   const answer = (message) => {
-    if (message.text === "bad" && !handled.includes("somebody else")) throw new Error("not yet");
+    if (message.text === "bad" && !handled.includes("somebody else"))
+      throw new Error("the handler fails until bob's message is handled");
     handled.push(message.text);
   };
   await whileRunning({ user: "failing", store: memory() }, answer, async () => {
     await say("alice", "failing", "bad");
-    await until(() => told.mock.callCount() > 0, "the failure is told");
+    await until(() => told.mock.callCount() > 0, "the bot logs the failure");
     await say("alice", "failing", "after it");
     await say("bob", "failing", "somebody else");
     await until(() => handled.length === 3, "all messages");
