@@ -281,6 +281,13 @@ pub const OWN_ERASURES: u16 = 8;
 /// From this level on, audit logs keep one checkpoint a minute, and copies get the newest one apart.
 pub const FEWER_CHECKPOINTS: u16 = 8;
 
+/// From this level on, three nodes have each audit log, and read it for the others.
+pub const THREE_LOG_COPIES: u16 = 8;
+
+/// From this level on, a shard's replicas lead to the nodes that listen for a user or a conversation. Before, all nodes
+/// are told or asked.
+pub const RELAYS: u16 = 8;
+
 /// From this level on, the app itself can revoke invites.
 pub const APP_REVOKES_INVITES: u16 = since::ACCESS_ENDS;
 

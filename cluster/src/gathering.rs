@@ -8,12 +8,12 @@
 //! The delays of a node's shards end together where they can. Their entries then share one sync of each disk and one
 //! write to each peer.
 //!
-//! Read positions are many times as frequent as messages, and no user waits for them. While several users move theirs,
-//! they wait for the next other command, or for [`POSITIONS_DELAY`].
+//! Read positions and drafts are many times as frequent as messages, and no user waits for them. While several users
+//! change theirs, they wait for the next other command, or for [`POSITIONS_DELAY`].
 
 use std::time::Duration;
 
-use chat::command::{Command, ConversationCommand};
+use chat::command::{Command, ConversationCommand, MarksChange, UserCommand};
 use chat::ids::UserId;
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -33,13 +33,17 @@ pub(crate) const POSITIONS_DELAY: Duration = Duration::from_millis(400);
 /// A position waits only if that of another user has come within this time.
 const POSITIONS_RECENT: Duration = Duration::from_secs(2);
 
-/// The user whose position the command moves, if it does nothing else.
+/// The user whose position or draft the command changes, if it does nothing else.
 pub(crate) fn reader_of(command: &Command) -> Option<&UserId> {
     use ConversationCommand::{MarkDelivered, MarkRead, MarkReadFor};
     match command {
         Command::Conversation {
             actor, command: MarkRead { .. } | MarkReadFor { .. } | MarkDelivered { .. }, ..
         } => Some(actor),
+        Command::User { user, command: UserCommand::Mark { change, .. }, .. } => {
+            matches!(change, MarksChange { pinned: None, muted_until_ms: None, unread: None, draft: Some(_) })
+                .then_some(user)
+        }
         _ => None,
     }
 }

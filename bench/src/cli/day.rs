@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::anyhow;
-use bench::day::{self, DayOptions};
+use bench::day::{self, DayClient, DayOptions};
 use bench::spawn::{SpawnOptions, Spawned};
 use clap::Args;
 
@@ -28,12 +28,18 @@ pub(super) struct DayArgs {
     /// Messages per second, in all groups together.
     #[arg(long, value_name = "PER_SECOND", default_value = "10", value_parser = args::rate)]
     rate: f64,
-    /// Members who are looking, and mark each message as read within two seconds.
+    /// Members who are looking, and mark each message as read.
     #[arg(long, value_name = "PERCENT", default_value_t = 100, value_parser = clap::value_parser!(u8).range(0..=100))]
     looking: u8,
     /// The clients get the read positions of all members, as those do that log in without `skip_group_receipts`.
     #[arg(long)]
     group_receipts: bool,
+    /// What a client sends for its person.
+    #[arg(long, value_enum, default_value_t = DayClient::Plain)]
+    client: DayClient,
+    /// Logins per second. Each is on a person's second device, which opens the group and leaves.
+    #[arg(long, value_name = "PER_SECOND", value_parser = args::rate)]
+    logins: Option<f64>,
     /// Measured time.
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = args::duration)]
     duration: Duration,
@@ -43,7 +49,8 @@ pub(super) struct DayArgs {
 
 impl DayArgs {
     pub(super) fn run(&self) -> Result<u8, BenchFailure> {
-        let &Self { spawn: nodes, shards, people, rate, group_receipts, duration, .. } = self;
+        let &Self { spawn: nodes, shards, people, rate, group_receipts, client, duration, .. } = self;
+        let logins = self.logins.unwrap_or(0.0);
         let members = usize::from(self.members);
         let looking = f64::from(self.looking) / 100.0;
         if people == 0 || people % members != 0 {
@@ -52,7 +59,8 @@ impl DayArgs {
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
         let cluster = runtime.block_on(Spawned::start(SpawnOptions { nodes, shards, tls: true }));
         let cluster = cluster.map_err(|error| BenchFailure { code: 3, error: error.into() })?;
-        let figures = day::run(&cluster, DayOptions { people, members, rate, looking, group_receipts, duration });
+        let options = DayOptions { people, members, rate, looking, group_receipts, client, logins, duration };
+        let figures = day::run(&cluster, options);
         runtime.block_on(cluster.stop(false));
         let figures = figures.map_err(|error| BenchFailure { code: 3, error })?;
         if self.json {

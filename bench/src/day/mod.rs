@@ -1,5 +1,6 @@
 //! A day of people who chat in groups: the author types, and those who are looking mark each message as read.
 
+mod habits;
 mod people;
 
 use std::fmt;
@@ -7,14 +8,17 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use serde::Serialize;
+use storage::audit::LogName;
 
+pub use self::habits::DayClient;
 use self::people::DayPeople;
 use crate::engine::LoadConnector;
+use crate::run::machine::bytes_below;
 use crate::spawn::Spawned;
 use crate::target::ClusterAccess;
 
-/// Until then, the first reads have not begun.
-const WARMUP: Duration = Duration::from_secs(4);
+/// After the first message, until reads come at their usual rate.
+const WARMUP: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct DayOptions {
@@ -26,6 +30,9 @@ pub struct DayOptions {
     pub looking: f64,
     /// The clients get the read positions of all members of a group.
     pub group_receipts: bool,
+    pub client: DayClient,
+    /// Logins a second, each on a second device that opens its group and leaves.
+    pub logins: f64,
     #[serde(skip)]
     pub duration: Duration,
 }
@@ -44,21 +51,26 @@ pub struct DayFigures {
     pub ack_p50_ms: f64,
     pub ack_p99_ms: f64,
     pub read_ack_p99_ms: f64,
+    /// The growth of audit logs and their copies, on the average node.
+    pub audit_bytes_per_node: u64,
 }
 
 /// Blocks its thread. Fails unless each request is answered and each member gets each message once, in order.
 pub fn run(cluster: &Spawned, options: DayOptions) -> Result<DayFigures> {
     let target = cluster.target()?;
     let connector = LoadConnector::new(&target.urls, &target.ca_pem)?;
-    let mut people = DayPeople::gather(&connector, &ClusterAccess::new(target)?, options)?;
-    people.chat(WARMUP)?;
+    let access = ClusterAccess::new(target)?;
+    let mut people = DayPeople::gather(&connector, &access, options)?;
+    people.chat(options.client.typing_time() + WARMUP)?;
     people.take_tally();
+    let audit_before = audit_bytes_per_node(cluster);
     let begun = Instant::now();
     let before = cluster.usage()?;
     people.chat(options.duration)?;
     let took = begun.elapsed();
     let cpu_ms = cluster.usage()?.cpu_us.saturating_sub(before.cpu_us) as f64 / 1e3;
     let tally = people.take_tally();
+    let audit_bytes_per_node = audit_bytes_per_node(cluster).saturating_sub(audit_before);
     people.finish()?;
     ensure!(tally.messages > 0, "no message was sent: choose a higher --rate or a longer --duration");
     Ok(DayFigures {
@@ -70,7 +82,16 @@ pub fn run(cluster: &Spawned, options: DayOptions) -> Result<DayFigures> {
         ack_p50_ms: tally.acks.ms(0.5),
         ack_p99_ms: tally.acks.ms(0.99),
         read_ack_p99_ms: tally.read_acks.ms(0.99),
+        audit_bytes_per_node,
     })
+}
+
+fn audit_bytes_per_node(cluster: &Spawned) -> u64 {
+    let nodes = cluster.processes().len() as u64;
+    let data = (1..=nodes).map(|node| cluster.dir().join(format!("node-{node}/data")));
+    // The journal does not grow for long.
+    let own = data.clone().flat_map(|data| LogName::ALL.map(|log| data.join("audit").join(log.as_str())));
+    own.chain(data.map(|data| data.join("audit-copies"))).map(|dir| bytes_below(&dir)).sum::<u64>() / nodes.max(1)
 }
 
 impl fmt::Display for DayFigures {
@@ -87,6 +108,7 @@ impl fmt::Display for DayFigures {
         )?;
         writeln!(f, "frames    {:.0} a message", self.frames_per_message)?;
         writeln!(f, "ack       p50 {:.1} ms, p99 {:.1} ms", self.ack_p50_ms, self.ack_p99_ms)?;
-        write!(f, "read ack  p99 {:.1} ms", self.read_ack_p99_ms)
+        writeln!(f, "read ack  p99 {:.1} ms", self.read_ack_p99_ms)?;
+        write!(f, "audit     {} KiB more on each node", self.audit_bytes_per_node / 1_024)
     }
 }

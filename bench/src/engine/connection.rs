@@ -1,8 +1,10 @@
 //! One client connection: socket, TLS, WebSocket upgrade and frames. Buffers are only allocated while they hold data.
 
 use std::io::{self, ErrorKind, Read, Write};
+use std::time::Duration;
 
 use mio::net::TcpStream;
+use mio::{Events, Interest, Poll, Token};
 
 use super::websocket::{self, CLOSE, PING, PONG};
 use crate::protocol::{Handshake, Outbox};
@@ -29,6 +31,12 @@ impl Buffers {
     pub(crate) fn new() -> Self {
         Self { raw: vec![0; 256 * 1024], plain: vec![0; 256 * 1024] }
     }
+}
+
+/// Waits for events of registered connections. A signal leaves `events` empty.
+pub(crate) fn wait_for_events(poll: &mut Poll, events: &mut Events, within: Duration) -> io::Result<()> {
+    poll.poll(events, Some(within))
+        .or_else(|error| if error.kind() == ErrorKind::Interrupted { Ok(()) } else { Err(error) })
 }
 
 /// An event found while reading a connection.
@@ -73,6 +81,11 @@ impl LoadConnection {
 
     pub(crate) fn socket(&mut self) -> &mut TcpStream {
         &mut self.socket
+    }
+
+    /// Its events will have this token.
+    pub(crate) fn register(&mut self, poll: &Poll, token: usize) -> io::Result<()> {
+        poll.registry().register(&mut self.socket, Token(token), Interest::READABLE | Interest::WRITABLE)
     }
 
     pub(crate) fn outbox(&mut self) -> Outbox<'_> {

@@ -3,19 +3,19 @@
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
-use std::io::{ErrorKind, Write};
+use std::io::Write;
 use std::sync::mpsc::{TryRecvError, sync_channel};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use mio::event::Event;
-use mio::{Events, Interest, Poll, Token};
+use mio::{Events, Poll};
 use serde::{Deserialize, Serialize};
 
 use super::frames::{RoomReader, RoomSource, ViewerSession};
 use super::tally::CrowdTally;
 use crate::engine::LoadConnector;
-use crate::engine::connection::{Buffers, ConnectionStep, LoadConnection};
+use crate::engine::connection::{Buffers, ConnectionStep, LoadConnection, wait_for_events};
 use crate::protocol::Handshake;
 use crate::random::random_below;
 use crate::target::unix_ms;
@@ -120,10 +120,7 @@ impl ViewerLoop {
                 self.lose(index, &error);
             }
         }
-        match self.poll.poll(events, Some(TICK)) {
-            Err(error) if error.kind() == ErrorKind::Interrupted => return Ok(()),
-            polled => polled?,
-        }
+        wait_for_events(&mut self.poll, events, TICK)?;
         for event in events.iter() {
             if let Err(error) = self.exchange(event) {
                 self.lose(event.token().0, &error);
@@ -152,7 +149,7 @@ impl ViewerLoop {
         let viewer = &mut self.viewers[index];
         viewer.session.screen.came_after_recall = self.order.recalled;
         let connection = viewer.connection.insert(self.connector.connect(viewer.node)?);
-        Ok(self.poll.registry().register(connection.socket(), Token(index), Interest::READABLE | Interest::WRITABLE)?)
+        Ok(connection.register(&self.poll, index)?)
     }
 
     fn exchange(&mut self, event: &Event) -> Result<()> {

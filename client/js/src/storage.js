@@ -68,12 +68,22 @@ export function browserStorage(factory) {
   const write = async (change) => {
     batch ??= { changes: [] };
     const own = batch;
-    own.changes.push(change);
+    let refusal;
+    own.changes.push((values) => {
+      try {
+        return change(values);
+      } catch (error) {
+        // A value that cannot be cloned fails alone.
+        refusal = error;
+        return values.count("");
+      }
+    });
     // The others of this moment join it meanwhile.
     await own;
     batch = undefined;
     own.done ??= use("readwrite", (values) => own.changes.map((one) => one(values))[0]);
     await own.done;
+    if (refusal) throw refusal;
   };
 
   return {

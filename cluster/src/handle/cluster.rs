@@ -1,5 +1,6 @@
 //! The handle itself: its start and shutdown, and the members of the cluster.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -125,6 +126,11 @@ impl Cluster {
     /// The members of the cluster, this node included, and whether it is connected to them.
     pub fn reached(&self) -> Vec<(NodeId, bool)> {
         self.inner.member_table().ids().map(|node| (node, self.inner.connected(node))).collect()
+    }
+
+    /// The zone of each member, this node included. It is empty if the member has none.
+    pub fn zones(&self) -> BTreeMap<NodeId, String> {
+        self.inner.member_table().members.iter().map(|member| (member.id, member.facts.zone.clone())).collect()
     }
 
     /// Notifies of changes of the members and of the connections to them.

@@ -1,11 +1,15 @@
 //! Subscriptions of the server's sessions: their events arrive wherever the shard is held.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use chat::ids::{AppId, ConversationId, ShardId, UserId};
+use bytes::Bytes;
+use chat::ids::{AppId, ConversationId, NodeId, ShardId, UserId};
+use chat::level;
 
 use super::cluster::Cluster;
 use crate::context::ClusterInner;
+use crate::peer::message::RelayedMessage;
 use crate::proposal::ProposeError;
 use crate::stream::keys;
 
@@ -28,6 +32,27 @@ impl Cluster {
         let all = keys::of_conversation(app, conversation);
         let own = keys::of_participant(app, conversation, user);
         self.listen(self.conversation_shard(app, conversation), [all, own])
+    }
+
+    /// Sends a peer message to the other nodes that listen for the conversation, and perhaps to a few more. Best effort.
+    pub fn send_to_listeners(&self, app: &AppId, conversation: &ConversationId, message: Bytes) {
+        let origin = self.node();
+        if self.level() >= level::RELAYS {
+            let shard = self.conversation_shard(app, conversation);
+            let key = keys::of_conversation(app, conversation);
+            return self.inner.relay(&RelayedMessage { shard, key, origin, message });
+        }
+        for peer in self.inner.peers.all() {
+            // The message would be useless later.
+            let _ = peer.send_message(message.clone());
+        }
+    }
+
+    /// Returns the nodes that may listen for one of the users, as far as this one knows. There are no others once each of
+    /// them has been asked the same.
+    pub fn possible_listeners(&self, app: &AppId, users: &[UserId]) -> BTreeSet<NodeId> {
+        let of_user = |user| self.inner.possible_listeners(self.home_shard(app, user), keys::of_user(app, user));
+        users.iter().flat_map(of_user).collect()
     }
 
     fn listen(&self, shard: ShardId, keys: [u64; 2]) -> Listening {

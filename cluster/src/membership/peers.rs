@@ -42,6 +42,7 @@ async fn watch_connection(inner: Arc<ClusterInner>, peer: NodeId, connection: Pe
     let mut connected = connection.watch_connected();
     while connected.wait_for(|connected| *connected).await.is_ok() {
         inner.member_changes.send_replace(());
+        inner.peer_reach.unsettle();
         // A restarted process may lead again. A node that rests repeats its message.
         inner.leaving.set(peer, false);
         if inner.leaving.contains(inner.node) {
@@ -52,6 +53,7 @@ async fn watch_connection(inner: Arc<ClusterInner>, peer: NodeId, connection: Pe
             return;
         }
         inner.member_changes.send_replace(());
+        inner.peer_reach.unsettle();
         inner.announced_shards.forget(peer);
         inner.peer_service.lost(peer);
         inner.subscriptions.source_lost.notify_one();

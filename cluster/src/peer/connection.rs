@@ -24,8 +24,10 @@ use crate::level::FeatureLevels;
 const BUNDLE_MESSAGES: usize = 256;
 /// A bundle is closed once it has this size.
 const BUNDLE_BYTES: usize = PEER_FRAME_BYTES / 2;
-/// Timeout for the connection attempt, the TLS handshake and the hello together.
+/// Timeout for the connection attempt.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Timeout for that, the TLS handshake and the hello together. A busy peer would only get more work from another attempt.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause after a failed attempt. Short, so that a returning peer is found at once.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -188,7 +190,7 @@ async fn run(
 ) {
     let mut is_failure_logged = false;
     for address in options.addresses.iter().cycle() {
-        match timeout(CONNECT_TIMEOUT, connect(&options, address, &peer_hello))
+        match timeout(HANDSHAKE_TIMEOUT, connect(&options, address, &peer_hello))
             .await
             .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
         {
@@ -227,7 +229,7 @@ async fn connect(
     address: &str,
     peer_hello: &Mutex<PeerHello>,
 ) -> io::Result<link::Dialled> {
-    let tcp = link::reach(address).await?;
+    let tcp = timeout(CONNECT_TIMEOUT, link::reach(address)).await.map_err(|_| io::ErrorKind::TimedOut)??;
     tcp.set_nodelay(true)?;
     let mut stream = link::dial(options.tls.clone(), tcp, &options.cluster, options.peer).await?;
     let hello = Hello::new(options.versions, options.feature_levels.peer_levels(), &options.cluster, options.node);

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-/// Several nodes may share one address.
-const PER_ADDRESS_MAX: usize = 16;
-const TOTAL_MAX: usize = 64;
+/// All nodes may share one address, and connect at the same moment.
+const PER_ADDRESS_MAX: usize = 64;
+const TOTAL_MAX: usize = 128;
 
 #[derive(Default)]
 pub(super) struct HalfOpen(Mutex<WaitingConnections>);

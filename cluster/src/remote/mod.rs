@@ -3,5 +3,6 @@
 pub(crate) mod answers;
 pub(crate) mod question;
 pub(crate) mod read;
+mod relay;
 pub(crate) mod serve;
 pub(crate) mod subscription;

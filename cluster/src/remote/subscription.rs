@@ -24,6 +24,8 @@ const CHECKS_PER_POSITIONS: u32 = 2;
 /// Number of checks between two leadership announcements. Leadership is also announced when it changes and when a peer
 /// connects. The repetition covers lost messages.
 const CHECKS_PER_ANNOUNCEMENT: u32 = 8;
+/// An announcement that has not changed is repeated to this many peers at a time.
+const PEERS_PER_REPETITION: usize = 8;
 /// A source that sends nothing for this long is dropped.
 const SOURCE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Number of checks between two updates that only remove keys.
@@ -175,6 +177,10 @@ impl ClusterInner {
                 self.announced_shards.set(from, led);
                 true
             }
+            StreamMessage::Relayed(hop, relayed) => {
+                self.receive_relayed(from, hop, &relayed);
+                true
+            }
         };
         if !is_complete {
             self.subscriptions.source_lost.notify_one();
@@ -228,6 +234,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
     let mut ticker = interval(CHECK_INTERVAL);
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut checks = 0u32;
+    let mut announced = Vec::new();
     loop {
         let ticked = tokio::select! {
             _ = ticker.tick() => true,
@@ -235,7 +242,11 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
         };
         checks = checks.wrapping_add(u32::from(ticked));
         if ticked && checks.is_multiple_of(CHECKS_PER_ANNOUNCEMENT) {
-            announce(&inner, &inner.peers.all());
+            let peers = inner.peers.all();
+            let before = std::mem::replace(&mut announced, inner.led_shards());
+            let mut groups = peers.chunks(if before == announced { PEERS_PER_REPETITION } else { usize::MAX }).cycle();
+            let turn = (checks / CHECKS_PER_ANNOUNCEMENT) as usize % peers.len().div_ceil(PEERS_PER_REPETITION).max(1);
+            announce(&inner, groups.nth(turn).unwrap_or_default());
         }
         if !inner.event_streams.is_needed() {
             continue;

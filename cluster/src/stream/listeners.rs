@@ -70,6 +70,12 @@ impl Subscribers {
         *self = Self::default();
     }
 
+    pub(super) fn of_key(&self, key: u64) -> impl Iterator<Item = NodeId> {
+        let slots = self.keys.get(&key).copied().unwrap_or(0);
+        let listening = self.nodes.iter().enumerate().filter(move |(slot, _)| slots & (1 << slot) != 0);
+        listening.filter_map(|(_, subscriber)| subscriber.map(|subscriber| subscriber.node))
+    }
+
     fn slot(&self, node: NodeId) -> Option<usize> {
         self.nodes.iter().position(|subscriber| subscriber.is_some_and(|known| known.node == node))
     }

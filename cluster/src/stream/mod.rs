@@ -216,6 +216,11 @@ impl EventStreams {
         }
     }
 
+    /// The nodes that have subscribed to a key.
+    pub(crate) fn subscribers_of(&self, shard: ShardId, key: u64) -> Vec<NodeId> {
+        self.shard(shard).map_or_else(Vec::new, |streamed| streamed.stream.lock().subscribers.of_key(key).collect())
+    }
+
     /// The position of each subscriber. The local replica has applied entry `applied`.
     pub(crate) fn positions(&self, shard: ShardId, applied: u64) -> Vec<(NodeId, StreamPosition)> {
         self.shard(shard)

@@ -113,7 +113,7 @@ pub(crate) struct SearchArgs {
     /// The node's configuration
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
-    /// Include this node's copies of the logs of all other nodes, also of those that are gone
+    /// Include the logs of all other nodes, also of those that are gone. With more than three nodes, this one must run
     #[arg(long)]
     pub(crate) all_nodes: bool,
     /// One log: login, usage, admin or incident
@@ -182,7 +182,7 @@ pub(crate) struct ExportArgs {
     /// The node's configuration
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
-    /// Include this node's copies of the logs of all other nodes, also of those that are gone
+    /// Include the logs of all other nodes, also of those that are gone. With more than three nodes, this one must run
     #[arg(long)]
     pub(crate) all_nodes: bool,
     /// Directory to create. It must not exist

@@ -5,11 +5,10 @@ use std::fs;
 use std::io::{BufWriter, Write};
 use std::path::Path;
 
-use security::copies::OtherLogs;
 use security::envelope::{Index, Indexed, RecordSkeleton, net_of};
 use security::ocsf;
 use serde_json::json;
-use storage::audit::copies::{LogCopies, LogSource};
+use storage::audit::copies::LogSource;
 use storage::audit::verify::{AuditReport, AuditTrust, verify};
 use storage::audit::{
     self, AuditRecord, BlindIndex, Day, IntactRecords, LogArchive, LogCheckpoint, LogDamage, LogDirectory, LogName,
@@ -18,12 +17,12 @@ use storage::audit::{
 
 use super::args::NodesArgs;
 use super::audit_args::{AuditCommand, AuditVerifyArgs, ExportArgs, KeysArgs, SearchArgs};
+use super::audit_others::{mention_others, read_others};
 use super::cluster_status::reachable_node;
 use super::output::{eprint, print, print_json, print_json_line, print_raw, print_result};
 use super::when::parse_day;
 use super::{Code, CommandFailure, Exit, audit_reads, load_config, load_keys, read_file};
 use node_base::clock::unix_ms;
-use node_base::config::NodeConfig;
 use node_base::quoting::shell_quoted;
 
 pub(super) fn run(command: AuditCommand) -> Result<(), CommandFailure> {
@@ -291,54 +290,38 @@ fn for_each_record(
     Ok(())
 }
 
-/// Returns the copies that a command reads besides the node's own logs, and says what it lacks.
-fn copies(config: &NodeConfig, all_nodes: bool) -> Result<OtherLogs, CommandFailure> {
-    let unreadable = |error: std::io::Error| audit_failure("the copies of audit logs cannot be read").because(&error);
-    let copies = LogCopies::beside(&config.audit_dir()).map_err(unreadable)?;
-    let mut other = OtherLogs::default();
-    if !all_nodes {
-        if !copies.heads().is_empty() {
-            eprint("these are the records of one node: --all-nodes adds the others, also those that are gone");
-        }
-        return Ok(other);
-    }
-    if copies.heads().is_empty() {
-        eprint("this node has no copies: it is alone, or its cluster is below feature level 7");
-    }
-    for (source, head) in copies.heads() {
-        other.gaps.extend(source.gaps(&config.cluster.id, &head, true));
-        if head.as_of_ms > 0 {
-            let dir = copies.dir(&source).map_err(unreadable)?;
-            other.copies.push((source, dir));
-        }
-    }
-    other.gaps.iter().for_each(|gap| eprint(format!("may be missing: {gap}")));
-    Ok(other)
-}
-
 fn search(args: &SearchArgs) -> Result<(), CommandFailure> {
     let config = load_config(&args.config)?;
     let filter = RecordFilter::new(args, &BlindIndex::new(&load_keys(&config)?.cluster))?;
     super::block_on(audit_reads::record_search(args))?;
     let mut remaining = args.limit;
     let logs = selected_logs(args.log.as_deref())?;
-    let mut nodes = vec![(LogSource { cluster: config.cluster.id.clone(), node: config.node.id }, config.audit_dir())];
-    nodes.extend(copies(&config, args.all_nodes)?.copies);
     let mut gaps = Vec::new();
-    for ((source, dir), log) in nodes.iter().flat_map(|node| logs.iter().map(move |log| (node, *log))) {
-        let Some(directory) = open_log(dir, log)? else { continue };
-        let origin = audit::origin(&source.cluster, source.node, log);
-        let mut damage = LogDamage::default();
-        let searched = for_each_record(&directory, &filter, &mut damage, |record| {
-            if remaining == 0 {
-                return Ok(false);
-            }
-            remaining -= 1;
-            print_json_line(&ocsf::event(log, &origin, record));
-            Ok(true)
-        });
-        searched.map_err(|error| audit_failure(format!("the {} log cannot be read", log.as_str())).because(&error))?;
-        gaps.extend(source.damaged(&config.cluster.id, &damage).iter().map(|gap| format!("may be missing: {gap}")));
+    let mut search_node = |source: &LogSource, dir: &Path| {
+        for log in logs.iter().copied() {
+            let Some(directory) = open_log(dir, log)? else { continue };
+            let origin = audit::origin(&source.cluster, source.node, log);
+            let mut damage = LogDamage::default();
+            let searched = for_each_record(&directory, &filter, &mut damage, |record| {
+                if remaining == 0 {
+                    return Ok(false);
+                }
+                remaining -= 1;
+                print_json_line(&ocsf::event(log, &origin, record));
+                Ok(true)
+            });
+            let unreadable = audit_failure(format!("the {} log cannot be read", log.as_str()));
+            searched.map_err(|error| unreadable.because(&error))?;
+            gaps.extend(source.damaged(&config.cluster.id, &damage).iter().map(|gap| format!("may be missing: {gap}")));
+        }
+        Ok(remaining > 0)
+    };
+    let own = LogSource { cluster: config.cluster.id.clone(), node: config.node.id };
+    let has_room = search_node(&own, &config.audit_dir())?;
+    if !args.all_nodes {
+        mention_others(&config)?;
+    } else if has_room {
+        read_others(&args.config, &config, filter.since_ms, search_node)?;
     }
     let failure = audit_failure("some records are damaged");
     if gaps.is_empty() { Ok(()) } else { Err(gaps.into_iter().fold(failure, CommandFailure::detail)) }
@@ -375,8 +358,8 @@ fn export(args: &ExportArgs) -> Result<(), CommandFailure> {
     let unwritable =
         |error: std::io::Error| audit_failure(format!("cannot write {}", args.to.display())).because(&error);
     fs::create_dir(&args.to).map_err(unwritable)?;
-    let other = copies(&config, args.all_nodes)?;
-    let mut gaps = other.gaps;
+    let logs = selected_logs(args.log.as_deref())?;
+    let mut gaps = Vec::new();
     let own = LogSource { cluster: config.cluster.id.clone(), node: config.node.id };
     let mut export_from = |source: &LogSource, dir: &Path, log: LogName, to: &Path| {
         let mut damage = LogDamage::default();
@@ -387,17 +370,24 @@ fn export(args: &ExportArgs) -> Result<(), CommandFailure> {
         }
         exported
     };
+    let mut lacking = Vec::new();
+    if args.all_nodes {
+        lacking = read_others(&args.config, &config, 0, |source, dir| {
+            let to = args.to.join("copies").join(source.path());
+            logs.iter().try_for_each(|log| export_from(source, dir, *log, &to).map(drop)).map(|()| true)
+        })?;
+    } else {
+        mention_others(&config)?;
+    }
     let mut last = None;
     let mut counts = BTreeMap::new();
-    for log in selected_logs(args.log.as_deref())? {
-        for (source, dir) in &other.copies {
-            export_from(source, dir, log, &args.to.join("copies").join(source.path()))?;
-        }
+    for log in logs {
         let Some(exported) = export_from(&own, &config.audit_dir(), log, &args.to)? else { continue };
         counts.insert(log.as_str(), exported.size);
         last = Some(exported);
     }
     let Some(exported) = last else { return Err(audit_failure("there are no audit logs yet")) };
+    let gaps = [lacking, gaps].concat();
     if args.all_nodes || !gaps.is_empty() {
         fs::write(args.to.join("gaps.json"), json!(gaps).to_string()).map_err(unwritable)?;
     }

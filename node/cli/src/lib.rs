@@ -10,6 +10,7 @@ mod args_nodes;
 mod at;
 mod audit_args;
 mod audit_commands;
+mod audit_others;
 mod audit_reads;
 mod backup;
 mod backup_args;

@@ -29,8 +29,10 @@ pub struct CutIndexes {
 }
 
 /// Selects the files of audit logs for a backup.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct AuditFilesQuery {
+    /// Only the logs of one node, such as `CLUSTER/node-3`.
+    pub only: Option<String>,
     /// Every file is named, and sent unless it was last changed before this Unix time. Without it, all are only sent.
     pub since_ns: Option<u64>,
 }

@@ -42,10 +42,12 @@ pub(crate) enum Topic {
     LongPolling,
     /// Only for clusters at feature level 7.
     LiveCounts,
+    /// A question of [`Self::Records`] about a copy. Only for clusters at feature level 8.
+    CopyRecords,
 }
 
 impl Topic {
-    const COUNT: usize = Self::LiveCounts as usize + 1;
+    const COUNT: usize = Self::CopyRecords as usize + 1;
 
     /// Encodes a message for other nodes.
     pub(crate) fn encode(self, message: &impl Serialize) -> Bytes {

@@ -283,6 +283,13 @@ pub(super) fn notes<'a>(archive: &'a dyn LogArchive, name: &str) -> io::Result<N
     Ok(NoteReader { reader: BufReader::with_capacity(BUFFER, archive.open(name)?), failed: false })
 }
 
+/// Returns the last note of the newest file with this suffix.
+pub(super) fn last_note(archive: &dyn LogArchive, suffix: &str) -> Result<Option<SignedNote>, ArchiveError> {
+    let names = archive.names()?;
+    let Some(name) = newest(&names, suffix) else { return Ok(None) };
+    notes(archive, name)?.try_fold(None, |_, note| note.map(Some))
+}
+
 impl NoteReader<'_> {
     /// Reads up to the second empty line, which ends a note.
     fn read(&mut self) -> Result<Option<SignedNote>, ArchiveError> {

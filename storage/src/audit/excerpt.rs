@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use super::archive::{self, ArchiveError, LogArchive, LogDirectory};
+use super::archive::{self, ArchiveError, LogDirectory};
 use super::files::HashFiles;
 use super::intact::{IntactRecords, LogDamage};
 use super::merkle::{self, Hash};
@@ -72,14 +72,8 @@ fn form(what: impl Into<String>) -> ArchiveError {
 
 /// Returns the last checkpoint in the newest file of a kind.
 fn last_checkpoint(log: &LogDirectory, end: &str) -> Result<Option<(SignedNote, LogCheckpoint)>, ArchiveError> {
-    let names = log.names()?;
-    let Some(newest) = archive::newest(&names, end) else { return Ok(None) };
-    let mut last = None;
-    for note in archive::notes(log, newest)? {
-        let note = note?;
-        last = LogCheckpoint::decode(&note.text).map(|checkpoint| (note, checkpoint)).or(last);
-    }
-    Ok(last)
+    let last = archive::last_note(log, end)?;
+    Ok(last.and_then(|note| LogCheckpoint::decode(&note.text).map(|checkpoint| (note, checkpoint))))
 }
 
 /// Proofs are made from the files of hashes, which the writer fills after the journal. An earlier checkpoint would do

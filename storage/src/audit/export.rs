@@ -31,14 +31,9 @@ pub struct Exported {
 /// Copies a log up to its newest checkpoint to `to`, which is created.
 pub fn export(log: &LogDirectory, to: &Path) -> Result<Exported, ArchiveError> {
     let none = || ArchiveError::Form { what: "the log has no checkpoint yet".to_owned() };
-    let names = log.names()?;
-    let newest = archive::newest(&names, archive::NOTES).ok_or_else(none)?;
-    let mut last = None;
-    for note in archive::notes(log, newest)? {
-        last = Some(note?);
-    }
-    let last = last.and_then(|note| LogCheckpoint::decode(&note.text)).ok_or_else(none)?;
+    let last = newest_checkpoint(log)?.and_then(|note| LogCheckpoint::decode(&note.text)).ok_or_else(none)?;
     let size = last.tree.size;
+    let names = log.names()?;
     fs::create_dir_all(to)?;
     for name in &names {
         let mut out = File::create_new(to.join(name))?;
@@ -187,11 +182,5 @@ pub fn keys_of(log: &dyn LogArchive) -> Result<Option<(Verifier, Verifier)>, Arc
 
 /// Returns the newest checkpoint of a log, or none if it has no checkpoint. [`super::verify::verify`] must verify it.
 pub fn newest_checkpoint(log: &dyn LogArchive) -> Result<Option<SignedNote>, ArchiveError> {
-    let names = log.names()?;
-    let Some(newest) = archive::newest(&names, archive::NOTES) else { return Ok(None) };
-    let mut last = None;
-    for note in archive::notes(log, newest)? {
-        last = Some(note?);
-    }
-    Ok(last)
+    archive::last_note(log, archive::NOTES)
 }

@@ -293,12 +293,7 @@ impl NewestPart {
     fn read(log: &LogDirectory, origin: &str) -> Result<Self, archive::ArchiveError> {
         let names = log.names()?;
         let keys = archive::key_statements(log, origin)?;
-        let mut checkpoint = None;
-        if let Some(name) = archive::newest(&names, archive::NOTES) {
-            for note in archive::notes(log, name)? {
-                checkpoint = Some(note?);
-            }
-        }
+        let checkpoint = archive::last_note(log, archive::NOTES)?;
         let signed = checkpoint.map(|note| Self::signed(&note, origin, &keys)).transpose()?;
         let mut record = None;
         let mut leaves = (0, Vec::new());

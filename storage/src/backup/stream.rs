@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use bytes::Bytes;
-use chat::ids::ShardId;
+use chat::ids::{NodeId, ShardId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -59,6 +59,12 @@ impl AuditFileStamp {
         let changed_ns = u64::try_from(changed_ns).unwrap_or(0);
         let id = short_checksum(format!("{} {} {len} {changed_ns}", path.display(), found.ino()).as_bytes());
         Ok(Self { id, changed_ns, follows: changed_ns >= since_ns })
+    }
+
+    /// Tells the file from one on another machine that was set up in the same way.
+    #[must_use]
+    pub fn on_node(self, node: NodeId) -> Self {
+        Self { id: short_checksum(format!("{} {node}", self.id).as_bytes()), ..self }
     }
 }
 

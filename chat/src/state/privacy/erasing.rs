@@ -7,7 +7,7 @@ use crate::feed::AccountEvent;
 use crate::ids::{AppId, UserId};
 use crate::state::key;
 use crate::state::overlay::{ApplyResult, Overlay, require};
-use crate::state::record::{Erasure, ErasureDue};
+use crate::state::record::{Erasure, ErasureDue, OwnErasure};
 use crate::state::view::View;
 
 /// Rejects the command if an erasure was already requested.
@@ -15,8 +15,18 @@ pub(crate) fn require_not_erasing<V: View>(overlay: &Overlay<'_, V>, app: &AppId
     require(overlay.load::<Erasure>(&key::erasure(app, user))?.is_none(), ErrorCode::AccountErasing)
 }
 
+/// Returns true if only a session of the user has asked for the erasure that is under way.
+pub(super) fn is_own<V: View>(overlay: &Overlay<'_, V>, app: &AppId, user: &UserId) -> ApplyResult<bool, V> {
+    Ok(overlay.load::<OwnErasure>(&key::own_erasure(app, user))?.is_some())
+}
+
 /// Ends the access on every node: the event ends sessions, and the record prevents logins.
 pub(crate) fn request_erasure<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, user: &UserId) -> ApplyResult<(), V> {
+    if is_own(overlay, app, user)? {
+        // The session may have been an intruder's. The response to that must not cancel this request with it.
+        overlay.remove(key::own_erasure(app, user));
+        return Ok(());
+    }
     require_not_erasing(overlay, app, user)?;
     let key = key::erasure(app, user);
     let asked_ms = overlay.time_ms;

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 
-use super::erasing::request_erasure;
+use super::erasing::{is_own, request_erasure};
 use super::{declared, requests};
 use crate::app::SYSTEM;
 use crate::command::Outcome;
@@ -16,7 +16,6 @@ use crate::limits;
 use crate::state::groups::{group, members, pair, writers};
 use crate::state::messages::{call, poll, review};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
-use crate::state::record::OwnErasure;
 use crate::state::record::{Conversation, Erasure, Member, Record, RightRequest};
 use crate::state::threads::following;
 use crate::state::users::{account, later};
@@ -72,7 +71,7 @@ pub(crate) fn apply<V: View>(
     }
     overlay.remove(key::erasure_due(erasure.asked_ms, app, user));
     // Entries of earlier levels must write what they always did.
-    if overlay.load::<OwnErasure>(&key::own_erasure(app, user))?.is_some() {
+    if is_own(overlay, app, user)? {
         overlay.remove(key::own_erasure(app, user));
     }
     overlay.remove(key);

@@ -79,7 +79,11 @@ impl Drafts {
         Ok(())
     }
 
-    pub(crate) fn load(&self, conversation: &str, epoch: Option<u64>) -> Value {
+    pub(crate) fn load(&mut self, conversation: &str, epoch: Option<u64>) -> Value {
+        // The field that is filled now does not get a reply from before a restore. One with that seq is then a new one.
+        if let Some(stored) = self.stored.get_mut(conversation).filter(|it| epoch.is_some() && it.epoch != epoch) {
+            stored.reply_to = None;
+        }
         let newest = self.unstored.iter().rfind(|(_, other, _)| other == conversation).map(|(.., draft)| draft);
         newest.or(self.stored.get(conversation)).unwrap_or(&Draft::default()).show(epoch)
     }

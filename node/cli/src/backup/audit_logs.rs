@@ -1,6 +1,7 @@
 //! The audit logs in a backup. A restored cluster keeps them as copies, like those of removed nodes.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use chat::ids::NodeId;
@@ -9,9 +10,9 @@ use chat::state::query;
 use node_base::clock::unix_ms;
 use node_control::backups::AuditFilesQuery;
 use node_control::client::AdminClient;
-use storage::audit::copies::LogCopies;
+use storage::audit::copies::{LogCopies, LogKeepers, LogSource};
 use storage::audit::verify::{AuditTrust, Fault, verify};
-use storage::audit::{LogArchive, LogDirectory, LogName, origin};
+use storage::audit::{COPY_STATE, LogArchive, LogDirectory, LogName, origin};
 use storage::backup::{
     AUDIT_PART, AuditFileReceiver, Backup, BackupError, IncrementalWriter, StreamFrame, StreamSealer,
 };
@@ -21,7 +22,7 @@ use uuid::Uuid;
 const ATTEMPTS: usize = 8;
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Adds the logs of all nodes as `node` has them, or says why it cannot.
+/// Adds the logs of all nodes as `node` gets them, or says why it cannot.
 pub(super) async fn back_up_logs(
     admin: &AdminClient,
     node: NodeId,
@@ -52,7 +53,8 @@ async fn copy(
     since_ns: u64,
     mut logs: AuditFileReceiver<'_>,
 ) -> anyhow::Result<Option<u64>> {
-    let mut frames = admin.copy_audit_logs(&backup, &AuditFilesQuery { since_ns: Some(since_ns) }).frames().await?;
+    let mut frames =
+        admin.copy_audit_logs(&backup, &AuditFilesQuery { only: None, since_ns: Some(since_ns) }).frames().await?;
     let mut number = 0;
     while let Some(frame) = frames.next().await? {
         match sealer.open(backup, AUDIT_PART, number, &frame)? {
@@ -67,14 +69,32 @@ async fn copy(
     anyhow::bail!("they did not arrive completely")
 }
 
-/// Gives the logs to a new node, whose own will be in `audit`. It also notes the old nodes of which the backup has no
-/// logs, so that answers can name them.
-pub(super) fn restore_logs(backup: &Backup, meta: &MemoryState, audit: &Path) -> Result<(), BackupError> {
+/// Gives the logs to the new nodes, whose own will be in `audits`.
+pub(super) fn restore_logs(backup: &Backup, meta: &MemoryState, audits: &[PathBuf]) -> Result<(), BackupError> {
+    // All logs are of former clusters, so the new one needs no name here.
+    let keepers = LogKeepers::new("", (1..).zip(audits).map(|(node, _)| (node, String::new())).collect());
+    for (node, audit) in (1..).zip(audits) {
+        restore_to_node(backup, meta, audit, |source| keepers.of(source).contains(&node))?;
+    }
+    Ok(())
+}
+
+/// It also notes the old nodes of which this one gets no logs, so that answers can name them.
+fn restore_to_node(
+    backup: &Backup,
+    meta: &MemoryState,
+    audit: &Path,
+    is_kept: impl Fn(&LogSource) -> bool,
+) -> Result<(), BackupError> {
     let failed = |source| BackupError::Io { what: "cannot restore the audit logs beside", path: audit.into(), source };
     let empty = LogCopies::beside(audit).map_err(failed)?;
-    backup.read_audit_logs(|piece| empty.write(&piece).map_err(failed))?;
-    let copies = LogCopies::beside(audit).map_err(failed)?;
     let now_ms = unix_ms();
+    backup.read_audit_logs(|piece| match is_kept(&piece.source) {
+        true => empty.write(&piece).map_err(failed),
+        false if piece.path == COPY_STATE => empty.end(&piece.source, now_ms).map_err(failed),
+        false => Ok(()),
+    })?;
+    let copies = LogCopies::beside(audit).map_err(failed)?;
     let nodes = query::nodes(meta).unwrap_or_else(|never| match never {});
     let settings = query::cluster_settings(meta).unwrap_or_else(|never| match never {});
     let restored_ms = settings.is_some_and(|settings| settings.stream_epoch > 1).then_some(now_ms);
@@ -85,7 +105,14 @@ pub(super) fn restore_logs(backup: &Backup, meta: &MemoryState, audit: &Path) ->
 }
 
 /// Verifies the logs that [`restore_logs`] has written, and returns the first fault of each. Blocks.
-pub(super) fn verify_restored_logs(audit: &Path) -> Result<Vec<String>, BackupError> {
+pub(super) fn verify_restored_logs(audits: &[PathBuf]) -> Result<Vec<String>, BackupError> {
+    let mut verified = BTreeSet::new();
+    let faults: Result<Vec<_>, _> = audits.iter().map(|audit| verify_copies(audit, &mut verified)).collect();
+    Ok(faults?.concat())
+}
+
+/// Skips the logs that are `verified` already: all nodes got the same bytes.
+fn verify_copies(audit: &Path, verified: &mut BTreeSet<(LogSource, LogName)>) -> Result<Vec<String>, BackupError> {
     let failed = |source| BackupError::Io { what: "cannot read the audit logs beside", path: audit.into(), source };
     let copies = LogCopies::beside(audit).map_err(failed)?;
     let trust = AuditTrust { is_copy: true, ..AuditTrust::default() };
@@ -94,7 +121,7 @@ pub(super) fn verify_restored_logs(audit: &Path) -> Result<Vec<String>, BackupEr
         let dir = copies.dir(&source).map_err(failed)?;
         for log in LogName::ALL {
             let directory = LogDirectory::of_node(&dir, log.as_str()).map_err(failed)?;
-            if directory.names().map_err(failed)?.is_empty() {
+            if directory.names().map_err(failed)?.is_empty() || !verified.insert((source.clone(), log)) {
                 continue;
             }
             // A backup may be older than the first checkpoint of a new node.

@@ -168,9 +168,8 @@ pub(crate) fn restore(
         on_node_done(node, options.init.nodes);
     }
     let configs: Vec<_> = (1..=NodeId::from(options.init.nodes)).map(|node| created.layout.config(node)).collect();
-    for config in &configs {
-        restore_logs(backup, &meta, &NodeConfig::load(config)?.audit_dir())?;
-    }
+    let audits: Result<Vec<_>, _> = configs.iter().map(|it| NodeConfig::load(it).map(|it| it.audit_dir())).collect();
+    restore_logs(backup, &meta, &audits?)?;
     if let Some((from, files)) = &options.files {
         let to = FileDirectory(NodeConfig::load(&configs[0])?.node.data_dir.join("files"));
         for file in files {

@@ -123,7 +123,7 @@ endpoints! {
     /// the `outline` of a shard that was cut as `layered`, or some of its `segments` and `log`, encrypted. Command: `backup create`
     POST "/v1/backup/{backup}/{shard}/layers" copy_layers(backup, shard) body: LayerRequest => Stream,
         [Operator], Change("backup.copy", "backup={backup} shard={shard}");
-    /// the audit logs of all nodes, or their files changed `since_ns`, encrypted with the cluster key; 429 during another backup. Command: `backup create`
+    /// the audit logs of all nodes or `only` of one, or their files changed `since_ns`, encrypted with the cluster key; 429 during another backup. Command: `backup create`
     POST "/v1/backups/{backup}/audit-logs" copy_audit_logs(backup) query: AuditFilesQuery => Stream,
         [Operator], Change("backup.copy_audit_logs", "backup={backup}");
     /// files whose ids end with these two digits. Command: `backup files`

@@ -11,34 +11,21 @@ use chat::{level, limits};
 use cluster::Cluster;
 use cluster::process_clock::{sure_ms, unix_ms};
 use futures_util::future::join_all;
-use storage::audit::copies::{LogPiece, LogSource, caught_up, read_piece};
+use storage::audit::copies::{LogKeepers, LogPiece, LogSource, caught_up, read_piece};
 use storage::audit::{LogCopyHead, LogCopyState};
+use tokio::sync::OwnedMutexGuard;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use super::message::{LogCopyAnswer, LogCopyMessage, LogCopyQuestion};
-use super::{LogKeeper, source_of};
+use super::message::{LogCopyAnswer, LogCopyQuestion};
+use super::{LogKeeper, TIMEOUT, keepers, peers, source_of, unexpected};
 
 /// Logs are signed at the same pace.
 const INTERVAL: Duration = Duration::from_millis(limits::AUDIT_CHECKPOINT_MS);
 const EXPIRY_INTERVAL: Duration = Duration::from_millis(limits::AUDIT_EXPIRE_MS);
 const LENGTHS_INTERVAL: Duration = Duration::from_secs(300);
-const TIMEOUT: Duration = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
 /// The end of a file is fetched again, to see that the new bytes continue it. That covers a hash or a signature.
 const OVERLAP_BYTES: u64 = 64;
-
-fn unexpected() -> io::Error {
-    io::Error::other("the answer does not fit the question")
-}
-
-/// Returns the nodes that can be asked. Earlier releases do not know the questions.
-fn peers(cluster: &Cluster) -> Vec<NodeId> {
-    if cluster.level() < level::PROMISES {
-        return Vec::new();
-    }
-    let others = cluster.reached().into_iter().filter(|(node, is_reached)| *is_reached && *node != cluster.node());
-    others.map(|(node, _)| node).collect()
-}
 
 /// An original is compared by its version, because its time goes on while nothing is recorded.
 fn is_behind(kept: &LogCopyHead, offered: &LogCopyHead, is_original: bool) -> bool {
@@ -48,29 +35,42 @@ fn is_behind(kept: &LogCopyHead, offered: &LogCopyHead, is_original: bool) -> bo
     }
 }
 
+fn is_kept(keepers: &Option<LogKeepers>, node: NodeId, source: &LogSource) -> bool {
+    keepers.as_ref().is_none_or(|keepers| keepers.of(source).contains(&node))
+}
+
 impl LogKeeper {
-    /// Fetches what is new from all nodes that answer in time.
+    /// Fetches what is new in the logs that this node keeps, as far as their nodes answer in time.
     pub async fn refresh(self: &Arc<Self>, cluster: &Cluster) {
         self.lengths_checked.lock().clear();
-        let rounds = peers(cluster).into_iter().map(|peer| tokio::spawn(self.clone().round(cluster.clone(), peer)));
+        let keepers = Arc::new(keepers(cluster));
+        let round = |peer| tokio::spawn(self.clone().round(cluster.clone(), keepers.clone(), peer));
         // A copy that is late says how far it goes.
-        let _ = timeout(TIMEOUT, join_all(rounds)).await;
+        let _ = timeout(TIMEOUT, join_all(peers(cluster).into_iter().map(round))).await;
     }
 
     /// Each peer has a task of its own, so that a slow one delays no other.
     pub(super) async fn keep_fetching(self: Arc<Self>, cluster: Cluster) {
         let mut rounds: BTreeMap<NodeId, JoinHandle<()>> = BTreeMap::new();
-        loop {
+        let own = cluster.node();
+        for turn in own as usize.. {
             sleep(INTERVAL).await;
             rounds.retain(|_, round| !round.is_finished());
-            for peer in peers(&cluster) {
-                rounds.entry(peer).or_insert_with(|| tokio::spawn(self.clone().round(cluster.clone(), peer)));
+            let keepers = Arc::new(keepers(&cluster));
+            let (mut asked, others): (Vec<NodeId>, Vec<NodeId>) = peers(&cluster).into_iter().partition(|peer| {
+                is_kept(&keepers, own, &source_of(&cluster, *peer)) || self.leaving.lock().contains_key(peer)
+            });
+            // One of the others may have more of a node that is absent or gone.
+            asked.extend(others.get(turn % others.len().max(1)));
+            for peer in asked {
+                let round = || tokio::spawn(self.clone().round(cluster.clone(), keepers.clone(), peer));
+                rounds.entry(peer).or_insert_with(round);
             }
         }
     }
 
-    async fn round(self: Arc<Self>, cluster: Cluster, peer: NodeId) {
-        let fetched = LogFetch { keeper: &self, cluster: &cluster, peer }.all().await;
+    async fn round(self: Arc<Self>, cluster: Cluster, keepers: Arc<Option<LogKeepers>>, peer: NodeId) {
+        let fetched = LogFetch { keeper: &self, cluster: &cluster, peer }.all(&keepers).await;
         if let Some(has_all) = self.leaving.lock().get_mut(&peer) {
             *has_all = matches!(fetched, Ok(true));
         }
@@ -128,46 +128,54 @@ struct LogFetch<'a> {
 
 impl LogFetch<'_> {
     async fn ask(&self, question: LogCopyQuestion) -> io::Result<LogCopyAnswer> {
-        let send =
-            |number| (self.keeper.options.send)(self.cluster, self.peer, LogCopyMessage::Ask { number, question });
-        self.keeper.calls.ask(self.peer, TIMEOUT, send).await.map_err(io::Error::other)?.map_err(io::Error::other)
+        self.keeper.ask(self.cluster, self.peer, question).await
     }
 
-    /// Fetches the peer's logs, and its copies of nodes that cannot be asked. Returns true if its logs are closed.
-    async fn all(&self) -> io::Result<bool> {
+    /// Fetches the peer's logs, and its copies of nodes that cannot be asked, as far as this node keeps them. It takes all
+    /// of these from a peer that leaves. Returns true if the peer's logs are closed.
+    async fn all(&self, keepers: &Option<LogKeepers>) -> io::Result<bool> {
         let close = self.keeper.leaving.lock().contains_key(&self.peer);
         let LogCopyAnswer::Heads(heads) = self.ask(LogCopyQuestion::Heads { close }).await? else {
             return Err(unexpected());
         };
         let mut present = peers(self.cluster);
         present.push(self.cluster.node());
-        let mut result = Ok(heads.first().is_some_and(|(_, head)| head.is_final));
+        let mut result = Ok(close && heads.first().is_some_and(|(_, head)| head.is_final));
+        let known = self.keeper.copies.heads();
         for (source, head) in heads {
             let is_original = source == source_of(self.cluster, self.peer);
-            let is_present = source.cluster == self.cluster.cluster() && present.contains(&source.node);
-            if (is_original || !is_present)
-                && let Err(error) = self.update(&source, head, is_original).await
-            {
-                result = Err(error);
+            if !is_original && source.cluster == self.cluster.cluster() && present.contains(&source.node) {
+                continue;
             }
+            let updated = match close || is_kept(keepers, self.cluster.node(), &source) {
+                true => self.update(&source, head, is_original).await,
+                false if known.contains_key(&source) => Ok(()),
+                false => self.note(&source, head, &self.keeper.lock(&source).await).await,
+            };
+            result = updated.and(result);
         }
         result
+    }
+
+    /// Notes that a node has logs. Answers then name it as lacking, until there is a copy to read.
+    async fn note(&self, source: &LogSource, offered: LogCopyHead, _lock: &OwnedMutexGuard<()>) -> io::Result<()> {
+        if self.keeper.copies.heads().contains_key(source) {
+            return Ok(());
+        }
+        let head = LogCopyHead { ended_ms: offered.ended_ms, ..LogCopyHead::default() };
+        let empty = LogCopyState { head, ..LogCopyState::default() };
+        self.keeper.on_disk(source, move |copies, source| copies.commit(source, &empty)).await
     }
 
     async fn update(&self, source: &LogSource, offered: LogCopyHead, is_original: bool) -> io::Result<()> {
         let is_wanted =
             || self.keeper.copies.heads().get(source).is_none_or(|kept| is_behind(kept, &offered, is_original));
-        let _lock = self.keeper.lock(source).await;
+        let lock = self.keeper.lock(source).await;
         self.complete_short_files(source).await?;
         if !is_wanted() {
             return Ok(());
         }
-        if !self.keeper.copies.heads().contains_key(source) {
-            // Answers name the node as lacking while its first copy is on the way.
-            let head = LogCopyHead { ended_ms: offered.ended_ms, ..LogCopyHead::default() };
-            let empty = LogCopyState { head, ..LogCopyState::default() };
-            self.keeper.on_disk(source, move |copies, source| copies.commit(source, &empty)).await?;
-        }
+        self.note(source, offered, &lock).await?;
         if !(self.keeper.options.has_space)() {
             return Err(io::Error::other("this node's disk is nearly full"));
         }

@@ -1,9 +1,12 @@
 //! Messages between nodes about copies of audit logs. The order of variants is the format: new ones go last.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use storage::audit::copies::LogSource;
 use storage::audit::{LogCopyHead, LogCopyState, ProvisionalNotes};
+use storage::backup::AuditFileStamp;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub enum LogCopyMessage {
@@ -33,6 +36,11 @@ pub enum LogCopyQuestion {
     },
     /// Feature level 8.
     StateWithNotes(LogSource),
+    /// The same, with the stamp of each file. Feature level 8.
+    StateWithStamps {
+        source: LogSource,
+        since_ns: u64,
+    },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -42,4 +50,5 @@ pub enum LogCopyAnswer {
     State(LogCopyState),
     Piece(Bytes),
     StateWithNotes(LogCopyState, ProvisionalNotes),
+    StateWithStamps(LogCopyState, ProvisionalNotes, BTreeMap<String, AuditFileStamp>),
 }

@@ -1,9 +1,10 @@
-//! Keeps a copy of every other node's audit logs, so that they outlive their node (ADR 133).
+//! Keeps copies of other nodes' audit logs, so that they outlive their node (ADR 133 and 168).
 //!
-//! Each node fetches what is new from every other one (`fetch`), which answers with its own logs and with its copies
-//! (`serve`). So a copy is always read on the node that needs it.
+//! Each node fetches what is new in the logs that it keeps (`fetch`), from nodes that answer with their own logs and with
+//! their copies (`serve`). Whoever needs other logs looks for their holders (`find`).
 
 mod fetch;
+mod find;
 mod message;
 mod serve;
 
@@ -12,20 +13,21 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use chat::ids::{NodeId, ShardId};
-use chat::level;
 use chat::state::query;
+use chat::{level, limits};
 use cluster::pending_calls::Questions;
 use cluster::process_clock::{sure_ms, unix_ms};
 use cluster::{CallError, Cluster};
 use parking_lot::Mutex;
-use storage::audit::copies::{FirstDays, LogCopies, LogGap, LogSource};
+use storage::audit::copies::{FirstDays, LOG_KEEPERS, LogCopies, LogKeepers, LogSource};
 use storage::audit::{CommittedLengths, Day, LogCopyHead, LogName};
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex as AsyncMutex, MutexGuard, OwnedMutexGuard};
 
+pub use self::find::{HeldLogs, OtherLogs};
 pub use self::message::{LogCopyAnswer, LogCopyMessage, LogCopyQuestion};
 use crate::journal::RecordRetention;
 use crate::message::SecurityLog;
@@ -60,13 +62,26 @@ pub struct LogKeeper {
     is_closed: AtomicBool,
 }
 
-/// The logs that no node answered for.
-#[derive(Debug, Default)]
-pub struct OtherLogs {
-    /// Copies to read, with their directories.
-    pub copies: Vec<(LogSource, PathBuf)>,
-    /// What the answer lacks even then.
-    pub gaps: Vec<LogGap>,
+const TIMEOUT: Duration = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
+
+fn unexpected() -> io::Error {
+    io::Error::other("the answer does not fit the question")
+}
+
+/// Returns the nodes that can be asked. Earlier releases do not know the questions.
+fn peers(cluster: &Cluster) -> Vec<NodeId> {
+    if cluster.level() < level::PROMISES {
+        return Vec::new();
+    }
+    let others = cluster.reached().into_iter().filter(|(node, is_reached)| *is_reached && *node != cluster.node());
+    others.map(|(node, _)| node).collect()
+}
+
+/// Returns `None` if every node keeps all logs.
+fn keepers(cluster: &Cluster) -> Option<LogKeepers> {
+    let zones = cluster.zones();
+    let is_shared_out = cluster.level() >= level::THREE_LOG_COPIES && zones.len() > LOG_KEEPERS;
+    is_shared_out.then(|| LogKeepers::new(cluster.cluster(), zones))
 }
 
 fn source_of(cluster: &Cluster, node: NodeId) -> LogSource {
@@ -115,28 +130,14 @@ impl LogKeeper {
         !can_give || *self.leaving.lock().entry(node).or_default()
     }
 
-    /// Returns what an answer about a period must read besides the logs of the nodes that have `answered`.
-    pub fn other_logs(&self, cluster: &Cluster, answered: &[NodeId], since_ms: u64, until_ms: u64) -> OtherLogs {
-        let name = cluster.cluster();
-        let mut other = OtherLogs::default();
-        let mut heads = self.expected(cluster).unwrap_or_else(|| {
-            other.gaps.push(LogGap { node: None, former_cluster: None, since_ms: 0, until_ms: None });
-            self.copies.heads()
-        });
-        for (node, _) in cluster.reached() {
-            heads.entry(source_of(cluster, node)).or_default();
-        }
-        for (source, head) in heads {
-            let from_copy = source.cluster != name || !answered.contains(&source.node);
-            other.gaps.extend(source.gaps(name, &head, from_copy));
-            if from_copy && head.as_of_ms > 0 {
-                other.copies.extend(self.copies.dir(&source).ok().map(|dir| (source, dir)));
-            }
-        }
-        // Records that would have expired by now are not lacking.
-        let since_ms = since_ms.max(self.first_days().into_iter().min().map_or(0, Day::start_ms));
-        other.gaps.retain(|gap| gap.since_ms <= until_ms && gap.until_ms.is_none_or(|end_ms| end_ms >= since_ms));
-        other
+    /// Returns the directory of this node's copy.
+    pub fn copy_dir(&self, source: &LogSource) -> io::Result<PathBuf> {
+        self.copies.dir(source)
+    }
+
+    async fn ask(&self, cluster: &Cluster, peer: NodeId, question: LogCopyQuestion) -> io::Result<LogCopyAnswer> {
+        let send = |number| (self.options.send)(cluster, peer, LogCopyMessage::Ask { number, question });
+        self.calls.ask(peer, TIMEOUT, send).await.map_err(io::Error::other)?.map_err(io::Error::other)
     }
 
     /// Returns `None` while the metadata shard cannot be read.

@@ -1,15 +1,15 @@
-//! Gives this node's logs and its copies to other nodes, and to backups.
+//! Gives this node's logs and its copies to other nodes.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use chat::ids::NodeId;
-use cluster::Cluster;
 use cluster::process_clock::unix_ms;
-use storage::audit::copies::{LogPiece, LogSource, each_piece, read_piece};
+use storage::audit::copies::{LogSource, read_piece};
 use storage::audit::{LogCopyHead, LogCopyState};
+use storage::backup::AuditFileStamp;
 
 use super::message::{LogCopyAnswer, LogCopyMessage, LogCopyQuestion};
 use super::{LogKeeper, source_of};
@@ -36,23 +36,6 @@ impl LogKeeper {
         });
     }
 
-    /// Passes on all logs that this node has, without the files whose path and length `is_wanted` refuses.
-    /// Blocks on the disk.
-    pub fn read_all(
-        &self,
-        cluster: &Cluster,
-        mut is_wanted: impl FnMut(&Path, u64) -> io::Result<bool>,
-        mut take: impl FnMut(LogPiece) -> io::Result<()>,
-    ) -> io::Result<()> {
-        let own = source_of(cluster, cluster.node());
-        for (source, _) in self.heads(&own) {
-            let dir = self.dir(&own, &source)?;
-            let state = self.state(&own, &source)?;
-            each_piece(&dir, &source, state, |path, len| is_wanted(&dir.join(path), len), &mut take)?;
-        }
-        Ok(())
-    }
-
     async fn close(&self) {
         if let Ok(_unused) = self.in_use.try_lock() {
             // Logs that have failed, or are closed already, get no more records either.
@@ -61,7 +44,8 @@ impl LogKeeper {
         }
     }
 
-    fn answer(&self, own: &LogSource, question: LogCopyQuestion) -> io::Result<LogCopyAnswer> {
+    /// Blocks on the disk.
+    pub(super) fn answer(&self, own: &LogSource, question: LogCopyQuestion) -> io::Result<LogCopyAnswer> {
         match question {
             LogCopyQuestion::Heads { .. } => Ok(LogCopyAnswer::Heads(self.heads(own))),
             LogCopyQuestion::State(source) => self.state(own, &source).map(LogCopyAnswer::State),
@@ -70,13 +54,24 @@ impl LogKeeper {
                 let notes = std::mem::take(&mut state.provisional);
                 Ok(LogCopyAnswer::StateWithNotes(state, notes))
             }
+            LogCopyQuestion::StateWithStamps { source, since_ns } => {
+                let dir = self.dir(own, &source)?;
+                let mut state = self.state(own, &source)?;
+                let notes = std::mem::take(&mut state.provisional);
+                // A file that lacks a stamp is sent, or fails then.
+                let stamp = |(path, len): (&String, &u64)| {
+                    Some((path.clone(), AuditFileStamp::of(&dir.join(path), *len, since_ns).ok()?))
+                };
+                let stamps = state.files.iter().filter_map(stamp).collect();
+                Ok(LogCopyAnswer::StateWithStamps(state, notes, stamps))
+            }
             LogCopyQuestion::Piece { source, path, offset, end } => {
                 read_piece(&self.dir(own, &source)?, &path, offset, end).map(LogCopyAnswer::Piece)
             }
         }
     }
 
-    fn heads(&self, own: &LogSource) -> Vec<(LogSource, LogCopyHead)> {
+    pub(super) fn heads(&self, own: &LogSource) -> Vec<(LogSource, LogCopyHead)> {
         let others = self.copies.heads().into_iter().filter(|(source, _)| source != own);
         [(own.clone(), self.own_head(own))].into_iter().chain(others).collect()
     }

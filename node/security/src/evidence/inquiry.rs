@@ -1,6 +1,5 @@
 //! Requests records of audit logs from other nodes, with messages between nodes.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,11 +8,12 @@ use chat::limits;
 use cluster::pending_calls::Questions;
 use cluster::{CallError, Cluster};
 use serde::{Deserialize, Serialize};
+use storage::audit::copies::LogSource;
 use storage::audit::{Anchor, LogName, Proved};
 use tokio::sync::Semaphore;
 
 use super::archivist::{AuditReader, EvidenceQuery, RecordsRequest, RecordsResponse};
-use crate::copies::{LogKeeper, OtherLogs};
+use crate::copies::{HeldLogs, LogKeeper, OtherLogs};
 
 const TIMEOUT: Duration = Duration::from_millis(limits::INQUIRY_DEADLINE_MS);
 
@@ -28,6 +28,12 @@ pub enum InquiryMessage {
     Answer {
         number: u64,
         found: Result<RecordsResponse, String>,
+    },
+    /// Feature level 8.
+    AskCopy {
+        number: u64,
+        source: LogSource,
+        question: RecordsRequest,
     },
 }
 
@@ -60,6 +66,14 @@ struct InquiriesShared {
     read_permits: Semaphore,
 }
 
+impl InquiriesShared {
+    /// Reads this node's logs, or its copy of another node's. Blocks on the disk.
+    fn read(&self, copy_of: Option<&LogSource>, request: &RecordsRequest) -> Result<RecordsResponse, String> {
+        let dir = copy_of.map(|source| self.keeper.copy_dir(source)).transpose().map_err(|error| error.to_string())?;
+        dir.map_or_else(|| self.reader.clone(), AuditReader::new).read(request).map_err(|error| error.to_string())
+    }
+}
+
 impl Inquiries {
     pub fn new(reader: AuditReader, keeper: Arc<LogKeeper>, send: SendInquiry) -> Self {
         let pending = Questions::default();
@@ -74,22 +88,22 @@ impl Inquiries {
         message: InquiryMessage,
         respond: impl FnOnce(InquiryMessage) + Send + 'static,
     ) {
-        match message {
-            InquiryMessage::Answer { number, found } => self.0.pending.answered(from, number, found),
-            InquiryMessage::Ask { number, question } => {
-                let shared = self.0.clone();
-                let run = move || {
-                    let found = match shared.read_permits.try_acquire() {
-                        Ok(_permit) => shared.reader.read(&question).map_err(|error| error.to_string()),
-                        Err(_) => Err(BUSY.to_owned()),
-                    };
-                    respond(InquiryMessage::Answer { number, found });
-                };
-                // Peers are always served on a runtime.
-                if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-                    runtime.spawn_blocking(run);
-                }
-            }
+        let (number, copy_of, question) = match message {
+            InquiryMessage::Answer { number, found } => return self.0.pending.answered(from, number, found),
+            InquiryMessage::Ask { number, question } => (number, None, question),
+            InquiryMessage::AskCopy { number, source, question } => (number, Some(source), question),
+        };
+        let shared = self.0.clone();
+        let run = move || {
+            let found = match shared.read_permits.try_acquire() {
+                Ok(_permit) => shared.read(copy_of.as_ref(), &question),
+                Err(_) => Err(BUSY.to_owned()),
+            };
+            respond(InquiryMessage::Answer { number, found });
+        };
+        // Peers are always served on a runtime.
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            runtime.spawn_blocking(run);
         }
     }
 
@@ -97,40 +111,63 @@ impl Inquiries {
         &self,
         cluster: &Cluster,
         node: NodeId,
-        copy: Option<&Path>,
-        request: RecordsRequest,
+        copy_of: Option<LogSource>,
+        question: RecordsRequest,
     ) -> Result<RecordsResponse, String> {
-        if node == cluster.node() || copy.is_some() {
-            let reader = copy.map_or_else(|| self.0.reader.clone(), |dir| AuditReader::new(dir.to_owned()));
-            let read = tokio::task::spawn_blocking(move || reader.read(&request)).await;
-            return read.map_err(|error| error.to_string())?.map_err(|error| error.to_string());
+        if node == cluster.node() {
+            let shared = self.0.clone();
+            let read = tokio::task::spawn_blocking(move || shared.read(copy_of.as_ref(), &question)).await;
+            return read.map_err(|error| error.to_string())?;
         }
-        let send = |number| (self.0.send)(cluster, node, InquiryMessage::Ask { number, question: request });
+        let send = |number| match copy_of {
+            None => (self.0.send)(cluster, node, InquiryMessage::Ask { number, question }),
+            Some(source) => (self.0.send)(cluster, node, InquiryMessage::AskCopy { number, source, question }),
+        };
         self.0.pending.ask(node, TIMEOUT, send).await.map_err(|why| why.to_string())?
     }
 
     /// Returns the copies to read besides the logs of the nodes that have `answered`, and what is lacking even then.
-    pub fn other_logs(&self, cluster: &Cluster, answered: &[NodeId], wanted: &EvidenceQuery) -> OtherLogs {
-        self.0.keeper.other_logs(cluster, answered, wanted.since_ms, wanted.until_ms)
+    pub async fn other_logs(&self, cluster: &Cluster, answered: &[NodeId], wanted: &EvidenceQuery) -> OtherLogs {
+        self.0.keeper.other_logs(cluster, answered, wanted.since_ms, wanted.until_ms).await
     }
 
-    /// All matching records of a node's log, up to `limit`. They come from the directory `copy`, or else from the node.
-    pub async fn records(
+    /// Does the same as [`Self::records`] with a copy, at the first of its holders that can read it.
+    pub async fn records_of_copy(
         &self,
         cluster: &Cluster,
-        node: NodeId,
-        copy: Option<&Path>,
+        copy: &HeldLogs,
         log: LogName,
         wanted: &EvidenceQuery,
         limit: usize,
     ) -> Result<Records, String> {
-        let mut records = Records { node, log, anchor: None, records: Vec::new(), cut: false };
+        let mut failure = "no node has it".to_owned();
+        for holder in &copy.holders {
+            match self.records(cluster, *holder, Some(&copy.source), log, wanted, limit).await {
+                Ok(found) => return Ok(found),
+                Err(why) => failure = why,
+            }
+        }
+        Err(failure)
+    }
+
+    /// All matching records of a log, up to `limit`: of a node's own, or of its copy of another node's.
+    pub async fn records(
+        &self,
+        cluster: &Cluster,
+        node: NodeId,
+        copy_of: Option<&LogSource>,
+        log: LogName,
+        wanted: &EvidenceQuery,
+        limit: usize,
+    ) -> Result<Records, String> {
+        let writer = copy_of.map_or(node, |source| source.node);
+        let mut records = Records { node: writer, log, anchor: None, records: Vec::new(), cut: false };
         let mut from = 0;
         let mut size = None;
         let mut attempts = 0;
         loop {
             let request = RecordsRequest { log, wanted: wanted.clone(), from, size };
-            let response = match self.fetch_page(cluster, node, copy, request).await {
+            let response = match self.fetch_page(cluster, node, copy_of.cloned(), request).await {
                 Err(why) if why == BUSY && attempts < BUSY_RETRIES => {
                     attempts += 1;
                     tokio::time::sleep(Duration::from_millis(limits::NOTIFY_RETRY_MS)).await;

@@ -151,7 +151,7 @@ impl Router {
         }));
     }
 
-    /// Sends a frame to all nodes, for everyone who follows the conversation now. Best effort.
+    /// Sends a frame to everyone who follows the conversation now. Best effort.
     pub(crate) fn broadcast_ephemeral(
         &self,
         app: AppId,
@@ -159,7 +159,6 @@ impl Router {
         except: Option<UserId>,
         frame: ByteString,
     ) {
-        let own = self.cluster.node();
         let text = frame.to_string();
         let message = EphemeralFrame {
             app: app.clone(),
@@ -167,11 +166,7 @@ impl Router {
             except: except.clone(),
             frame: text,
         };
-        let message = Topic::Ephemeral.encode(&message);
-        for (node, _) in self.cluster.reached().into_iter().filter(|(node, reached)| *node != own && *reached) {
-            // Ignore send errors: the message would be useless later.
-            let _ = self.cluster.send_message(node, message.clone());
-        }
+        self.cluster.send_to_listeners(&app, &conversation, Topic::Ephemeral.encode(&message));
         self.forwarding.deliver_ephemeral(Ephemeral::Frame { app, conversation, except, frame });
     }
 

@@ -1,16 +1,16 @@
-//! Streams the audit logs of all nodes to a backup, from this node's copies.
+//! Streams the audit logs of all nodes to a backup.
 
 use std::cell::Cell;
 use std::io;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use chat::limits::BACKUP_STALL_MS;
 use cluster::Cluster;
+use node_control::backups::AuditFilesQuery;
 use security::copies::LogKeeper;
-use storage::backup::{AUDIT_PART, AuditFileStamp, StreamFrame, StreamSealer};
+use storage::backup::{AUDIT_PART, StreamFrame, StreamSealer};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use uuid::Uuid;
@@ -20,8 +20,7 @@ pub(super) struct LogsStream {
     pub(super) cluster: Cluster,
     pub(super) sealer: StreamSealer,
     pub(super) backup: Uuid,
-    /// Files that were last changed before this time are only named.
-    pub(super) since_ns: Option<u64>,
+    pub(super) query: AuditFilesQuery,
     pub(super) sender: mpsc::Sender<Bytes>,
 }
 
@@ -30,14 +29,7 @@ impl LogsStream {
     pub(super) fn run(&self, permit: OwnedSemaphorePermit) {
         let count = Cell::new(0);
         let send = |frame: StreamFrame| self.send(count.replace(count.get() + 1), &frame);
-        let is_wanted = |path: &Path, len: u64| -> io::Result<bool> {
-            let Some(since_ns) = self.since_ns else { return Ok(true) };
-            let stamp = AuditFileStamp::of(path, len, since_ns)?;
-            let follows = stamp.follows;
-            send(StreamFrame::AuditFile(stamp))?;
-            Ok(follows)
-        };
-        let sent = self.keeper.read_all(&self.cluster, is_wanted, |piece| send(StreamFrame::Audit(piece)));
+        let sent = self.keeper.read_all(&self.cluster, self.query.only.as_deref(), self.query.since_ns, send);
         let chunks = count.get();
         drop(permit);
         let last = match sent {

@@ -11,6 +11,7 @@ use chat::limits::{BACKUP_STALL_MS, BACKUPS};
 use cluster::Cluster;
 use node_base::clock::unix_ms;
 use node_base::operator_error::OperatorRefusal;
+use node_control::backups::AuditFilesQuery;
 use node_control::backups::BackupDone;
 use security::copies::LogKeeper;
 use storage::backup::{StreamFrame, StreamSealer};
@@ -69,12 +70,12 @@ impl BackupService {
         keeper: Arc<LogKeeper>,
         cluster: Cluster,
         backup: Uuid,
-        since_ns: Option<u64>,
+        query: AuditFilesQuery,
     ) -> Result<mpsc::Receiver<Bytes>, OperatorRefusal> {
         keeper.refresh(&cluster).await;
         let permit = self.slots.clone().try_acquire_owned().map_err(|_| busy())?;
         let (sender, frames) = mpsc::channel(FRAME_QUEUE);
-        let stream = LogsStream { keeper, cluster, sealer: self.sealer.clone(), backup, since_ns, sender };
+        let stream = LogsStream { keeper, cluster, sealer: self.sealer.clone(), backup, query, sender };
         tokio::task::spawn_blocking(move || stream.run(permit));
         Ok(frames)
     }

@@ -3,6 +3,7 @@
 //! A copy consists of the bytes that its file [`COPY_STATE`] lists. New bytes are written behind them, and belong to the
 //! copy once that file is replaced. So a copy is always of one moment, also after a crash.
 
+mod keepers;
 mod plan;
 mod source;
 
@@ -19,6 +20,7 @@ use chat::state::record::{Node, NodeState};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
+pub use self::keepers::{LOG_KEEPERS, LogKeepers};
 pub use self::plan::{FirstDays, caught_up};
 pub use self::source::{LogGap, LogSource};
 use super::lengths::{COPY_STATE, CommittedLengths, LogCopyHead, LogCopyState};
@@ -64,10 +66,10 @@ pub fn read_piece(dir: &Path, path: &str, offset: u64, end: u64) -> io::Result<B
     Ok(bytes.into())
 }
 
-/// Passes on the logs in `dir` as the pieces of a whole copy. `is_wanted` gets the path and the length of each file of a
-/// log before its pieces.
+/// Passes on logs as the pieces of a whole copy. `read` is [`read_piece`] on the node that has them. `is_wanted` gets the
+/// path and the length of each file of a log before its pieces.
 pub fn each_piece(
-    dir: &Path,
+    read: impl Fn(&str, u64, u64) -> io::Result<Bytes>,
     source: &LogSource,
     mut state: LogCopyState,
     mut is_wanted: impl FnMut(&str, u64) -> io::Result<bool>,
@@ -84,7 +86,7 @@ pub fn each_piece(
             let end = len.min(offset + AUDIT_PIECE_BYTES as u64);
             let bytes = match path {
                 COPY_STATE => encoded.slice(offset as usize..end as usize),
-                _ => read_piece(dir, path, offset, end)?,
+                _ => read(path, offset, end)?,
             };
             take(LogPiece { source: source.clone(), path: path.to_owned(), offset, bytes, is_last: end == len })?;
         }

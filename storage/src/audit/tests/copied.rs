@@ -6,7 +6,7 @@ use std::path::Path;
 use chat::codec::{self, Kind};
 
 use super::{DAY, START, event, files, open, verified};
-use crate::audit::copies::{LogCopies, LogPiece, LogSource, each_piece};
+use crate::audit::copies::{LogCopies, LogPiece, LogSource, each_piece, read_piece};
 use crate::audit::verify::{AuditTrust, verify};
 use crate::audit::{Day, IntactRecords, LogCopyHead, LogCopyState, LogDamage, LogDirectory, LogName};
 
@@ -49,7 +49,8 @@ fn a_copy_verifies_after_a_broken_transfer_and_while_it_expires() {
     let source = LogSource { cluster: "c".to_owned(), node: 1 };
     let state = logs.lengths().state(LogCopyHead::default());
     let offset = state.files["login/keys"];
-    each_piece(original.path(), &source, state, |_, _| Ok(true), |piece| copies.write(&piece)).unwrap();
+    let read = |path: &str, offset, end| read_piece(original.path(), path, offset, end);
+    each_piece(read, &source, state, |_, _| Ok(true), |piece| copies.write(&piece)).unwrap();
     let path = "login/keys".to_owned();
     copies.write(&LogPiece { source: source.clone(), path, offset, bytes: "half".into(), is_last: false }).unwrap();
     let dir = copies.dir(&source).unwrap();

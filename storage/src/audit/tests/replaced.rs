@@ -31,7 +31,8 @@ fn copy(logs: &AuditLogs, keeper: &Path) -> PathBuf {
     let copies = LogCopies::beside(&keeper.join("audit")).unwrap();
     let source = LogSource { cluster: "c".to_owned(), node: 1 };
     let state = logs.lengths().state(LogCopyHead::default());
-    each_piece(logs.dir(), &source, state, |_, _| Ok(true), |piece| copies.write(&piece)).unwrap();
+    let read = |path: &str, offset, end| read_piece(logs.dir(), path, offset, end);
+    each_piece(read, &source, state, |_, _| Ok(true), |piece| copies.write(&piece)).unwrap();
     copies.dir(&source).unwrap()
 }
 

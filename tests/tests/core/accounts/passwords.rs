@@ -134,10 +134,7 @@ async fn one_person_has_one_account_however_the_id_is_written() -> Result<()> {
     let (mut phone, hello) = login(&stage, 1, "phone", password("alice", NEW)).await?;
     phone.text(json!({"id": 2, "type": "logout"}).to_string()).await?;
     assert_eq!(phone.closed().await?, CloseCode::LoggedOut as u16);
-    until("the secret ends with a logout", async || {
-        Ok(login(&stage, 1, "phone", stay(&hello)?).await?.1["name"] == "bad_credentials")
-    })
-    .await?;
+    assert_eq!(login(&stage, 1, "phone", stay(&hello)?).await?.1["name"], "bad_credentials");
     Ok(())
 }
 

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
-use campanile_client::Client;
+use campanile_client::{Client, ClientEvent};
 use chat::ids::{ConversationId, GroupId, KeyId, NodeId, ShardId};
-use chat::wire::Target;
+use chat::wire::{SignalBody, Target};
 use futures_util::future::{try_join, try_join_all, try_join3};
 use node_control::push_credentials::PushCredentials;
 use node_control::status::NewUser;
@@ -15,7 +15,8 @@ use serde_json::{Value, json};
 use tests::http::HttpBackend;
 use tests::outside::{HookReceiver, only};
 use tests::raw::Raw;
-use tests::{TestStage, app, until, user};
+use tests::{DEADLINE, TestStage, app, until, user};
+use tokio::time::timeout;
 use uuid::Uuid;
 
 const NODES: u16 = 5;
@@ -62,6 +63,51 @@ async fn questions(stage: &TestStage) -> Result<u64> {
         all += count.context("the metric is there")?.parse::<u64>()?;
     }
     Ok(all)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn signals_and_questions_about_devices_get_from_each_node_to_each_other() -> Result<()> {
+    let stage = stage(1).await?;
+    let group = GroupId(Uuid::now_v7());
+    let name = |node| format!("on{node}");
+    let nodes = 1..=NodeId::from(NODES);
+    let mut people = Vec::new();
+    for node in nodes.clone() {
+        people.push(stage.connect(&name(node), &[node]).await?);
+    }
+    people[0].0.create_group(group, "bells", nodes.clone().skip(1).map(|node| user(&name(node))).collect()).await?;
+    people[0].0.send_text(Target::Group(group), "first").await?;
+    for (_, events) in &mut people {
+        while !matches!(events.next().await.context("the client goes on")?, ClientEvent::Event(told) if told.seq == 2) {
+        }
+    }
+
+    let knocks = ["one", "two", "three"].map(|text| SignalBody::Text(text.to_owned()));
+    for knock in &knocks {
+        try_join_all(people.iter().map(|(client, _)| client.signal(Target::Group(group), knock.clone()))).await?;
+    }
+    for (node, (_, events)) in nodes.clone().zip(&mut people) {
+        let others = nodes.clone().filter(|other| *other != node);
+        let expected: BTreeMap<_, _> = others.map(|other| (user(&name(other)), knocks.to_vec())).collect();
+        let mut heard: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        while heard.values().flatten().count() < expected.len() * knocks.len() {
+            if let Some(ClientEvent::Signal { from, body, .. }) = timeout(DEADLINE, events.next()).await? {
+                heard.entry(from).or_default().push(body);
+            }
+        }
+        assert_eq!(heard, expected, "on node {node}");
+    }
+
+    for asking in nodes.clone() {
+        let backend = HttpBackend::of(&stage, asking).await?;
+        for path in nodes.clone().map(|node| format!("/v1/users/{}/devices", name(node))) {
+            until(&format!("node {asking} finds {path}"), async || {
+                Ok(backend.get(&path).await?["devices"][0]["online"] == true)
+            })
+            .await?;
+        }
+    }
+    Ok(())
 }
 
 /// Sends messages to the group and recalls each as soon as it is there, several at once: log entries have messages and recalls.

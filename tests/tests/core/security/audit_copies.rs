@@ -93,3 +93,73 @@ async fn who_looked_is_known_after_a_loss_a_removal_and_a_restore() -> Result<()
     refused(&["backup", "drill", &damaged, "--key", &key, "--people", &people], 1, "node-3/admin/").await?;
     Ok(())
 }
+
+/// The nodes of whose logs a node has records.
+fn copied_nodes(cluster: &LocalCluster, node: u64) -> Result<Vec<u64>> {
+    let heads = LogCopies::beside(&cluster.config(node)?.audit_dir())?.heads();
+    Ok(heads.into_iter().filter(|(_, head)| head.as_of_ms > 0).map(|(source, _)| source.node).collect())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_answers_for_logs_that_only_others_keep() -> Result<()> {
+    let mut stage = TestStage::start(5, 1).await?;
+    let admin = stage.cluster.admin(1)?;
+    let config = stage.config_file(1);
+    let temp = tempfile::tempdir()?;
+    let [key, backup, people, to, export] =
+        ["key", "backup", "people", "new", "export"].map(|name| temp.path().join(name).display().to_string());
+    let search = ["audit", "search", "--config", &config, "--all-nodes", "--log", "admin"];
+    let looks = async || anyhow::Ok(done(&search).await?.matches("log.read").count());
+
+    look_at_alice(&stage, 3).await?;
+    let once = async || anyhow::Ok(looks().await? > 0);
+    until("node 1 fetches the look", once).await?;
+    let of_one_look = looks().await?;
+    look_at_alice(&stage, 2).await?;
+    for (node, expected) in [(1, [4, 5]), (2, [1, 5]), (3, [1, 2]), (4, [2, 3]), (5, [3, 4])] {
+        until("each node keeps two others", async || Ok(copied_nodes(&stage.cluster, node)? == expected)).await?;
+    }
+    for keeper in [4, 5] {
+        let cluster = stage.cluster.config(keeper)?;
+        let third = LogSource { cluster: cluster.cluster.id.clone(), node: 3 };
+        let now_ms = cluster::process_clock::unix_ms();
+        until("the look is copied", async || {
+            stage.connect("bob", &[3]).await?;
+            Ok(LogCopies::beside(&cluster.audit_dir())?.heads()[&third].as_of_ms > now_ms)
+        })
+        .await?;
+    }
+
+    // A node is lost. Every reader of node 1 gets its records from the keepers.
+    stage.cluster.kill(3)?;
+    until("it is missed", async || Ok(admin.status().await?.cluster.peers.iter().any(|peer| !peer.connected))).await?;
+    let found = reads(&admin).await?;
+    ensure!(nodes(&found) == [2, 3] && found.missing == [3] && found.gaps[0].since_ms > 0, "{found:?}");
+    assert_eq!(looks().await?, 2 * of_one_look);
+    done(&["audit", "export", "--config", &config, "--all-nodes", "--to", &export]).await?;
+    for node in 2..=5 {
+        let source = LogSource { cluster: stage.cluster.config(1)?.cluster.id.clone(), node };
+        done(&["audit", "verify", &format!("{export}/copies/{}", source.path()), "--copy"]).await?;
+    }
+    assert_eq!(copied_nodes(&stage.cluster, 1)?, [4, 5]);
+
+    // The backup has all logs, and a restore shares them out again.
+    done(&["backup", "key", "new", &key]).await?;
+    done(&["backup", "create", "--config", &config, "--key", &key, "--to", &backup]).await?;
+    done(&["keys", "copy", "--config", &config, "--key", &key, &people]).await?;
+    drop(stage);
+    let port = LocalCluster::free_port(5)?.to_string();
+    let restore = ["backup", "restore", &backup, "--key", &key, "--people", &people, "--to", &to];
+    done(&[&restore[..], &["--nodes", "5", "--port", &port]].concat()).await?;
+    let mut restored = LocalCluster::open(Path::new(&to))?;
+    let mut kept = (1..=5).map(|node| copied_nodes(&restored, node)).collect::<Result<Vec<_>>>()?.concat();
+    kept.sort_unstable();
+    assert_eq!(kept, [1, 2, 3, 4, 5].map(|node| [node; 3]).concat());
+    restored.start_all()?;
+    restored.wait_all_ready(DEADLINE).await?;
+    for node in 1..=5 {
+        let admin = restored.admin(node)?;
+        until("both looks are known", async || Ok(nodes(&reads(&admin).await?) == [2, 3])).await?;
+    }
+    Ok(())
+}

@@ -39,10 +39,10 @@ fn a_restore_takes_only_the_reply_of_a_draft() {
     let mut restored = hello();
     restored["epoch"] = json!(restored["epoch"].as_u64().unwrap() + 1);
     phone.log_in(restored);
-    assert_eq!(load(&mut phone), json!({"text": "Yes, agreed", "files": draft("")["files"]}));
+    // The field was open meanwhile.
     set(&mut phone, draft("Yes, agreed!"));
-    assert_eq!(load(&mut phone).get("replyTo"), None);
-    set(&mut phone, json!({"text": "Hm"}));
+    assert_eq!(load(&mut phone), json!({"text": "Yes, agreed!", "files": draft("")["files"]}));
+    // The user answers the message that has this seq now.
     set(&mut phone, draft("No"));
     assert_eq!(load(&mut phone), draft("No"));
 }

@@ -207,8 +207,9 @@ async fn check_restored(
 ) -> Result<(), DrillError> {
     let mut cluster = LocalCluster::open(dir)?;
     // This comes before the start, because a running node removes expired days.
-    let audit = cluster.config(1)?.audit_dir();
-    proof.differences.extend(tokio::task::spawn_blocking(move || verify_restored_logs(&audit)).await??);
+    let audit_dir = |node| cluster.config(node).map(|config| config.audit_dir());
+    let audits = (1..=NodeId::from(options.nodes)).map(audit_dir).collect::<Result<Vec<_>, _>>()?;
+    proof.differences.extend(tokio::task::spawn_blocking(move || verify_restored_logs(&audits)).await??);
 
     let begun = Instant::now();
     cluster.use_binary(std::env::current_exe().map_err(DrillError::Binary)?);

@@ -58,15 +58,14 @@ impl Packer {
                     Err(why) => added.missing.push(format!("node {node}, log {}: {why}", log.as_str())),
                 }
             }
-            let other = inquiries.other_logs(cluster, &answered, &query);
+            let other = inquiries.other_logs(cluster, &answered, &query).await;
             gaps.extend(other.gaps);
-            for (source, dir) in other.copies {
-                let node = source.node;
+            for copy in &other.copies {
+                let source = &copy.source;
                 // The nodes before a restore had the same numbers as the present ones.
                 let prefix =
                     if source.cluster == cluster.cluster() { String::new() } else { format!("{}.", source.cluster) };
-                match inquiries.records(cluster, node, Some(dir.as_path()), log, &query, limits::EVIDENCE_RECORDS).await
-                {
+                match inquiries.records_of_copy(cluster, copy, log, &query, limits::EVIDENCE_RECORDS).await {
                     Ok(found) => added.add(archive, &prefix, found, &mut cut)?,
                     Err(why) => added.missing.push(format!("copy {}, log {}: {why}", source.path(), log.as_str())),
                 }

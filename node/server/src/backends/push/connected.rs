@@ -1,10 +1,11 @@
 //! Finds the devices on which users are connected and awake, on all nodes. Messages that are read there need no notification.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::{AppId, DeviceId, NodeId, UserId};
+use chat::level;
 use cluster::pending_calls::Questions;
 use futures_util::future::join_all;
 use node_base::started_cluster::StartedCluster;
@@ -21,8 +22,21 @@ type UserDevices = Vec<(UserId, DeviceId)>;
 /// Messages between nodes. The order of variants is the format.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum PushMessage {
-    Ask { number: u64, app: AppId, users: Vec<UserId> },
-    Answer { number: u64, devices: UserDevices },
+    Ask {
+        number: u64,
+        app: AppId,
+        users: Vec<UserId>,
+    },
+    Answer {
+        number: u64,
+        devices: UserDevices,
+    },
+    /// From feature level 8 on, the answer names further nodes to ask.
+    AnswerWithNodes {
+        number: u64,
+        devices: UserDevices,
+        nodes: BTreeSet<NodeId>,
+    },
 }
 
 /// Clones share their state.
@@ -32,7 +46,7 @@ pub(crate) struct ConnectedDevices(Arc<ConnectedInner>);
 struct ConnectedInner {
     sessions: SessionRegistry,
     cluster: StartedCluster,
-    pending_calls: Questions<UserDevices>,
+    pending_calls: Questions<(UserDevices, Option<BTreeSet<NodeId>>)>,
 }
 
 impl ConnectedDevices {
@@ -44,15 +58,23 @@ impl ConnectedDevices {
     pub(crate) async fn devices_of(&self, app: &AppId, users: &[UserId]) -> HashMap<UserId, HashSet<DeviceId>> {
         let mut devices: HashMap<UserId, HashSet<DeviceId>> = HashMap::new();
         let Some(cluster) = self.0.cluster.get() else { return devices };
-        let others = cluster.reached().into_iter().filter(|(node, reached)| *reached && *node != cluster.node());
-        let requests = others.map(|(node, _)| {
-            let ask = |number| PushMessage::Ask { number, app: app.clone(), users: users.to_vec() };
-            self.0
-                .pending_calls
-                .ask(node, ANSWER_TIMEOUT, move |number| cluster.send_message(node, Topic::Push.encode(&ask(number))))
-        });
-        let answers = join_all(requests).await.into_iter().filter_map(Result::ok).flatten();
-        for (user, device) in answers.chain(self.0.sessions.devices_of(app, users)) {
+        let all = || cluster.reached().into_iter().map(|(node, _)| node).collect::<BTreeSet<_>>();
+        let mut next = if cluster.level() >= level::RELAYS { cluster.possible_listeners(app, users) } else { all() };
+        let mut asked = BTreeSet::from([cluster.node()]);
+        let mut found = self.0.sessions.devices_of(app, users);
+        while !next.is_subset(&asked) {
+            let requests = next.iter().copied().filter(|node| asked.insert(*node)).map(|node| {
+                let ask = |number| PushMessage::Ask { number, app: app.clone(), users: users.to_vec() };
+                let send = move |number| cluster.send_message(node, Topic::Push.encode(&ask(number)));
+                self.0.pending_calls.ask(node, ANSWER_TIMEOUT, send)
+            });
+            for (devices, nodes) in join_all(requests).await.into_iter().map(Result::unwrap_or_default) {
+                found.extend(devices);
+                // A node that names no others may have been the only one to know them.
+                next.extend(nodes.unwrap_or_else(all));
+            }
+        }
+        for (user, device) in found {
             devices.entry(user).or_default().insert(device);
         }
         devices
@@ -61,13 +83,20 @@ impl ConnectedDevices {
     /// Handles a message from another node.
     pub(crate) fn on_message(&self, from: NodeId, message: PushMessage) {
         match message {
-            PushMessage::Answer { number, devices } => self.0.pending_calls.answered(from, number, devices),
+            PushMessage::Answer { number, devices } => self.0.pending_calls.answered(from, number, (devices, None)),
+            PushMessage::AnswerWithNodes { number, devices, nodes } => {
+                self.0.pending_calls.answered(from, number, (devices, Some(nodes)));
+            }
             PushMessage::Ask { number, app, users } => {
+                let Some(cluster) = self.0.cluster.get() else { return };
                 let devices = self.0.sessions.devices_of(&app, &users);
-                if let Some(cluster) = self.0.cluster.get() {
-                    // Ignore errors: the caller has a timeout.
-                    let _ = cluster.send_message(from, Topic::Push.encode(&PushMessage::Answer { number, devices }));
-                }
+                let answer = if cluster.level() >= level::RELAYS {
+                    PushMessage::AnswerWithNodes { number, devices, nodes: cluster.possible_listeners(&app, &users) }
+                } else {
+                    PushMessage::Answer { number, devices }
+                };
+                // Ignore errors: the caller has a timeout.
+                let _ = cluster.send_message(from, Topic::Push.encode(&answer));
             }
         }
     }

@@ -282,7 +282,10 @@ impl SessionContext {
                 if code == CloseCode::Revoked {
                     self.spawn_then(tokio::time::sleep(REVOKED_GRACE), |core, _, ()| core.abort());
                 }
-                queue.close(code);
+                match self.reader().filter(|_| code == CloseCode::LoggedOut) {
+                    Some(reader) => self.close_after_logout(reader),
+                    None => queue.close(code),
+                }
             }
             SessionEffect::Abort | SessionEffect::Stop => {
                 self.is_stopping.set(true);
@@ -473,8 +476,17 @@ impl SessionContext {
         if let Some(user) = &*self.user.borrow() {
             self.services.security.logout(&self.visitor.borrow(), &user.identity, &self.session_name());
             actix::spawn(login::remove_push_target(self.services.clone(), user.identity.clone(), user.device.clone()));
-            actix::spawn(login::end_kept_login(self.services.clone(), user.identity.clone(), user.device.clone()));
         }
+    }
+
+    /// The close code confirms the logout, so it waits until the device's secret has ended. If that fails, the connection
+    /// ends without one.
+    fn close_after_logout(self: &Rc<Self>, SessionReader { services, caller, device, .. }: SessionReader) {
+        let queue = self.connection.queue.clone();
+        self.spawn_then(login::end_kept_login(services, caller, device), move |core, _, has_ended| match has_ended {
+            true => queue.close(CloseCode::LoggedOut),
+            false => core.abort(),
+        });
     }
 
     /// Writes the session's activity to the audit log.

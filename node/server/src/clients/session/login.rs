@@ -335,8 +335,9 @@ async fn provider_sessions(
     services.cluster.reading(home, read).await.ok_or(ErrorCode::Internal)?.map_err(read_failure)
 }
 
-/// Ends the secret and the ticket of a device after a logout: the user wants to enter the password next time.
-pub(super) async fn end_kept_login(services: Arc<Services>, caller: Caller, device: Arc<DeviceId>) {
+/// Ends the secret and the ticket of a device after a logout: the user wants to enter the password next time. Returns
+/// false if one of them stays.
+pub(super) async fn end_kept_login(services: Arc<Services>, caller: Caller, device: Arc<DeviceId>) -> bool {
     let home = services.cluster.home_shard(&caller.app, &caller.user);
     let read = |view: &ShardView| query::kept_login(view, &caller.app, &caller.user, &device).ok().flatten();
     let sessions = provider_sessions(&services, &caller).await.unwrap_or_default();
@@ -353,6 +354,7 @@ pub(super) async fn end_kept_login(services: Arc<Services>, caller: Caller, devi
             "cannot end the secret of a device that logged out"
         );
     }
+    ended.is_ok()
 }
 
 /// Removes the push target of a device after a logout, so that it gets no more notifications.

@@ -323,7 +323,7 @@ pub(super) async fn backup_logs(
 ) -> HttpResponse {
     match node
         .backups
-        .copy_logs(privacy.records().keeper().clone(), node.cluster.clone(), *backup, query.since_ns)
+        .copy_logs(privacy.records().keeper().clone(), node.cluster.clone(), *backup, query.into_inner())
         .await
     {
         Ok(frames) => stream_response(frames),

@@ -227,13 +227,12 @@ impl NotifierInner {
                 Err(why) => missing.push(format!("node {node}: {why}")),
             }
         }
-        let other = self.inquiries.other_logs(&self.cluster, &answered, query);
+        let other = self.inquiries.other_logs(&self.cluster, &answered, query).await;
         missing.extend(other.gaps.iter().map(ToString::to_string));
-        for (source, dir) in other.copies {
-            let copy = Some(dir.as_path());
-            match self.inquiries.records(&self.cluster, source.node, copy, LogName::Login, query, limit).await {
+        for copy in &other.copies {
+            match self.inquiries.records_of_copy(&self.cluster, copy, LogName::Login, query, limit).await {
                 Ok(found) => observe(found),
-                Err(why) => missing.push(format!("copy {}: {why}", source.path())),
+                Err(why) => missing.push(format!("copy {}: {why}", copy.source.path())),
             }
         }
         records_read

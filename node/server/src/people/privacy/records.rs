@@ -1,5 +1,5 @@
 //! Reads the audit logs of all nodes for one user. Each node reads its own files for the node that asks.
-//! For nodes that are gone or do not answer, the node that asks reads its copies.
+//! For nodes that are gone or do not answer, the holders of their copies do that.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use node_auth::Identity;
 use node_base::started_cluster::StartedCluster;
 use node_control::privacy::{Instruction, Instructions};
 use security::consented::{Consented, load_consent};
-use security::copies::LogKeeper;
+use security::copies::{HeldLogs, LogKeeper};
 use security::envelope::{Index, Indexed, RecordSkeleton};
 use security::journal;
 use security::lifecycle::RecordLifecycle;
@@ -118,10 +118,28 @@ impl<T> LogReading<T> {
         Self { found, gaps: Vec::new() }
     }
 
-    /// Messages between nodes have no room for gaps. A node that gets `None` reads its copy, and names a gap itself.
+    /// Messages between nodes have no room for gaps. A node that gets `None` tries a copy, or names a gap itself.
     fn if_whole(self) -> Option<T> {
         self.gaps.is_empty().then_some(self.found)
     }
+}
+
+/// A node, and whose logs it is to read if not its own.
+type LogPlace = (NodeId, Option<LogSource>);
+
+/// Reads a copy at the first of its holders that has it intact, or else as much as this node can read of its own.
+async fn read_copy<T, F: Future<Output = Option<LogReading<T>>>>(
+    copy: &HeldLogs,
+    read: impl Fn(LogPlace) -> F,
+) -> Option<LogReading<T>> {
+    let mut damaged = None;
+    for holder in &copy.holders {
+        match read((*holder, Some(copy.source.clone()))).await {
+            Some(reading) if reading.gaps.is_empty() => return Some(reading),
+            reading => damaged = damaged.or(reading),
+        }
+    }
+    damaged
 }
 
 /// Reads a user's records page by page: first from the nodes, then from the copies of all others.
@@ -133,7 +151,7 @@ pub(crate) struct UserRecords<'a> {
     nodes: Vec<NodeId>,
     answered: Vec<NodeId>,
     /// `None` until all nodes were asked.
-    copies: Option<Vec<(LogSource, PathBuf)>>,
+    copies: Option<Vec<HeldLogs>>,
     /// A copy goes on where its node stopped answering.
     cursors: BTreeMap<LogSource, RecordCursor>,
     /// What the pages lack. It is complete after the last one.
@@ -145,8 +163,8 @@ impl UserRecords<'_> {
         while let Some(node) = self.nodes.pop() {
             let cursor =
                 self.cursors.entry(LogSource { cluster: self.cluster.cluster().to_owned(), node }).or_default();
-            let read = self.service.page_with_gaps(node, self.identity, *cursor).await;
-            let Ok(LogReading { found: page, gaps }) = read else { continue };
+            let read = self.service.page_at(self.cluster, (node, None), self.identity, *cursor).await;
+            let Some(LogReading { found: page, gaps }) = read else { continue };
             self.gaps.extend(gaps);
             match page.next {
                 Some(next) => {
@@ -157,23 +175,23 @@ impl UserRecords<'_> {
             }
             return Some(page);
         }
-        let copies = self.copies.get_or_insert_with(|| {
-            let other = self.service.keeper.other_logs(self.cluster, &self.answered, 0, u64::MAX);
+        if self.copies.is_none() {
+            let other = self.service.keeper.other_logs(self.cluster, &self.answered, 0, u64::MAX).await;
             self.gaps.extend(other.gaps);
-            other.copies
-        });
-        while let Some((source, dir)) = copies.pop() {
-            let cursor = self.cursors.entry(source.clone()).or_default();
-            let logs = self.service.copy(&source, dir.clone());
-            let read = read_page(logs, self.cluster.clone(), self.identity.clone(), *cursor).await;
-            let Some(LogReading { found: page, gaps }) = read else {
-                self.gaps.push(source.gap(self.cluster.cluster(), 0, None));
+            self.copies = Some(other.copies);
+        }
+        let copies = self.copies.as_mut()?;
+        while let Some(copy) = copies.pop() {
+            let cursor = self.cursors.entry(copy.source.clone()).or_default();
+            let read = read_copy(&copy, |place| self.service.page_at(self.cluster, place, self.identity, *cursor));
+            let Some(LogReading { found: page, gaps }) = read.await else {
+                self.gaps.push(copy.source.gap(self.cluster.cluster(), 0, None));
                 continue;
             };
             self.gaps.extend(gaps);
             if let Some(next) = page.next {
                 *cursor = next;
-                copies.push((source, dir));
+                copies.push(copy);
             }
             return Some(page);
         }
@@ -217,8 +235,9 @@ impl RecordsService {
         &self.keeper
     }
 
-    fn copy(&self, source: &LogSource, dir: PathBuf) -> Arc<NodeLogs> {
-        Arc::new(NodeLogs { dir, copy_of: Some(source.clone()), ..NodeLogs::clone(&self.logs) })
+    fn logs_here(&self, copy_of: Option<LogSource>) -> Option<Arc<NodeLogs>> {
+        let Some(source) = &copy_of else { return Some(self.logs.clone()) };
+        Some(Arc::new(NodeLogs { dir: self.keeper.copy_dir(source).ok()?, copy_of, ..NodeLogs::clone(&self.logs) }))
     }
 
     /// Begins to read all records about the user.
@@ -236,23 +255,23 @@ impl RecordsService {
         }
     }
 
-    /// Joins the answers of the nodes with what `read` finds in the copies of all others, and says what is still lacking.
-    async fn complete<T, F: Future<Output = Option<LogReading<Vec<T>>>>>(
+    /// Joins what `read` finds at the nodes and in the copies of all others, and says what is still lacking.
+    async fn read_everywhere<T, F: Future<Output = Option<LogReading<Vec<T>>>>>(
         &self,
         cluster: &Cluster,
-        answers: Vec<(NodeId, Option<LogReading<Vec<T>>>)>,
         since_ms: u64,
         until_ms: u64,
-        read: impl Fn(Arc<NodeLogs>) -> F,
+        read: impl Fn(LogPlace) -> F,
     ) -> (Vec<T>, Vec<LogGap>) {
-        let answered: Vec<NodeId> =
-            answers.iter().filter(|(_, found)| found.is_some()).map(|(node, _)| *node).collect();
-        let mut readings: Vec<_> = answers.into_iter().filter_map(|(_, reading)| reading).collect();
-        let mut other = self.keeper.other_logs(cluster, &answered, since_ms, until_ms);
-        for (source, dir) in other.copies {
-            match read(self.copy(&source, dir)).await {
+        let nodes: Vec<NodeId> = cluster.reached().into_iter().map(|(node, _)| node).collect();
+        let answers = join_all(nodes.iter().map(|node| read((*node, None)))).await;
+        let (answered, mut readings): (Vec<NodeId>, Vec<_>) =
+            nodes.into_iter().zip(answers).filter_map(|(node, reading)| Some((node, reading?))).unzip();
+        let mut other = self.keeper.other_logs(cluster, &answered, since_ms, until_ms).await;
+        for copy in other.copies {
+            match read_copy(&copy, &read).await {
                 Some(reading) => readings.push(reading),
-                None => other.gaps.push(source.gap(cluster.cluster(), 0, None)),
+                None => other.gaps.push(copy.source.gap(cluster.cluster(), 0, None)),
             }
         }
         let mut all = Vec::new();
@@ -270,50 +289,36 @@ impl RecordsService {
         identity: &Identity,
         after: RecordCursor,
     ) -> Result<RecordsPage, ErrorCode> {
-        Ok(self.page_with_gaps(node, identity, after).await?.found)
+        let cluster = self.cluster.get().ok_or(ErrorCode::Unavailable)?;
+        let failure = if node == cluster.node() { ErrorCode::Internal } else { ErrorCode::Unavailable };
+        Ok(self.page_at(cluster, (node, None), identity, after).await.ok_or(failure)?.found)
     }
 
-    async fn page_with_gaps(
+    async fn page_at(
         &self,
-        node: NodeId,
+        cluster: &Cluster,
+        place: LogPlace,
         identity: &Identity,
         after: RecordCursor,
-    ) -> Result<LogReading<RecordsPage>, ErrorCode> {
-        let Some(cluster) = self.cluster.get() else { return Err(ErrorCode::Unavailable) };
-        if node == cluster.node() {
-            return read_page(self.logs.clone(), cluster.clone(), identity.clone(), after)
-                .await
-                .ok_or(ErrorCode::Internal);
+    ) -> Option<LogReading<RecordsPage>> {
+        if place.0 == cluster.node() {
+            return read_page(self.logs_here(place.1)?, cluster.clone(), identity.clone(), after).await;
         }
         let Identity { app, user } = identity.clone();
-        let send = |number| {
-            cluster.send_message(node, Topic::Records.encode(&RecordsMessage::Ask { number, app, user, after }))
-        };
-        let within = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
-        self.page_calls
-            .ask(node, within, send)
-            .await
-            .ok()
-            .flatten()
-            .map(LogReading::whole)
-            .ok_or(ErrorCode::Unavailable)
+        ask(cluster, &self.page_calls, place, |number| RecordsMessage::Ask { number, app, user, after }).await
     }
 
     /// Returns the instructions of an app from all nodes.
     pub(crate) async fn instructions(&self, app: &AppId) -> Result<Instructions, ErrorCode> {
         let Some(cluster) = self.cluster.get() else { return Err(ErrorCode::Unavailable) };
-        let ask_node = async |node| {
-            if node == cluster.node() {
-                return (node, read_instructions(self.logs.clone(), cluster, app.clone()).await);
+        let read = |place: LogPlace| async move {
+            let app = app.clone();
+            if place.0 == cluster.node() {
+                return read_instructions(self.logs_here(place.1)?, cluster, app).await;
             }
-            let ask = |number| RecordsMessage::AskInstructions { number, app: app.clone() };
-            let send = |number| cluster.send_message(node, Topic::Records.encode(&ask(number)));
-            let within = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
-            (node, self.instruction_calls.ask(node, within, send).await.ok().flatten().map(LogReading::whole))
+            ask(cluster, &self.instruction_calls, place, |number| RecordsMessage::AskInstructions { number, app }).await
         };
-        let answers = join_all(cluster.reached().into_iter().map(|(node, _)| ask_node(node))).await;
-        let read = |logs| read_instructions(logs, cluster, app.clone());
-        let (mut instructions, gaps) = self.complete(cluster, answers, 0, u64::MAX, read).await;
+        let (mut instructions, gaps) = self.read_everywhere(cluster, 0, u64::MAX, read).await;
         instructions.sort_by_key(|instruction| Reverse(instruction.time_ms));
         Ok(Instructions { instructions, missing: LogGap::nodes(&gaps), gaps })
     }
@@ -321,69 +326,75 @@ impl RecordsService {
     /// Returns the newest matching records of all nodes, newest first, and what they lack.
     pub(crate) async fn find(&self, query: &RecordsQuery) -> Result<(Vec<FoundRecord>, Vec<LogGap>), ErrorCode> {
         let Some(cluster) = self.cluster.get() else { return Err(ErrorCode::Unavailable) };
-        let ask_node = async |node| {
-            if node == cluster.node() {
-                return (node, search_logs(self.logs.clone(), cluster, query.clone()).await);
+        let read = |place: LogPlace| async move {
+            let query = query.clone();
+            if place.0 == cluster.node() {
+                return search_logs(self.logs_here(place.1)?, cluster, query).await;
             }
-            let send = |number| {
-                cluster
-                    .send_message(node, Topic::Records.encode(&RecordsMessage::Find { number, query: query.clone() }))
-            };
-            let within = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
-            (node, self.search_calls.ask(node, within, send).await.ok().flatten().map(LogReading::whole))
+            ask(cluster, &self.search_calls, place, |number| RecordsMessage::Find { number, query }).await
         };
-        let answers = join_all(cluster.reached().into_iter().map(|(node, _)| ask_node(node))).await;
-        let read = |logs| search_logs(logs, cluster, query.clone());
-        let (mut all, gaps) = self.complete(cluster, answers, query.since_ms, query.until_ms, read).await;
+        let (mut all, gaps) = self.read_everywhere(cluster, query.since_ms, query.until_ms, read).await;
         all.sort_by_key(|found| Reverse(found.time_ms));
         all.truncate(query.limit);
         Ok((all, gaps))
     }
 
-    /// Handles a message from another node.
-    pub(crate) fn on_message(&self, from: NodeId, message: RecordsMessage) {
+    /// Handles a message from another node, about this node's logs or about its copy of another node's.
+    pub(crate) fn on_message(&self, from: NodeId, copy_of: Option<LogSource>, message: RecordsMessage) {
         match message {
             RecordsMessage::Answer { number, page } => self.page_calls.answered(from, number, page),
             RecordsMessage::Instructions { number, found } => self.instruction_calls.answered(from, number, found),
             RecordsMessage::Found { number, found } => self.search_calls.answered(from, number, found),
-            RecordsMessage::Find { number, query } => {
-                let Some((cluster, runtime)) = self.cluster.with_runtime().cloned() else { return };
-                let logs = self.logs.clone();
-                let permits = self.read_permits.clone();
-                runtime.spawn(async move {
-                    let Ok(_permit) = permits.acquire().await else { return };
-                    let found = search_logs(logs, &cluster, query).await.and_then(LogReading::if_whole);
-                    // Ignore errors: the caller has a timeout.
-                    let _ = cluster.send_message(from, Topic::Records.encode(&RecordsMessage::Found { number, found }));
-                });
-            }
+            RecordsMessage::Find { number, query } => self.serve(from, copy_of, move |logs, cluster| async move {
+                let found = search_logs(logs, &cluster, query).await.and_then(LogReading::if_whole);
+                RecordsMessage::Found { number, found }
+            }),
             RecordsMessage::AskInstructions { number, app } => {
-                let Some((cluster, runtime)) = self.cluster.with_runtime().cloned() else { return };
-                let logs = self.logs.clone();
-                let permits = self.read_permits.clone();
-                runtime.spawn(async move {
-                    let Ok(_permit) = permits.acquire().await else { return };
+                self.serve(from, copy_of, move |logs, cluster| async move {
                     let found = read_instructions(logs, &cluster, app).await.and_then(LogReading::if_whole);
-                    // Ignore errors: the caller has a timeout.
-                    let _ = cluster
-                        .send_message(from, Topic::Records.encode(&RecordsMessage::Instructions { number, found }));
-                });
+                    RecordsMessage::Instructions { number, found }
+                })
             }
             RecordsMessage::Ask { number, app, user, after } => {
-                let Some((cluster, runtime)) = self.cluster.with_runtime().cloned() else { return };
-                let logs = self.logs.clone();
-                let permits = self.read_permits.clone();
-                runtime.spawn(async move {
-                    let Ok(_permit) = permits.acquire().await else { return };
-                    let page = read_page(logs, cluster.clone(), Identity { app, user }, after)
-                        .await
-                        .and_then(LogReading::if_whole);
-                    // Ignore errors: the caller has a timeout.
-                    let _ = cluster.send_message(from, Topic::Records.encode(&RecordsMessage::Answer { number, page }));
-                });
+                self.serve(from, copy_of, move |logs, cluster| async move {
+                    let page = read_page(logs, cluster, Identity { app, user }, after).await;
+                    RecordsMessage::Answer { number, page: page.and_then(LogReading::if_whole) }
+                })
             }
         }
     }
+
+    fn serve<F: Future<Output = RecordsMessage> + Send + 'static>(
+        &self,
+        from: NodeId,
+        copy_of: Option<LogSource>,
+        answer: impl FnOnce(Arc<NodeLogs>, Cluster) -> F,
+    ) {
+        let Some(((cluster, runtime), logs)) = self.cluster.with_runtime().cloned().zip(self.logs_here(copy_of)) else {
+            return;
+        };
+        let permits = self.read_permits.clone();
+        let answer = answer(logs, cluster.clone());
+        runtime.spawn(async move {
+            let Ok(_permit) = permits.acquire().await else { return };
+            // Ignore errors: the caller has a timeout.
+            let _ = cluster.send_message(from, Topic::Records.encode(&answer.await));
+        });
+    }
+}
+
+async fn ask<T>(
+    cluster: &Cluster,
+    calls: &Questions<Option<T>>,
+    (node, copy_of): LogPlace,
+    question: impl FnOnce(u64) -> RecordsMessage,
+) -> Option<LogReading<T>> {
+    let send = |number| match copy_of {
+        None => cluster.send_message(node, Topic::Records.encode(&question(number))),
+        Some(source) => cluster.send_message(node, Topic::CopyRecords.encode(&(source, question(number)))),
+    };
+    let within = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
+    calls.ask(node, within, send).await.ok().flatten().map(LogReading::whole)
 }
 
 async fn search_logs(

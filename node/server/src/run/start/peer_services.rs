@@ -70,7 +70,9 @@ impl PeerServices {
             });
         });
         let log_keeper = records.keeper().clone();
-        peers.on(Topic::Records, move |from, message| records.on_message(from, message));
+        let copies = records.clone();
+        peers.on(Topic::CopyRecords, move |from, (source, message)| copies.on_message(from, Some(source), message));
+        peers.on(Topic::Records, move |from, message| records.on_message(from, None, message));
         peers.on(Topic::Vault, move |from, message| key_sync.on_message(from, message));
         let stored_files = files.clone();
         peers.check_removal(move |node| stored_files.can_remove_node(node));

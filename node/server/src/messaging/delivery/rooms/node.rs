@@ -18,9 +18,6 @@ use super::read::RoomKey;
 use crate::keys_gone::{KeyDependent, KeysGone};
 use crate::peers::{PeerMessages, Topic};
 
-/// Rooms in one message to another node.
-const REPORTS_AT_ONCE: usize = 256;
-
 /// The part of a room that all workers share.
 pub(super) struct SharedRoom {
     /// It is marked as changed when the room has to be read. Its value counts the destructions of users' keys.
@@ -76,14 +73,10 @@ impl NodeRooms {
     pub(crate) async fn exchange_counts(self, cluster: Cluster) {
         loop {
             tokio::time::sleep(Duration::from_millis(limits::LIVE_COUNTS_MS)).await;
-            for reports in self.tick().chunks(REPORTS_AT_ONCE) {
-                let message = Topic::LiveCounts.encode(&reports);
-                for (node, is_reached) in cluster.reached() {
-                    if is_reached && node != cluster.node() {
-                        // The next report replaces a lost one.
-                        let _ = cluster.send_message(node, message.clone());
-                    }
-                }
+            for report in self.tick() {
+                let (RoomKey { app, group }, _) = &report;
+                // The next report replaces a lost one.
+                cluster.send_to_listeners(app, &(*group).into(), Topic::LiveCounts.encode(&vec![&report]));
             }
         }
     }

@@ -1,0 +1,100 @@
+//! What clients send for a person, and when. That of the chat page and the phone core was recorded on the wire.
+
+use std::time::Duration;
+
+use chat::ids::{ConversationId, GroupId};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::random::random_below;
+
+/// A client pings after this long without a frame.
+pub(super) const PING_AFTER: Duration = Duration::from_secs(20);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum DayClient {
+    /// One notice of typing for a message, and a read within two seconds.
+    Plain,
+    /// As the chat page: it also saves the draft, follows presence, and loads much at a login.
+    Page,
+    /// As the phone core: its drafts stay on the device.
+    Phone,
+}
+
+/// A step in writing a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum WritingStep {
+    Typing,
+    Draft,
+    EmptyDraft,
+    Send,
+}
+
+impl DayClient {
+    /// From the first key to the send.
+    pub(super) fn typing_time(self) -> Duration {
+        Duration::from_secs(if self == Self::Plain { 1 } else { 8 })
+    }
+
+    /// The steps of one message, each with its time after the first key.
+    pub(super) fn writing(self) -> Vec<(Duration, WritingStep)> {
+        let end = self.typing_time();
+        let every = |ms: u64| (0..).map(move |step| Duration::from_millis(step * ms)).take_while(move |at| *at < end);
+        let mut steps: Vec<_> = every(3_200).map(|at| (at, WritingStep::Typing)).collect();
+        if self == Self::Page {
+            steps.extend(every(1_550).skip(1).map(|at| (at, WritingStep::Draft)));
+            steps.push((end, WritingStep::EmptyDraft));
+        }
+        steps.push((end, WritingStep::Send));
+        steps
+    }
+
+    /// The time from a message to its read, if the last read was so long ago.
+    pub(super) fn read_delay(self, since_last: Duration) -> Duration {
+        match self {
+            Self::Plain => Duration::from_millis(random_below(2_000)),
+            Self::Page | Self::Phone => {
+                Duration::from_secs(1).saturating_sub(since_last).max(Duration::from_millis(25 + random_below(45)))
+            }
+        }
+    }
+
+    /// The requests after a login, up to the open group. `others` are some of its members.
+    pub(super) fn arrival(self, group: GroupId, others: &[String]) -> Vec<Value> {
+        let conversation = ConversationId::Group(group);
+        let history = if self == Self::Page { "main_history" } else { "history" };
+        let mut requests = vec![json!({"type": "resume", "have": [], "items": self != Self::Plain})];
+        if self != Self::Plain {
+            requests.extend([
+                json!({"type": "sync", "after": 0, "limit": 200, "list": true}),
+                json!({"type": "profiles", "users": others}),
+                json!({"type": "calls"}),
+                json!({"type": "get_consent"}),
+                json!({"type": "subscribe_presence", "users": others}),
+                json!({"type": history, "conversation": conversation, "before": 9_007_199_254_740_991_u64, "limit": 50}),
+            ]);
+        }
+        if self == Self::Page {
+            requests.extend([
+                json!({"type": "threads", "limit": 30}),
+                json!({"type": "later"}),
+                json!({"type": "login_questions"}),
+                json!({"type": "pins", "conversation": conversation}),
+                json!({"type": "members", "group": group, "limit": 500}),
+            ]);
+        }
+        requests
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_takes_as_many_requests_as_were_recorded() {
+        let clients = [DayClient::Plain, DayClient::Page, DayClient::Phone];
+        assert_eq!(clients.map(|client| client.writing().len()), [2, 10, 4]);
+    }
+}

@@ -1,0 +1,167 @@
+//! Finds the nodes that have the logs of a node, for answers and for backups.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::io;
+
+use chat::ids::NodeId;
+use cluster::Cluster;
+use futures_util::future::join_all;
+use storage::audit::copies::{LogGap, LogKeepers, LogSource, each_piece};
+use storage::audit::{Day, LogCopyHead, LogCopyState};
+use storage::backup::StreamFrame;
+use tokio::runtime::Handle;
+
+use super::message::{LogCopyAnswer, LogCopyQuestion};
+use super::{LogKeeper, keepers, peers, source_of, unexpected};
+
+/// The logs of one node, and where they are.
+#[derive(Debug, Clone)]
+pub struct HeldLogs {
+    pub source: LogSource,
+    /// The nodes with the newest version, in the order in which they are asked.
+    pub holders: Vec<NodeId>,
+}
+
+/// The logs that no node answered for.
+#[derive(Debug, Default)]
+pub struct OtherLogs {
+    /// Copies to read.
+    pub copies: Vec<HeldLogs>,
+    /// What the answer lacks even then.
+    pub gaps: Vec<LogGap>,
+}
+
+/// What the nodes say that they have.
+struct LogSurvey {
+    answered: Vec<NodeId>,
+    /// For each source, the newest first.
+    heads: BTreeMap<LogSource, Vec<(NodeId, LogCopyHead)>>,
+}
+
+impl LogKeeper {
+    /// Without `keepers` this node has all logs, and asks no other.
+    async fn survey(&self, cluster: &Cluster, keepers: Option<&LogKeepers>) -> LogSurvey {
+        let own = cluster.node();
+        let ask = |peer| async move {
+            match self.ask(cluster, peer, LogCopyQuestion::Heads { close: false }).await {
+                Ok(LogCopyAnswer::Heads(heads)) => Some((peer, heads)),
+                _ => None,
+            }
+        };
+        let others = join_all(keepers.map_or_else(Vec::new, |_| peers(cluster)).into_iter().map(ask)).await;
+        let mut survey = LogSurvey { answered: Vec::new(), heads: BTreeMap::new() };
+        for (node, heads) in others.into_iter().flatten().chain([(own, self.heads(&source_of(cluster, own)))]) {
+            survey.answered.push(node);
+            heads.into_iter().for_each(|(source, head)| survey.heads.entry(source).or_default().push((node, head)));
+        }
+        for (source, heads) in &mut survey.heads {
+            // A former keeper does not repair its copy.
+            let chosen = keepers.map(|keepers| keepers.of(source)).unwrap_or_default();
+            let is_writer = |node| *source == source_of(cluster, node);
+            heads.sort_by_key(|(node, head)| {
+                Reverse((is_writer(*node), head.as_of_ms, chosen.contains(node), *node == own))
+            });
+        }
+        survey
+    }
+
+    /// Returns what an answer about a period must read besides the logs of the nodes that have `answered`.
+    pub async fn other_logs(&self, cluster: &Cluster, answered: &[NodeId], since_ms: u64, until_ms: u64) -> OtherLogs {
+        let name = cluster.cluster();
+        let mut other = OtherLogs::default();
+        let survey = self.survey(cluster, keepers(cluster).as_ref()).await;
+        let mut known = self.expected(cluster).unwrap_or_else(|| {
+            other.gaps.push(LogGap { node: None, former_cluster: None, since_ms: 0, until_ms: None });
+            self.copies.heads()
+        });
+        let members = cluster.reached().into_iter().map(|(node, _)| source_of(cluster, node));
+        for source in members.chain(survey.heads.keys().cloned()) {
+            known.entry(source).or_default();
+        }
+        for (source, noted) in known {
+            let heads = survey.heads.get(&source).map_or(&[][..], Vec::as_slice);
+            let copies = || heads.iter().filter(|(node, _)| source != source_of(cluster, *node));
+            let newest = copies().next().map_or(noted, |(_, head)| *head);
+            // Only the keepers of that time have noticed a replacement.
+            let replaced_ms = heads.iter().map(|(_, head)| head.replaced_ms).fold(noted.replaced_ms, Ord::max);
+            let head = LogCopyHead { replaced_ms, ended_ms: newest.ended_ms.or(noted.ended_ms), ..newest };
+            let from_copy = source.cluster != name || !answered.contains(&source.node);
+            other.gaps.extend(source.gaps(name, &head, from_copy));
+            if from_copy && head.as_of_ms > 0 {
+                let same = copies().filter(|(_, other)| other.as_of_ms > 0 && other.bytes == head.bytes);
+                let holders = same.map(|(node, _)| *node).collect();
+                other.copies.push(HeldLogs { source, holders });
+            }
+        }
+        // Records that would have expired by now are not lacking.
+        let since_ms = since_ms.max(self.first_days().into_iter().min().map_or(0, Day::start_ms));
+        other.gaps.retain(|gap| gap.since_ms <= until_ms && gap.until_ms.is_none_or(|end_ms| end_ms >= since_ms));
+        other
+    }
+
+    /// Passes on the logs of all nodes, or those with the path `only`, as frames of a backup. Files that were last changed
+    /// before `since_ns` are only named. Blocks on disks and on other nodes.
+    pub fn read_all(
+        &self,
+        cluster: &Cluster,
+        only: Option<&str>,
+        since_ns: Option<u64>,
+        send: impl Fn(StreamFrame) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let keepers = keepers(cluster);
+        let LogSurvey { answered, mut heads } = Handle::current().block_on(self.survey(cluster, keepers.as_ref()));
+        for (node, _) in cluster.reached() {
+            heads.entry(source_of(cluster, node)).or_default();
+        }
+        for (source, heads) in heads.iter().filter(|(source, _)| only.is_none_or(|only| only == source.path())) {
+            if let Some(nodes) = keepers.as_ref().map(|keepers| keepers.of(source))
+                && !nodes.iter().any(|node| answered.contains(node))
+            {
+                let source = source.path();
+                return Err(io::Error::other(format!("the nodes {nodes:?} keep the logs {source}, and none answers")));
+            }
+            if let Some((holder, _)) = heads.first() {
+                self.read_from(cluster, *holder, source, since_ns, &send)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn read_from(
+        &self,
+        cluster: &Cluster,
+        holder: NodeId,
+        source: &LogSource,
+        since_ns: Option<u64>,
+        send: &impl Fn(StreamFrame) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let is_here = holder == cluster.node();
+        let ask = |question| match is_here {
+            true => self.answer(&source_of(cluster, holder), question),
+            false => Handle::current()
+                .block_on(self.ask(cluster, holder, question))
+                .map_err(|error| io::Error::other(format!("node {holder}: {error}"))),
+        };
+        let question = LogCopyQuestion::StateWithStamps { source: source.clone(), since_ns: since_ns.unwrap_or(0) };
+        let LogCopyAnswer::StateWithStamps(state, provisional, mut stamps) = ask(question)? else {
+            return Err(unexpected());
+        };
+        let read = |path: &str, offset, end| match ask(LogCopyQuestion::Piece {
+            source: source.clone(),
+            path: path.to_owned(),
+            offset,
+            end,
+        })? {
+            LogCopyAnswer::Piece(bytes) if bytes.len() as u64 == end - offset => Ok(bytes),
+            _ => Err(unexpected()),
+        };
+        let is_wanted = |path: &str, _| {
+            let Some(stamp) = stamps.remove(path).filter(|_| since_ns.is_some()) else { return Ok(true) };
+            let follows = stamp.follows;
+            send(StreamFrame::AuditFile(if is_here { stamp } else { stamp.on_node(holder) })).map(|()| follows)
+        };
+        let state = LogCopyState { provisional, ..state };
+        each_piece(read, source, state, is_wanted, |piece| send(StreamFrame::Audit(piece)))
+    }
+}
