@@ -3,14 +3,23 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use bench::day::{self, DayOptions};
+use bench::day::{self, DayClient, DayOptions};
 use bench::spawn::{SpawnOptions, Spawned};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_member_gets_each_message_and_each_read_is_answered() -> Result<()> {
     let cluster = Spawned::start(SpawnOptions { nodes: 1, shards: 2, tls: true }).await?;
     let duration = Duration::from_secs(2);
-    let options = DayOptions { people: 20, members: 10, rate: 2.0, looking: 0.5, group_receipts: false, duration };
+    let options = DayOptions {
+        people: 20,
+        members: 10,
+        rate: 2.0,
+        looking: 0.5,
+        group_receipts: false,
+        client: DayClient::Page,
+        logins: 1.0,
+        duration,
+    };
     let figures = tokio::task::block_in_place(|| day::run(&cluster, options));
     cluster.stop(false).await;
     let figures = figures?;

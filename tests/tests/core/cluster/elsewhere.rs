@@ -87,8 +87,7 @@ async fn signals_and_questions_about_devices_get_from_each_node_to_each_other() 
         try_join_all(people.iter().map(|(client, _)| client.signal(Target::Group(group), knock.clone()))).await?;
     }
     for (node, (_, events)) in nodes.clone().zip(&mut people) {
-        let others = nodes.clone().filter(|other| *other != node);
-        let expected: BTreeMap<_, _> = others.map(|other| (user(&name(other)), knocks.to_vec())).collect();
+        let expected: BTreeMap<_, _> = nodes.clone().map(|from| (user(&name(from)), knocks.to_vec())).collect();
         let mut heard: BTreeMap<_, Vec<_>> = BTreeMap::new();
         while heard.values().flatten().count() < expected.len() * knocks.len() {
             if let Some(ClientEvent::Signal { from, body, .. }) = timeout(DEADLINE, events.next()).await? {

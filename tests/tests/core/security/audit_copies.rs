@@ -122,7 +122,7 @@ async fn a_node_answers_for_logs_that_only_others_keep() -> Result<()> {
     for keeper in [4, 5] {
         let cluster = stage.cluster.config(keeper)?;
         let third = LogSource { cluster: cluster.cluster.id.clone(), node: 3 };
-        let now_ms = cluster::process_clock::unix_ms();
+        let now_ms = node_base::clock::unix_ms();
         until("the look is copied", async || {
             stage.connect("bob", &[3]).await?;
             Ok(LogCopies::beside(&cluster.audit_dir())?.heads()[&third].as_of_ms > now_ms)
