@@ -53,6 +53,21 @@ test("what is stored while the user leaves the page is there on the next one", a
   assert.equal(await tab.evaluate(() => globalThis.storage.get("message")), "unsent");
 });
 
+test("a value that cannot be stored spoils no other write of its moment", async (t) => {
+  const tab = await (await newContext(t)).newPage();
+  await tab.addInitScript(`globalThis.storage = (${browserStorage})(indexedDB)`);
+  await tab.goto(pages.url);
+  const outcome = await tab.evaluate(async () => {
+    const { storage } = globalThis;
+    const writes = [storage.set("a", () => {}), storage.set("b", 2), storage.set("c", () => {}), storage.set("d", 4)];
+    return [(await Promise.allSettled(writes)).map(({ status }) => status), await storage.keys("")];
+  });
+  assert.deepEqual(outcome, [
+    ["rejected", "fulfilled", "rejected", "fulfilled"],
+    ["b", "d"],
+  ]);
+});
+
 test("messages that are sent as the page is left are not lost, also if they are to be encrypted", async (t) => {
   const options = { url: way.url, user: "bob", peer: "bob", token: node.users.bob.token, offline: true };
   const tab = await openTab(await newContext(t), pages, options);

@@ -1,4 +1,4 @@
-import "./page/kit-IX7KFTIO.js";
-import "./page/chunk-NMFGLTLX.js";
-import "./page/chunk-DRCG4UTU.js";
+import "./page/kit-JMP4KKAM.js";
+import "./page/chunk-RDCQPXMK.js";
+import "./page/chunk-HPNOVWOK.js";
 import "./page/chunk-IMDCOXNH.js";
