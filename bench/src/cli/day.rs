@@ -38,8 +38,8 @@ pub(super) struct DayArgs {
     #[arg(long, value_enum, default_value_t = DayClient::Plain)]
     client: DayClient,
     /// Logins per second. Each is on a person's second device, which opens the group and leaves.
-    #[arg(long, value_name = "PER_SECOND", value_parser = args::rate)]
-    logins: Option<f64>,
+    #[arg(long, value_name = "PER_SECOND", default_value_t = 0.0)]
+    logins: f64,
     /// Measured time.
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = args::duration)]
     duration: Duration,
@@ -49,12 +49,14 @@ pub(super) struct DayArgs {
 
 impl DayArgs {
     pub(super) fn run(&self) -> Result<u8, BenchFailure> {
-        let &Self { spawn: nodes, shards, people, rate, group_receipts, client, duration, .. } = self;
-        let logins = self.logins.unwrap_or(0.0);
+        let &Self { spawn: nodes, shards, people, rate, group_receipts, client, logins, duration, .. } = self;
         let members = usize::from(self.members);
         let looking = f64::from(self.looking) / 100.0;
         if people == 0 || people % members != 0 {
             return Err(BenchFailure { code: 2, error: anyhow!("--people must be a multiple of --members") });
+        }
+        if !(0.0..=people as f64).contains(&logins) {
+            return Err(BenchFailure { code: 2, error: anyhow!("--logins must be between 0 and --people") });
         }
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
         let cluster = runtime.block_on(Spawned::start(SpawnOptions { nodes, shards, tls: true }));

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use chat::ids::{ConversationId, GroupId, UserId};
 use chat::wire::{PATH, SUBPROTOCOL};
 use mio::{Events, Poll};
@@ -244,7 +244,6 @@ impl<'a> DayPeople<'a> {
             }
             DayAct::Write(WritingStep::Send) => {
                 self.groups[person / self.options.members].1 += 1;
-                self.tally.messages += 1;
                 let body = json!({"kind": "text", "text": TEXT});
                 json!({"type": "send", "to": {"group": group}, "client_msg_id": Uuid::now_v7(), "body": body})
             }
@@ -296,12 +295,14 @@ impl<'a> DayPeople<'a> {
     fn receive(&mut self, device: usize, bytes: &[u8]) -> Result<()> {
         self.tally.frames += 1;
         let DayFrame { kind, re, seq } = serde_json::from_slice(bytes)?;
-        if kind == "error" {
-            bail!("{}", String::from_utf8_lossy(bytes));
-        }
+        let text = || String::from_utf8_lossy(bytes);
+        ensure!(kind != "error", "a request was refused; try a lower --rate, or more --people: {}", text());
         let answered = re.and_then(|re| self.asked.remove(&re));
         match answered {
-            Some((DayAct::Write(WritingStep::Send), due)) => self.tally.acks.record(due.elapsed()),
+            Some((DayAct::Write(WritingStep::Send), due)) => {
+                self.tally.messages += 1;
+                self.tally.acks.record(due.elapsed());
+            }
             Some((DayAct::Read, due)) => self.tally.read_acks.record(due.elapsed()),
             _ => {}
         }

@@ -4,6 +4,7 @@
 pub(crate) mod held;
 pub(crate) mod leaving;
 pub(crate) mod reach;
+pub(crate) mod relays;
 pub(crate) mod subscriptions;
 pub(crate) mod unresponsive;
 pub(crate) mod writable;
@@ -24,6 +25,7 @@ use tokio::time::Instant;
 use self::held::HeldShards;
 use self::leaving::Leaving;
 use self::reach::PeerReach;
+use self::relays::Relays;
 use self::subscriptions::Subscriptions;
 use self::writable::AnnouncedShards;
 use crate::callbacks::PeerService;
@@ -66,6 +68,7 @@ pub(crate) struct ClusterInner {
     pub(crate) event_streams: Arc<EventStreams>,
     pub(crate) shared_delay: Arc<SharedDelay>,
     pub(crate) subscriptions: Subscriptions,
+    pub(crate) relays: Relays,
     pub(crate) engine: Engine,
     pub(crate) runtime: WorkHandle,
     pub(crate) peers: Arc<PeerPool>,

@@ -132,11 +132,6 @@ impl Subscriptions {
         self.shard(shard).map_or(0, |subscribed_shard| subscribed_shard.subscription.lock().min_index)
     }
 
-    /// The node that streams the shard's events to this one.
-    pub(crate) fn source(&self, shard: ShardId) -> Option<NodeId> {
-        self.shard(shard)?.subscription.lock().source.map(|source| source.node)
-    }
-
     /// The shard's last source, if it fell silent.
     pub(crate) fn silent_source(&self, shard: ShardId) -> Option<NodeId> {
         self.shard(shard)?.subscription.lock().silent_source

@@ -9,7 +9,6 @@ use chat::level;
 
 use super::cluster::Cluster;
 use crate::context::ClusterInner;
-use crate::peer::message::RelayedMessage;
 use crate::proposal::ProposeError;
 use crate::stream::keys;
 
@@ -36,11 +35,9 @@ impl Cluster {
 
     /// Sends a peer message to the other nodes that listen for the conversation, and perhaps to a few more. Best effort.
     pub fn send_to_listeners(&self, app: &AppId, conversation: &ConversationId, message: Bytes) {
-        let origin = self.node();
         if self.level() >= level::RELAYS {
             let shard = self.conversation_shard(app, conversation);
-            let key = keys::of_conversation(app, conversation);
-            return self.inner.relay(&RelayedMessage { shard, key, origin, message });
+            return self.inner.relay(shard, keys::of_conversation(app, conversation), message);
         }
         for peer in self.inner.peers.all() {
             // The message would be useless later.

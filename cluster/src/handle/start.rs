@@ -20,6 +20,7 @@ use crate::context::ClusterInner;
 use crate::context::held::HeldShards;
 use crate::context::leaving::Leaving;
 use crate::context::reach::PeerReach;
+use crate::context::relays::Relays;
 use crate::context::subscriptions::Subscriptions;
 use crate::context::writable::AnnouncedShards;
 use crate::disk_space::DiskSpaceGauge;
@@ -86,6 +87,7 @@ pub(super) async fn start(
         event_streams: streams,
         shared_delay,
         subscriptions: Subscriptions::new(options.shards),
+        relays: Relays::new(options.shards, crate::outside::now_ms()),
         engine: options.engine.clone(),
         runtime: WorkHandle::current(),
         peers,

@@ -77,7 +77,7 @@ pub(crate) enum StreamMessage {
     /// The sender leads these shards and no others. Replaces [`Self::Leads`] since [`super::hello::PROTOCOL_6`].
     Led(Vec<LedShard>),
     /// Feature level 8.
-    Relayed(RelayHop, RelayedMessage),
+    Relayed(RelayedMessage),
 }
 
 /// A peer message for the nodes that listen for a key in a shard.
@@ -86,17 +86,11 @@ pub(crate) struct RelayedMessage {
     pub(crate) shard: ShardId,
     pub(crate) key: u64,
     pub(crate) origin: NodeId,
+    /// The time at which the origin's process began, and a number that grows with each of its messages in the shard.
+    pub(crate) number: (u64, u64),
+    /// The replicas to which it was sent already.
+    pub(crate) told: Vec<NodeId>,
     pub(crate) message: Bytes,
-}
-
-/// The role in which a node receives a [`RelayedMessage`]. The order of variants is the format.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub(crate) enum RelayHop {
-    /// It passes the message to all replicas. Only they know each other while a shard moves.
-    FirstReplica,
-    /// It passes the message to its subscribers.
-    Replica,
-    Subscriber,
 }
 
 /// A shard whose leader is answered by a majority.

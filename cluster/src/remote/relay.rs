@@ -1,49 +1,63 @@
 //! Finds the nodes that listen for a key through the shard's replicas, which know their subscribers (ADR 169). So a
 //! message that is not stored costs the same in a cluster of any size.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
+use bytes::Bytes;
 use chat::ids::{NodeId, ShardId};
+use tokio::time::Instant;
 
 use crate::context::ClusterInner;
-use crate::peer::message::{RelayHop, RelayedMessage, StreamMessage};
+use crate::context::relays::ShardRelay;
+use crate::peer::message::{RelayedMessage, StreamMessage};
 
 impl ClusterInner {
     /// Sends a message of this node on its way.
-    pub(crate) fn relay(&self, relayed: &RelayedMessage) {
-        let first = match self.readable_replica(relayed.shard) {
-            Some(_) => Some(self.node),
-            None => self.reachable_holders(relayed.shard).first().copied(),
-        };
-        self.pass_on(first, RelayHop::FirstReplica, relayed);
+    pub(crate) fn relay(&self, shard: ShardId, key: u64, message: Bytes) {
+        let Some(mut relay) = self.relays.lock(shard) else { return };
+        let origin = self.node;
+        let number = (self.relays.began_ms, relay.next_number(origin));
+        let relayed = RelayedMessage { shard, key, origin, number, told: Vec::new(), message };
+        relay.is_new(&relayed);
+        self.pass_on(&mut relay, relayed);
     }
 
-    pub(super) fn receive_relayed(&self, from: NodeId, hop: RelayHop, relayed: &RelayedMessage) {
-        let RelayedMessage { shard, key, origin, .. } = *relayed;
-        // A node may be a replica and a subscriber at once, or have left a subscription that its source still serves. It
-        // takes a message only from where it takes the shard's events.
-        let is_from_source = match hop {
-            RelayHop::FirstReplica => return self.pass_on(self.members_of(shard), RelayHop::Replica, relayed),
-            RelayHop::Replica => {
-                let subscribers = self.event_streams.subscribers_of(shard, key);
-                self.pass_on(subscribers.into_iter().filter(|node| *node != origin), RelayHop::Subscriber, relayed);
-                self.event_streams.reads_locally(shard)
-            }
-            RelayHop::Subscriber => self.subscriptions.source(shard) == Some(from),
-        };
-        if is_from_source && origin != self.node {
-            self.peer_service.on_message(origin, relayed.message.clone());
+    pub(super) fn receive_relayed(&self, relayed: RelayedMessage) {
+        if relayed.origin != self.node
+            && let Some(mut relay) = self.relays.lock(relayed.shard)
+            && relay.is_new(&relayed)
+        {
+            self.peer_service.on_message(relayed.origin, relayed.message.clone());
+            self.pass_on(&mut relay, relayed);
         }
     }
 
-    fn pass_on(&self, nodes: impl IntoIterator<Item = NodeId>, hop: RelayHop, relayed: &RelayedMessage) {
-        for node in nodes {
-            if node == self.node {
-                self.receive_relayed(node, hop, relayed);
-            } else if let Some(connection) = self.peer_connection(node) {
-                // The message would be useless later.
-                let _ = connection.send_stream_message(StreamMessage::Relayed(hop, relayed.clone()));
-            }
+    /// While a shard moves, only its replicas know all of each other.
+    fn pass_on(&self, relay: &mut ShardRelay, mut relayed: RelayedMessage) {
+        let mut nodes = self.members_of(relayed.shard);
+        nodes.retain(|node| !relayed.told.contains(node));
+        relayed.told.extend(&nodes);
+        nodes.extend(self.event_streams.subscribers_of(relayed.shard, relayed.key));
+        nodes.into_iter().for_each(|node| self.send_relayed(node, &relayed));
+        if self.event_streams.is_needed() && self.replica(relayed.shard).is_some() {
+            relay.keep(relayed, Instant::now());
+        }
+    }
+
+    /// Gives a subscriber what it may have missed while it had no source.
+    pub(super) fn repeat_relayed(&self, relay: &ShardRelay, node: NodeId, keys: &[u64]) {
+        let keys: HashSet<&u64> = keys.iter().collect();
+        relay
+            .recent()
+            .filter(|relayed| keys.contains(&relayed.key))
+            .for_each(|relayed| self.send_relayed(node, relayed));
+    }
+
+    fn send_relayed(&self, node: NodeId, relayed: &RelayedMessage) {
+        // There is no connection to this node itself.
+        if let Some(connection) = self.peer_connection(node).filter(|_| node != relayed.origin) {
+            // The message would be useless later.
+            let _ = connection.send_stream_message(StreamMessage::Relayed(relayed.clone()));
         }
     }
 

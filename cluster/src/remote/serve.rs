@@ -38,8 +38,12 @@ pub(crate) fn subscribe(
         return Response::Failed(PeerFailure::Unavailable);
     }
     let applied = || replica.applied_index();
+    let relay = inner.relays.lock(replica.shard).filter(|_| after.is_some());
     match inner.event_streams.subscribe(replica.shard, (node, epoch), after, keys, applied) {
-        Subscribed::From(through) => Response::Subscribed { through, missed: false },
+        Subscribed::From(through) => {
+            relay.into_iter().for_each(|relay| inner.repeat_relayed(&relay, node, keys));
+            Response::Subscribed { through, missed: false }
+        }
         Subscribed::Missed(through) => Response::Subscribed { through, missed: true },
         Subscribed::Refused => Response::Failed(PeerFailure::Unavailable),
     }

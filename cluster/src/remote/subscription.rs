@@ -177,8 +177,8 @@ impl ClusterInner {
                 self.announced_shards.set(from, led);
                 true
             }
-            StreamMessage::Relayed(hop, relayed) => {
-                self.receive_relayed(from, hop, &relayed);
+            StreamMessage::Relayed(relayed) => {
+                self.receive_relayed(relayed);
                 true
             }
         };
@@ -242,6 +242,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
         };
         checks = checks.wrapping_add(u32::from(ticked));
         if ticked && checks.is_multiple_of(CHECKS_PER_ANNOUNCEMENT) {
+            inner.relays.expire(Instant::now());
             let peers = inner.peers.all();
             let before = std::mem::replace(&mut announced, inner.led_shards());
             let mut groups = peers.chunks(if before == announced { PEERS_PER_REPETITION } else { usize::MAX }).cycle();

@@ -43,27 +43,35 @@ pub(super) fn read_others(
     let here = LogCopies::beside(&config.audit_dir()).map_err(unreadable)?;
     let known = here.heads();
     if known.is_empty() {
-        eprint("this node has no copies: it is alone, or its cluster is below feature level 7");
+        eprint("this node has no copies: it is alone, it has just joined, or its cluster is below feature level 7");
     }
     let own = LogSource { cluster: config.cluster.id.clone(), node: config.node.id };
     let peers = known.iter().filter(|(source, head)| **source != own && head.ended_ms.is_none()).count();
     let fetcher = (peers >= LOG_KEEPERS).then(|| LogFetcher::new(config_file, config, since_ms)).transpose()?;
     let mut gaps = Vec::new();
+    let mut lack = |gap: LogGap| {
+        eprint(format!("may be missing: {gap}"));
+        gaps.push(gap);
+    };
+    let since_ms = known.values().map(|head| head.as_of_ms).max().unwrap_or(0);
+    let mut has_node_answered = fetcher.is_none();
     for (source, noted) in known {
         let fetched = fetcher.as_ref().filter(|_| source != own).and_then(|fetcher| {
             let failed = |error: &anyhow::Error| eprint(format!("cannot fetch the logs {}: {error:#}", source.path()));
             fetcher.runtime.block_on(fetcher.fetch(&source)).inspect_err(failed).ok()
         });
+        has_node_answered |= fetched.is_some();
         let copies = fetched.as_ref().map_or(&here, |(copies, _dir)| copies);
         let head = copies.heads().remove(&source).unwrap_or_default();
         let head = LogCopyHead { ended_ms: head.ended_ms.or(noted.ended_ms), ..head };
-        for gap in source.gaps(&own.cluster, &head, true) {
-            eprint(format!("may be missing: {gap}"));
-            gaps.push(gap);
-        }
+        source.gaps(&own.cluster, &head, true).into_iter().for_each(&mut lack);
         if head.as_of_ms > 0 && !read(&source, &copies.dir(&source).map_err(unreadable)?)? {
             break;
         }
+    }
+    if !has_node_answered {
+        // Nodes may have joined since this one last ran.
+        lack(LogGap { node: None, former_cluster: None, since_ms, until_ms: None });
     }
     Ok(gaps)
 }

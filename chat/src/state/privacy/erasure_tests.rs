@@ -65,18 +65,18 @@ fn traces(home: &Shard, name: &str) -> usize {
 
 #[test]
 #[cfg(feature = "latest")]
-fn staff_takes_over_the_erasure_that_a_session_has_asked_for() {
+fn staff_or_the_app_takes_over_the_erasure_that_a_session_has_asked_for() {
     let right = |command| of("alice", UserCommand::Right { command });
     let ask = |id| right(RightCommand::Ask { id: Uuid::from_u128(id), right: Right::Deletion, verified: false });
     let verify =
         RightCommand::Move { id: Uuid::from_u128(2), to: RequestState::Verified, reason: SealedText::default() };
     for by_staff in [wants_to_go(3), right(verify)] {
         let mut home = home();
-        for command in [ask(1), ask(2), right(RightCommand::VerifyOwnErasure { id: Uuid::from_u128(1) })] {
+        for command in [ask(1), right(RightCommand::VerifyOwnErasure { id: Uuid::from_u128(1) }), ask(2)] {
             assert_eq!(home.one(command), ok(0));
         }
         let is_own = |home: &Shard| query::own_erasure(&home.state, &app(), &user("alice")).unwrap().is_some();
-        assert_eq!((home.one(ask(4)), is_own(&home)), (rejected(ErrorCode::AccountErasing), true));
+        assert!(is_own(&home), "a request that is not verified changes nothing");
         assert_eq!((home.one(by_staff), is_own(&home)), (ok(0), false));
         assert_eq!(query::erasures(&home.state, None, 9).unwrap().len(), 1);
         assert_eq!(home.one(wants_to_go(5)), rejected(ErrorCode::AccountErasing));

@@ -53,7 +53,7 @@ fn ask<V: View>(
         require(stored.right == *right, ErrorCode::IdConflict)?;
         return Ok(done(true));
     }
-    if *right == Right::Deletion && !(verified && erasing::is_own(work, app, user)?) {
+    if *right == Right::Deletion && !erasing::is_own(work, app, user)? {
         erasing::require_not_erasing(work, app, user)?;
     }
     if verified && *right == Right::Access {

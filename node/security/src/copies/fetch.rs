@@ -144,10 +144,12 @@ impl LogFetch<'_> {
         let known = self.keeper.copies.heads();
         for (source, head) in heads {
             let is_original = source == source_of(self.cluster, self.peer);
-            if !is_original && source.cluster == self.cluster.cluster() && present.contains(&source.node) {
+            let is_present = source.cluster == self.cluster.cluster() && present.contains(&source.node);
+            let is_wanted = close || is_kept(keepers, self.cluster.node(), &source);
+            if source == source_of(self.cluster, self.cluster.node()) || (is_wanted && is_present && !is_original) {
                 continue;
             }
-            let updated = match close || is_kept(keepers, self.cluster.node(), &source) {
+            let updated = match is_wanted {
                 true => self.update(&source, head, is_original).await,
                 false if known.contains_key(&source) => Ok(()),
                 false => self.note(&source, head, &self.keeper.lock(&source).await).await,

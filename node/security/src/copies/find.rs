@@ -9,7 +9,7 @@ use cluster::Cluster;
 use futures_util::future::join_all;
 use storage::audit::copies::{LogGap, LogKeepers, LogSource, each_piece};
 use storage::audit::{Day, LogCopyHead, LogCopyState};
-use storage::backup::StreamFrame;
+use storage::backup::{AuditFileStamp, StreamFrame};
 use tokio::runtime::Handle;
 
 use super::message::{LogCopyAnswer, LogCopyQuestion};
@@ -37,6 +37,19 @@ struct LogSurvey {
     answered: Vec<NodeId>,
     /// For each source, the newest first.
     heads: BTreeMap<LogSource, Vec<(NodeId, LogCopyHead)>>,
+}
+
+/// The files that one node has of some logs.
+struct LogOffer {
+    holder: NodeId,
+    state: LogCopyState,
+    stamps: BTreeMap<String, AuditFileStamp>,
+}
+
+impl LogOffer {
+    fn is_whole(&self) -> bool {
+        self.state.files.iter().all(|(path, len)| *len == 0 || self.stamps.contains_key(path))
+    }
 }
 
 impl LogKeeper {
@@ -115,53 +128,63 @@ impl LogKeeper {
             heads.entry(source_of(cluster, node)).or_default();
         }
         for (source, heads) in heads.iter().filter(|(source, _)| only.is_none_or(|only| only == source.path())) {
-            if let Some(nodes) = keepers.as_ref().map(|keepers| keepers.of(source))
-                && !nodes.iter().any(|node| answered.contains(node))
-            {
+            let chosen = keepers.as_ref().map(|keepers| keepers.of(source)).unwrap_or_default();
+            if !chosen.is_empty() && !chosen.iter().any(|node| answered.contains(node)) {
                 let source = source.path();
-                return Err(io::Error::other(format!("the nodes {nodes:?} keep the logs {source}, and none answers")));
+                return Err(io::Error::other(format!("the nodes {chosen:?} keep the logs {source}, and none answers")));
             }
-            if let Some((holder, _)) = heads.first() {
-                self.read_from(cluster, *holder, source, since_ns, &send)?;
+            let Some(((newest, _), others)) = heads.split_first() else { continue };
+            // A former keeper's copy may be months old.
+            let spare = others.iter().filter(|(node, head)| chosen.contains(node) && head.as_of_ms > 0);
+            let offer = |holder| self.offer(cluster, holder, source, since_ns.unwrap_or(0));
+            let mut found = offer(*newest);
+            if !found.as_ref().is_ok_and(LogOffer::is_whole) {
+                found = spare.filter_map(|(node, _)| offer(*node).ok()).find(LogOffer::is_whole).map_or(found, Ok);
             }
+            self.send_offer(cluster, source, found?, since_ns.is_some(), &send)?;
         }
         Ok(())
     }
 
-    fn read_from(
+    fn ask_blocking(&self, cluster: &Cluster, node: NodeId, question: LogCopyQuestion) -> io::Result<LogCopyAnswer> {
+        if node == cluster.node() {
+            return self.answer(&source_of(cluster, node), question);
+        }
+        let answer = Handle::current().block_on(self.ask(cluster, node, question));
+        answer.map_err(|error| io::Error::other(format!("node {node}: {error}")))
+    }
+
+    fn offer(&self, cluster: &Cluster, holder: NodeId, source: &LogSource, since_ns: u64) -> io::Result<LogOffer> {
+        let question = LogCopyQuestion::StateWithStamps { source: source.clone(), since_ns };
+        match self.ask_blocking(cluster, holder, question)? {
+            LogCopyAnswer::StateWithStamps(state, provisional, stamps) => {
+                Ok(LogOffer { holder, state: LogCopyState { provisional, ..state }, stamps })
+            }
+            _ => Err(unexpected()),
+        }
+    }
+
+    fn send_offer(
         &self,
         cluster: &Cluster,
-        holder: NodeId,
         source: &LogSource,
-        since_ns: Option<u64>,
+        LogOffer { holder, state, mut stamps }: LogOffer,
+        names_files: bool,
         send: &impl Fn(StreamFrame) -> io::Result<()>,
     ) -> io::Result<()> {
-        let is_here = holder == cluster.node();
-        let ask = |question| match is_here {
-            true => self.answer(&source_of(cluster, holder), question),
-            false => Handle::current()
-                .block_on(self.ask(cluster, holder, question))
-                .map_err(|error| io::Error::other(format!("node {holder}: {error}"))),
-        };
-        let question = LogCopyQuestion::StateWithStamps { source: source.clone(), since_ns: since_ns.unwrap_or(0) };
-        let LogCopyAnswer::StateWithStamps(state, provisional, mut stamps) = ask(question)? else {
-            return Err(unexpected());
-        };
-        let read = |path: &str, offset, end| match ask(LogCopyQuestion::Piece {
-            source: source.clone(),
-            path: path.to_owned(),
-            offset,
-            end,
-        })? {
-            LogCopyAnswer::Piece(bytes) if bytes.len() as u64 == end - offset => Ok(bytes),
-            _ => Err(unexpected()),
+        let read = |path: &str, offset, end| {
+            let question = LogCopyQuestion::Piece { source: source.clone(), path: path.to_owned(), offset, end };
+            match self.ask_blocking(cluster, holder, question)? {
+                LogCopyAnswer::Piece(bytes) if bytes.len() as u64 == end - offset => Ok(bytes),
+                _ => Err(unexpected()),
+            }
         };
         let is_wanted = |path: &str, _| {
-            let Some(stamp) = stamps.remove(path).filter(|_| since_ns.is_some()) else { return Ok(true) };
+            let Some(stamp) = stamps.remove(path).filter(|_| names_files) else { return Ok(true) };
             let follows = stamp.follows;
-            send(StreamFrame::AuditFile(if is_here { stamp } else { stamp.on_node(holder) })).map(|()| follows)
+            let stamp = if holder == cluster.node() { stamp } else { stamp.on_node(holder) };
+            send(StreamFrame::AuditFile(stamp)).map(|()| follows)
         };
-        let state = LogCopyState { provisional, ..state };
         each_piece(read, source, state, is_wanted, |piece| send(StreamFrame::Audit(piece)))
     }
 }

@@ -58,9 +58,10 @@ impl LogKeeper {
                 let dir = self.dir(own, &source)?;
                 let mut state = self.state(own, &source)?;
                 let notes = std::mem::take(&mut state.provisional);
-                // A file that lacks a stamp is sent, or fails then.
+                // A file that is missing or cut short has no stamp.
                 let stamp = |(path, len): (&String, &u64)| {
-                    Some((path.clone(), AuditFileStamp::of(&dir.join(path), *len, since_ns).ok()?))
+                    let file = Some(dir.join(path)).filter(|file| file.metadata().is_ok_and(|it| it.len() >= *len))?;
+                    Some((path.clone(), AuditFileStamp::of(&file, *len, since_ns).ok()?))
                 };
                 let stamps = state.files.iter().filter_map(stamp).collect();
                 Ok(LogCopyAnswer::StateWithStamps(state, notes, stamps))

@@ -26,6 +26,7 @@ use crate::operators::backup_times::{BackupTimes, LastCopies};
 
 /// Limit of sealed frames that wait for the socket.
 const FRAME_QUEUE: usize = 8;
+const LOG_SEARCHES: usize = 4;
 /// The stream ends if the reader accepts nothing for this long.
 const STALL_TIMEOUT: Duration = Duration::from_millis(BACKUP_STALL_MS);
 
@@ -34,6 +35,8 @@ const STALL_TIMEOUT: Duration = Duration::from_millis(BACKUP_STALL_MS);
 pub struct BackupService {
     sealer: StreamSealer,
     slots: Arc<Semaphore>,
+    /// Searches and exports of audit logs wait for each other, and never keep a backup out.
+    searches: Arc<Semaphore>,
     pub(crate) cuts: CutKeeper,
     /// The time of each shard's last complete copy.
     backup_times: BackupTimes,
@@ -45,6 +48,7 @@ impl BackupService {
         Self {
             sealer: StreamSealer::new(key),
             slots: Arc::new(Semaphore::new(BACKUPS)),
+            searches: Arc::new(Semaphore::new(LOG_SEARCHES)),
             cuts: CutKeeper::default(),
             backup_times,
         }
@@ -72,8 +76,12 @@ impl BackupService {
         backup: Uuid,
         query: AuditFilesQuery,
     ) -> Result<mpsc::Receiver<Bytes>, OperatorRefusal> {
-        keeper.refresh(&cluster).await;
-        let permit = self.slots.clone().try_acquire_owned().map_err(|_| busy())?;
+        let permit = if query.only.is_some() {
+            self.searches.clone().acquire_owned().await.map_err(|_| busy())?
+        } else {
+            keeper.refresh(&cluster).await;
+            self.slots.clone().try_acquire_owned().map_err(|_| busy())?
+        };
         let (sender, frames) = mpsc::channel(FRAME_QUEUE);
         let stream = LogsStream { keeper, cluster, sealer: self.sealer.clone(), backup, query, sender };
         tokio::task::spawn_blocking(move || stream.run(permit));

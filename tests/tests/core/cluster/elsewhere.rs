@@ -109,6 +109,21 @@ async fn signals_and_questions_about_devices_get_from_each_node_to_each_other() 
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_logout_is_not_confirmed_while_the_secret_cannot_be_read() -> Result<()> {
+    let mut stage = stage(1).await?;
+    let node = node_without(&stage, &GroupId(Uuid::nil()).into(), 1).await?;
+    let mut phone = stage.logged_in("alice", "phone", node).await?;
+    for holder in stage.cluster.nodes() {
+        if !copies(&stage, holder).await?.is_empty() {
+            stage.cluster.kill(holder)?;
+        }
+    }
+    phone.text(json!({"id": 2, "type": "logout"}).to_string()).await?;
+    assert_ne!(phone.closed().await.ok(), Some(chat::errors::CloseCode::LoggedOut as u16));
+    Ok(())
+}
+
 /// Sends messages to the group and recalls each as soon as it is there, several at once: log entries have messages and recalls.
 async fn send_and_recall(client: &Client, group: GroupId, at_once: usize, messages: usize) -> Result<()> {
     let regretted = |_| async move {

@@ -143,7 +143,10 @@ async fn a_node_answers_for_logs_that_only_others_keep() -> Result<()> {
     }
     assert_eq!(copied_nodes(&stage.cluster, 1)?, [4, 5]);
 
-    // The backup has all logs, and a restore shares them out again.
+    // The backup has all logs, although an original lacks a file, and a restore shares them out again.
+    let (one, other) = futures_util::future::try_join(looks(), looks()).await?;
+    assert_eq!([one, other], [2 * of_one_look; 2]);
+    std::fs::remove_file(stage.cluster.config(5)?.audit_dir().join("login/keys"))?;
     done(&["backup", "key", "new", &key]).await?;
     done(&["backup", "create", "--config", &config, "--key", &key, "--to", &backup]).await?;
     done(&["keys", "copy", "--config", &config, "--key", &key, &people]).await?;

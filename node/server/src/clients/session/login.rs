@@ -14,7 +14,7 @@ use chat::user::AccountKind;
 use chat::wire::{Credentials, Device, FactorProof, Limits, Token};
 use chat::{level, limits};
 use cluster::outcome::{code_of, propose_for};
-use cluster::{ProposeError, Proposed, ShardView};
+use cluster::{Cluster, ProposeError, Proposed, ShardView};
 use node_auth::factor::FactorRefusal;
 use node_auth::ticket::end_tickets;
 use node_auth::{
@@ -338,15 +338,8 @@ async fn provider_sessions(
 /// Ends the secret and the ticket of a device after a logout: the user wants to enter the password next time. Returns
 /// false if one of them stays.
 pub(super) async fn end_kept_login(services: Arc<Services>, caller: Caller, device: Arc<DeviceId>) -> bool {
-    let home = services.cluster.home_shard(&caller.app, &caller.user);
-    let read = |view: &ShardView| query::kept_login(view, &caller.app, &caller.user, &device).ok().flatten();
-    let sessions = provider_sessions(&services, &caller).await.unwrap_or_default();
-    let has_ticket =
-        sessions.iter().any(|(id, login)| *id == *device && unix_ms() <= login.since_ms + limits::TICKET_MS);
-    let mut ended = if has_ticket { end_tickets(&services.cluster, &caller.app, &caller.user).await } else { Ok(()) };
-    if services.cluster.reading(home, read).await.flatten().is_some() {
-        ended = kept::forget(&services.cluster, &caller, &device).await.and(ended);
-    }
+    let ticket = end_ticket(&services, &caller, &device).await;
+    let ended = end_secret(&services.cluster, &caller, &device).await.and(ticket);
     if let Err(code) = ended {
         tracing::warn!(
             event = "kept_login_stays",
@@ -355,6 +348,21 @@ pub(super) async fn end_kept_login(services: Arc<Services>, caller: Caller, devi
         );
     }
     ended.is_ok()
+}
+
+async fn end_ticket(services: &Services, caller: &Caller, device: &DeviceId) -> Result<(), ErrorCode> {
+    let sessions = provider_sessions(services, caller).await?;
+    let has_ticket = sessions.iter().any(|(id, login)| id == device && unix_ms() <= login.since_ms + limits::TICKET_MS);
+    if has_ticket { end_tickets(&services.cluster, &caller.app, &caller.user).await } else { Ok(()) }
+}
+
+async fn end_secret(cluster: &Cluster, caller: &Caller, device: &DeviceId) -> Result<(), ErrorCode> {
+    let read = |view: &ShardView| query::kept_login(view, &caller.app, &caller.user, device);
+    let secret = cluster.reading(cluster.home_shard(&caller.app, &caller.user), read).await;
+    match secret.ok_or(ErrorCode::Internal)?.map_err(read_failure)? {
+        Some(_) => kept::forget(cluster, caller, device).await,
+        None => Ok(()),
+    }
 }
 
 /// Removes the push target of a device after a logout, so that it gets no more notifications.
