@@ -23,6 +23,7 @@ use uuid::Uuid;
 
 use super::answers::Answers;
 use super::core::{NodeInfo, SentError, SessionCore, SessionEffect};
+use super::held_reads::HeldReads;
 use super::message::SessionState;
 use super::proofs::LoginChallenge;
 use super::reads::{SessionReader, within_deadline};
@@ -71,6 +72,7 @@ pub(super) struct SessionContext {
     delivery: LocalDelivery,
     rooms: RefCell<SessionRooms>,
     answers: Answers,
+    held_reads: HeldReads,
     connection: ClientConnection,
     slot: ConnectionSlot,
     visitor: RefCell<Visitor>,
@@ -120,6 +122,7 @@ impl SessionContext {
             delivery: worker.fan_out.clone(),
             rooms: RefCell::default(),
             answers: worker.answers.clone(),
+            held_reads: worker.held_reads.clone(),
             visitor: RefCell::new(Visitor {
                 ip,
                 port,
@@ -317,7 +320,7 @@ impl SessionContext {
             SessionEffect::Submit { ticket, after, conversation, action } => {
                 let order = RequestOrder { session: self.id, ticket, after };
                 let request = ConversationRequest { caller: reader.caller, conversation, action, order };
-                self.services.router.post_to_leader(request, self.answers.answer_sender(number, ticket));
+                self.held_reads.post(&self.services.router, request, self.answers.answer_sender(number, ticket));
             }
             SessionEffect::RetryUntil { ticket, conversation, action, within_ms, maybe_happened } => {
                 let router = self.services.router.clone();

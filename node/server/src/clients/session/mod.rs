@@ -4,7 +4,7 @@
 //! - `core`: the decisions, pure. `cursors`: the position in each conversation.
 //! - `requests`: finds the handler of a request. `work`: the pages and tasks that topics make of requests.
 //! - `context`: the state that the actor, its tasks and the delivery of its thread share. `roster`: the sessions of a
-//!   thread, and their timer. `answers`: receives the answers of conversation actors.
+//!   thread, and their timer. `held_reads` sends requests to conversation actors, and `answers` receives their answers.
 //! - [`message`]: messages to the actor. `ephemeral`: messages that no log stores. `seats`: those for one side of
 //!   a call.
 //! - `login`, `resume`, `reads`: work that takes time. `watching`: the live rooms of a session.
@@ -21,6 +21,7 @@ mod factors;
 mod files;
 mod find_groups;
 mod groups;
+mod held_reads;
 mod later;
 mod login;
 mod logins;
@@ -62,6 +63,7 @@ use crate::messaging::directory::ConnectionSlot;
 use crate::messaging::history::HistoryReader;
 use answers::Answers;
 use context::SessionContext;
+use held_reads::HeldReads;
 use message::{ObserveSession, SessionState};
 use roster::SessionRoster;
 
@@ -71,6 +73,7 @@ pub struct WorkerContext {
     fan_out: LocalDelivery,
     roster: SessionRoster,
     answers: Answers,
+    held_reads: HeldReads,
 }
 
 impl WorkerContext {
@@ -79,7 +82,7 @@ impl WorkerContext {
         cluster::serving::begin_serving();
         let roster = SessionRoster::start();
         let answers = Answers::start(roster.clone());
-        Self { fan_out: fan_out.open_worker(history), roster, answers }
+        Self { fan_out: fan_out.open_worker(history), roster, answers, held_reads: HeldReads::new() }
     }
 }
 
