@@ -6,6 +6,7 @@ use std::fmt;
 
 use chat::limits::{NODES_MAX, REPLICAS_DEFAULT, USAGE_WINDOW_MS};
 use serde::Serialize;
+use storage::audit::copies::LOG_KEEPERS;
 
 use crate::corpus::rng::Rng;
 
@@ -14,6 +15,10 @@ const GROUPS: u32 = 2_000;
 const COPIES: f64 = REPLICAS_DEFAULT as f64;
 /// A day is assumed to have this many times the load of its busiest hour.
 const BUSY_HOURS: f64 = 8.0;
+/// The chat page saves and clears a draft this often for one message.
+const DRAFTS_PER_MESSAGE: f64 = 6.0;
+/// Reads and drafts wait for each other, so a shard has at most this many entries a second for them.
+const SHARED_ENTRIES_PER_SECOND: f64 = 2.5;
 
 /// The expected load.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
@@ -24,6 +29,8 @@ pub struct Crowd {
     pub messages_per_hour: f64,
     /// Connected members of a conversation, the sender included.
     pub members: u32,
+    /// The share of them who are looking, and mark messages as read.
+    pub looking: f64,
     /// Bytes of a message's text.
     pub payload: f64,
     /// Days that messages are kept.
@@ -41,12 +48,20 @@ pub struct MeasuredCosts {
     pub listener_us: f64,
     /// Microseconds of a core for each member that receives the message.
     pub delivery_us: f64,
+    /// The same for a read or a draft, and for each replica of an entry that several of them share.
+    pub read_us: f64,
+    pub shared_entry_us: f64,
+    /// The same for a login with the requests that follow it.
+    pub login_us: f64,
+    /// The same in each second, for an idle node and for an idle connection.
+    pub node_us: f64,
+    pub connection_us: f64,
     /// Bytes of memory for a connection, and for a busy node without connections.
     pub connection_bytes: f64,
     pub node_bytes: f64,
     /// Bytes on disk of a message besides its text.
     pub disk_bytes: f64,
-    /// Bytes of audit records for a login with its end, and of one usage record.
+    /// Bytes of audit records for a login with its first requests and its end, and of one usage record.
     pub login_audit_bytes: f64,
     pub usage_audit_bytes: f64,
     /// Bytes of the signatures of one node's audit logs in a day.
@@ -86,12 +101,24 @@ impl Crowd {
     }
 
     /// In each window of time, a session has one usage record for each kind of request that it has made: always for
-    /// its pings, for reads if a message has come, and for typing and for messages if it has sent one.
+    /// its pings, for reads if it has looked at a message, and for typing, drafts and messages if it has sent one.
     fn audit_bytes_per_day(&self, costs: &MeasuredCosts) -> f64 {
         let windows_per_hour = 3_600_000.0 / USAGE_WINDOW_MS as f64;
         let has_message = |authors: u32| 1.0 - (-self.messages_per_hour * f64::from(authors) / windows_per_hour).exp();
-        let records = windows_per_hour * BUSY_HOURS * (1.0 + has_message(self.members) + 2.0 * has_message(1));
+        let kinds = 1.0 + self.looking * has_message(self.members) + 3.0 * has_message(1);
+        let records = windows_per_hour * BUSY_HOURS * kinds;
         self.online * (self.logins_per_day * costs.login_audit_bytes + records * costs.usage_audit_bytes)
+    }
+
+    /// Microseconds of a core in a second, on all nodes together.
+    fn reads_and_drafts_us(&self, nodes: u32, costs: &MeasuredCosts) -> f64 {
+        // A client sends at most one read a second.
+        let arriving = self.messages_per_hour * f64::from(self.members) / 3_600.0;
+        let reads = self.online * self.looking * arriving / (1.0 + arriving);
+        let commands = reads + self.messages_per_second() * DRAFTS_PER_MESSAGE;
+        let shards = f64::from((4 * nodes).max(16));
+        let entries = commands / (1.0 + commands / (shards * SHARED_ENTRIES_PER_SECOND));
+        commands * costs.read_us + entries * COPIES.min(f64::from(nodes)) * costs.shared_entry_us
     }
 
     pub fn share(&self, nodes: u32, costs: &MeasuredCosts) -> NodeShare {
@@ -103,14 +130,17 @@ impl Crowd {
             + (hearing - copies).max(0.0) * costs.listener_us
             + f64::from(self.members) * costs.delivery_us;
         let kept = rate * 3_600.0 * BUSY_HOURS * self.keep_days * copies / each;
-        // Every node has the logs of all.
-        let audit = (self.audit_bytes_per_day(costs) + each * costs.signature_bytes) * self.audit_days;
+        let own_logs = self.audit_bytes_per_day(costs) / each + costs.signature_bytes;
+        let audit = own_logs * each.min(LOG_KEEPERS as f64) * self.audit_days;
+        let logins = self.logins_per_day / BUSY_HOURS / 3_600.0;
+        let people_us = self.online * (costs.connection_us + logins * costs.login_us);
+        let all_us = rate * message_us + self.reads_and_drafts_us(nodes, costs) + people_us;
         NodeShare {
             nodes,
             audit,
             hearing,
             connections: self.online / each,
-            cores: rate * message_us / 1e6 / each,
+            cores: (costs.node_us + all_us / each) / 1e6,
             memory: costs.node_bytes + self.online / each * costs.connection_bytes,
             disk: kept * (costs.disk_bytes + self.payload) + audit,
         }
@@ -175,6 +205,11 @@ mod tests {
         replica_us: 30.0,
         listener_us: 15.0,
         delivery_us: 2.5,
+        read_us: 2.0,
+        shared_entry_us: 30.0,
+        login_us: 500.0,
+        node_us: 1e4,
+        connection_us: 1.0,
         connection_bytes: 20e3,
         node_bytes: 600e6,
         disk_bytes: 600.0,
@@ -188,6 +223,7 @@ mod tests {
             online,
             messages_per_hour: 20.0,
             members: 10,
+            looking: 1.0,
             payload: 200.0,
             keep_days: 30.0,
             logins_per_day: 10.0,
@@ -206,11 +242,18 @@ mod tests {
     }
 
     #[test]
-    fn more_nodes_do_not_divide_the_audit_logs() {
+    fn three_nodes_have_each_audit_log() {
         let [three, nine] = [3, 9].map(|nodes| Crowd { audit_days: 180.0, ..crowd(1e4) }.share(nodes, &COSTS));
-        // Ten logins for each user, and 3.62 records in each of 96 windows.
-        assert!((three.audit / 180.0 / (1e4 * 183_900.0 + 15e6) - 1.0).abs() < 0.01, "{three:?}");
-        assert!((nine.audit - three.audit - 6.0 * 5e6 * 180.0).abs() < 1.0 && three.disk > three.audit);
+        // Ten logins for each user, and 4.43 records in each of 96 windows.
+        assert!((three.audit / 180.0 / (1e4 * 222_800.0 + 15e6) - 1.0).abs() < 0.01, "{three:?}");
+        let signatures = 15e6 * 180.0;
+        assert!(((nine.audit - signatures) * 3.0 / (three.audit - signatures) - 1.0).abs() < 1e-9, "{nine:?}");
+    }
+
+    #[test]
+    fn reads_and_logins_need_cores() {
+        let cores = |looking, logins_per_day| Crowd { looking, logins_per_day, ..crowd(1e4) }.share(3, &COSTS).cores;
+        assert!(cores(0.0, 0.0) < cores(1.0, 0.0) && cores(0.0, 0.0) < cores(0.0, 10.0));
     }
 
     #[test]

@@ -19,10 +19,12 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use crate::callbacks::ApplyListener;
 use crate::context::ClusterInner;
 use crate::maintenance::repair;
+use crate::membership::placement::first_voters;
 use crate::outbox;
 use crate::peer::message::{PeerRequest, Response};
 use crate::remote::subscription;
 use crate::replica::{Replica, ReplicaOptions};
+use crate::roster::MemberTable;
 use crate::start_error::StartError;
 use crate::storage_work::blocking;
 
@@ -48,6 +50,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
         waiting.retain(|shard, _| !table.is_placed_on(*shard, inner.node));
         for shard in (1..=inner.shards).map(ShardId) {
             match (inner.replica(shard), table.is_placed_on(shard, inner.node)) {
+                (None, true) if awaits_placement(&inner, &table, shard) => {}
                 (None, true) => {
                     if let Err(error) = start_replica(&inner, shard).await {
                         tracing::error!(event = "replica_failed", %shard, %error, "cannot start the replica of a shard that was placed here");
@@ -61,6 +64,13 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
             }
         }
     }
+}
+
+/// The shard has begun on other founders of a large cluster, which is about to be recorded.
+fn awaits_placement(inner: &ClusterInner, table: &MemberTable, shard: ShardId) -> bool {
+    table.uses_placement()
+        && !table.placements.contains_key(&shard)
+        && first_voters(&inner.configured_members, shard).is_some()
 }
 
 /// Starts the background tasks of a replica.

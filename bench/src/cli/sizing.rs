@@ -9,8 +9,8 @@ use serde_json::json;
 
 use super::outcome::{BenchFailure, print};
 
-/// Needs no cluster. The default costs add up to the 2.3 ms of CPU that were measured on three nodes, at 300 messages a
-/// second to groups of five. Replace them with those of your own machines, which `group --rate` measures.
+/// Needs no cluster. The default costs are fitted to runs of `day --client page` on three nodes that share two cores. Replace
+/// them with those of your own machines.
 #[derive(Args)]
 pub(super) struct SizingArgs {
     /// Users connected at the same time.
@@ -22,6 +22,9 @@ pub(super) struct SizingArgs {
     /// Connected members of a conversation, the sender included.
     #[arg(long, value_name = "PEOPLE", default_value_t = 5)]
     members: u32,
+    /// Members who are looking, and mark each message as read.
+    #[arg(long, value_name = "PERCENT", default_value_t = 30, value_parser = clap::value_parser!(u8).range(0..=100))]
+    looking: u8,
     /// Bytes of a message's text.
     #[arg(long, value_name = "BYTES", default_value_t = 200.0)]
     payload: f64,
@@ -51,14 +54,23 @@ pub(super) struct SizingArgs {
     #[arg(long, value_name = "SHARE", default_value_t = 0.5)]
     used: f64,
     /// Microseconds of a core for each replica of a message.
-    #[arg(long, value_name = "US", default_value_t = 750.0)]
+    #[arg(long, value_name = "US", default_value_t = 1860.0)]
     replica_us: f64,
     /// The same for each other node that receives a message. The default is an estimate: half of a replica.
-    #[arg(long, value_name = "US", default_value_t = 375.0)]
+    #[arg(long, value_name = "US", default_value_t = 930.0)]
     listener_us: f64,
     /// The same for each delivery.
-    #[arg(long, value_name = "US", default_value_t = 10.0)]
+    #[arg(long, value_name = "US", default_value_t = 47.0)]
     delivery_us: f64,
+    /// The same for each read and draft.
+    #[arg(long, value_name = "US", default_value_t = 70.0)]
+    read_us: f64,
+    /// The same for each replica of a log entry that reads and drafts share.
+    #[arg(long, value_name = "US", default_value_t = 1500.0)]
+    shared_entry_us: f64,
+    /// The same for a login, with all that the chat page loads after it.
+    #[arg(long, value_name = "US", default_value_t = 12_700.0)]
+    login_us: f64,
     #[arg(long)]
     json: bool,
 }
@@ -69,6 +81,7 @@ impl SizingArgs {
             online: self.online as f64,
             messages_per_hour: self.messages_per_hour,
             members: self.members,
+            looking: f64::from(self.looking) / 100.0,
             payload: self.payload,
             keep_days: self.keep_days,
             logins_per_day: self.logins_per_day,
@@ -82,10 +95,15 @@ impl SizingArgs {
             replica_us: self.replica_us,
             listener_us: self.listener_us,
             delivery_us: self.delivery_us,
+            read_us: self.read_us,
+            shared_entry_us: self.shared_entry_us,
+            login_us: self.login_us,
+            node_us: 12_900.0,
+            connection_us: 20.0,
             connection_bytes: IDLE_CONNECTION_BYTES as f64,
             node_bytes: own_memory_bytes(&config) as f64,
             disk_bytes: 600.0,
-            login_audit_bytes: 640.0,
+            login_audit_bytes: 3_200.0,
             usage_audit_bytes: 316.0,
             signature_bytes: 5e6,
         };

@@ -28,6 +28,7 @@ use crate::gathering::SharedDelay;
 use crate::integrity::{Health, ShardView};
 use crate::level::FeatureLevels;
 use crate::maintenance::scrub::Scrub;
+use crate::membership::placement::first_voters;
 use crate::outside::WorkHandle;
 use crate::peer::connection::PeerConnection;
 use crate::peer::pool::PeerPool;
@@ -193,17 +194,23 @@ fn server_options(
     }
 }
 
-/// Returns the shards whose replicas run from the start, and whether this node founds them. These are the shards with
-/// local data, and all shards of a new cluster.
-fn held_shards(options: &ClusterOptions, table: &MemberTable) -> Result<BTreeMap<ShardId, bool>, StorageError> {
+/// The shards whose replicas run from the start, each with its founders if this node is one of them.
+type FirstReplicas = BTreeMap<ShardId, Option<BTreeSet<NodeId>>>;
+
+/// Returns the shards with local data, and those of a new cluster that begin here.
+fn held_shards(options: &ClusterOptions, table: &MemberTable) -> Result<FirstReplicas, StorageError> {
     let mut held = BTreeMap::new();
     for shard in (0..=options.shards).map(ShardId) {
-        let founds = !options.joined && !table.placements.contains_key(&shard);
         let log = options.engine.log(shard)?;
         // A copy that broke off has left records, too.
         let has_some = log.bounds().last.is_some() || log.first_stored()?.is_some();
+        // A restored shard is on all founders.
+        let is_empty = || !has_some && options.engine.state(shard).is_ok_and(|it| it.applied().position.is_none());
+        let few = first_voters(&options.members, shard).filter(|_| is_empty());
+        let founders = few.unwrap_or_else(|| options.members.iter().map(|peer| peer.id).collect());
+        let founds = !options.joined && !table.placements.contains_key(&shard) && founders.contains(&options.node);
         if shard == ShardId::META || founds || has_some {
-            held.insert(shard, founds);
+            held.insert(shard, founds.then(|| founders.into_iter().collect()));
         }
     }
     Ok(held)
@@ -217,15 +224,14 @@ async fn replicas(
     level: &Arc<FeatureLevels>,
     streams: &Arc<EventStreams>,
     shared_delay: &Arc<SharedDelay>,
-    held: BTreeMap<ShardId, bool>,
+    held: FirstReplicas,
 ) -> Result<Vec<Replica>, StartError> {
-    let founders: BTreeSet<NodeId> = options.members.iter().map(|peer| peer.id).collect();
     let mut replicas = Vec::with_capacity(held.len());
-    for (shard, founds) in held {
+    for (shard, founders) in held {
         let replica = Replica::start(ReplicaOptions {
             node: options.node,
             shard,
-            founders: founds.then_some(&founders),
+            founders: founders.as_ref(),
             timing: options.timing,
             engine: &options.engine,
             peers: peers.clone(),

@@ -7,6 +7,7 @@
 //! - [`run`] calls both repeatedly, so that a new leader continues the work.
 
 mod absence;
+mod founding;
 mod plan;
 mod preview;
 pub(crate) mod settle;
@@ -24,6 +25,7 @@ use futures_util::future::join_all;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use self::absence::Absences;
+pub(crate) use self::founding::first_voters;
 pub(crate) use self::plan::quorum_size as copies;
 use self::plan::{Candidate, Voters};
 pub use self::preview::{NodeShare, PlacementPlan, PlannedMove, PlannedNode};
@@ -106,6 +108,9 @@ async fn check_placement(inner: &Arc<ClusterInner>, state: &mut PlacementState) 
     let table = inner.member_table();
     // There is no placement before the cluster's founding.
     let Some(roster) = table.roster else { return Ok(()) };
+    if place_on_first_voters(inner, &table).await? {
+        return Ok(());
+    }
     let joining: BTreeSet<NodeId> = table.in_state(NodeState::Joining);
     // A joining node first gets the metadata shard. Before placement is enabled it gets every shard.
     let is_joined = |shard: ShardId| !joining.is_empty() && (shard == ShardId::META || table.level < level::PLACEMENT);
@@ -145,6 +150,19 @@ async fn check_placement(inner: &Arc<ClusterInner>, state: &mut PlacementState) 
         }
     }
     begin_moves(inner, state, &table, roster, moving).await
+}
+
+/// Records where the shards of a large cluster have begun. Without a placement, all members would get them. Returns false
+/// if there was nothing to record.
+async fn place_on_first_voters(inner: &Arc<ClusterInner>, table: &MemberTable) -> Result<bool, ProposeError> {
+    let active = table.in_state(NodeState::Active);
+    let place = |shard| {
+        let voters = first_voters(&inner.configured_members, shard).filter(|_| table.uses_placement())?;
+        voters.iter().all(|node| active.contains(node)).then(|| propose(inner, ClusterCommand::Place { shard, voters }))
+    };
+    let unplaced = (1..=inner.shards).map(ShardId).filter(|shard| !table.placements.contains_key(shard));
+    let placed: Result<Vec<()>, _> = join_all(unplaced.filter_map(place)).await.into_iter().collect();
+    Ok(!placed?.is_empty() && inner.member_table().placements != table.placements)
 }
 
 /// Starts to move more shards, while `moving` are still on their way.

@@ -110,6 +110,20 @@ async fn signals_and_questions_about_devices_get_from_each_node_to_each_other() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_shards_of_a_large_cluster_begin_on_their_voters() -> Result<()> {
+    let stage = TestStage::start(10, 2).await?;
+    let (alice, _) = stage.connect("alice", &[9]).await?;
+    let (_bob, mut bobs) = stage.connect("bob", &[10]).await?;
+    alice.send_text(Target::User(user("bob")), "hello").await?;
+    while !matches!(timeout(DEADLINE, bobs.next()).await?.context("bob goes on")?, ClientEvent::Event(_)) {}
+    until("each shard has its copies", async || {
+        let held = try_join_all((1..=10).map(|node| copies(&stage, node))).await?;
+        Ok(held.concat().len() == 2 * COPIES)
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_logout_is_not_confirmed_while_the_secret_cannot_be_read() -> Result<()> {
     let mut stage = stage(1).await?;
     let node = node_without(&stage, &GroupId(Uuid::nil()).into(), 1).await?;

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 
 use chat::ids::NodeId;
+use chat::limits::FILE_COPIES;
+use futures_util::future::join_all;
 use uuid::Uuid;
 
 use super::members::FileMembers;
@@ -13,6 +15,14 @@ use super::{FileFailure, FileService};
 pub(super) struct FoundCopies(Vec<(NodeId, FileStatus)>);
 
 impl FoundCopies {
+    fn among(responses: Vec<(NodeId, FileResponse)>, is_wanted: impl Fn(&FileStatus) -> bool) -> Option<Self> {
+        let wanted = |(node, response)| match response {
+            FileResponse::Seen(Some(seen)) if is_wanted(&seen) => Some((node, *seen)),
+            _ => None,
+        };
+        Some(Self(responses.into_iter().filter_map(wanted).collect())).filter(|copies| !copies.0.is_empty())
+    }
+
     pub(super) fn all(&self) -> &[(NodeId, FileStatus)] {
         &self.0
     }
@@ -41,12 +51,24 @@ impl FileService {
     ) -> Result<FoundCopies, FileFailure> {
         let responses = self.request_all(FileRequest::Look(file)).await;
         let responded = responses.iter().map(|(node, _)| *node).collect();
-        let wanted = |(node, response)| match response {
-            FileResponse::Seen(Some(seen)) if is_wanted(&seen) => Some((node, *seen)),
-            _ => None,
-        };
-        let copies: Vec<_> = responses.into_iter().filter_map(wanted).collect();
-        if copies.is_empty() { Err(self.members()?.why_not_found(&responded)) } else { Ok(FoundCopies(copies)) }
+        match FoundCopies::among(responses, is_wanted) {
+            Some(copies) => Ok(copies),
+            None => Err(self.members()?.why_not_found(&responded)),
+        }
+    }
+
+    /// Does the same for a caller to whom any copy will do. It asks all nodes only if the file is not where it belongs.
+    pub(super) async fn find_some_copies(
+        &self,
+        file: Uuid,
+        is_wanted: impl Fn(&FileStatus) -> bool,
+    ) -> Result<FoundCopies, FileFailure> {
+        let look = |node| async move { Some((node, self.request(node, FileRequest::Look(file)).await?)) };
+        let responses = join_all(self.members()?.ranked(file).into_iter().take(FILE_COPIES).map(look)).await;
+        match FoundCopies::among(responses.into_iter().flatten().collect(), &is_wanted) {
+            Some(copies) => Ok(copies),
+            None => self.find_copies(file, is_wanted).await,
+        }
     }
 }
 
