@@ -231,7 +231,8 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  an invite ends with its maker's rights, and does not let a removed member back in; \
                  a push address has one owner; a muted member sets no nickname and adds nobody; \
                  a report makes no member of a live room, and its writers leave when the group closes; \
-                 audit logs keep one checkpoint a minute; an erasure that an intruder asked for is cancelled",
+                 audit logs keep one checkpoint a minute, and each is on three nodes; \
+                 typing and signals go only to the nodes that they concern; an erasure that an intruder asked for is cancelled",
     },
 ];
 
@@ -287,6 +288,10 @@ pub const THREE_LOG_COPIES: u16 = 8;
 /// From this level on, a shard's replicas lead to the nodes that listen for a user or a conversation. Before, all nodes
 /// are told or asked.
 pub const RELAYS: u16 = 8;
+
+/// A large cluster that is founded at this level or later begins each shard on three nodes. Earlier releases cannot be among
+/// its founders, and would begin it on all.
+pub const FEW_FIRST_VOTERS: u16 = 8;
 
 /// From this level on, the app itself can revoke invites.
 pub const APP_REVOKES_INVITES: u16 = since::ACCESS_ENDS;

@@ -68,9 +68,8 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
 
 /// The shard has begun on other founders of a large cluster, which is about to be recorded.
 fn awaits_placement(inner: &ClusterInner, table: &MemberTable, shard: ShardId) -> bool {
-    table.uses_placement()
-        && !table.placements.contains_key(&shard)
-        && first_voters(&inner.configured_members, shard).is_some()
+    !table.placements.contains_key(&shard)
+        && first_voters(&inner.configured_members, inner.founding_level, shard).is_some()
 }
 
 /// Starts the background tasks of a replica.

@@ -88,6 +88,7 @@ impl Stage {
         let params = CertificateParams::new(vec![peer_name(CLUSTER, node)]).unwrap();
         let chain = vec![params.signed_by(&key, &self.issuer).unwrap().der().clone()];
         let options = ClusterOptions {
+            founding_level: chat::level::NEWEST,
             node,
             cluster: CLUSTER.to_owned(),
             members: self.peers.clone(),

@@ -183,6 +183,7 @@ impl Node {
         let engine = Engine::open(engine_options(dir, node)).unwrap();
         let heard = Arc::new(Heard::default());
         let options = ClusterOptions {
+            founding_level: chat::level::NEWEST,
             node,
             cluster: CLUSTER.to_owned(),
             members: peers.to_vec(),

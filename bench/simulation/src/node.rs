@@ -192,6 +192,7 @@ impl NodeConfig {
         service: Arc<dyn PeerService>,
     ) -> Result<Cluster, StartError> {
         let options = ClusterOptions {
+            founding_level: chat::level::NEWEST,
             node: self.id,
             cluster: CLUSTER.to_owned(),
             members: self.peers(),

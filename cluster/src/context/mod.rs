@@ -55,6 +55,7 @@ pub(crate) struct ClusterInner {
     pub(crate) node: NodeId,
     pub(crate) cluster: String,
     pub(crate) configured_members: Vec<Peer>,
+    pub(crate) founding_level: u16,
     /// The members according to the metadata shard.
     pub(crate) member_table: Arc<RwLock<Arc<MemberTable>>>,
     /// Signals that the peer connections follow a new member table.

@@ -24,8 +24,8 @@ pub(crate) struct Relays {
 pub(crate) struct ShardRelay {
     /// The number of each origin's last message.
     last: BTreeMap<NodeId, (u64, u64)>,
-    /// For subscribers that come from another source.
-    recent: VecDeque<(Instant, RelayedMessage)>,
+    /// For subscribers that come from another source. Each has the entry that was applied when it came.
+    recent: VecDeque<(Instant, u64, RelayedMessage)>,
 }
 
 impl Relays {
@@ -40,7 +40,7 @@ impl Relays {
 
     pub(crate) fn expire(&self, now: Instant) {
         for shard in &self.shards {
-            shard.lock().recent.retain(|(since, _)| now - *since < KEPT_FOR);
+            shard.lock().recent.retain(|(since, ..)| now - *since < KEPT_FOR);
         }
     }
 }
@@ -60,15 +60,15 @@ impl ShardRelay {
         is_new
     }
 
-    pub(crate) fn keep(&mut self, relayed: RelayedMessage, now: Instant) {
+    pub(crate) fn keep(&mut self, relayed: RelayedMessage, applied: u64, now: Instant) {
         if self.recent.len() == KEPT_MAX {
             self.recent.pop_front();
         }
-        self.recent.push_back((now, relayed));
+        self.recent.push_back((now, applied, relayed));
     }
 
-    pub(crate) fn recent(&self) -> impl Iterator<Item = &RelayedMessage> {
-        self.recent.iter().map(|(_, relayed)| relayed)
+    pub(crate) fn recent(&self) -> impl Iterator<Item = (u64, &RelayedMessage)> {
+        self.recent.iter().map(|(_, applied, relayed)| (*applied, relayed))
     }
 }
 
@@ -96,7 +96,7 @@ mod tests {
             "the last one is after a restart with an earlier clock"
         );
         let now = Instant::now();
-        (0..600).for_each(|number| relays.lock(shard).unwrap().keep(message(2, (9, number)), now));
+        (0..600).for_each(|number| relays.lock(shard).unwrap().keep(message(2, (9, number)), 0, now));
         assert_eq!(relays.lock(shard).unwrap().recent().count(), KEPT_MAX);
         relays.expire(now + KEPT_FOR);
         assert_eq!(relays.lock(shard).unwrap().recent().count(), 0);

@@ -79,6 +79,7 @@ pub(super) async fn start(
         node: options.node,
         cluster: options.cluster,
         configured_members: options.members,
+        founding_level: options.founding_level,
         member_table: table,
         peers_changed: Notify::new(),
         member_changes: watch::Sender::default(),
@@ -206,7 +207,7 @@ fn held_shards(options: &ClusterOptions, table: &MemberTable) -> Result<FirstRep
         let has_some = log.bounds().last.is_some() || log.first_stored()?.is_some();
         // A restored shard is on all founders.
         let is_empty = || !has_some && options.engine.state(shard).is_ok_and(|it| it.applied().position.is_none());
-        let few = first_voters(&options.members, shard).filter(|_| is_empty());
+        let few = first_voters(&options.members, options.founding_level, shard).filter(|_| is_empty());
         let founders = few.unwrap_or_else(|| options.members.iter().map(|peer| peer.id).collect());
         let founds = !options.joined && !table.placements.contains_key(&shard) && founders.contains(&options.node);
         if shard == ShardId::META || founds || has_some {

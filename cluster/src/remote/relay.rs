@@ -39,18 +39,22 @@ impl ClusterInner {
         relayed.told.extend(&nodes);
         nodes.extend(self.event_streams.subscribers_of(relayed.shard, relayed.key));
         nodes.into_iter().for_each(|node| self.send_relayed(node, &relayed));
-        if self.event_streams.is_needed() && self.replica(relayed.shard).is_some() {
-            relay.keep(relayed, Instant::now());
+        if let Some(replica) = self.replica(relayed.shard).filter(|_| self.event_streams.is_needed()) {
+            relay.keep(relayed, replica.applied_index(), Instant::now());
         }
     }
 
-    /// Gives a subscriber what it may have missed while it had no source.
+    /// Gives a subscriber what it may have missed while it had no source. A later event may have let in somebody for whom
+    /// a message was not meant.
     pub(super) fn repeat_relayed(&self, relay: &ShardRelay, node: NodeId, keys: &[u64]) {
+        let Some((oldest, RelayedMessage { shard, .. })) = relay.recent().next() else { return };
+        let Some(last_events) = self.event_streams.last_events(*shard, oldest) else { return };
         let keys: HashSet<&u64> = keys.iter().collect();
-        relay
-            .recent()
-            .filter(|relayed| keys.contains(&relayed.key))
-            .for_each(|relayed| self.send_relayed(node, relayed));
+        for (applied, relayed) in relay.recent() {
+            if keys.contains(&relayed.key) && last_events.get(&relayed.key).is_none_or(|last| *last <= applied) {
+                self.send_relayed(node, relayed);
+            }
+        }
     }
 
     fn send_relayed(&self, node: NodeId, relayed: &RelayedMessage) {

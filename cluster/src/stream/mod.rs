@@ -7,11 +7,12 @@ pub(crate) mod keys;
 mod listeners;
 mod recent;
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytestring::ByteString;
-use chat::event::SequencedEvent;
+use chat::event::{Committed, SequencedEvent};
 use chat::ids::{NodeId, ShardId};
 use parking_lot::Mutex;
 
@@ -214,6 +215,18 @@ impl EventStreams {
                 stream.subscribers.remove(node);
             }
         }
+    }
+
+    /// The entry of each conversation's last event after entry `after`, by key. `None` if they are not all kept.
+    pub(crate) fn last_events(&self, shard: ShardId, after: u64) -> Option<HashMap<u64, u64>> {
+        let stream = self.shard(shard)?.stream.lock();
+        let mut last = HashMap::new();
+        for (index, events) in stream.recent_events.after(after)? {
+            for event in events.iter().filter(|event| matches!(event, Committed::Sequenced(_))) {
+                keys::for_each_key(event, |key| _ = last.insert(key, *index));
+            }
+        }
+        Some(last)
     }
 
     /// The nodes that have subscribed to a key.

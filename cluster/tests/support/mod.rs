@@ -125,6 +125,7 @@ impl Stage {
         let engine = Engine::open(self.engine_options(node)).map_err(|error| error.to_string())?;
         prepare(&engine);
         let options = ClusterOptions {
+            founding_level: chat::level::NEWEST,
             node,
             cluster: CLUSTER.to_owned(),
             members: self.peers.clone(),

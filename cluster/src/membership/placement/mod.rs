@@ -157,8 +157,11 @@ async fn check_placement(inner: &Arc<ClusterInner>, state: &mut PlacementState) 
 async fn place_on_first_voters(inner: &Arc<ClusterInner>, table: &MemberTable) -> Result<bool, ProposeError> {
     let active = table.in_state(NodeState::Active);
     let place = |shard| {
-        let voters = first_voters(&inner.configured_members, shard).filter(|_| table.uses_placement())?;
-        voters.iter().all(|node| active.contains(node)).then(|| propose(inner, ClusterCommand::Place { shard, voters }))
+        let voters = first_voters(&inner.configured_members, inner.founding_level, shard)?;
+        // A restored shard has begun on all founders, and the planner chooses among those that run.
+        let has_begun_there = inner.members_of(shard).len() <= voters.len();
+        (has_begun_there && voters.iter().all(|node| active.contains(node)))
+            .then(|| propose(inner, ClusterCommand::Place { shard, voters }))
     };
     let unplaced = (1..=inner.shards).map(ShardId).filter(|shard| !table.placements.contains_key(shard));
     let placed: Result<Vec<()>, _> = join_all(unplaced.filter_map(place)).await.into_iter().collect();

@@ -7,6 +7,7 @@ use anyhow::{Context, Result, ensure};
 use campanile_client::{Client, ClientEvent};
 use chat::ids::{ConversationId, GroupId, KeyId, NodeId, ShardId};
 use chat::wire::{SignalBody, Target};
+use futures_util::FutureExt;
 use futures_util::future::{try_join, try_join_all, try_join3};
 use node_control::push_credentials::PushCredentials;
 use node_control::status::NewUser;
@@ -107,6 +108,35 @@ async fn signals_and_questions_about_devices_get_from_each_node_to_each_other() 
         }
     }
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_source_repeats_no_signal_from_before_a_member_came() -> Result<()> {
+    let mut stage = stage(1).await?;
+    let group = GroupId(Uuid::now_v7());
+    let shard = ShardId::of_conversation(&app(), &group.into(), 1);
+    let mut without = Vec::new();
+    for node in stage.cluster.nodes() {
+        without.extend(copies(&stage, node).await?.is_empty().then_some(node));
+    }
+    let (alice, _) = stage.connect("alice", &without[..1]).await?;
+    let (_bob, mut bobs) = stage.connect("bob", &without[1..]).await?;
+    alice.create_group(group, "bells", Vec::new()).await?;
+    let shards = stage.cluster.admin(without[0])?.status().await?.cluster.shards;
+    let source = shards.iter().find(|it| it.shard == shard).and_then(|it| it.leader).context("a leader")?;
+    alice.signal(Target::Group(group), SignalBody::Text("before".to_owned())).await?;
+    alice.invite(group, vec![user("bob")]).await?;
+    while !matches!(bobs.next().await.context("bob goes on")?, ClientEvent::Event(_)) {}
+    stage.cluster.kill(source)?;
+    let after = SignalBody::Text("after".to_owned());
+    until("bob hears a signal", async || {
+        // It is refused while the shard has no leader.
+        let _ = alice.signal(Target::Group(group), after.clone()).await;
+        let Some(Some(ClientEvent::Signal { body, .. })) = bobs.next().now_or_never() else { return Ok(false) };
+        assert_eq!(body, after);
+        Ok(true)
+    })
+    .await
 }
 
 #[tokio::test(flavor = "multi_thread")]

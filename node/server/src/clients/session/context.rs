@@ -320,7 +320,7 @@ impl SessionContext {
             SessionEffect::Submit { ticket, after, conversation, action } => {
                 let order = RequestOrder { session: self.id, ticket, after };
                 let request = ConversationRequest { caller: reader.caller, conversation, action, order };
-                self.held_reads.post(&self.services.router, request, self.answers.answer_sender(number, ticket));
+                self.held_reads.submit(&self.services.router, request, self.answers.answer_sender(number, ticket));
             }
             SessionEffect::RetryUntil { ticket, conversation, action, within_ms, maybe_happened } => {
                 let router = self.services.router.clone();

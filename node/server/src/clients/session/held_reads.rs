@@ -48,7 +48,7 @@ impl HeldReads {
     }
 
     /// Does the same as [`Router::post_to_leader`]. The requests of one session keep their order.
-    pub(super) fn post(&self, router: &Router, request: ConversationRequest, reply: AnswerSender) {
+    pub(super) fn submit(&self, router: &Router, request: ConversationRequest, reply: AnswerSender) {
         let is_read = matches!(request.conversation, ConversationId::Group(_))
             && matches!(request.action, ConversationAction::MarkRead { .. } | ConversationAction::MarkDelivered { .. });
         let was_empty = self.0.borrow().held.is_empty();

@@ -35,6 +35,7 @@ pub(super) fn cluster_options(config: &NodeConfig, engine: &Engine, clock: Clock
             replace_after: config.cluster.replace_after,
         },
         level: chat::level::NEWEST,
+        founding_level: config.cluster.level,
         versions: Versions::default(),
         engine: engine.clone(),
         clock,
