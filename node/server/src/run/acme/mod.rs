@@ -59,6 +59,9 @@ enum PeerCertificate {
     Stored(Zeroizing<String>),
 }
 
+/// A node with a lower number that does not answer may be restarting, and would then order as well.
+const RESTART_TIME: Duration = Duration::from_secs(10);
+
 /// The end of a check of the certificate.
 enum Progress {
     Valid,
@@ -182,7 +185,11 @@ impl AcmeService {
         }
         let own = self.cluster.get().map_or(0, |cluster| cluster.node());
         let mut lower_nodes = 0;
-        for (node, response) in self.ask_peers(None).await {
+        let responses = self.ask_peers(None).await;
+        let members = self.cluster.get().filter(|it| it.level() >= level::SHARED_ACME).map(|it| it.reached());
+        let is_silent = |node| responses.iter().all(|(other, _)| *other != node);
+        let lacks_lower = members.unwrap_or_default().into_iter().any(|(node, _)| node < own && is_silent(node));
+        for (node, response) in responses {
             lower_nodes += u32::from(node < own && !matches!(response, PeerCertificate::OtherName));
             let PeerCertificate::Stored(pem) = response else { continue };
             let Ok(certificate) = parse_certificate(&pem) else { continue };
@@ -198,7 +205,7 @@ impl AcmeService {
         if Instant::now() < schedule.next_order {
             return Ok(Progress::Paused);
         }
-        if !core::is_own_turn(lower_nodes, waited) {
+        if !core::is_own_turn(lower_nodes, waited) || (lacks_lower && waited < RESTART_TIME) {
             return Ok(Progress::Waiting);
         }
         let mut order = OpenOrder::open(&self.settings, &self.files, &self.outbound).await?;
