@@ -289,6 +289,9 @@ pub const THREE_LOG_COPIES: u16 = 8;
 /// are told or asked.
 pub const RELAYS: u16 = 8;
 
+/// From this level on, an upload asks only its own nodes, and those that keep the sums for its limits.
+pub const UPLOADS_ASK_FEW: u16 = 8;
+
 /// A large cluster that is founded at this level or later begins each shard on three nodes. Earlier releases cannot be among
 /// its founders, and would begin it on all.
 pub const FEW_FIRST_VOTERS: u16 = 8;

@@ -34,7 +34,7 @@ pub(super) struct DayArgs {
     /// The clients get the read positions of all members, as those do that log in without `skip_group_receipts`.
     #[arg(long)]
     group_receipts: bool,
-    /// What a client sends for its person.
+    /// The client whose recorded traffic each simulated user repeats.
     #[arg(long, value_enum, default_value_t = DayClient::Plain)]
     client: DayClient,
     /// Logins per second. Each is on a person's second device, which opens the group and leaves.

@@ -7,7 +7,7 @@ mod running;
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, VecDeque};
-use std::io::{self, ErrorKind};
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use std::time::Duration;
 use hdrhistogram::Histogram;
 use mio::{Events, Poll, Token, Waker};
 
-use super::connection::Buffers;
+use super::connection::{Buffers, wait_for_events};
 use super::ends::{EngineClock, WorkerChannels, WorkerCommand};
 use super::load::Setup;
 use super::outcome::LoadOutcome;
@@ -128,10 +128,7 @@ impl<P: Protocol> LoadWorker<P> {
         while !self.quit {
             let wake_us = self.wake_us();
             self.alarm.set(wake_us, self.clock.now_us())?;
-            match self.poll.poll(&mut events, Some(Duration::from_secs(1))) {
-                Err(error) if error.kind() != ErrorKind::Interrupted => return Err(error),
-                _ => {}
-            }
+            wait_for_events(&mut self.poll, &mut events, Duration::from_secs(1))?;
             for event in &events {
                 match event.token() {
                     WAKER => self.process_commands(),

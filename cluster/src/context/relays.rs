@@ -50,14 +50,14 @@ impl ShardRelay {
         self.last.get(&origin).map_or(0, |(_, number)| number + 1)
     }
 
-    /// Notes a message, and returns false if it or a later one of its origin has come another way.
-    pub(crate) fn is_new(&mut self, relayed: &RelayedMessage) -> bool {
+    /// Returns false if the message or a later one of its origin has come another way.
+    pub(crate) fn is_new(&self, relayed: &RelayedMessage) -> bool {
         let (began_ms, number) = relayed.number;
-        let is_new = self.last.get(&relayed.origin).is_none_or(|last| last.0 != began_ms || last.1 < number);
-        if is_new {
-            self.last.insert(relayed.origin, relayed.number);
-        }
-        is_new
+        self.last.get(&relayed.origin).is_none_or(|last| last.0 != began_ms || last.1 < number)
+    }
+
+    pub(crate) fn note(&mut self, relayed: &RelayedMessage) {
+        self.last.insert(relayed.origin, relayed.number);
     }
 
     pub(crate) fn keep(&mut self, relayed: RelayedMessage, applied: u64, now: Instant) {
@@ -89,7 +89,11 @@ mod tests {
         };
         let relays = Relays::new(1, 0);
         let arrivals = [(2, (9, 0)), (2, (9, 0)), (3, (9, 0)), (2, (9, 5)), (2, (9, 4)), (2, (8, 0))];
-        let new = arrivals.map(|(origin, number)| relays.lock(shard).unwrap().is_new(&message(origin, number)));
+        let new = arrivals.map(|(origin, number)| {
+            let mut relay = relays.lock(shard).unwrap();
+            let relayed = message(origin, number);
+            relay.is_new(&relayed).then(|| relay.note(&relayed)).is_some()
+        });
         assert_eq!(
             new,
             [true, false, true, true, false, true],

@@ -18,7 +18,7 @@ impl ClusterInner {
         let origin = self.node;
         let number = (self.relays.began_ms, relay.next_number(origin));
         let relayed = RelayedMessage { shard, key, origin, number, told: Vec::new(), message };
-        relay.is_new(&relayed);
+        relay.note(&relayed);
         self.pass_on(&mut relay, relayed);
     }
 
@@ -27,6 +27,7 @@ impl ClusterInner {
             && let Some(mut relay) = self.relays.lock(relayed.shard)
             && relay.is_new(&relayed)
         {
+            relay.note(&relayed);
             self.peer_service.on_message(relayed.origin, relayed.message.clone());
             self.pass_on(&mut relay, relayed);
         }
@@ -44,8 +45,8 @@ impl ClusterInner {
         }
     }
 
-    /// Gives a subscriber what it may have missed while it had no source. A later event may have let in somebody for whom
-    /// a message was not meant.
+    /// Gives a subscriber what it may have missed while it had no source. Skips messages from before a later event, which
+    /// may have added a member.
     pub(super) fn repeat_relayed(&self, relay: &ShardRelay, node: NodeId, keys: &[u64]) {
         let Some((oldest, RelayedMessage { shard, .. })) = relay.recent().next() else { return };
         let Some(last_events) = self.event_streams.last_events(*shard, oldest) else { return };

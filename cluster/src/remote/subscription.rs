@@ -245,9 +245,8 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
             inner.relays.expire(Instant::now());
             let peers = inner.peers.all();
             let before = std::mem::replace(&mut announced, inner.led_shards());
-            let mut groups = peers.chunks(if before == announced { PEERS_PER_REPETITION } else { usize::MAX }).cycle();
-            let turn = (checks / CHECKS_PER_ANNOUNCEMENT) as usize % peers.len().div_ceil(PEERS_PER_REPETITION).max(1);
-            announce(&inner, groups.nth(turn).unwrap_or_default());
+            let turn = (checks / CHECKS_PER_ANNOUNCEMENT) as usize;
+            announce(&inner, if before == announced { peers_of_turn(&peers, turn) } else { &peers });
         }
         if !inner.event_streams.is_needed() {
             continue;
@@ -259,6 +258,11 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
             send_positions(&inner);
         }
     }
+}
+
+fn peers_of_turn(peers: &[PeerConnection], turn: usize) -> &[PeerConnection] {
+    let mut groups = peers.chunks(PEERS_PER_REPETITION);
+    groups.nth(turn % groups.len().max(1)).unwrap_or_default()
 }
 
 fn check_source(inner: &Arc<ClusterInner>, shard: ShardId, include_removed: bool) {

@@ -8,11 +8,12 @@ use node_control::backups::AuditFilesQuery;
 use node_control::client::AdminClient;
 use storage::audit::LogCopyHead;
 use storage::audit::copies::{LOG_KEEPERS, LogCopies, LogGap, LogSource};
-use storage::backup::{AUDIT_PART, StreamFrame, StreamSealer};
+use storage::backup::{StreamFrame, StreamSealer};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 use uuid::Uuid;
 
+use super::backup::audit_logs::read_frames;
 use super::cluster_status::client_from_config;
 use super::output::eprint;
 use super::{Code, CommandFailure, Exit, load_keys};
@@ -47,14 +48,16 @@ pub(super) fn read_others(
     }
     let own = LogSource { cluster: config.cluster.id.clone(), node: config.node.id };
     let peers = known.iter().filter(|(source, head)| **source != own && head.ended_ms.is_none()).count();
-    let fetcher = (peers >= LOG_KEEPERS).then(|| LogFetcher::new(config_file, config, since_ms)).transpose()?;
+    let is_large = peers >= LOG_KEEPERS;
+    let unasked = |failure: &CommandFailure| eprint(format!("cannot ask the node for further logs: {failure}"));
+    let fetcher = is_large.then(|| LogFetcher::new(config_file, config, since_ms).inspect_err(unasked).ok()).flatten();
     let mut gaps = Vec::new();
     let mut lack = |gap: LogGap| {
         eprint(format!("may be missing: {gap}"));
         gaps.push(gap);
     };
-    let since_ms = known.values().map(|head| head.as_of_ms).max().unwrap_or(0);
-    let mut has_node_answered = fetcher.is_none();
+    let newest_ms = known.values().map(|head| head.as_of_ms).max().unwrap_or(0);
+    let mut has_node_answered = !is_large;
     for (source, noted) in known {
         let fetched = fetcher.as_ref().filter(|_| source != own).and_then(|fetcher| {
             let failed = |error: &anyhow::Error| eprint(format!("cannot fetch the logs {}: {error:#}", source.path()));
@@ -71,7 +74,7 @@ pub(super) fn read_others(
     }
     if !has_node_answered {
         // Nodes may have joined since this one last ran.
-        lack(LogGap { node: None, former_cluster: None, since_ms, until_ms: None });
+        lack(LogGap { node: None, former_cluster: None, since_ms: newest_ms, until_ms: None });
     }
     Ok(gaps)
 }
@@ -100,17 +103,11 @@ impl LogFetcher {
         let empty = LogCopies::beside(&audit)?;
         let id = Uuid::now_v7();
         let query = AuditFilesQuery { only: Some(source.path()), since_ns: Some(self.since_ns) };
-        let mut frames = self.admin.copy_audit_logs(&id, &query).frames().await?;
-        let mut number = 0;
-        while let Some(frame) = frames.next().await? {
-            match self.sealer.open(id, AUDIT_PART, number, &frame)? {
-                StreamFrame::Audit(piece) if piece.source == *source => empty.write(&piece)?,
-                StreamFrame::End { chunks } if chunks == number => return Ok((LogCopies::beside(&audit)?, dir)),
-                StreamFrame::Failed { reason } => anyhow::bail!(reason),
-                _ => {}
-            }
-            number += 1;
-        }
-        anyhow::bail!("they did not arrive completely")
+        read_frames(&self.admin, &self.sealer, id, &query, |frame| match frame {
+            StreamFrame::Audit(piece) if piece.source == *source => Ok(empty.write(&piece)?),
+            _ => Ok(()),
+        })
+        .await?;
+        Ok((LogCopies::beside(&audit)?, dir))
     }
 }

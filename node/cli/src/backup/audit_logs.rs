@@ -53,16 +53,35 @@ async fn copy(
     since_ns: u64,
     mut logs: AuditFileReceiver<'_>,
 ) -> anyhow::Result<Option<u64>> {
-    let mut frames =
-        admin.copy_audit_logs(&backup, &AuditFilesQuery { only: None, since_ns: Some(since_ns) }).frames().await?;
+    let query = AuditFilesQuery { only: None, since_ns: Some(since_ns) };
+    let add = |frame| match frame {
+        StreamFrame::AuditFile(stamp) => {
+            logs.begin_file(stamp);
+            Ok(())
+        }
+        StreamFrame::Audit(piece) => Ok(logs.add(piece)?),
+        _ => anyhow::bail!("the node sent other data than audit logs"),
+    };
+    read_frames(admin, sealer, backup, &query, add).await?;
+    Ok(logs.finish())
+}
+
+/// Asks a node for audit files, and passes on each frame but the last. Fails unless all have arrived.
+pub(crate) async fn read_frames(
+    admin: &AdminClient,
+    sealer: &StreamSealer,
+    id: Uuid,
+    query: &AuditFilesQuery,
+    mut take: impl FnMut(StreamFrame) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let mut frames = admin.copy_audit_logs(&id, query).frames().await?;
     let mut number = 0;
     while let Some(frame) = frames.next().await? {
-        match sealer.open(backup, AUDIT_PART, number, &frame)? {
-            StreamFrame::AuditFile(stamp) => logs.begin_file(stamp),
-            StreamFrame::Audit(piece) => logs.add(piece)?,
-            StreamFrame::End { chunks } if chunks == number => return Ok(logs.finish()),
+        match sealer.open(id, AUDIT_PART, number, &frame)? {
+            StreamFrame::End { chunks } if chunks == number => return Ok(()),
+            StreamFrame::End { .. } => break,
             StreamFrame::Failed { reason } => anyhow::bail!(reason),
-            _ => break,
+            frame => take(frame)?,
         }
         number += 1;
     }

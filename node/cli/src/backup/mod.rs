@@ -3,7 +3,7 @@
 //! [`drill()`] tests that a backup can be restored. [`back_up()`] makes a backup with files, keys and settings every night,
 //! and [`check()`] says what a restore would get from it. [`NodeRepair`] mends a stopped node from one.
 
-mod audit_logs;
+pub(crate) mod audit_logs;
 mod catalog;
 mod check;
 mod create;

@@ -28,11 +28,11 @@ pub struct HeldLogs {
 pub struct OtherLogs {
     /// Copies to read.
     pub copies: Vec<HeldLogs>,
-    /// What the answer lacks even then.
+    /// Logs and periods that none of these copies has.
     pub gaps: Vec<LogGap>,
 }
 
-/// What the nodes say that they have.
+/// The copies that the nodes have reported.
 struct LogSurvey {
     answered: Vec<NodeId>,
     /// For each source, the newest first.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
 use campanile_client::{Client, ClientEvent};
+use chat::app::{AppChange, FileLimit};
 use chat::ids::{ConversationId, GroupId, KeyId, NodeId, ShardId};
 use chat::wire::{SignalBody, Target};
 use futures_util::FutureExt;
@@ -13,6 +14,7 @@ use node_control::push_credentials::PushCredentials;
 use node_control::status::NewUser;
 use node_control::webhooks::AddWebhook;
 use serde_json::{Value, json};
+use tests::attachments::{brought, client, content, place, send};
 use tests::http::HttpBackend;
 use tests::outside::{HookReceiver, only};
 use tests::raw::Raw;
@@ -57,13 +59,54 @@ async fn node_without(stage: &TestStage, conversation: &ConversationId, shards: 
 
 /// How often all nodes together have asked others about shards that they have no copy of.
 async fn questions(stage: &TestStage) -> Result<u64> {
+    sum_of(stage, "campanile_shard_questions_total ").await
+}
+
+async fn sum_of(stage: &TestStage, metric: &str) -> Result<u64> {
     let mut all = 0;
     for node in stage.cluster.nodes() {
         let page = stage.cluster.admin(node)?.metrics().await?;
-        let count = page.lines().find_map(|line| line.strip_prefix("campanile_shard_questions_total "));
+        let count = page.lines().find_map(|line| line.strip_prefix(metric));
         all += count.context("the metric is there")?.parse::<u64>()?;
     }
     Ok(all)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn uploads_ask_few_nodes_and_their_limits_stay_exact() -> Result<()> {
+    const SIZE: usize = 100_000;
+    let stage = stage(1).await?;
+    let limit = async |limit| stage.cluster.admin(1)?.set_app(&app(), vec![AppChange::Files(limit)]).await;
+    limit(FileLimit::AppBytes(1 << 40)).await?;
+    let bytes = content(SIZE, 1);
+    let to_all = async || sum_of(&stage, "campanile_file_requests_to_all_total ").await;
+    let mut alice = stage.logged_in("alice", "phone", 1).await?;
+    // The first upload counts on all nodes, and so do others while nodes still connect.
+    until("an upload that continues on other nodes asks only some", async || {
+        let before = to_all().await?;
+        let url = place(&mut stage.logged_in("alice", "desk", 1).await?, SIZE).await?;
+        for (node, range) in [(2, 0..SIZE / 2), (4, SIZE / 2..SIZE)] {
+            let offset = range.start.to_string();
+            let known = client(&stage, node + 1)?.ask("HEAD", &url, &[], b"").await?;
+            assert_eq!(known.header("upload-offset"), offset);
+            let headers = [("upload-offset", offset.as_str()), ("content-type", "application/offset+octet-stream")];
+            assert_eq!(client(&stage, node)?.ask("PATCH", &url, &headers, &bytes[range]).await?.status, 204);
+        }
+        Ok(to_all().await? == before)
+    })
+    .await?;
+    let url = brought(&client(&stage, 3)?, &mut alice, &bytes).await?;
+    send(&mut alice, &json!({ "user": "alice" }), &url, json!({})).await?;
+
+    limit(FileLimit::UserBytes(4 * SIZE as u64)).await?;
+    let mut granted = Vec::new();
+    for node in stage.cluster.nodes() {
+        // Reads on that node wait for the new limit.
+        HttpBackend::of(&stage, node).await?.get("/v1/users/alice").await?;
+        granted.push(place(&mut stage.logged_in("bob", "phone", node).await?, SIZE).await.is_ok());
+    }
+    assert_eq!(granted, [true, true, true, true, false]);
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -285,7 +285,7 @@ impl SessionContext {
                 if code == CloseCode::Revoked {
                     self.spawn_then(tokio::time::sleep(REVOKED_GRACE), |core, _, ()| core.abort());
                 }
-                match self.reader().filter(|_| code == CloseCode::LoggedOut) {
+                match (code == CloseCode::LoggedOut).then(|| self.reader()).flatten() {
                     Some(reader) => self.close_after_logout(reader),
                     None => queue.close(code),
                 }

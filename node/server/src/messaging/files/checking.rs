@@ -111,7 +111,9 @@ impl FileService {
     async fn is_whole(&self, file: Uuid, reads_parts: bool) -> Option<bool> {
         let has_all_nodes =
             || self.cluster().is_ok_and(|cluster| cluster.reached().iter().all(|(_, reached)| *reached));
-        let copies = match self.find_copies(file, |seen| seen.facts.is_whole).await {
+        // A damaged part may be whole on any node.
+        let enough = if reads_parts { usize::MAX } else { 1 };
+        let copies = match self.find_some_copies(file, enough, |seen| seen.facts.is_whole).await {
             Err(FileFailure::Missing) => return has_all_nodes().then_some(false),
             copies => copies.ok()?,
         };

@@ -3,13 +3,11 @@
 use std::collections::BTreeSet;
 
 use chat::ids::NodeId;
-use chat::limits::FILE_COPIES;
-use futures_util::future::join_all;
 use uuid::Uuid;
 
 use super::members::FileMembers;
 use super::peers::{FileRequest, FileResponse, FileStatus};
-use super::{FileFailure, FileService};
+use super::{FileFailure, FileService, RESPONSE_TIMEOUT};
 
 /// The nodes that have a file, each with the state of its copy. There is at least one.
 pub(super) struct FoundCopies(Vec<(NodeId, FileStatus)>);
@@ -57,15 +55,15 @@ impl FileService {
         }
     }
 
-    /// Does the same for a caller to whom any copy will do. It asks all nodes only if the file is not where it belongs.
+    /// Does the same, but asks all nodes only if the file's homes have fewer than `enough` copies.
     pub(super) async fn find_some_copies(
         &self,
         file: Uuid,
+        enough: usize,
         is_wanted: impl Fn(&FileStatus) -> bool,
     ) -> Result<FoundCopies, FileFailure> {
-        let look = |node| async move { Some((node, self.request(node, FileRequest::Look(file)).await?)) };
-        let responses = join_all(self.members()?.ranked(file).into_iter().take(FILE_COPIES).map(look)).await;
-        match FoundCopies::among(responses.into_iter().flatten().collect(), &is_wanted) {
+        let responses = self.request_each(self.members()?.homes(file), FileRequest::Look(file), RESPONSE_TIMEOUT).await;
+        match FoundCopies::among(responses, &is_wanted).filter(|copies| copies.0.len() >= enough) {
             Some(copies) => Ok(copies),
             None => self.find_copies(file, is_wanted).await,
         }

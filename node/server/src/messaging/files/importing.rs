@@ -1,14 +1,16 @@
 //! Files of imported messages. They belong to the app, so that years of them do not fill the quota of their authors.
 
-use chat::app::{SYSTEM, is_system};
+use chat::app::is_system;
 use chat::body::FileKey;
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, ShardId, UserId};
+use chat::ids::{AppId, ShardId};
 use chat::limits::{FILE_BYTES_MAX, FILE_PART_BYTES};
 use chat::state::apps;
 use node_auth::Identity;
+use storage::files::counted_bytes;
 
 use super::address::{Grant, UploadGrant};
+use super::limits::system_user;
 use super::{FileService, RESPONSE_TIMEOUT};
 
 impl FileService {
@@ -20,8 +22,8 @@ impl FileService {
         if size > FILE_BYTES_MAX || limits.file_bytes == 0 {
             return Err(ErrorCode::FileTooLarge);
         }
-        let identity = Identity { app: app.clone(), user: UserId::new(SYSTEM).expect("it is a valid id") };
-        if limits.app_bytes > 0 && self.used_space(&identity, RESPONSE_TIMEOUT).await.app + size > limits.app_bytes {
+        let identity = Identity { app: app.clone(), user: system_user() };
+        if !self.fits_app(app, counted_bytes(size), limits.app_bytes, RESPONSE_TIMEOUT).await {
             return Err(ErrorCode::FilesFull);
         }
         Ok(self.upload_address(self.create_upload(&identity, size).await?))

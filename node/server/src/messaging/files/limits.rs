@@ -15,6 +15,7 @@ use uuid::Uuid;
 
 use super::address::{AddressHolder, Grant, UploadGrant};
 use super::peers::{FileRequest, FileResponse};
+use super::reservations::{QuotaCount, QuotaUse, quota_of};
 use super::{FileAddress, FileFailure, FileService, RESPONSE_TIMEOUT};
 
 impl FileService {
@@ -34,15 +35,12 @@ impl FileService {
         if size > limits.file_bytes || limits.file_bytes == 0 || self.is_too_large_to_scan(size) {
             return Err(ErrorCode::FileTooLarge);
         }
-        let used = self.used_space(identity, RESPONSE_TIMEOUT).await;
         let counted = counted_bytes(size);
-        if limits.app_bytes > 0 && used.app + counted > limits.app_bytes {
+        if !self.fits_app(&identity.app, counted, limits.app_bytes, RESPONSE_TIMEOUT).await {
             return Err(ErrorCode::FilesFull);
         }
         // Files of an app's backend only count for the app. It may upload thousands before it sends the first one.
-        if !chat::app::is_system(&identity.user)
-            && (used.owner + counted > limits.user_bytes || self.unnamed_files(identity).await >= USER_UNNAMED_FILES)
-        {
+        if !chat::app::is_system(&identity.user) && !self.fits_user(identity, counted, limits.user_bytes).await {
             return Err(ErrorCode::FilesFull);
         }
         Ok(self.address(&Grant::Upload(self.create_upload(identity, size).await?), holder))
@@ -60,18 +58,22 @@ impl FileService {
         let is_whole = false;
         let in_bucket = false;
         let facts = FileFacts { app: app.clone(), owner, size, made_ms, is_whole, in_bucket, named_by: Vec::new() };
-        let mut holders = 0;
+        let mut holders = Vec::new();
         let mut is_full = false;
-        for node in self.members()?.ranked(file) {
+        let members = self.members()?;
+        for node in members.ranked(file) {
             let begun = self.request(node, FileRequest::Begin(file, Box::new(facts.clone()))).await;
-            holders += usize::from(matches!(begun, Some(FileResponse::Done(true))));
+            holders.extend(matches!(begun, Some(FileResponse::Done(true))).then_some(node));
             is_full |= matches!(begun, Some(FileResponse::Done(false)));
-            if holders == FILE_COPIES {
+            if holders.len() == FILE_COPIES {
                 break;
             }
         }
-        if holders == 0 {
+        if holders.is_empty() {
             return Err(if is_full { ErrorCode::StorageFull } else { ErrorCode::Unavailable });
+        }
+        if holders == members.homes(file) {
+            self.take_turn(&holders, file, true).await;
         }
         let grant = UploadGrant { file, key: *key, app, user, size, until_ms: made_ms + FILE_UNNAMED_MS };
         if size == 0 {
@@ -91,11 +93,28 @@ impl FileService {
         let meta = self.cluster()?.view(ShardId::META).ok_or(FileFailure::Unavailable)?;
         let limit = apps::file_limits(&meta, &grant.app).map_err(|_| FileFailure::Unavailable)?.app_bytes;
         let rest = counted_bytes(grant.size).saturating_sub(counted_bytes(written));
-        if limit == 0 || rest == 0 {
-            return Ok(());
-        }
-        let used = self.used_space(&Identity { app: grant.app.clone(), user: grant.user.clone() }, within).await;
-        if used.app + rest > limit { Err(FileFailure::Full) } else { Ok(()) }
+        if rest == 0 || self.fits_app(&grant.app, rest, limit, within).await { Ok(()) } else { Err(FileFailure::Full) }
+    }
+
+    /// Returns true if `bytes` fit into the app's limit, which is 0 for none.
+    pub(super) async fn fits_app(&self, app: &AppId, bytes: u64, limit: u64, within: Duration) -> bool {
+        let count = async {
+            let (used, is_complete) = self.used_space(app, &system_user(), within).await;
+            QuotaCount { used: QuotaUse { bytes: used.app, unnamed: 0 }, is_complete }
+        };
+        let [more, limit] = [bytes, limit].map(|bytes| QuotaUse { bytes, unnamed: 0 });
+        limit.bytes == 0 || self.fits_quota(quota_of(app, None), more, limit, within, count).await
+    }
+
+    async fn fits_user(&self, identity: &Identity, bytes: u64, limit: u64) -> bool {
+        let count = async {
+            let (used, is_complete) = self.used_space(&identity.app, &identity.user, RESPONSE_TIMEOUT).await;
+            let unnamed = self.unnamed_files(identity).await as u64;
+            QuotaCount { used: QuotaUse { bytes: used.owner, unnamed }, is_complete }
+        };
+        let more = QuotaUse { bytes, unnamed: 1 };
+        let limit = QuotaUse { bytes: limit, unnamed: USER_UNNAMED_FILES as u64 };
+        self.fits_quota(quota_of(&identity.app, Some(&identity.user)), more, limit, RESPONSE_TIMEOUT, count).await
     }
 
     /// Returns the number of the user's uploads that a message may still use, and that none has.
@@ -119,33 +138,29 @@ impl FileService {
         if self.cluster().ok()?.level() < level::FILES {
             return None;
         }
-        let request = FileRequest::Used { app: app.clone(), owner: UserId::new(chat::app::SYSTEM).ok()? };
-        let mut of_nodes = Vec::new();
-        for (_, answer) in self.request_all(request).await {
-            if let FileResponse::Used(used) = answer {
-                of_nodes.push(used.app);
-            }
-        }
-        let members = self.members().ok()?;
-        of_nodes
-            .iter()
-            .sum::<u64>()
-            .checked_div(members.copies() as u64)
-            .filter(|_| of_nodes.len() == members.all.len())
+        let (used, is_complete) = self.used_space(app, &system_user(), RESPONSE_TIMEOUT).await;
+        let has_all_nodes = self.members().ok()?.all.iter().all(|member| member.is_reached);
+        (is_complete && has_all_nodes).then_some(used.app)
     }
 
-    /// Returns the space that the user's and the app's files take. Adds up all copies and divides by their number.
-    /// Nodes that do not respond `within` this time are missing in the sum.
-    pub(super) async fn used_space(&self, identity: &Identity, within: Duration) -> UsedSpace {
-        let request = FileRequest::Used { app: identity.app.clone(), owner: identity.user.clone() };
+    /// Returns the space that the user's and the app's files take: the sum of all copies, divided by their number. Also
+    /// returns whether every connected node has counted all of its files `within` this time.
+    async fn used_space(&self, app: &AppId, owner: &UserId, within: Duration) -> (UsedSpace, bool) {
+        let request = FileRequest::Used { app: app.clone(), owner: owner.clone() };
         let mut sum = UsedSpace::default();
+        let mut complete = 0;
         for (_, answer) in self.request_all_within(request, within).await {
-            if let FileResponse::Used(used) = answer {
+            complete += usize::from(matches!(answer, FileResponse::Used(_)));
+            if let FileResponse::Used(used) | FileResponse::UsedSoFar(used) = answer {
                 sum.owner += used.owner;
                 sum.app += used.app;
             }
         }
         let copies = self.members().map_or(1, |members| members.copies()) as u64;
-        UsedSpace { owner: sum.owner / copies, app: sum.app / copies }
+        (UsedSpace { owner: sum.owner / copies, app: sum.app / copies }, complete >= self.reached_nodes().len())
     }
+}
+
+pub(super) fn system_user() -> UserId {
+    UserId::new(chat::app::SYSTEM).expect("it is a valid id")
 }

@@ -74,6 +74,11 @@ impl FileMembers {
         rank_nodes(file, &self.holders)
     }
 
+    /// Returns the nodes on which the file belongs.
+    pub(super) fn homes(&self, file: Uuid) -> Vec<NodeId> {
+        self.ranked(file).into_iter().take(FILE_COPIES).collect()
+    }
+
     /// Returns the number of copies that each file should have.
     pub(super) fn copies(&self) -> usize {
         self.holders.len().clamp(1, FILE_COPIES)

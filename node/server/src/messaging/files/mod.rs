@@ -5,6 +5,7 @@
 //! - `naming`: stores the references from messages to files.
 //! - `upload`, `reading`: receive and read the bytes of files, part by part. `buffers`: shares the memory for this.
 //! - `threads`: the threads for this. `turns`: allows one upload request for a file at a time.
+//! - `limits`, `reservations`: the space that a user and an app may take.
 //! - `address`: addresses for uploads and downloads. `rights`: access to files.
 //! - `bucket`, `offload`: the operator's S3 store. `copying`: copies for backups. `importing`: imported files.
 //! - `comparing`, `schedule`, `spreading`, `small_copies`: compare the nodes' files, make and remove copies. `figures`:
@@ -32,6 +33,7 @@ mod places;
 mod plan;
 mod reading;
 mod recent_barriers;
+mod reservations;
 mod rights;
 mod scanning;
 mod schedule;
@@ -45,10 +47,12 @@ mod upload;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use chat::errors::ErrorCode;
 use chat::ids::NodeId;
+use chat::level;
 use chat::limits::{FILE_PARTS_AT_ONCE, PEER_TIMEOUT_MS};
 use cluster::Cluster;
 use cluster::pending_calls::Questions;
@@ -74,13 +78,14 @@ use offload::OffloadQueue;
 pub(crate) use peers::FilesMessage;
 use peers::{FileRequest, FileResponse, RequestContext};
 use recent_barriers::RecentBarriers;
+use reservations::Reservations;
 pub(crate) use rights::{MessageFile, file_for, may_use};
 pub(crate) use scanning::VirusScan;
 use spreading::PendingBatches;
 use sweeping::blocking;
 pub(crate) use sweeping::run as sweep;
 use threads::FileThreads;
-use turns::ActiveUploads;
+use turns::{ActiveUploads, UploadWriters};
 pub(crate) use upload::Upload;
 
 /// True if this node's disk has space for new files.
@@ -127,6 +132,9 @@ struct ServiceInner {
     threads: FileThreads,
     has_space: HasSpace,
     active_uploads: ActiveUploads,
+    writers: UploadWriters,
+    reservations: Reservations,
+    requests_to_all: AtomicU64,
     bucket: Option<Bucket>,
     scan: Option<VirusScan>,
     /// Files that this node is to move to the bucket.
@@ -158,6 +166,9 @@ impl FileService {
             threads,
             has_space,
             active_uploads: ActiveUploads::default(),
+            writers: UploadWriters::default(),
+            reservations: Reservations::default(),
+            requests_to_all: AtomicU64::default(),
             bucket,
             scan,
             offload_queue: OffloadQueue::default(),
@@ -172,6 +183,15 @@ impl FileService {
 
     fn cluster(&self) -> Result<&Cluster, FileFailure> {
         self.0.cluster.get().ok_or(FileFailure::Unavailable)
+    }
+
+    fn has_level(&self, level: u16) -> bool {
+        self.cluster().is_ok_and(|cluster| cluster.level() >= level)
+    }
+
+    /// The number of requests that this node has sent to all nodes.
+    pub(crate) fn requests_to_all(&self) -> u64 {
+        self.0.requests_to_all.load(Ordering::Relaxed)
     }
 
     /// Sends a request to a node, which may be this one. `None` if it does not respond.
@@ -197,9 +217,22 @@ impl FileService {
 
     /// Like [`Self::request_all`], but other nodes have only `within` to respond.
     async fn request_all_within(&self, request: FileRequest, within: Duration) -> Vec<(NodeId, FileResponse)> {
-        let Some(cluster) = self.0.cluster.get() else { return Vec::new() };
-        let reached = cluster.reached().into_iter().filter(|(_, reached)| *reached);
-        let responses = reached.map(|(node, _)| {
+        self.0.requests_to_all.fetch_add(1, Ordering::Relaxed);
+        self.request_each(self.reached_nodes(), request, within).await
+    }
+
+    fn reached_nodes(&self) -> Vec<NodeId> {
+        let members = self.cluster().map(Cluster::reached).unwrap_or_default();
+        members.into_iter().filter_map(|(node, is_reached)| is_reached.then_some(node)).collect()
+    }
+
+    async fn request_each(
+        &self,
+        nodes: impl IntoIterator<Item = NodeId>,
+        request: FileRequest,
+        within: Duration,
+    ) -> Vec<(NodeId, FileResponse)> {
+        let responses = nodes.into_iter().map(|node| {
             let request = request.clone();
             async move { Some((node, self.request_within(node, request, within).await?)) }
         });
@@ -213,6 +246,16 @@ impl FileService {
         let result = match request {
             FileRequest::Rest(file) => {
                 self.0.active_uploads.stop(file).await;
+                return FileResponse::Done(true);
+            }
+            FileRequest::TakeTurn { file, is_new } => {
+                return FileResponse::Writer(self.0.writers.replace(file, from, is_new));
+            }
+            FileRequest::Reserve { quota, more, limit } => {
+                return FileResponse::Done(self.0.reservations.reserve(quota, more, limit));
+            }
+            FileRequest::Counted { quota, used } => {
+                self.0.reservations.add_count(quota, used);
                 return FileResponse::Done(true);
             }
             FileRequest::AcceptLoss(node) => {
@@ -233,6 +276,7 @@ impl FileService {
         match result {
             Ok(answer) => {
                 if let Some(file) = finished {
+                    self.0.writers.forget(file);
                     self.offload_soon(file);
                     self.0.missing.create().await;
                 }
@@ -255,6 +299,7 @@ impl FileService {
         RequestContext {
             takes_files: self.takes_files(),
             is_old_release: matches!(request, FileRequest::Look(_)) && is_old_release(),
+            keeps_sums: self.has_level(level::UPLOADS_ASK_FEW),
         }
     }
 

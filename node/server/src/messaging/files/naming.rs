@@ -15,7 +15,7 @@ use super::peers::{FileRequest, FileResponse, StoredNames};
 use super::{FileFailure, FileService, RESPONSE_TIMEOUT};
 
 /// Time limit for a home, if another node can replace it.
-const HOME_TIMEOUT: Duration = Duration::from_secs(1);
+pub(super) const HOME_TIMEOUT: Duration = Duration::from_secs(1);
 /// Number of names in one request.
 pub(super) const NAMES_AT_ONCE: usize = 2_000;
 /// Maximum number of attempts to read names that change meanwhile.

@@ -12,7 +12,7 @@ use super::bucket::BucketError;
 use super::finding::unless_missing;
 use super::peers::FileRequest;
 use super::sweeping::blocking;
-use super::{FileFailure, FileService};
+use super::{FileFailure, FileService, RESPONSE_TIMEOUT};
 
 /// Files of this node that are to be moved to the bucket.
 #[derive(Default)]
@@ -66,7 +66,7 @@ impl FileService {
         let Some(facts) = self.facts(file).await?.filter(|facts| facts.is_whole && !facts.in_bucket) else {
             return Ok(());
         };
-        let Ok(copies) = self.find_copies(file, |_| true).await else { return Ok(()) };
+        let Ok(copies) = self.find_some_copies(file, members.copies(), |_| true).await else { return Ok(()) };
         let seen = copies.all();
         let size = sealed_bytes(facts.size);
         if seen.iter().any(|(_, seen)| seen.facts.in_bucket) && bucket.size(file).await? == Some(size) {
@@ -84,7 +84,7 @@ impl FileService {
             // The file was removed meanwhile.
             return bucket.delete(file).await;
         }
-        self.request_all(FileRequest::Offloaded(file)).await;
+        self.request_each(seen.iter().map(|(node, _)| *node), FileRequest::Offloaded(file), RESPONSE_TIMEOUT).await;
         tracing::debug!(event = "file_offloaded", bytes = facts.size, "a file is in the bucket");
         Ok(())
     }

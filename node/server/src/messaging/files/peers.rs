@@ -11,6 +11,8 @@ use storage::files::{
 };
 use uuid::Uuid;
 
+use super::reservations::QuotaUse;
+
 /// Messages between nodes. The order of variants is the format.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum FilesMessage {
@@ -79,6 +81,23 @@ pub(crate) enum FileRequest {
         owner: UserId,
         since_ms: u64,
     },
+    /// Asks the node with the sum of a limit whether more surely fits. This and all later requests need
+    /// [`chat::level::UPLOADS_ASK_FEW`].
+    Reserve {
+        quota: Uuid,
+        more: QuotaUse,
+        limit: QuotaUse,
+    },
+    /// Tells that node what all nodes have counted.
+    Counted {
+        quota: Uuid,
+        used: QuotaUse,
+    },
+    /// Makes the caller the writer of an upload, and returns the one before.
+    TakeTurn {
+        file: Uuid,
+        is_new: bool,
+    },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -99,6 +118,10 @@ pub(crate) enum FileResponse {
         files: Vec<WholeFile>,
         read: usize,
     },
+    /// `None` if the node has not followed the upload from its beginning.
+    Writer(Option<NodeId>),
+    /// Replaces `Used` while the node has not read all directories, from [`chat::level::UPLOADS_ASK_FEW`] on.
+    UsedSoFar(UsedSpace),
 }
 
 /// The state of a file on a node.
@@ -150,6 +173,8 @@ pub(super) struct RequestContext {
     pub(super) takes_files: bool,
     /// The caller runs the first release with files, which needs the names in [`FileRequest::Look`].
     pub(super) is_old_release: bool,
+    /// The caller knows [`FileResponse::UsedSoFar`].
+    pub(super) keeps_sums: bool,
 }
 
 /// After a start the directories are read from the disk. A response contains as many as can be read in this time.
@@ -182,7 +207,11 @@ pub(super) fn handle(store: &FileStore, context: RequestContext, request: FileRe
             store.remove(file)?;
             FileResponse::Done(true)
         }
-        FileRequest::Used { app, owner } => FileResponse::Used(store.used(&app, &owner)),
+        FileRequest::Used { app, owner } => {
+            let is_partial = context.keeps_sums && !(0..=u8::MAX).all(|batch| store.is_loaded(batch));
+            let used = store.used(&app, &owner);
+            if is_partial { FileResponse::UsedSoFar(used) } else { FileResponse::Used(used) }
+        }
         FileRequest::Unnamed { app, owner, since_ms } => {
             FileResponse::Listed(store.unnamed(&app, &owner, since_ms, USER_UNNAMED_FILES))
         }
@@ -199,7 +228,12 @@ pub(super) fn handle(store: &FileStore, context: RequestContext, request: FileRe
         FileRequest::ForgetNames(file, gone) => FileResponse::Done(store.forget_names(file, &gone)?.is_some()),
         FileRequest::Whole(files) => read_whole(store, &files)?,
         // These requests do not concern the disk, and are handled by the caller.
-        FileRequest::Rest(_) | FileRequest::Compare { .. } | FileRequest::AcceptLoss(_) => FileResponse::Failed,
+        FileRequest::Rest(_)
+        | FileRequest::Compare { .. }
+        | FileRequest::AcceptLoss(_)
+        | FileRequest::Reserve { .. }
+        | FileRequest::Counted { .. }
+        | FileRequest::TakeTurn { .. } => FileResponse::Failed,
     })
 }
 

@@ -38,7 +38,7 @@ pub(crate) struct FileReader {
 
 impl FileService {
     pub(crate) async fn reader(&self, key: FileKey) -> Result<FileReader, FileFailure> {
-        let seen = self.find_some_copies(key.id, |seen| seen.facts.is_whole && seen.facts.size == key.size).await;
+        let seen = self.find_some_copies(key.id, 1, |seen| seen.facts.is_whole && seen.facts.size == key.size).await;
         if matches!(seen, Err(FileFailure::Missing)) {
             self.0.missing.suspect(key.id);
         }

@@ -5,9 +5,13 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use chat::ids::NodeId;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use uuid::Uuid;
+
+/// A node that follows this many uploads begins anew.
+const WRITERS_MAX: usize = 100_000;
 
 /// Upload requests on this node, by file.
 #[derive(Default)]
@@ -44,6 +48,29 @@ impl UploadTurn {
     /// Returns when another request wants to continue the upload.
     pub(crate) async fn stopped(&mut self) {
         let _ = self.0.wait_for(|over| *over).await;
+    }
+}
+
+/// The node that had the last request, for each incomplete upload that began on its homes, of which this node is one.
+#[derive(Default)]
+pub(super) struct UploadWriters(Mutex<HashMap<Uuid, NodeId>>);
+
+impl UploadWriters {
+    /// Returns the writer before. An upload that was forgotten stays so, because others may have written meanwhile.
+    pub(super) fn replace(&self, file: Uuid, writer: NodeId, is_new: bool) -> Option<NodeId> {
+        let mut writers = self.0.lock();
+        if writers.len() >= WRITERS_MAX {
+            writers.clear();
+        }
+        if is_new || writers.contains_key(&file) { writers.insert(file, writer) } else { None }
+    }
+
+    pub(super) fn forget(&self, file: Uuid) {
+        self.0.lock().remove(&file);
+    }
+
+    pub(super) fn clear(&self) {
+        self.0.lock().clear();
     }
 }
 

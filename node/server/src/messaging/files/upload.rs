@@ -4,15 +4,20 @@
 //! An incomplete part is written when the sender stops, and written again when more of it arrives. So the sender never
 //! repeats any bytes.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chat::ids::NodeId;
+use chat::level;
 use chat::limits::{FILE_COPIES, FILE_PART_BYTES};
 use futures_util::future::join_all;
 use storage::files::{FileFacts, FileSealer, PartFor, PartWritten};
+use uuid::Uuid;
 
 use super::address::UploadGrant;
 use super::buffers::BufferPermit;
+use super::finding::FoundCopies;
+use super::naming::HOME_TIMEOUT;
 use super::peers::{FileRequest, FileResponse, FileStatus};
 use super::turns::UploadTurn;
 use super::{FileFailure, FileService, RESPONSE_TIMEOUT};
@@ -41,15 +46,45 @@ pub(crate) struct Upload {
 impl FileService {
     /// Returns the number of bytes that have arrived.
     pub(crate) async fn offset(&self, grant: &UploadGrant) -> Result<u64, FileFailure> {
-        self.request_all(FileRequest::Rest(grant.file)).await;
-        Ok(self.find_copies(grant.file, |_| true).await?.longest().received_bytes())
+        let homes = self.stop_writers(grant.file).await?;
+        Ok(self.find_upload(grant.file, homes).await?.longest().received_bytes())
+    }
+
+    /// Ends the current request of an upload. Returns the file's homes if they have followed the upload from its
+    /// beginning. Then no other node has more of it.
+    async fn stop_writers(&self, file: Uuid) -> Result<Option<Vec<NodeId>>, FileFailure> {
+        let homes = self.members()?.homes(file);
+        let writers = self.take_turn(&homes, file, false).await;
+        if writers.is_empty() || writers.len() < homes.len() {
+            self.request_all(FileRequest::Rest(file)).await;
+            return Ok(None);
+        }
+        self.request_each(BTreeSet::from_iter(writers), FileRequest::Rest(file), RESPONSE_TIMEOUT).await;
+        Ok(Some(homes))
+    }
+
+    /// Returns the writer before this node, once for each home that knows it.
+    pub(super) async fn take_turn(&self, homes: &[NodeId], file: Uuid, is_new: bool) -> Vec<NodeId> {
+        if !self.has_level(level::UPLOADS_ASK_FEW) {
+            return Vec::new();
+        }
+        let responses = self.request_each(homes.to_vec(), FileRequest::TakeTurn { file, is_new }, HOME_TIMEOUT).await;
+        let writer = |(_, response)| if let FileResponse::Writer(writer) = response { writer } else { None };
+        responses.into_iter().filter_map(writer).collect()
+    }
+
+    async fn find_upload(&self, file: Uuid, homes: Option<Vec<NodeId>>) -> Result<FoundCopies, FileFailure> {
+        match homes {
+            Some(homes) => self.find_some_copies(file, homes.len(), |_| true).await,
+            None => self.find_copies(file, |_| true).await,
+        }
     }
 
     /// Starts or continues an upload.
     pub(crate) async fn upload(&self, grant: UploadGrant) -> Result<Upload, FileFailure> {
-        self.request_all(FileRequest::Rest(grant.file)).await;
+        let homes = self.stop_writers(grant.file).await?;
         let turn = self.0.active_uploads.begin(grant.file);
-        let seen = self.find_copies(grant.file, |_| true).await?;
+        let seen = self.find_upload(grant.file, homes).await?;
         let longest = seen.longest();
         let written = longest.received_bytes();
         let facts = longest.facts.clone();
@@ -243,7 +278,7 @@ impl FileService {
     /// Copies the bytes `from..to` of a file to a node that has everything before them. Returns false on errors.
     pub(super) async fn copy(
         &self,
-        file: uuid::Uuid,
+        file: Uuid,
         facts: &FileFacts,
         (source, target): (NodeId, NodeId),
         (from, to): (u64, u64),

@@ -166,6 +166,7 @@ impl NodeParts {
             backups: self.backups.last_copies(),
             files: files.filter(|files| files.known && files.silent.is_empty()),
             questions: self.cluster.questions(),
+            file_requests_to_all: self.files.requests_to_all(),
             search_cache_bytes: self.message_search.cache_bytes(),
             process: ProcessUse::now(),
         };

@@ -12,6 +12,7 @@ const FIRST_PAUSE: Duration = Duration::from_secs(60);
 const PAUSE_GROWTH: u32 = 4;
 /// A node waits this long for each one with a lower number, which may be unable to reach the authority.
 const PATIENCE: Duration = Duration::from_secs(1_800);
+const RESTART_TIME: Duration = Duration::from_secs(10);
 
 /// True if there is no certificate, or the last third of its lifetime has begun.
 pub(super) fn is_due(facts: Option<&CertificateFacts>, now_s: i64) -> bool {
@@ -29,8 +30,9 @@ pub(super) fn advice_pause(retry_after_s: Option<u64>) -> Duration {
 }
 
 /// Of nodes with the same name one orders, and the others take its certificate: authorities limit equal certificates.
-pub(super) fn is_own_turn(lower_nodes: u32, waited: Duration) -> bool {
-    waited >= PATIENCE * lower_nodes
+/// `lacks_lower`: a node with a lower number does not answer. It may be restarting, and would then order as well.
+pub(super) fn is_own_turn(lower_nodes: u32, lacks_lower: bool, waited: Duration) -> bool {
+    waited >= PATIENCE * lower_nodes && (!lacks_lower || waited >= RESTART_TIME)
 }
 
 /// The pause after so many failed attempts in a row, from 1.
@@ -54,8 +56,9 @@ mod tests {
 
     #[test]
     fn a_node_orders_itself_if_the_first_one_gets_nothing() {
-        assert!(is_own_turn(0, Duration::ZERO) && !is_own_turn(1, Duration::from_secs(600)));
-        assert!(is_own_turn(1, PATIENCE) && !is_own_turn(2, PATIENCE), "two nodes do not order at once");
+        assert!(is_own_turn(0, false, Duration::ZERO) && !is_own_turn(1, false, Duration::from_secs(600)));
+        assert!(is_own_turn(1, false, PATIENCE) && !is_own_turn(2, false, PATIENCE), "two nodes do not order at once");
+        assert!(!is_own_turn(0, true, Duration::ZERO) && is_own_turn(0, true, RESTART_TIME));
     }
 
     #[test]

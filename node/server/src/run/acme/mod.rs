@@ -59,9 +59,6 @@ enum PeerCertificate {
     Stored(Zeroizing<String>),
 }
 
-/// A node with a lower number that does not answer may be restarting, and would then order as well.
-const RESTART_TIME: Duration = Duration::from_secs(10);
-
 /// The end of a check of the certificate.
 enum Progress {
     Valid,
@@ -205,7 +202,7 @@ impl AcmeService {
         if Instant::now() < schedule.next_order {
             return Ok(Progress::Paused);
         }
-        if !core::is_own_turn(lower_nodes, waited) || (lacks_lower && waited < RESTART_TIME) {
+        if !core::is_own_turn(lower_nodes, lacks_lower, waited) {
             return Ok(Progress::Waiting);
         }
         let mut order = OpenOrder::open(&self.settings, &self.files, &self.outbound).await?;

@@ -74,6 +74,7 @@ pub(super) struct NodeReadings {
     pub(super) leaving: Vec<(NodeId, u64)>,
     /// Number of requests to other nodes about shards that this node does not have.
     pub(super) questions: u64,
+    pub(super) file_requests_to_all: u64,
     pub(super) search_cache_bytes: u64,
     pub(super) process: ProcessUse,
 }
@@ -265,6 +266,8 @@ impl NodeReadings {
         writer.gauge("campanile_files_missing", help, None, missing)?;
         writer.gauge("campanile_files", "Files of messages on this node", None, files)?;
         writer.gauge("campanile_files_size", "Size of the files of messages on this node", Some(Unit::Bytes), bytes)?;
+        let help = "Requests about files that this node has sent to all nodes";
+        writer.counter("campanile_file_requests_to_all", help, None, self.file_requests_to_all)?;
         let Some(all) = &self.files else { return Ok(()) };
         let help = "Files of the whole cluster that lack a copy; absent while that is not known";
         writer.gauge("campanile_cluster_files_lacking", help, None, all.lacking)

@@ -74,6 +74,7 @@ fn readings() -> NodeReadings {
         files: Some(ClusterFiles { files: 20, lacking: 8, known: true, silent: Vec::new() }),
         leaving: vec![(2, 11)],
         questions: 4,
+        file_requests_to_all: 2,
         search_cache_bytes: 4_096,
         process: ProcessUse::now(),
     }
