@@ -225,6 +225,9 @@ pub enum AppChange {
     PasswordReset(bool),
     /// Feature level 7: lets users in with a password only if they have a second factor. Stored in a separate record.
     RequireFactor(bool),
+    /// Feature level 8. Stored in separate records.
+#[cfg(feature = "latest")]
+Team(crate::team::TeamChange),
 }
 
 impl AppChange {
@@ -240,6 +243,8 @@ impl AppChange {
             Self::Files(_) | Self::Inbox(_) | Self::Directory(_) => true,
             Self::ReadReceipts(_) | Self::OwnMailAddress(_) | Self::CaseSensitiveIds(_) => true,
             Self::PasswordReset(_) | Self::RequireFactor(_) => true,
+#[cfg(feature = "latest")]
+Self::Team(change) => change.problem().is_none(),
             Self::UsersMax(max) => (1..=limits::APP_USERS).contains(max),
             Self::GroupsMax(max) => *max <= limits::APP_GROUPS,
             Self::CoolingOffMs(ms) => *ms <= limits::COOLING_OFF_MS_MAX,
@@ -265,6 +270,8 @@ impl AppChange {
             Self::ProfilesBy(_) | Self::Files(_) | Self::Inbox(_) => 5,
             Self::Directory(_) | Self::ReadReceipts(_) | Self::OwnMailAddress(_) | Self::CaseSensitiveIds(_) => 6,
             Self::PasswordReset(_) | Self::RequireFactor(_) => 7,
+#[cfg(feature = "latest")]
+Self::Team(_) => crate::level::TEAMS,
         }
     }
 
@@ -274,6 +281,8 @@ impl AppChange {
             Self::Name(_) | Self::ProfilesBy(_) | Self::Files(_) | Self::Inbox(_) => {}
             Self::Directory(_) | Self::ReadReceipts(_) | Self::OwnMailAddress(_) | Self::CaseSensitiveIds(_) => {}
             Self::PasswordReset(_) | Self::RequireFactor(_) => {}
+#[cfg(feature = "latest")]
+Self::Team(_) => {}
             Self::RecallWindowMs(ms) => settings.recall_window_ms = *ms,
             Self::EditWindowMs(ms) => settings.edit_window_ms = *ms,
             Self::Registration(registration) => settings.registration = *registration,
@@ -292,7 +301,10 @@ impl AppChange {
     }
 
     fn bytes(&self) -> usize {
-        16 + if let Self::Name(name) = self { name.len() } else { 0 }
+        16 + match self { Self::Name(name) => name.len(),
+#[cfg(feature = "latest")]
+Self::Team(change) => change.size_bound(),
+ _ => 0 }
     }
 }
 
@@ -450,6 +462,9 @@ pub enum AppCommand {
     CompleteSpellings {
         generation: u64,
     },
+    /// Feature level 8.
+#[cfg(feature = "latest")]
+Team { command: crate::team::TeamCommand },
 }
 
 impl AppCommand {
@@ -467,6 +482,8 @@ impl AppCommand {
             Self::Filter { command, .. } => command.size_bound(),
             Self::RemoveTokenKey { .. } | Self::RevokeApiKey { .. } | Self::SetFrozen { .. } => 0,
             Self::CompleteSpellings { .. } => 0,
+#[cfg(feature = "latest")]
+Self::Team { .. } => 2 * limits::NAME_BYTES + 20 * crate::team::NEWCOMER_GROUPS + 512,
         }
     }
 }

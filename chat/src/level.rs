@@ -232,7 +232,8 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  a push address has one owner; a muted member sets no nickname and adds nobody; \
                  a report makes no member of a live room, and its writers leave when the group closes; \
                  audit logs keep one checkpoint a minute, and each is on three nodes; \
-                 typing and signals go only to the nodes that they concern; an erasure that an intruder asked for is cancelled",
+                 typing and signals go only to the nodes that they concern; an erasure that an intruder asked for is cancelled; \
+                 invitations, sign-up, limited accounts, incoming webhooks, and an app's own name and logo",
     },
 ];
 
@@ -288,6 +289,9 @@ pub const THREE_LOG_COPIES: u16 = 8;
 /// From this level on, a shard's replicas lead to the nodes that listen for a user or a conversation. Before, all nodes
 /// are told or asked.
 pub const RELAYS: u16 = 8;
+
+/// From this level on, there are invitations, limited accounts, incoming webhooks and the settings of teams.
+pub const TEAMS: u16 = 8;
 
 /// From this level on, an upload asks only its own nodes, and those that keep the sums for its limits.
 pub const UPLOADS_ASK_FEW: u16 = 8;
@@ -362,6 +366,8 @@ pub fn required_level(command: &Command) -> u16 {
                     AppCommand::Webhook { command: WebhookCommand::AddWith { .. }, .. } | AppCommand::AddApiKeyForAll { .. },
                 ..
             } => 6,
+#[cfg(feature = "latest")]
+ClusterCommand::App { command: AppCommand::Team { .. } | AppCommand::Webhook { command: WebhookCommand::Move { .. }, .. }, .. } => TEAMS,
             ClusterCommand::App {
                 command: AppCommand::Webhook { .. } | AppCommand::Push { .. } | AppCommand::Filter { .. },
                 ..
@@ -404,6 +410,9 @@ pub fn required_level(command: &Command) -> u16 {
             #[cfg(feature = "latest")]
             UserCommand::Right { command: crate::privacy::RightCommand::VerifyOwnErasure { .. } } => OWN_ERASURES,
             UserCommand::Consent { .. } | UserCommand::Right { .. } | UserCommand::Erase { .. } => 4,
+            UserCommand::SetKind { kind } if kind.is_outsider() => TEAMS,
+#[cfg(feature = "latest")]
+UserCommand::CreateAccountWith { .. } => TEAMS,
             UserCommand::SetKind { .. }
             | UserCommand::BeginSessionOn { .. }
             | UserCommand::SetPush { .. }

@@ -27,6 +27,7 @@
 //! - [`retention`]: retention policies for messages.
 //! - [`sealed`]: sealed user texts in the log and the state.
 //! - [`staff`]: staff accounts; [`muting`]: muted detection rules.
+//! - [`team`]: invitations, incoming webhooks, and an app's settings for a team.
 //! - [`user`]: profiles, settings, contacts and marks of users; [`arrangement`]: their archive and folders.
 //! - [`codec`]: the envelope of everything that is stored or sent between nodes. It is the only user of bincode.
 
@@ -76,6 +77,7 @@ pub mod sealed;
 pub mod staff;
 pub mod state;
 pub mod stored;
+pub mod team;
 pub mod user;
 pub mod webhook;
 

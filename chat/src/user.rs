@@ -26,11 +26,22 @@ pub enum AccountKind {
     Staff,
     /// An automated account.
     Bot,
+    /// Feature level 8: a client or a visitor, who reaches only the members of its groups, and staff and bots.
+#[cfg(feature = "latest")]
+Limited,
+    /// Feature level 8: the author of an incoming webhook. Its texts come from outside, so filters apply.
+#[cfg(feature = "latest")]
+Webhook,
 }
 
 impl AccountKind {
     pub fn works_for_app(self) -> bool {
-        self != Self::Person
+        matches!(self, Self::Staff | Self::Bot)
+    }
+
+    /// True for the kinds that users are not offered as colleagues. They need feature level 8.
+    pub fn is_outsider(self) -> bool {
+        !matches!(self, Self::Person | Self::Staff | Self::Bot)
     }
 }
 

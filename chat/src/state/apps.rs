@@ -24,7 +24,7 @@ pub fn api_key<V: View>(view: &V, id: &KeyId) -> Result<Option<ApiKey>, V::Error
 /// The app's API keys (metadata shard), in byte order of their ids.
 pub fn api_keys<V: View>(view: &V, app: &AppId) -> Result<Vec<(KeyId, ApiKey)>, V::Error> {
     let prefix = key::api_keys();
-    let records = view.scan(&prefix, None, limits::APPS * limits::API_KEYS)?;
+    let records = view.scan(&prefix, None, limits::APPS * (limits::API_KEYS + crate::team::INCOMING_HOOKS))?;
     let parse = |(key, value): &(bytes::Bytes, bytes::Bytes)| {
         let id = KeyId::new(std::str::from_utf8(key.strip_prefix(&prefix[..])?).ok()?).ok()?;
         Some((id, ApiKey::from_bytes(value))).filter(|(_, api_key)| api_key.app == *app)
@@ -72,9 +72,9 @@ pub fn users_set_mail_address<V: View>(view: &V, app: &AppId) -> Result<bool, V:
     Ok(load::<V, AppMailAddresses>(view, &key::app_mail_addresses(app))?.unwrap_or_default().by_users)
 }
 
-/// Returns true if that setting was ever made, so that some addresses may be typed by users (metadata shard).
+/// Returns true if that setting was ever made, or people could sign up, so that some addresses may be typed by users (metadata shard).
 pub fn may_have_typed_addresses<V: View>(view: &V, app: &AppId) -> Result<bool, V::Error> {
-    Ok(view.get(&key::app_mail_addresses(app))?.is_some())
+    Ok(view.get(&key::app_mail_addresses(app))?.is_some() || super::team::settings(view, app)?.has_had_sign_up)
 }
 
 /// Returns true if ids that differ in capitals alone can belong to different users (metadata shard).

@@ -37,7 +37,7 @@ mod users;
 mod view;
 pub mod walk;
 
-pub use self::cluster::{checkpoint, closed_staff, ldap, outside, provider, root_token, staff};
+pub use self::cluster::{checkpoint, closed_staff, ldap, outside, provider, root_token, staff, team};
 pub use apply::apply;
 pub use incidents::{containment, incident, muting, notice};
 pub use privacy::disclosure;

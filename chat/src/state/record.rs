@@ -47,6 +47,7 @@ mod reaction;
 mod receipt;
 mod review;
 mod staff;
+mod team;
 mod thread;
 mod user;
 
@@ -87,6 +88,7 @@ pub use reaction::{FurtherReactions, ReactorPage};
 pub use receipt::HiddenRead;
 pub use review::{AppFilter, HeldFromBackend, HeldMessage, MessageReport, OpenReport, ReviewIndexing, ReviewOrder};
 pub use staff::{ClosedStaff, RetiredRoot, RootSecrets, StaffAccount, StaffLogouts};
+pub use team::{AppLogo, AppTeam, IncomingHook, Invitation, InvitationMaker};
 pub use thread::{FollowedThread, FollowedThreads, ThreadAnswer, ThreadFollower, ThreadHead, ThreadRun};
 pub use user::{
     Burning, Deleted, Expiring, ItemPlace, ItemsHead, MailedUser, Mentioned, MessageMentions, Pair, PushAddresses,
@@ -557,6 +559,7 @@ pub(crate) const fn maps() -> &'static [&'static [StoredType]] {
         receipt::MAPS,
         review::MAPS,
         staff::MAPS,
+        team::MAPS,
         thread::MAPS,
         user::MAPS,
         crate::files::MAPS,

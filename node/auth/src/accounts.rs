@@ -8,6 +8,7 @@ use chat::ids::{AppId, DeviceId, ShardId, UserId};
 use chat::login::KeptLogin;
 use chat::state::record::App;
 use chat::state::{apps, query};
+use chat::user::AccountKind;
 use cluster::{Cluster, ProposeError, ShardView};
 use node_base::apps::quota;
 use node_base::clock;
@@ -31,6 +32,7 @@ pub struct LoginAccount {
     /// The user logged this device out. It cannot log in until the user allows it again.
     pub is_device_logged_out: bool,
     pub status: AccountStatus,
+    pub kind: AccountKind,
 }
 
 /// The status of an account. Only an active one can log in, even with the right credentials.
@@ -159,6 +161,7 @@ pub fn account_in(
     let first_password = query::first_password(view, app, user);
     let kept_login = query::kept_login(view, app, user, device);
     let is_logged_out = query::is_logged_out(view, app, user, device);
+    let kind = query::account_kind(view, app, user);
     let status = account_status(view, app, user)?;
     let Some(account) = account?.filter(|_| !texts.is_erased(app, user)) else { return Ok(None) };
     let device_ms = stored_device?.map_or(0, |device| device.revoked_ms);
@@ -174,6 +177,7 @@ pub fn account_in(
         stored_revoked_ms,
         is_device_logged_out: is_logged_out?,
         status,
+        kind: kind?,
     }))
 }
 

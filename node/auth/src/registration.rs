@@ -56,10 +56,20 @@ pub async fn create_account(
     user: &UserId,
     password: Option<SealedText>,
 ) -> Result<bool, RegistrationError> {
+    create_by(cluster, app, user, UserCommand::CreateAccount { password }).await
+}
+
+/// Does the same with one of the commands that create an account.
+pub async fn create_by(
+    cluster: &Cluster,
+    app: &AppId,
+    user: &UserId,
+    command: UserCommand,
+) -> Result<bool, RegistrationError> {
     if let Some(existing) = other_spelling(cluster, app, user).await? {
         return Err(RegistrationError::Exists(existing));
     }
-    match try_create(cluster, app, user, password.clone()).await {
+    match try_create(cluster, app, user, command.clone()).await {
         Err(RegistrationError::Rejected(ErrorCode::AccountExists)) => {}
         result => return result,
     }
@@ -76,7 +86,7 @@ pub async fn create_account(
         // The id is reserved for an account that was never created, or was erased.
         release_spelling(cluster, app, &spelling).await?;
     }
-    try_create(cluster, app, user, password).await
+    try_create(cluster, app, user, command).await
 }
 
 /// Waits for an account that another request may be creating. Returns `false` if it does not appear.
@@ -117,12 +127,12 @@ async fn try_create(
     cluster: &Cluster,
     app: &AppId,
     user: &UserId,
-    password: Option<SealedText>,
+    command: UserCommand,
 ) -> Result<bool, RegistrationError> {
     if folded_id(user) != *user && ignores_capitals(cluster, app)? && !has_account(cluster, app, user).await? {
         claim_spelling(cluster, app, user).await?;
     }
-    submit(cluster, app, user, UserCommand::CreateAccount { password }).await
+    submit(cluster, app, user, command).await
 }
 
 async fn claim_spelling(cluster: &Cluster, app: &AppId, user: &UserId) -> Result<(), RegistrationError> {

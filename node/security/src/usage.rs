@@ -48,6 +48,8 @@ pub enum RecordedOperation {
     ChangeMailAddress,
     /// Such changes are undone. The amount is the Unix time of the first of them, in milliseconds.
     RestoreMailAddress,
+    /// The user makes the account. The object is the id of the invitation, if there is one.
+    SignUp,
 }
 
 impl RecordedOperation {

@@ -191,7 +191,18 @@ server_frames! {
     /// The user's own data has changed, up to `version`. If there are no items, the client fetches them with `sync`.
     ItemsChanged { items: Vec<UserItem>, version: u64 },
     /// The response to `profiles`.
-    Profiles { re: u64, profiles: Vec<UserProfile> },
+    Profiles {
+        re: u64,
+        profiles: Vec<UserProfile>,
+        /// Those of the users whose accounts are deactivated, as far as the caller has a conversation with them.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        deactivated: Vec<UserId>,
+        /// Those who have limited accounts.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        limited: Vec<UserId>,
+    },
     /// The response to `readers`: the number of members who have read and received the message, and a page of these
     /// members.
     Readers {
@@ -327,6 +338,14 @@ server_frames! {
         /// Missing unless an organization's directory owns the account.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         directory: Option<super::AccountDirectory>,
+        /// `staff`, `bot` or `limited`. Missing for the account of a person.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        kind: Option<String>,
+        /// The app's address for meetings, in which `{room}` stands for a random name.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        meeting_url: Option<String>,
     },
     /// The response to `get_factors` and `change_factors`.
     Factors {

@@ -429,6 +429,9 @@ requests! {
         text: String,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<usize>,
+        /// With an empty text, lists colleagues by name.
+        #[serde(default, skip_serializing_if = "is_default")]
+        browse if "latest": bool,
     },
     /// Sends a message at a later time, with `later_id` as its `client_msg_id`. If the id is known, nothing changes.
     Schedule = "schedule" -> "later_item", Messages {
@@ -545,6 +548,9 @@ requests! {
         text: String,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<usize>,
+        /// With an empty text, lists these groups by name.
+        #[serde(default, skip_serializing_if = "is_default")]
+        browse if "latest": bool,
     },
     /// Sets the user's picture: a JPEG, PNG or WebP as a `data:` URL. The profile's `avatar` then refers to it, and any
     /// other `avatar` removes it.

@@ -12,12 +12,13 @@ use crate::errors::ErrorCode;
 use crate::event::Committed;
 use crate::ids::{AppId, KeyId};
 use crate::level::IDENTITIES;
-use crate::state::key;
+use crate::state::{apps, key};
+use crate::team::INCOMING_HOOKS;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::privacy::consent;
 use crate::state::record::{
     ApiKey, App, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts, AppSpellings,
-    Profiles, ReadsAll, Record, ScimKey, TokenKey,
+    IncomingHook, Profiles, ReadsAll, Record, ScimKey, TokenKey,
 };
 use crate::state::users::push;
 use crate::state::view::View;
@@ -46,6 +47,8 @@ pub(crate) fn apply<V: View>(
         AppCommand::Webhook { id, command } => webhook::apply(overlay, app, id, command),
         AppCommand::Filter { id, command } => filter::apply(overlay, app, id, command),
         AppCommand::CompleteSpellings { generation } => complete_spellings(overlay, app, *generation),
+#[cfg(feature = "latest")]
+AppCommand::Team { command } => super::team::apply(overlay, app, command),
         AppCommand::Push { command } => {
             require_app(overlay, app)?;
             push::set_carriers(overlay, app, command)
@@ -160,6 +163,8 @@ fn set_separate_record<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, chang
                 ..*stored
             })
         }
+#[cfg(feature = "latest")]
+AppChange::Team(ref change) => super::team::change(overlay, app, change),
         _ => Ok(true),
     }
 }
@@ -228,16 +233,17 @@ fn add_api_key<V: View>(
     reads_all: Option<&str>,
 ) -> ApplyResult<Outcome, V> {
     require(!new.scopes.is_empty(), ErrorCode::InvalidField)?;
-    store_api_key(overlay, app, id, new, reads_all)
+    store_api_key(overlay, app, id, new, reads_all, None)
 }
 
-/// Also accepts a key without scopes, as those for SCIM are.
+/// Also accepts a key without scopes, as those for SCIM and for incoming webhooks are. The latter have their own limit.
 pub(crate) fn store_api_key<V: View>(
     overlay: &mut Overlay<'_, V>,
     app: &AppId,
     id: &KeyId,
     new: &NewApiKey,
     reads_all: Option<&str>,
+    hook: Option<IncomingHook>,
 ) -> ApplyResult<Outcome, V> {
     let NewApiKey { name, scopes, hash, expires_ms, last4 } = new.clone();
     require(text::check_name(&name).is_ok() && last4.len() <= limits::ID_BYTES, ErrorCode::InvalidField)?;
@@ -249,9 +255,14 @@ pub(crate) fn store_api_key<V: View>(
         require(stored.app == *app && stored.hash == hash, ErrorCode::IdConflict)?;
         return Ok(done(true));
     }
-    let all = overlay.scan(&key::api_keys(), limits::APPS * limits::API_KEYS)?;
-    let own = all.iter().filter(|(_, stored)| ApiKey::from_bytes(stored).app == *app).count();
-    require(own < limits::API_KEYS, ErrorCode::LimitReached)?;
+    let mut alike = 0;
+    for (other, _) in apps::api_keys(&*overlay, app).map_err(ApplyError::View)? {
+        alike += usize::from(overlay.load::<IncomingHook>(&key::incoming_hook(&other))?.is_some() == hook.is_some());
+    }
+    require(alike < if hook.is_some() { INCOMING_HOOKS } else { limits::API_KEYS }, ErrorCode::LimitReached)?;
+    if let Some(hook) = hook {
+        overlay.store(key::incoming_hook(id), &hook);
+    }
     let app = app.clone();
     let created_ms = overlay.time_ms;
     overlay.store(key::api_key(id), &ApiKey { app, name, scopes, hash, created_ms, expires_ms, last4 });
@@ -270,6 +281,9 @@ fn revoke_api_key<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, id: &KeyId
     }
     if overlay.load::<ReadsAll>(&key::reads_all(id))?.is_some() {
         overlay.remove(key::reads_all(id));
+    }
+    if overlay.load::<IncomingHook>(&key::incoming_hook(id))?.is_some() {
+        overlay.remove(key::incoming_hook(id));
     }
     if overlay.load::<ScimKey>(&key::directory::scim_key(id))?.is_some() {
         overlay.remove(key::directory::scim_key(id));

@@ -71,6 +71,7 @@ fn restore<V: View>(
         webhook::switch_off_all(overlay)?;
         super::deferred::on_restore(overlay);
         root_token::on_restore(overlay)?;
+        super::team::end_invitations(overlay)?;
     }
     Ok(done(settings == before))
 }

@@ -14,5 +14,6 @@ pub mod outside;
 pub mod provider;
 pub mod root_token;
 pub mod staff;
+pub mod team;
 pub(crate) mod turn;
 pub(crate) mod webhook;

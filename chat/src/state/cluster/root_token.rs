@@ -29,6 +29,7 @@ pub(super) fn replace<V: View>(
         overlay.store(key::retired_root(&hash), &retired);
     }
     overlay.store(key::root_secrets(), &RootSecrets { hashes: Some(hashes), seed });
+    super::team::end_invitations(overlay)?;
     Ok(done(false))
 }
 

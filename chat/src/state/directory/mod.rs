@@ -48,7 +48,7 @@ pub(crate) fn apply<V: View>(
         }
         DirectoryCommand::DissolveGroup { group } => groups::dissolve(overlay, directory, *group),
         DirectoryCommand::AddKey { id, key: new, takes_over, covers_staff } => {
-            let outcome = store_api_key(overlay, directory.app, id, new, None)?;
+            let outcome = store_api_key(overlay, directory.app, id, new, None, None)?;
             let scim_key = ScimKey {
                 app: directory.app.clone(),
                 directory: directory.name.clone(),

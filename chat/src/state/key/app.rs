@@ -38,6 +38,26 @@ pub(crate) fn app_inbox(app: &AppId) -> Bytes {
     of_app(app, Space::AppInbox, &[], b"")
 }
 
+pub(crate) fn app_team(app: &AppId) -> Bytes {
+    of_app(app, Space::AppTeam, &[], b"")
+}
+
+pub(crate) fn app_logo(app: &AppId) -> Bytes {
+    of_app(app, Space::AppLogo, &[], b"")
+}
+
+pub(crate) fn invitations(app: &AppId) -> Bytes {
+    of_app(app, Space::Invitation, &[], b"")
+}
+
+pub(crate) fn invitation(app: &AppId, id: &KeyId) -> Bytes {
+    of_app(app, Space::Invitation, &[], id.as_str().as_bytes())
+}
+
+pub(crate) fn incoming_hook(id: &KeyId) -> Bytes {
+    of_cluster(Space::IncomingHook, id.as_str().as_bytes())
+}
+
 pub(crate) fn account_kind(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::AccountKind, &[], user.as_str().as_bytes())
 }

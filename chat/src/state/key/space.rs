@@ -197,6 +197,10 @@ pub(crate) enum Space {
     FindableGroup = 205,
     FindableHead = 206,
     LdapDirectory = 207,
+    AppTeam = 165,
+    AppLogo = 166,
+    Invitation = 167,
+    IncomingHook = 168,
 }
 
 /// Passes the bytes of a key to `write`, in pieces. The pieces of `last` form one part.

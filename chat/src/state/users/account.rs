@@ -31,6 +31,8 @@ pub(crate) fn apply<V: View>(
     match command {
         UserCommand::Erase { .. } => Ok(done(true)),
         UserCommand::CreateAccount { password } => create(work, app, user, password.as_ref()),
+#[cfg(feature = "latest")]
+UserCommand::CreateAccountWith { password, details } => create_with(work, app, user, password.as_ref(), details),
         UserCommand::SetPassword { password } => set_password(work, app, user, password.as_ref()),
         UserCommand::SeeDevice { device, platform, name } => see_device(work, app, user, device, platform, name),
         UserCommand::RevokeLogins { which } => revoke(work, app, user, which),
@@ -84,6 +86,30 @@ fn create<V: View>(
     work.store(key, &account);
     counts::count(work, app, |counts| counts.users += 1)?;
     announce_change(work, app, user);
+    Ok(done(false))
+}
+
+#[cfg(feature = "latest")]
+fn create_with<V: View>(
+    work: &mut Overlay<'_, V>,
+    app: &AppId,
+    user: &UserId,
+    password: Option<&SealedText>,
+    details: &crate::team::AccountDetails,
+) -> ApplyResult<Outcome, V> {
+    if let Some(stored) = work.load::<Account>(&key::account(app, user))? {
+        let kind = work.load::<KindOfAccount>(&key::account_kind(app, user))?.map(|known| known.kind);
+        require(stored.password.as_ref() == password && kind.unwrap_or_default() == details.kind, ErrorCode::AccountExists)?;
+        return Ok(done(true));
+    }
+    create(work, app, user, password)?;
+    if details.kind != AccountKind::Person {
+        work.store(key::account_kind(app, user), &KindOfAccount { kind: details.kind });
+    }
+    set_mail_address(work, app, user, details.address.as_ref())?;
+    if let Some(profile) = &details.profile {
+        items::set_profile(work, app, user, profile)?;
+    }
     Ok(done(false))
 }
 
@@ -164,7 +190,12 @@ fn set_kind<V: View>(
     match kind {
         _ if kind == stored => {}
         AccountKind::Person => work.remove(key),
-        AccountKind::Staff | AccountKind::Bot => work.store(key, &KindOfAccount { kind }),
+        _ => work.store(key, &KindOfAccount { kind }),
+    }
+    if kind.is_outsider() != stored.is_outsider() {
+        announce_change(work, app, user);
+        // A session knows the kind from its login. Tokens stay valid.
+        work.emit(Committed::LoginsRevoked { app: app.clone(), user: user.clone(), which: Revoked::All });
     }
     Ok(done(kind == stored))
 }

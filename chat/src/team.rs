@@ -1,0 +1,120 @@
+//! What an app chooses for a team: its name and logo, ways in for newcomers, and addresses at which tools post.
+//! Everything here needs feature level 8.
+
+use serde::{Deserialize, Serialize};
+
+use crate::app::NewApiKey;
+use crate::ids::{GroupId, KeyId, UserId};
+use crate::sealed::SealedText;
+use crate::state::record::Invitation;
+use crate::user::{AccountKind, Profile};
+use crate::{limits, text};
+
+/// Stands for the room's name in the address of a meeting.
+pub const ROOM: &str = "{room}";
+pub const MEETING_URL_BYTES: usize = 512;
+pub const SIGN_UP_DOMAINS: usize = 20;
+/// Groups that an invitation names, and groups for all newcomers.
+pub const NEWCOMER_GROUPS: usize = 20;
+/// Invitations of an app that have not ended.
+pub const INVITATIONS: usize = 500;
+pub const INVITATION_USES: u32 = 1_000;
+pub const INCOMING_HOOKS: usize = 100;
+
+/// A change of one setting. An empty value removes it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum TeamChange {
+    /// The name on the chat page, which everybody can read without a login.
+    Title(String),
+    /// A `data:` URL, as for the picture of a user. It is as public as the title.
+    Logo(String),
+    /// An `https` address that contains [`ROOM`].
+    MeetingUrl(String),
+    /// Calls between accounts that are not limited need no relay, so that the two learn each other's addresses.
+    DirectCalls(bool),
+    /// Everybody with a mailbox in these domains may make an account.
+    SignUpDomains(Vec<String>),
+    /// People join these groups at their first login.
+    WelcomeGroups(Vec<GroupId>),
+}
+
+impl TeamChange {
+    /// Says what a wrong value has to be.
+    pub fn problem(&self) -> Option<String> {
+        let unless = |is_valid: bool, rule: String| (!is_valid).then_some(rule);
+        match self {
+            Self::Title(title) => text::check_label(title).err().map(|error| format!("title: {error}")),
+            Self::Logo(url) => unless(url.len() <= limits::PICTURE_URL_BYTES, "logo: it is too large".to_owned()),
+            Self::MeetingUrl(url) => {
+                let is_plain = url.len() <= MEETING_URL_BYTES && !url.contains(|c: char| c.is_control() || c == ' ');
+                let is_valid = url.is_empty() || is_plain && url.starts_with("https://") && url.contains(ROOM);
+                unless(is_valid, format!("meeting_url: it is an address such as https://meet.example.org/{ROOM}"))
+            }
+            Self::DirectCalls(_) => None,
+            Self::SignUpDomains(domains) => unless(
+                domains.len() <= SIGN_UP_DOMAINS && domains.iter().all(|domain| domain.len() <= limits::ADDRESS_BYTES),
+                format!("sign_up_domains: at most {SIGN_UP_DOMAINS} domains"),
+            ),
+            Self::WelcomeGroups(groups) => {
+                unless(groups.len() <= NEWCOMER_GROUPS, format!("welcome_groups: at most {NEWCOMER_GROUPS} groups"))
+            }
+        }
+    }
+
+    #[cfg(feature = "latest")]
+    pub(crate) fn size_bound(&self) -> usize {
+        match self {
+            Self::Title(text) | Self::Logo(text) | Self::MeetingUrl(text) => text.len(),
+            Self::DirectCalls(_) => 0,
+            Self::SignUpDomains(domains) => domains.iter().map(|domain| domain.len() + 4).sum(),
+            Self::WelcomeGroups(groups) => groups.len() * 20,
+        }
+    }
+}
+
+/// Commands for the metadata shard. Repeating one changes nothing.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum TeamCommand {
+    AddInvitation {
+        id: KeyId,
+        invitation: Box<Invitation>,
+    },
+    RevokeInvitation {
+        id: KeyId,
+    },
+    /// Takes one use for an account that is about to be created ([`newcomer_mark`]).
+    TakeInvitation {
+        id: KeyId,
+        newcomer: [u8; 16],
+    },
+    /// Adds an API key that can only send to `group`, as `author`.
+    AddIncomingHook {
+        id: KeyId,
+        key: NewApiKey,
+        group: GroupId,
+        author: UserId,
+    },
+}
+
+/// What an invitation keeps of an account that it has made.
+pub fn newcomer_mark(user: &UserId) -> [u8; 16] {
+    *blake3::hash(user.as_str().as_bytes()).as_bytes().first_chunk().expect("BLAKE3 has 32 bytes")
+}
+
+/// What an account has from its first moment.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct AccountDetails {
+    pub kind: AccountKind,
+    pub address: Option<SealedText>,
+    pub profile: Option<Profile<SealedText>>,
+}
+
+impl AccountDetails {
+    pub fn new(kind: AccountKind, address: Option<SealedText>, profile: Option<Profile<SealedText>>) -> Self {
+        Self { kind, address, profile }
+    }
+}
