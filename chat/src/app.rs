@@ -226,8 +226,8 @@ pub enum AppChange {
     /// Feature level 7: lets users in with a password only if they have a second factor. Stored in a separate record.
     RequireFactor(bool),
     /// Feature level 8. Stored in separate records.
-#[cfg(feature = "latest")]
-Team(crate::team::TeamChange),
+    #[cfg(feature = "latest")]
+    Team(crate::team::TeamChange),
 }
 
 impl AppChange {
@@ -243,8 +243,8 @@ impl AppChange {
             Self::Files(_) | Self::Inbox(_) | Self::Directory(_) => true,
             Self::ReadReceipts(_) | Self::OwnMailAddress(_) | Self::CaseSensitiveIds(_) => true,
             Self::PasswordReset(_) | Self::RequireFactor(_) => true,
-#[cfg(feature = "latest")]
-Self::Team(change) => change.problem().is_none(),
+            #[cfg(feature = "latest")]
+            Self::Team(change) => change.problem().is_none(),
             Self::UsersMax(max) => (1..=limits::APP_USERS).contains(max),
             Self::GroupsMax(max) => *max <= limits::APP_GROUPS,
             Self::CoolingOffMs(ms) => *ms <= limits::COOLING_OFF_MS_MAX,
@@ -270,8 +270,8 @@ Self::Team(change) => change.problem().is_none(),
             Self::ProfilesBy(_) | Self::Files(_) | Self::Inbox(_) => 5,
             Self::Directory(_) | Self::ReadReceipts(_) | Self::OwnMailAddress(_) | Self::CaseSensitiveIds(_) => 6,
             Self::PasswordReset(_) | Self::RequireFactor(_) => 7,
-#[cfg(feature = "latest")]
-Self::Team(_) => crate::level::TEAMS,
+            #[cfg(feature = "latest")]
+            Self::Team(_) => crate::level::TEAMS,
         }
     }
 
@@ -281,8 +281,8 @@ Self::Team(_) => crate::level::TEAMS,
             Self::Name(_) | Self::ProfilesBy(_) | Self::Files(_) | Self::Inbox(_) => {}
             Self::Directory(_) | Self::ReadReceipts(_) | Self::OwnMailAddress(_) | Self::CaseSensitiveIds(_) => {}
             Self::PasswordReset(_) | Self::RequireFactor(_) => {}
-#[cfg(feature = "latest")]
-Self::Team(_) => {}
+            #[cfg(feature = "latest")]
+            Self::Team(_) => {}
             Self::RecallWindowMs(ms) => settings.recall_window_ms = *ms,
             Self::EditWindowMs(ms) => settings.edit_window_ms = *ms,
             Self::Registration(registration) => settings.registration = *registration,
@@ -301,10 +301,12 @@ Self::Team(_) => {}
     }
 
     fn bytes(&self) -> usize {
-        16 + match self { Self::Name(name) => name.len(),
-#[cfg(feature = "latest")]
-Self::Team(change) => change.size_bound(),
- _ => 0 }
+        16 + match self {
+            Self::Name(name) => name.len(),
+            #[cfg(feature = "latest")]
+            Self::Team(change) => change.size_bound(),
+            _ => 0,
+        }
     }
 }
 
@@ -463,8 +465,10 @@ pub enum AppCommand {
         generation: u64,
     },
     /// Feature level 8.
-#[cfg(feature = "latest")]
-Team { command: crate::team::TeamCommand },
+    #[cfg(feature = "latest")]
+    Team {
+        command: crate::team::TeamCommand,
+    },
 }
 
 impl AppCommand {
@@ -482,8 +486,8 @@ impl AppCommand {
             Self::Filter { command, .. } => command.size_bound(),
             Self::RemoveTokenKey { .. } | Self::RevokeApiKey { .. } | Self::SetFrozen { .. } => 0,
             Self::CompleteSpellings { .. } => 0,
-#[cfg(feature = "latest")]
-Self::Team { .. } => 2 * limits::NAME_BYTES + 20 * crate::team::NEWCOMER_GROUPS + 512,
+            #[cfg(feature = "latest")]
+            Self::Team { .. } => 2 * limits::NAME_BYTES + 20 * crate::team::NEWCOMER_GROUPS + 512,
         }
     }
 }

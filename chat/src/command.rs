@@ -329,8 +329,11 @@ pub enum UserCommand {
         addresses: Vec<[u8; 16]>,
     },
     /// Feature level 8: [`Self::CreateAccount`] for an account that must never exist without these details.
-#[cfg(feature = "latest")]
-CreateAccountWith { password: Option<SealedText>, details: Box<crate::team::AccountDetails> },
+    #[cfg(feature = "latest")]
+    CreateAccountWith {
+        password: Option<SealedText>,
+        details: Box<crate::team::AccountDetails>,
+    },
 }
 
 /// Changes of a user's marks on a conversation. Fields that are none stay unchanged.
@@ -456,11 +459,16 @@ impl Command {
                 UserCommand::SetMailAddress { address } => address.as_ref().map_or(0, SealedText::len),
                 #[cfg(feature = "latest")]
                 UserCommand::IndexPush { addresses, .. } => IDS + 16 * addresses.len(),
-#[cfg(feature = "latest")]
-UserCommand::CreateAccountWith { password, details } => {
-let name = details.profile.as_ref().map(|profile| &profile.name);
-[password.as_ref(), details.address.as_ref(), name].into_iter().flatten().map(SealedText::len).sum::<usize>() + IDS
-}
+                #[cfg(feature = "latest")]
+                UserCommand::CreateAccountWith { password, details } => {
+                    let name = details.profile.as_ref().map(|profile| &profile.name);
+                    [password.as_ref(), details.address.as_ref(), name]
+                        .into_iter()
+                        .flatten()
+                        .map(SealedText::len)
+                        .sum::<usize>()
+                        + IDS
+                }
                 UserCommand::SetPush { target, .. } => IDS + target.as_ref().map_or(0, SealedText::len),
                 UserCommand::Mark { change, .. } => change.draft.as_ref().map_or(0, SealedText::len) + IDS,
             },

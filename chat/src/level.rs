@@ -366,8 +366,11 @@ pub fn required_level(command: &Command) -> u16 {
                     AppCommand::Webhook { command: WebhookCommand::AddWith { .. }, .. } | AppCommand::AddApiKeyForAll { .. },
                 ..
             } => 6,
-#[cfg(feature = "latest")]
-ClusterCommand::App { command: AppCommand::Team { .. } | AppCommand::Webhook { command: WebhookCommand::Move { .. }, .. }, .. } => TEAMS,
+            #[cfg(feature = "latest")]
+            ClusterCommand::App {
+                command: AppCommand::Team { .. } | AppCommand::Webhook { command: WebhookCommand::Move { .. }, .. },
+                ..
+            } => TEAMS,
             ClusterCommand::App {
                 command: AppCommand::Webhook { .. } | AppCommand::Push { .. } | AppCommand::Filter { .. },
                 ..
@@ -411,8 +414,8 @@ ClusterCommand::App { command: AppCommand::Team { .. } | AppCommand::Webhook { c
             UserCommand::Right { command: crate::privacy::RightCommand::VerifyOwnErasure { .. } } => OWN_ERASURES,
             UserCommand::Consent { .. } | UserCommand::Right { .. } | UserCommand::Erase { .. } => 4,
             UserCommand::SetKind { kind } if kind.is_outsider() => TEAMS,
-#[cfg(feature = "latest")]
-UserCommand::CreateAccountWith { .. } => TEAMS,
+            #[cfg(feature = "latest")]
+            UserCommand::CreateAccountWith { .. } => TEAMS,
             UserCommand::SetKind { .. }
             | UserCommand::BeginSessionOn { .. }
             | UserCommand::SetPush { .. }

@@ -27,11 +27,11 @@ pub enum AccountKind {
     /// An automated account.
     Bot,
     /// Feature level 8: a client or a visitor, who reaches only the members of its groups, and staff and bots.
-#[cfg(feature = "latest")]
-Limited,
+    #[cfg(feature = "latest")]
+    Limited,
     /// Feature level 8: the author of an incoming webhook. Its texts come from outside, so filters apply.
-#[cfg(feature = "latest")]
-Webhook,
+    #[cfg(feature = "latest")]
+    Webhook,
 }
 
 impl AccountKind {

@@ -28,8 +28,10 @@ pub enum WebhookCommand {
         options: WebhookOptions,
     },
     /// Feature level 8: calls another address. The webhook keeps its secret and its place among the events.
-#[cfg(feature = "latest")]
-Move { url: String },
+    #[cfg(feature = "latest")]
+    Move {
+        url: String,
+    },
 }
 
 /// Options of a webhook that exist since feature level 6.
@@ -77,8 +79,8 @@ impl WebhookCommand {
             Self::Add { webhook } | Self::AddWith { webhook, .. } => webhook.bytes() + 64,
             Self::Rotate { secret, .. } => secret.len() + 64,
             Self::Switch { .. } | Self::Remove => 16,
-#[cfg(feature = "latest")]
-Self::Move { url } => url.len() + 16,
+            #[cfg(feature = "latest")]
+            Self::Move { url } => url.len() + 16,
         }
     }
 }

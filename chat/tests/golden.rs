@@ -1328,6 +1328,71 @@ fn case_sensitive_ids() {
 }
 
 #[test]
+fn teams() {
+    use chat::state::record::{AppLogo, AppTeam, IncomingHook, Invitation, InvitationMaker, KindOfAccount};
+    use chat::team::{AccountDetails, TeamChange, TeamCommand};
+    use chat::user::AccountKind;
+
+    let id = || chat::ids::KeyId::new("k1").unwrap();
+    let group = GroupId(Uuid::from_u128(7));
+    let mut team = AppTeam::default();
+    team.title = "Bells".to_owned();
+    team.meeting_url = "https://meet.example/{room}".to_owned();
+    team.direct_calls = true;
+    team.sign_up_domains = vec!["bell.example".to_owned()];
+    team.welcome_groups = vec![group];
+    state("app_team", team);
+    let mut logo = AppLogo::default();
+    logo.url = "data:".to_owned();
+    state("app_logo", logo);
+    let mut invitation = Invitation::default();
+    invitation.by = InvitationMaker::ApiKey(id());
+    invitation.is_limited = true;
+    invitation.groups = vec![group];
+    invitation.address = Some([7; 32]);
+    invitation.expires_ms = TIME_MS;
+    invitation.uses = 300;
+    invitation.taken = vec![[9; 16]];
+    state("invitation", invitation.clone());
+    state("incoming_hook", IncomingHook::new(group, user("hook")));
+    state("account_kind_limited", KindOfAccount { kind: AccountKind::Limited });
+
+    let changes = [
+        TeamChange::Title("a".to_owned()),
+        TeamChange::Logo("b".to_owned()),
+        TeamChange::MeetingUrl("c".to_owned()),
+        TeamChange::DirectCalls(true),
+        TeamChange::SignUpDomains(vec!["d".to_owned()]),
+        TeamChange::WelcomeGroups(vec![group]),
+    ];
+    let key = chat::app::NewApiKey {
+        name: "e".to_owned(),
+        scopes: vec![],
+        hash: [7; 32],
+        expires_ms: None,
+        last4: "f".to_owned(),
+    };
+    let of_team = [
+        TeamCommand::AddInvitation { id: id(), invitation: Box::new(invitation) },
+        TeamCommand::RevokeInvitation { id: id() },
+        TeamCommand::TakeInvitation { id: id(), newcomer: [9; 16] },
+        TeamCommand::AddIncomingHook { id: id(), key, group, author: user("hook") },
+    ];
+    let others = [
+        AppCommand::Change { changes: changes.map(AppChange::Team).to_vec() },
+        AppCommand::Webhook { id: id(), command: chat::webhook::WebhookCommand::Move { url: "g".to_owned() } },
+    ];
+    let of_app = of_team.into_iter().map(|command| AppCommand::Team { command }).chain(others);
+    let mut commands: Vec<_> =
+        of_app.map(|command| Command::Cluster(ClusterCommand::App { app: app(), command })).collect();
+    let details = Box::new(AccountDetails::new(AccountKind::Webhook, Some(sealed("h")), None));
+    let command = UserCommand::CreateAccountWith { password: None, details };
+    commands.push(Command::User { app: app(), user: user("alice"), command });
+    assert!(commands.iter().all(|command| !chat::level::is_allowed(command, 7)));
+    golden(Kind::Entry, "entry_teams", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
 fn reset_links_and_required_factors() {
     use chat::factor::{FactorAction, FactorCommand};
     use chat::state::record::{AppLogins, ResetLink, ResetLinks};

@@ -35,8 +35,15 @@ impl Client {
     /// Finds groups by the beginnings of words in their names, the best match first. Only groups whose owners allow it
     /// are found ([`GroupChange::Findable`]).
     pub async fn find_groups(&self, text: impl Into<String>) -> Result<Vec<FoundGroup>, RequestError> {
-        match *self.ask(&Request::FindGroups { text: text.into(), limit: None, #[cfg(feature = "latest")]
-browse: false }).await? {
+        match *self
+            .ask(&Request::FindGroups {
+                text: text.into(),
+                limit: None,
+                #[cfg(feature = "latest")]
+                browse: false,
+            })
+            .await?
+        {
             ServerFrame::Groups { groups, .. } => Ok(groups),
             _ => Err(RequestError::UnexpectedAnswer),
         }

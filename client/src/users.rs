@@ -80,8 +80,15 @@ impl Client {
         text: impl Into<String>,
         limit: Option<usize>,
     ) -> Result<Vec<Person>, RequestError> {
-        match *self.ask(&Request::FindPeople { text: text.into(), limit, #[cfg(feature = "latest")]
-browse: false }).await? {
+        match *self
+            .ask(&Request::FindPeople {
+                text: text.into(),
+                limit,
+                #[cfg(feature = "latest")]
+                browse: false,
+            })
+            .await?
+        {
             ServerFrame::People { people, .. } => Ok(people),
             _ => Err(RequestError::UnexpectedAnswer),
         }

@@ -42,7 +42,8 @@ pub(crate) use space::{Space, in_declared_space};
 use space::{of_app, of_cluster};
 
 pub(crate) use app::{
-    account_kind, accounts, api_key, api_keys, app_counts, app_files, app_inbox, app_logo, app_team, deactivated, incoming_hook, invitation, invitations, profiles, reads_all,
+    account_kind, accounts, api_key, api_keys, app_counts, app_files, app_inbox, app_logo, app_team, deactivated,
+    incoming_hook, invitation, invitations, profiles, reads_all,
 };
 pub(crate) use call::{call, call_due, calls, calls_due, calls_due_at, open_call, open_calls, parse_call};
 pub(crate) use disclosure::{disclosure, disclosure_head, disclosures, parse_disclosure};

@@ -1,6 +1,6 @@
 //! `campanile app`.
 
-use chat::app::{FileLimits, Scope};
+use chat::app::{AppChange, FileLimits, Scope};
 use serde::Serialize;
 use serde_json::json;
 
@@ -25,7 +25,11 @@ pub(super) async fn run(command: AppSubcommand) -> Result<(), CommandFailure> {
         }
         AppSubcommand::Show { at, app } => show(&at, at.client()?.app(&app).await),
         AppSubcommand::Usage { at, app, days } => app_usage::show(&at, &app, days).await,
-        AppSubcommand::Set { at, app, settings } => show(&at, at.client()?.set_app(&app, settings.changes()).await),
+        AppSubcommand::Set { at, app, mut settings } => {
+            let team = settings.take_team().changes(&at, &app).await?;
+            let changes = settings.changes().into_iter().chain(team.into_iter().map(AppChange::Team)).collect();
+            show(&at, at.client()?.set_app(&app, changes).await)
+        }
         AppSubcommand::Key(command) => token_key(command).await,
         AppSubcommand::ApiKey(command) => api_key(command).await,
         AppSubcommand::Client(AppClientCommand::Add { at, app, client }) => {
@@ -135,7 +139,7 @@ fn yes_or_no(setting: bool) -> String {
 fn describe(app: &AppInfo) -> String {
     let settings = &app.settings;
     let frozen = if app.frozen { ", frozen: logins are refused" } else { "" };
-    let settings = table(&[
+    let rows = [
         vec!["users".into(), format!("{} of {}", app.users, settings.users_max)],
         vec!["groups".into(), format!("{} of {}", app.groups, settings.groups_max)],
         vec!["members of a group".into(), format!("{} at most", settings.group_members_max)],
@@ -156,7 +160,8 @@ fn describe(app: &AppInfo) -> String {
         vec!["files".into(), files(&settings.files)],
         vec!["users erased after".into(), format!("{} s", settings.cooling_off_ms / 1_000)],
         vec!["their messages in groups".into(), word(&settings.group_messages)],
-    ]);
+    ];
+    let settings = table(&[rows.to_vec(), super::team_args::describe(&settings.team)].concat());
     let mut lines = vec![format!("app {} ({}){frozen}", app.app, app.name), settings];
     lines.extend(app.clients.iter().map(|client| format!("client {client}")));
     lines.extend(app.token_keys.iter().map(|key| {
@@ -212,6 +217,7 @@ fn api_keys(app: &AppInfo) -> String {
         let scopes: Vec<&str> = key.scopes.iter().map(|scope| scope.name()).collect();
         let reason = key.reads_all.clone().unwrap_or_default();
         let good_for = key.directory.as_ref().map_or_else(|| scopes.join(" "), |name| format!("SCIM of {name}"));
+        let good_for = key.posts_to.map_or(good_for, |group| format!("posts to group {}", group.0));
         vec![key.id.to_string(), key.last4.clone(), key.name.clone(), good_for, reason]
     }));
     table(&rows)

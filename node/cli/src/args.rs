@@ -141,6 +141,9 @@ pub(crate) enum CliCommand {
     /// Create groups, and manage their members
     #[command(subcommand)]
     Group(GroupSubcommand),
+    /// Invite people by a link or a mail
+    #[command(subcommand)]
+    Invitation(super::invitation_commands::InvitationSubcommand),
     /// Bring users, groups and their history from another service
     #[command(subcommand)]
     Import(ImportSubcommand),
@@ -605,6 +608,17 @@ Make sure first that it is the user who asks. All sessions of the user end, and 
 Example:
   campanile user reset-factors --config chat/node-1/campanile.toml alice")]
     ResetFactors(UserTarget),
+    /// Mark an account as that of a person, staff, a bot, or a client who is limited to own groups
+    #[command(after_help = "\
+Example:
+  campanile user kind --config chat/node-1/campanile.toml carol limited")]
+    Kind {
+        #[command(flatten)]
+        target: UserTarget,
+        /// The new kind
+        #[arg(value_parser = ["person", "staff", "bot", "limited"])]
+        kind: String,
+    },
     /// Log a user out, and refuse new logins. The user's data stays
     #[command(after_help = "\
 Example:

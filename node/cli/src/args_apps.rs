@@ -13,6 +13,7 @@ use super::api_key_id::parse_api_key_id;
 use super::args::duration_ms;
 use super::at::AdminTarget;
 use super::push_args::OnOff;
+use super::team_args::TeamOptions;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AppSubcommand {
@@ -62,7 +63,7 @@ Examples:
         /// Id of the app
         app: AppId,
         #[command(flatten)]
-        settings: AppSetArgs,
+        settings: Box<AppSetArgs>,
     },
     /// Manage the public keys that verify an app's user tokens
     #[command(subcommand)]
@@ -152,6 +153,24 @@ pub(crate) struct AppSetArgs {
     /// Require a second factor of users who log in with a password
     #[arg(long)]
     require_factor: Option<OnOff>,
+    /// The name on the chat page, which everybody can read. '' removes it, like the next values
+    #[arg(long)]
+    title: Option<String>,
+    /// The logo on the chat page: a square PNG, JPEG or WebP of up to 24 KiB and 512 pixels a side
+    #[arg(long, value_name = "FILE")]
+    logo: Option<String>,
+    /// Address that the meeting button of groups posts, with {room} for a random name
+    #[arg(long, value_name = "URL")]
+    meeting_url: Option<String>,
+    /// Let accounts that are not limited call each other without a relay. They learn each other's IP addresses
+    #[arg(long)]
+    direct_calls: Option<OnOff>,
+    /// Let everybody with a mailbox in these domains make an account: example.org,example.com
+    #[arg(long, value_name = "DOMAINS")]
+    sign_up_domains: Option<String>,
+    /// Name or id of a group that people join at their first login; may be given several times, and replaces the list
+    #[arg(long = "welcome-group", value_name = "GROUP")]
+    welcome_groups: Vec<String>,
     /// Maximum size of a file: "100 MiB". With "0 B" users cannot send files
     #[arg(long, value_name = "SIZE", value_parser = size_bytes)]
     file_size: Option<u64>,
@@ -217,6 +236,17 @@ enum LoginPolicyArg {
 }
 
 impl AppSetArgs {
+    pub(super) fn take_team(&mut self) -> TeamOptions {
+        TeamOptions {
+            title: self.title.take(),
+            logo: self.logo.take(),
+            meeting_url: self.meeting_url.take(),
+            direct_calls: self.direct_calls.take(),
+            sign_up_domains: self.sign_up_domains.take(),
+            welcome_groups: std::mem::take(&mut self.welcome_groups),
+        }
+    }
+
     pub(crate) fn changes(self) -> Vec<AppChange> {
         let registration = self.registration.map(|arg| match arg {
             RegistrationArg::FirstLogin => Registration::FirstLogin,

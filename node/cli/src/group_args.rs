@@ -35,6 +35,9 @@ pub(crate) struct GroupCreateArgs {
     /// Let every user who knows the group's id join it, and read its messages
     #[arg(long)]
     pub(crate) open: bool,
+    /// Like --open, and users find it by name and in the list of groups
+    #[arg(long)]
+    pub(crate) listed: bool,
 }
 
 #[derive(Debug, Subcommand)]

@@ -1,14 +1,15 @@
 //! `campanile group`.
 
-use chat::ids::UserId;
+use chat::ids::{AppId, GroupId, UserId};
 use chat::limits;
 use node_base::quoting::shell_quoted;
 use node_control::client::AdminClient;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::at::AdminTarget;
 use super::group_args::{GroupCreateArgs, GroupSubcommand, GroupTarget};
-use super::output::{confirm, table};
+use super::output::{confirm, eprint, table};
 use super::{Code, CommandFailure, Exit};
 
 pub(super) async fn run(command: GroupSubcommand) -> Result<(), CommandFailure> {
@@ -76,18 +77,41 @@ pub(super) async fn run(command: GroupSubcommand) -> Result<(), CommandFailure> 
 }
 
 async fn create(
-    GroupCreateArgs { at, app, name, owner, members, open }: GroupCreateArgs,
+    GroupCreateArgs { at, app, name, owner, members, open, listed }: GroupCreateArgs,
 ) -> Result<(), CommandFailure> {
+    let open = open || listed;
     let kind = if open { "public" } else { "work" };
     let new = json!({ "group": Uuid::now_v7(), "name": name, "owner": owner, "members": members, "kind": kind });
-    let created = at.client()?.create_group(&app, &new).await?;
+    let admin = at.client()?;
+    let alike = admin.list_groups(&app, &json!({ "limit": limits::API_GROUPS, "search": name })).await?;
+    if !named(&alike, &name.trim().to_lowercase()).is_empty() {
+        eprint(format!("warning: another group is called {name:?}, so commands need the id of either"));
+    }
+    let created = admin.create_group(&app, &new).await?;
     let group = text(&created["group"]);
+    if listed {
+        admin.change_group(&app, &group, &json!({ "change": { "findable": true } })).await?;
+    }
     let result = if open { "is created, and open to all users" } else { "is created, and users join by invitation" };
     done(&GroupTarget { at, app, group: name }, &group, result)
 }
 
-fn wrong_argument(message: String) -> CommandFailure {
+pub(super) fn wrong_argument(message: String) -> CommandFailure {
     CommandFailure::new(Code::Argument, Exit::Usage, message)
+}
+
+/// The ids of groups that are given by name or id.
+pub(super) async fn group_ids(
+    at: &AdminTarget,
+    app: &AppId,
+    groups: &[String],
+) -> Result<Vec<GroupId>, CommandFailure> {
+    let mut ids = Vec::new();
+    for group in groups {
+        let (_, id) = find(&GroupTarget { at: at.clone(), app: app.clone(), group: group.clone() }).await?;
+        ids.push(GroupId(id.parse().map_err(|_| wrong_argument(format!("{id} is no id of a group")))?));
+    }
+    Ok(ids)
 }
 
 /// The group's id. Users choose names freely, so a name counts only if it is certain that one group has it.
@@ -98,9 +122,7 @@ async fn find(GroupTarget { at, app, group }: &GroupTarget) -> Result<(AdminClie
         return Ok((admin, id.to_string()));
     }
     let page = admin.list_groups(app, &json!({ "limit": limits::API_GROUPS, "search": wanted })).await?;
-    let is_meant = |found: &&Value| found["dissolved"] == false && text(&found["name"]).to_lowercase() == wanted;
-    let meant: Vec<&Value> = page["groups"].as_array().into_iter().flatten().filter(is_meant).collect();
-    let message = match meant.as_slice() {
+    let message = match named(&page, &wanted).as_slice() {
         [one] if page["more"] == false => return Ok((admin, text(&one["group"]))),
         [] if page["more"] == false => format!("app {app} has no active group {group:?}"),
         _ => format!("several groups fit {group:?}: name one by its id"),
@@ -109,7 +131,13 @@ async fn find(GroupTarget { at, app, group }: &GroupTarget) -> Result<(AdminClie
     Err(wrong_argument(message).next(list))
 }
 
-fn text(value: &Value) -> String {
+/// The active groups of a page that have this name, which is in small letters.
+fn named<'a>(page: &'a Value, name: &str) -> Vec<&'a Value> {
+    let is_meant = |found: &&Value| found["dissolved"] == false && text(&found["name"]).to_lowercase() == name;
+    page["groups"].as_array().into_iter().flatten().filter(is_meant).collect()
+}
+
+pub(super) fn text(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         Value::Null | Value::Bool(false) => String::new(),

@@ -7,7 +7,10 @@ use super::args::Cli;
 const HEADINGS: [(&str, &str); 4] = [
     ("Try it", "demo dev send tail"),
     ("Run it", "cluster node shard config backup doctor top support completions manual"),
-    ("People and apps", "user group app provider ldap identity import export hooks filter push retention deferred"),
+    (
+        "People and apps",
+        "user invitation group app provider ldap identity import export hooks filter push retention deferred",
+    ),
     ("Security and privacy", "staff login logout security incident audit evidence keys privacy policy disclosure"),
 ];
 

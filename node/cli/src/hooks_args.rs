@@ -21,6 +21,41 @@ pub(crate) struct HookTarget {
 }
 
 #[derive(Debug, Subcommand)]
+pub(crate) enum IncomingSubcommand {
+    /// Make an address that posts to one group. It is shown only once
+    #[command(after_help = "\
+Example:
+  campanile hooks incoming add --config chat/node-1/campanile.toml main Operations --name Alerts")]
+    Add {
+        #[command(flatten)]
+        at: AdminTarget,
+        /// Id of the app
+        app: AppId,
+        /// Name or id of the group
+        group: String,
+        /// The name under which its messages appear
+        #[arg(long)]
+        name: String,
+    },
+    /// List an app's incoming webhooks
+    List {
+        #[command(flatten)]
+        at: AdminTarget,
+        /// Id of the app
+        app: AppId,
+    },
+    /// End an address. Its messages stay
+    Remove {
+        #[command(flatten)]
+        at: AdminTarget,
+        /// Id of the app
+        app: AppId,
+        /// Its id, as `hooks incoming list` shows it
+        id: KeyId,
+    },
+}
+
+#[derive(Debug, Subcommand)]
 pub(crate) enum HooksSubcommand {
     /// Send the events of an app to a URL from now on
     #[command(after_help = "\
@@ -78,6 +113,16 @@ Examples:
         #[arg(long, requires = "conversation")]
         seq: Option<u64>,
     },
+    /// Change the address of a webhook. It keeps its secret, and events that wait go to the new one
+    Move {
+        #[command(flatten)]
+        hook: HookTarget,
+        /// The new address
+        url: String,
+    },
+    /// Manage the addresses at which tools post to groups, as they would to Slack
+    #[command(subcommand)]
+    Incoming(IncomingSubcommand),
     /// Create a new secret. The old one stays valid for a day
     Rotate(HookTarget),
     /// Enable a webhook that was disabled. It continues where it stopped

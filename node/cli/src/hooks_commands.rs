@@ -5,11 +5,14 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use chat::webhook::WebhookOff;
 use node_base::net::outbound::is_public_address;
-use node_control::webhooks::{AddWebhook, CallResult, CreatedWebhook, Delivery, EventOutcome, Replay, WebhookInfo};
+use node_control::webhooks::{
+    AddWebhook, CallResult, CreatedWebhook, Delivery, EventOutcome, MoveWebhook, NewIncomingHook, Replay, WebhookInfo,
+};
 use serde_json::json;
 
 use super::at::AdminTarget;
-use super::hooks_args::{HookTarget, HooksSubcommand};
+use super::group_commands::group_ids;
+use super::hooks_args::{HookTarget, HooksSubcommand, IncomingSubcommand};
 use super::output::{eprint, print, table, warn_nothing_removed};
 use super::{Code, CommandFailure, Exit, hooks_listen, load_config, when};
 
@@ -83,7 +86,51 @@ pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> 
             }
             show_done(&hook, "is removed")
         }
+        HooksSubcommand::Move { hook, url } => {
+            let admin = hook.at.client()?;
+            admin.move_webhook(&hook.app, &hook.id, &MoveWebhook { url }).await?;
+            let is_off = admin.list_webhooks(&hook.app).await?.iter().any(|it| it.id == hook.id && it.off.is_some());
+            let (state, verb) = if is_off { (", but is disabled", "on") } else { ("", "test") };
+            let next = format!("next: campanile hooks {verb}{} {} {}", hook.at.options(), hook.app, hook.id);
+            show_done(&hook, &format!("has the new address{state}\n{next}"))
+        }
+        HooksSubcommand::Incoming(command) => incoming(command).await,
         HooksSubcommand::Listen(args) => hooks_listen::run(args).await,
+    }
+}
+
+async fn incoming(command: IncomingSubcommand) -> Result<(), CommandFailure> {
+    match command {
+        IncomingSubcommand::Add { at, app, group, name } => {
+            let group = group_ids(&at, &app, &[group]).await?[0];
+            let made = at.client()?.add_incoming_hook(&app, &NewIncomingHook { group, name }).await?;
+            at.print(&made, || {
+                format!(
+                    "{}\nincoming webhook {}: the address is shown only once, and lets everybody post who has it\n\
+                     next: paste it where a tool asks for the webhook of Slack",
+                    *made.url, made.id
+                )
+            })
+        }
+        IncomingSubcommand::List { at, app } => {
+            let mut keys = at.client()?.app(&app).await?.api_keys;
+            keys.retain(|key| key.posts_to.is_some());
+            at.print(&keys, || {
+                if keys.is_empty() {
+                    return format!("app {app} has no incoming webhooks\nnext: campanile hooks incoming add --help");
+                }
+                let mut rows = vec![["ID", "NAME", "ENDS IN", "GROUP"].map(str::to_owned).to_vec()];
+                for key in &keys {
+                    let group = key.posts_to.map(|group| group.0.to_string()).unwrap_or_default();
+                    rows.push(vec![key.id.to_string(), key.name.clone(), key.last4.clone(), group]);
+                }
+                table(&rows)
+            })
+        }
+        IncomingSubcommand::Remove { at, app, id } => {
+            at.client()?.remove_incoming_hook(&app, &id).await?;
+            at.print(&json!({ "done": true }), || format!("incoming webhook {id} of app {app} is removed"))
+        }
     }
 }
 

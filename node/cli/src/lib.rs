@@ -64,6 +64,7 @@ mod incident_commands;
 mod incident_drill;
 mod incident_show;
 mod installed;
+mod invitation_commands;
 mod keyboard;
 mod keys_args;
 mod keys_commands;
@@ -114,6 +115,7 @@ mod shell;
 mod staff_args;
 mod staff_commands;
 mod support;
+mod team_args;
 mod top;
 mod user_commands;
 mod user_import;
@@ -259,6 +261,8 @@ fn dispatch(command: CliCommand, server: Server) -> Result<(), CommandFailure> {
         CliCommand::User(UserSubcommand::Erase(args)) => block_on(erase_commands::erase(args)),
         CliCommand::User(UserSubcommand::Erased(args)) => block_on(erase_commands::erased(args)),
         CliCommand::User(UserSubcommand::Keep(target)) => block_on(erase_commands::keep(target)),
+        CliCommand::User(UserSubcommand::Kind { target, kind }) => block_on(user_commands::set_kind(&target, &kind)),
+        CliCommand::Invitation(command) => block_on(invitation_commands::run(command)),
         CliCommand::Group(command) => block_on(group_commands::run(command)),
         CliCommand::Import(command) => import::run(command),
         CliCommand::Export(command) => block_on(export::run(command)),

@@ -61,7 +61,9 @@ pub(super) async fn add(
         must_change: Vec::new(),
     };
     // An import would complete an account that exists. The other request refuses it, and says why.
-    if is_named && admin.compare_users(&app, &list).await? == [ListedAccount::None] {
+    if is_named
+        && matches!(admin.compare_users(&app, &list).await?[..], [ListedAccount::None | ListedAccount::SameAddress(_)])
+    {
         let imported = admin.import_users(&app, &list).await?;
         if let Some(problem) = imported.results.into_iter().find_map(|result| result.problem) {
             return Err(CommandFailure::new(Code::UserList, Exit::Failed, problem.message));
@@ -160,6 +162,11 @@ pub(super) async fn set_active(target: &UserTarget, active: bool) -> Result<(), 
     let admin = at.client()?;
     if active { admin.activate_user(app, user) } else { admin.deactivate_user(app, user) }.await?;
     done(target, if active { "can log in again" } else { "is logged out, and cannot log in" })
+}
+
+pub(super) async fn set_kind(target: &UserTarget, kind: &str) -> Result<(), CommandFailure> {
+    target.at.client()?.set_kind(&target.app, &target.user, &json!({ "kind": kind })).await?;
+    done(target, &format!("has the kind {kind}"))
 }
 
 fn done(UserTarget { at, app, user }: &UserTarget, result: &str) -> Result<(), CommandFailure> {

@@ -2,7 +2,8 @@
 
 use chat::app::{AppChange, FileLimits, GroupMessages, LoginPolicy, ProfilesBy, Registration, Scope};
 use chat::app_client::AppClient;
-use chat::ids::{AppId, KeyId};
+use chat::ids::{AppId, GroupId, KeyId};
+use chat::state::record::AppTeam;
 use chat::user::Strangers;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -123,6 +124,8 @@ pub struct AppSettingsInfo {
     /// Users who log in with a password need a second factor.
     #[serde(default)]
     pub require_factor: bool,
+    #[serde(default)]
+    pub team: AppTeam,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -148,6 +151,9 @@ pub struct ApiKeyInfo {
     /// The directory of a key for SCIM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<KeyId>,
+    /// The group of an incoming webhook.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub posts_to: Option<GroupId>,
 }
 
 impl From<chat::app::AppSettings> for AppSettingsInfo {
@@ -179,6 +185,7 @@ impl From<chat::app::AppSettings> for AppSettingsInfo {
             case_sensitive_ids: false,
             password_reset: false,
             require_factor: false,
+            team: AppTeam::default(),
         }
     }
 }

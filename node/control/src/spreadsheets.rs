@@ -52,6 +52,10 @@ impl ReadPerson {
         let user = &self.listed.user;
         match account {
             ListedAccount::None => Ok(PlannedChange::Create),
+            ListedAccount::SameAddress(_) if self.has_id_of_address || self.has_id_of_name => Ok(PlannedChange::Keep),
+            ListedAccount::SameAddress(existing) => Err(format!(
+                "user {existing} has this mail address: write {existing} for the same person, or give {user} another address"
+            )),
             ListedAccount::Erased => Err(format!(
                 "user {user} was erased, and the id cannot be used again: add another one in a column \"user\""
             )),

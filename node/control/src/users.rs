@@ -30,6 +30,8 @@ pub enum ListedAccount {
     None,
     /// The person has an account whose id differs in capitals alone.
     OtherSpelling(UserId),
+    /// There is none with this id, but this account has the listed mail address.
+    SameAddress(UserId),
     /// The user was erased, and the id cannot be used again.
     Erased,
     Exists {

@@ -1,6 +1,6 @@
 //! An app's webhooks and their deliveries, as the admin API shows and changes them.
 
-use chat::ids::{ConversationId, KeyId, UserId};
+use chat::ids::{ConversationId, GroupId, KeyId, UserId};
 use chat::webhook::{WebhookOff, WebhookOptions};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -107,4 +107,25 @@ pub enum Replay {
 pub struct CallResult {
     pub taken: bool,
     pub answer: String,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MoveWebhook {
+    pub url: String,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NewIncomingHook {
+    pub group: GroupId,
+    /// The name under which its messages appear.
+    pub name: String,
+}
+
+/// Only this response has the address.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct CreatedIncomingHook {
+    pub id: KeyId,
+    pub url: Zeroizing<String>,
 }

@@ -4,6 +4,7 @@
 //! - `lines`, `time`: the format. `writer`: writes a folder.
 //! - `reader`: reads a folder, with `text_lines` and `parse`.
 //! - `core`: decides what becomes of each line. `checked`: its results. `report`: what it left out or changed.
+//! - [`texts`]: converts the texts of other services.
 
 mod checked;
 mod core;
@@ -20,6 +21,7 @@ mod schema_tests;
 #[cfg(test)]
 mod tests;
 mod text_lines;
+pub mod texts;
 mod time;
 mod writer;
 

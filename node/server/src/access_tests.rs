@@ -30,7 +30,17 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
     ("clients", "GET /page/{file}", ["scripts and styles of both", "memory only", "nothing"]),
     ("clients", "GET /worker.js", ["the chat page's service worker", "memory only", "nothing"]),
     ("clients", "GET /push-worker.js", ["notifications, for a site's service worker", "memory only", "nothing"]),
-    ("clients", "GET /manifest.json", ["what browsers need to install the page", "memory only", "nothing"]),
+    (
+        "clients",
+        "GET /manifest.json",
+        ["what browsers need to install the page", "a read of the node's own data", "nothing"],
+    ),
+    (
+        "clients",
+        "GET /app.json",
+        ["the title that an app has chosen, and whether it has sign-up", "a read of the node's own data", "nothing"],
+    ),
+    ("clients", "GET /logo", ["its logo", "a read of the node's own data", "nothing"]),
     ("clients", "GET /icons/{file}", ["the icons of the installed page", "memory only", "nothing"]),
     ("clients", "GET /v1/nodes", ["addresses for clients", "memory only", "nothing"]),
     ("clients", "GET /readyz", ["whether a load balancer should send clients to the node", "memory only", "nothing"]),
@@ -91,6 +101,17 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
         "clients",
         "POST /v1/account/reset-password",
         ["sets a password, with such a link", "as a login", "`reset_password`, or a refused login"],
+    ),
+    ("clients", "POST /v1/account/invitation", ["what the form for an invitation asks", "as a login", "nothing"]),
+    (
+        "clients",
+        "POST /v1/account/sign-up-code",
+        ["mails a code, after a proof of work", "as a login; 5 mails an hour for one address", "nothing"],
+    ),
+    (
+        "clients",
+        "POST /v1/account/sign-up",
+        ["makes an account, with an invitation or such a code", "as a login", "`sign_up`"],
     ),
     (
         "clients",
@@ -220,8 +241,8 @@ const HANDLERS: &[(&str, usize, usize)] = &[
     ("clients/listener/polling.rs", 2, 0),
     ("clients/listener/providers.rs", 5, 0),
     ("clients/listener/unsubscribe.rs", 2, 0),
-    ("clients/page/mod.rs", 7, 0),
-    ("clients/server_api/mod.rs", 9, 1),
+    ("clients/page/mod.rs", 9, 0),
+    ("clients/server_api/mod.rs", 12, 2),
     ("clients/server_api/scim/mod.rs", 0, 1),
     ("clients/transfers/mod.rs", 2, 0),
     ("operators/admin/console/mod.rs", 2, 0),
@@ -351,6 +372,7 @@ fn document() -> String {
     text.push_str("## Server API\n\nWith an API key that has the scope. The records of a key count its requests and the rows that it read. Its first use, and each user whom it is shown, are recorded within about a second, and again after five minutes. Changes of accounts are recorded before they are made.\n\n");
     scopes(&mut text);
     text.push_str("## SCIM\n\nEverything below `/scim/v2` needs an API key that was made with `--directory`, and has the limits and the record of such keys. Changes are recorded before they are made, as `scim.user.*` and `scim.group.*`.\n\n");
+    text.push_str("## Incoming webhooks\n\n`POST /hooks/KEY` needs an API key that was made for it, with the same limits and record.\n\n");
     text.push_str("## Admin listener\n\nThe pages of the admin API have the roles and the audit record of each request: [nodes and shards](admin-api.md), [apps and users](admin-api-apps.md), [incidents, audit logs and staff](admin-api-security.md), and [personal data](admin-api-privacy.md).\n\n");
     calls_and_files::describe(&mut text);
     text.trim_end().to_owned() + "\n"

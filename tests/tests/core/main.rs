@@ -4,6 +4,7 @@ mod accounts {
     mod directory;
     mod find_people;
     mod impostors;
+    mod invitations;
     mod logins;
     mod lost_phone;
     mod mail_login;
@@ -19,6 +20,7 @@ mod backends {
     mod apps;
     mod backend_week;
     mod filters;
+    mod incoming_hooks;
     mod lock_screens;
     mod push;
     mod server_api;

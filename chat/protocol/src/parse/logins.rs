@@ -19,7 +19,8 @@ pub(super) fn check(request: &Request) -> Result<(), Problem> {
             check_password("password", password)?;
         }
         #[cfg(any(test, feature = "latest"))]
-        Request::FindPeople { text, browse: true, .. } | Request::FindGroups { text, browse: true, .. } if text.is_empty() => {}
+        Request::FindPeople { text, browse: true, .. } | Request::FindGroups { text, browse: true, .. }
+            if text.is_empty() => {}
         Request::FindPeople { text, .. } | Request::FindGroups { text, .. } => {
             in_field("text", if text.trim().is_empty() { Err(TextError::Empty) } else { Ok(()) })?;
             in_field("text", text::check_long(text, limits::FIND_TEXT_BYTES))?;

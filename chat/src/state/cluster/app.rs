@@ -12,8 +12,6 @@ use crate::errors::ErrorCode;
 use crate::event::Committed;
 use crate::ids::{AppId, KeyId};
 use crate::level::IDENTITIES;
-use crate::state::{apps, key};
-use crate::team::INCOMING_HOOKS;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::privacy::consent;
 use crate::state::record::{
@@ -22,6 +20,8 @@ use crate::state::record::{
 };
 use crate::state::users::push;
 use crate::state::view::View;
+use crate::state::{apps, key};
+use crate::team::INCOMING_HOOKS;
 use crate::{limits, text};
 
 /// The id of the token key from a node's configuration.
@@ -47,8 +47,8 @@ pub(crate) fn apply<V: View>(
         AppCommand::Webhook { id, command } => webhook::apply(overlay, app, id, command),
         AppCommand::Filter { id, command } => filter::apply(overlay, app, id, command),
         AppCommand::CompleteSpellings { generation } => complete_spellings(overlay, app, *generation),
-#[cfg(feature = "latest")]
-AppCommand::Team { command } => super::team::apply(overlay, app, command),
+        #[cfg(feature = "latest")]
+        AppCommand::Team { command } => super::team::apply(overlay, app, command),
         AppCommand::Push { command } => {
             require_app(overlay, app)?;
             push::set_carriers(overlay, app, command)
@@ -163,8 +163,8 @@ fn set_separate_record<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, chang
                 ..*stored
             })
         }
-#[cfg(feature = "latest")]
-AppChange::Team(ref change) => super::team::change(overlay, app, change),
+        #[cfg(feature = "latest")]
+        AppChange::Team(ref change) => super::team::change(overlay, app, change),
         _ => Ok(true),
     }
 }

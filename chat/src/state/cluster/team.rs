@@ -38,7 +38,11 @@ pub(super) fn change<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, change:
 }
 
 #[cfg_attr(not(feature = "latest"), allow(dead_code, reason = "only that feature has the command"))]
-pub(super) fn apply<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, command: &TeamCommand) -> ApplyResult<Outcome, V> {
+pub(super) fn apply<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    app: &AppId,
+    command: &TeamCommand,
+) -> ApplyResult<Outcome, V> {
     require_app(overlay, app)?;
     match command {
         TeamCommand::AddInvitation { id, invitation } => add_invitation(overlay, app, id, invitation),

@@ -41,13 +41,13 @@ pub(crate) fn apply<V: View>(
             rotate(overlay, app, id, known, (secret, *keep_ms))
         }
         (WebhookCommand::Switch { off }, Some(known)) => switch(overlay, app, id, known, *off),
-#[cfg(feature = "latest")]
-(WebhookCommand::Move { url }, Some(known)) => {
-require((1..=limits::WEBHOOK_URL_BYTES).contains(&url.len()), ErrorCode::InvalidField)?;
-let is_same = known.url == *url;
-overlay.store(key::webhook(app, id), &Webhook { url: url.clone(), ..known });
-Ok(done(is_same))
-}
+        #[cfg(feature = "latest")]
+        (WebhookCommand::Move { url }, Some(known)) => {
+            require((1..=limits::WEBHOOK_URL_BYTES).contains(&url.len()), ErrorCode::InvalidField)?;
+            let is_same = known.url == *url;
+            overlay.store(key::webhook(app, id), &Webhook { url: url.clone(), ..known });
+            Ok(done(is_same))
+        }
     }
 }
 

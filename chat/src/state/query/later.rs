@@ -59,7 +59,11 @@ pub fn is_work_revoked<V: View>(view: &V, app: &AppId, id: &KeyId) -> Result<boo
 
 /// An opaque value for each API key of any app, to notice that keys have changed (metadata shard).
 pub fn api_key_marks<V: View>(view: &V) -> Result<Vec<Bytes>, V::Error> {
-    Ok(view.scan(&api_keys(), None, limits::APPS * limits::API_KEYS)?.into_iter().map(|(key, _)| key).collect())
+    Ok(view
+        .scan(&api_keys(), None, limits::APPS * (limits::API_KEYS + crate::team::INCOMING_HOOKS))?
+        .into_iter()
+        .map(|(key, _)| key)
+        .collect())
 }
 
 pub fn broadcast<V: View>(view: &V, app: &AppId, id: Uuid) -> Result<Option<Broadcast>, V::Error> {

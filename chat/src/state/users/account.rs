@@ -31,8 +31,10 @@ pub(crate) fn apply<V: View>(
     match command {
         UserCommand::Erase { .. } => Ok(done(true)),
         UserCommand::CreateAccount { password } => create(work, app, user, password.as_ref()),
-#[cfg(feature = "latest")]
-UserCommand::CreateAccountWith { password, details } => create_with(work, app, user, password.as_ref(), details),
+        #[cfg(feature = "latest")]
+        UserCommand::CreateAccountWith { password, details } => {
+            create_with(work, app, user, password.as_ref(), details)
+        }
         UserCommand::SetPassword { password } => set_password(work, app, user, password.as_ref()),
         UserCommand::SeeDevice { device, platform, name } => see_device(work, app, user, device, platform, name),
         UserCommand::RevokeLogins { which } => revoke(work, app, user, which),
@@ -99,9 +101,15 @@ fn create_with<V: View>(
 ) -> ApplyResult<Outcome, V> {
     if let Some(stored) = work.load::<Account>(&key::account(app, user))? {
         let kind = work.load::<KindOfAccount>(&key::account_kind(app, user))?.map(|known| known.kind);
-        require(stored.password.as_ref() == password && kind.unwrap_or_default() == details.kind, ErrorCode::AccountExists)?;
+        require(
+            stored.password.as_ref() == password && kind.unwrap_or_default() == details.kind,
+            ErrorCode::AccountExists,
+        )?;
         return Ok(done(true));
     }
+    let fits = details.address.as_ref().is_none_or(|address| address.len() <= limits::SEALED_ADDRESS_BYTES)
+        && details.profile.as_ref().is_none_or(|profile| crate::user::check_profile(profile).is_ok());
+    require(fits, ErrorCode::InvalidField)?;
     create(work, app, user, password)?;
     if details.kind != AccountKind::Person {
         work.store(key::account_kind(app, user), &KindOfAccount { kind: details.kind });

@@ -94,7 +94,8 @@ impl Directory {
     async fn can_own(&self, user: &UserId) -> Result<bool, ErrorCode> {
         let read = |home: &ShardView| {
             let kind = query::account_kind(home, &self.app, user);
-            Ok(account_status(home, &self.app, user)? == AccountStatus::Active && matches!(kind?, AccountKind::Person | AccountKind::Staff))
+            Ok(account_status(home, &self.app, user)? == AccountStatus::Active
+                && matches!(kind?, AccountKind::Person | AccountKind::Staff))
         };
         read_fresh(&self.cluster, self.home(user), read).await
     }

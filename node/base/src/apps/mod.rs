@@ -25,7 +25,9 @@ pub fn record(cluster: &Cluster, app: &AppId) -> Result<Option<App>, StorageErro
 
 /// The name under which users know the app: its id, if it has no other.
 pub fn name(cluster: &Cluster, app: &AppId) -> String {
-    let name = record(cluster, app).ok().flatten().map(|record| record.name);
+    let team = cluster.view(ShardId::META).and_then(|meta| chat::state::team::settings(&meta, app).ok());
+    let title = team.map(|team| team.title).filter(|title| !title.is_empty());
+    let name = title.or_else(|| record(cluster, app).ok().flatten().map(|record| record.name));
     name.filter(|name| !name.is_empty()).unwrap_or_else(|| app.to_string())
 }
 

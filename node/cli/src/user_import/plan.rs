@@ -57,10 +57,13 @@ pub(super) async fn plan(
     });
     let accounts: Vec<Vec<ListedAccount>> = stream::iter(requests).buffered(AT_ONCE).try_collect().await?;
     let mut planned = Vec::with_capacity(people.len());
-    for (person, account) in people.into_iter().zip(accounts.into_iter().flatten()) {
+    for (mut person, account) in people.into_iter().zip(accounts.into_iter().flatten()) {
         let has_password = matches!(account, ListedAccount::Exists { has_password: true, .. });
-        match ReadPerson::from(&person).change(account, makes_passwords) {
+        match ReadPerson::from(&person).change(account.clone(), makes_passwords) {
             Ok(change) => {
+                if let ListedAccount::SameAddress(holder) = account {
+                    person.user = holder;
+                }
                 planned.push(PlannedUser { person, change, has_password });
             }
             Err(text) => problems.push(RowNote { row: person.row, text }),

@@ -57,7 +57,10 @@ use crate::staff::{
 use crate::status::{ConfirmedTime, DrainRequest, NewUser, NodeStatus, TriedService};
 use crate::usage::{AppUsage, UsageQuery};
 use crate::users::{ListedAccount, ListedUserResults, UserList};
-use crate::webhooks::{AddWebhook, CallResult, CreatedWebhook, Delivery, Replay, WebhookInfo};
+use crate::webhooks::{
+    AddWebhook, CallResult, CreatedIncomingHook, CreatedWebhook, Delivery, MoveWebhook, NewIncomingHook, Replay,
+    WebhookInfo,
+};
 
 endpoints! {
     "Status":
@@ -216,6 +219,9 @@ endpoints! {
     /// removes it. Command: `hooks remove`
     DELETE "/v1/apps/{app}/webhooks/{id}" remove_webhook(app, id) => (),
         [Operator, Security, AppAdmin], Change("webhook.remove", "app={app} id={id}");
+    /// changes its `url`. Command: `hooks move`
+    PUT "/v1/apps/{app}/webhooks/{id}/url" move_webhook(app, id) body: MoveWebhook => (),
+        [AppAdmin], Change("webhook.move", "app={app} id={id} .url");
     /// its newest deliveries. Command: `hooks deliveries`
     GET "/v1/apps/{app}/webhooks/{id}/deliveries" webhook_deliveries(app, id) => Vec<Delivery>, [AppAdmin], None;
     /// enables it. Command: `hooks on`
@@ -232,6 +238,12 @@ endpoints! {
     /// sends events again. Command: `hooks replay`
     POST "/v1/apps/{app}/webhooks/{id}/replay" replay_webhook(app, id) body: Replay => CallResult,
         [AppAdmin], Change("webhook.replay", "app={app} id={id} .since_ms .event");
+    /// makes an [address for tools](../operate/incoming-webhooks.md): `group`, `name`. Command: `hooks incoming add`
+    POST "/v1/apps/{app}/incoming-hooks" add_incoming_hook(app) body: NewIncomingHook => CreatedIncomingHook,
+        [AppAdmin], Change("incoming_hook.add", "app={app} .group .name");
+    /// removes it. Command: `hooks incoming remove`
+    DELETE "/v1/apps/{app}/incoming-hooks/{id}" remove_incoming_hook(app, id) => IgnoredAny,
+        [Security, AppAdmin], Change("incoming_hook.remove", "app={app} id={id}");
 
     "Notifications":
     /// [push settings](../build/push.md). Command: `push show`
@@ -283,6 +295,14 @@ endpoints! {
         [AppAdmin], Change("user.compare", "app={app} .users");
     /// reads a spreadsheet: `sheet`, `passwords`
     POST "/v1/apps/{app}/users/preview" preview_users(app) query: Value, bytes: [u8] => Value, [AppAdmin], Upload("user.preview", "app={app}");
+    /// makes an [invitation](../operate/invitations.md). Command: `invitation add`
+    POST "/v1/apps/{app}/invitations" add_invitation(app) json: Value => Value,
+        [AppAdmin], Change("invitation.add", "app={app} .limited .uses .groups");
+    /// the open ones. Command: `invitation list`
+    GET "/v1/apps/{app}/invitations" list_invitations(app) => Value, [Security, AppAdmin], None;
+    /// revokes one. Command: `invitation revoke`
+    DELETE "/v1/apps/{app}/invitations/{invitation}" revoke_invitation(app, invitation) => Value,
+        [Security, AppAdmin], Change("invitation.revoke", "app={app} invitation={invitation}");
 
     "Users, groups and reviews":
     // Auditors may find people, because a search of the audit logs needs a person's id.
@@ -301,6 +321,9 @@ endpoints! {
     /// sets the address
     PUT "/v1/apps/{app}/users/{user}/mail-address" set_mail_address(app, user) json: Value => Value,
         [Privacy, AppAdmin], Change("user.mail-address", "app={app} user={user}");
+    /// sets the `kind`. Command: `user kind`
+    PUT "/v1/apps/{app}/users/{user}/kind" set_kind(app, user) json: Value => Value,
+        [AppAdmin], Change("user.kind", "app={app} user={user} .kind");
     /// the devices. Command: `user devices`
     GET "/v1/apps/{app}/users/{user}/devices" user_devices(app, user) => Value,
         [Security, Privacy, AppAdmin], Read("user.read", "app={app} user={user}");

@@ -2,7 +2,8 @@
 //!
 //! Each connection, by WebSocket or by `long_polling`, has a `session` actor.
 //! Backends call `server_api` over HTTP on the same listener.
-//! `credentials` checks logins, `transfers` serves uploads and downloads, and `page` serves the chat page.
+//! `credentials` checks logins, `newcomers` completes the first one,
+//! `transfers` serves uploads and downloads, and `page` serves the chat page.
 //!
 //! Imports: `backends`, `people`, `messaging`, and the modules at the crate's root. Never `operators` or `run`.
 //!
@@ -15,6 +16,7 @@ mod file_holders;
 pub(crate) mod link_previews;
 pub(crate) mod listener;
 pub(crate) mod long_polling;
+pub(crate) mod newcomers;
 mod node_addresses;
 pub mod page;
 pub(crate) mod page_reads;

@@ -67,6 +67,7 @@ async fn story(scene: &mut Scene) -> Result<()> {
         talk::deferred_by_backend,
         calls::make,
         office::level_7,
+        office::team,
         shown::remember,
     ];
     operations![

@@ -152,6 +152,16 @@ pub(super) async fn level_7(scene: &mut Scene) -> Result<()> {
     reopen(scene).await
 }
 
+/// It comes after the new root token, which ends all invitations.
+pub(super) async fn team(scene: &Scene) -> Result<()> {
+    let group = scene.run_json("group create Alarms --owner tina").await?["group"].take();
+    let group = text(&group)?;
+    scene.run(&format!("hooks incoming add main {group} --name Monitor")).await;
+    scene.run(&format!("invitation add --limited --group {group} --uses 2")).await;
+    scene.run("app set shop --title Shop --logo= --meeting-url https://meet.bell.example/{room}").await;
+    Ok(())
+}
+
 /// Restarts all nodes without playbooks. The harness reads the root token anew.
 async fn reopen(scene: &mut Scene) -> Result<()> {
     scene.stage.cluster.stop_all(DEADLINE).await;

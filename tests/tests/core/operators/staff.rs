@@ -67,6 +67,13 @@ GET    /v1/apps/{app}/webhooks/{id}/deliveries  app_admin
 POST   /v1/apps/{app}/webhooks/{id}/on      operator app_admin
 DELETE /v1/apps/{app}/webhooks/{id}/on      operator security app_admin
 POST   /v1/apps/{app}/webhooks/{id}/secret  operator app_admin
+PUT    /v1/apps/{app}/webhooks/{id}/url     app_admin
+POST   /v1/apps/{app}/incoming-hooks        app_admin
+DELETE /v1/apps/{app}/incoming-hooks/{id}   security app_admin
+POST   /v1/apps/{app}/invitations           app_admin
+GET    /v1/apps/{app}/invitations           security app_admin
+DELETE /v1/apps/{app}/invitations/{invitation}  security app_admin
+PUT    /v1/apps/{app}/users/{user}/kind     app_admin
 POST   /v1/apps/{app}/webhooks/{id}/test    operator app_admin
 POST   /v1/apps/{app}/webhooks/{id}/replay  app_admin
 GET    /v1/apps/{app}/push             operator app_admin

@@ -170,6 +170,8 @@ impl WebhookService {
         let Some(receiver) = WebhookReceiver::new(self.clone(), app.clone(), id.clone(), webhook) else { return };
         let consumer = Consumer::new(self.0.cluster.clone(), self.0.event_notifier.clone(), app.clone(), id.clone());
         match consumer.run(&receiver).await {
+            // The former address has no say about the new one.
+            _ if self.webhook(&app, &id).is_some_and(|now| now.url != url) => {}
             FollowEnd::Inactive => {}
             FollowEnd::Gone => self.switch_off(&app, &id, &url, WebhookOff::Gone).await,
             FollowEnd::Failing => self.switch_off(&app, &id, &url, WebhookOff::Failing).await,

@@ -129,6 +129,13 @@ impl WebhookService {
         self.change(app, id, WebhookCommand::Switch { off: (!on).then_some(WebhookOff::ByHand) }).await
     }
 
+    /// Events that wait go to the new address at once.
+    pub async fn move_to(&self, app: &AppId, id: &KeyId, url: String) -> Result<(), OperatorRefusal> {
+        parse(&url).map_err(|why| OperatorRefusal::invalid(format!("url: {why}")))?;
+        self.change(app, id, WebhookCommand::Move { url }).await?;
+        self.retry_failed(app, id).await
+    }
+
     /// Sends events that have failed so far again, now. Their time limit starts anew.
     async fn retry_failed(&self, app: &AppId, id: &KeyId) -> Result<(), OperatorRefusal> {
         let restart = |_: &ShardView, position: &mut FeedPosition| {

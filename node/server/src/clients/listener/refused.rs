@@ -18,6 +18,7 @@ use bytes::BytesMut;
 use chat::errors::{CloseCode, ErrorCode};
 use chat::wire::{ServerFrame, WireError};
 use futures_util::SinkExt;
+use node_base::apps::secret::without_api_secrets;
 use node_base::net::connection::packed;
 use node_base::net::connection::pump::MessageFormat;
 use node_base::net::http::bearer;
@@ -148,7 +149,7 @@ pub(super) async fn log_refused_requests(
     request: ServiceRequest,
     next: Next<impl MessageBody + 'static>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
-    let asked = format!("{} {}", request.method(), request.path());
+    let asked = format!("{} {}", request.method(), without_api_secrets(request.path()));
     let key_fault = api_key_fault(request.headers());
     // Browsers ask for icons that do not exist.
     let is_by_browser = request.method() == Method::GET && !request.headers().contains_key(AUTHORIZATION);

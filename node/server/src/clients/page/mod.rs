@@ -6,6 +6,7 @@
 //! of its own host, and initials instead of all others. Files of messages come from the cluster's nodes.
 
 mod assets;
+mod branding;
 mod built;
 mod manifest;
 
@@ -90,6 +91,8 @@ impl ChatPage {
                 .route("/worker.js", get_or_head().to(worker))
                 .route("/push-worker.js", get_or_head().to(push_worker))
                 .route("/manifest.json", get_or_head().to(manifest::manifest))
+                .route("/app.json", get_or_head().to(branding::describe))
+                .route("/logo", get_or_head().to(branding::logo))
                 .route("/icons/{file}", get_or_head().to(manifest::icon))
                 .route("/v1/nodes", get_or_head().to(nodes));
         }

@@ -14,13 +14,15 @@ use actix_web::http::Method;
 use actix_web::http::header::{HeaderValue, USER_AGENT, WARNING};
 use actix_web::middleware::Next;
 use actix_web::{Error, FromRequest, HttpMessage, HttpRequest, web};
-use chat::app::{Scope, is_system};
-use chat::command::{Command, ConversationAction, Outcome, UserCommand};
+use chat::app::{AppCommand, Scope, is_system};
+use chat::command::{ClusterCommand, Command, ConversationAction, Outcome, UserCommand};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, KeyId, ShardId, UserId};
 use chat::limits;
 use chat::state::record::{Account, ApiKey, App};
-use chat::state::{apps, query};
+use chat::state::{apps, query, team};
+use chat::team::TeamCommand;
+use cluster::outcome::propose;
 use cluster::{Cluster, Proposed, ShardView};
 use futures_util::future::try_join_all;
 use governor::clock::{Clock, DefaultClock};
@@ -41,10 +43,11 @@ use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 
 use super::described_endpoints;
-use super::events;
 use super::problem::ApiProblem;
+use super::sign_up::CodeLimiter;
 use super::users::missing_user;
 use super::wrong_keys::WrongKeys;
+use super::{events, incoming};
 use crate::clients::services::Services;
 use crate::clients::waits;
 use crate::messaging::conversation::{ActionDone, ActionFailure, RequestOrder, new_backend_session};
@@ -67,6 +70,7 @@ pub(crate) struct Api {
     waiting_slots: FairLimit<AppId>,
     /// Links for forgotten passwords that are being made and mailed.
     pub(super) reset_link_slots: Arc<Semaphore>,
+    pub(super) sign_up_codes: CodeLimiter,
     unknown_keys: UnknownKeys,
     wrong_keys: WrongKeys,
     /// The first of this node's session ids for backends.
@@ -120,6 +124,7 @@ impl Api {
             body_slots,
             waiting_slots: FairLimit::new(limits::API_WAITING, limits::API_WAITING_PER_APP),
             reset_link_slots: Arc::new(Semaphore::new(limits::RESET_LINKS_AT_ONCE)),
+            sign_up_codes: CodeLimiter::default(),
             unknown_keys: UnknownKeys::default(),
             wrong_keys: WrongKeys::default(),
             session_base: new_backend_session(),
@@ -181,7 +186,7 @@ impl Api {
             )));
         }
         let bad_key = || ApiProblem::from(ErrorCode::BadApiKey);
-        let secret = bearer(request.headers()).and_then(ApiSecret::parse).ok_or_else(bad_key)?;
+        let secret = presented_key(request).and_then(ApiSecret::parse).ok_or_else(bad_key)?;
         let cluster = &self.services.cluster;
         if self.unknown_keys.is_unknown(cluster, |meta| Ok(Tenant::of_key(meta, &secret)?.is_some())).await? {
             return Err(bad_key());
@@ -191,7 +196,12 @@ impl Api {
         let meta = cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
         let (app, key) = Tenant::of_key(&meta, &secret).map_err(storage_problem)?.ok_or_else(bad_key)?;
         let record = query::app(&meta, &app).map_err(storage_problem)?.ok_or_else(bad_key)?;
-        if self.services.containments.disables(&app, &secret.id) {
+        // The key of an incoming webhook works only at its address, and no other one does.
+        let is_hook =
+            key.scopes.is_empty() && team::incoming_hook(&meta, &secret.id).map_err(storage_problem)?.is_some();
+        if self.services.containments.disables(&app, &secret.id)
+            || is_hook != request.path().starts_with(incoming::PATH)
+        {
             return Err(bad_key());
         }
         let reads_all = apps::reads_all(&meta, &secret.id).map_err(storage_problem)?.map(Into::into);
@@ -244,7 +254,7 @@ impl Api {
 
     /// Reports unknown keys to detection: the caller may be guessing.
     fn report_bad_key(&self, request: &HttpRequest, problem: &ApiProblem) {
-        let is_guess = |from: &SocketAddr| self.wrong_keys.is_guess(from.ip(), bearer(request.headers()));
+        let is_guess = |from: &SocketAddr| self.wrong_keys.is_guess(from.ip(), presented_key(request));
         if problem.is(ErrorCode::BadApiKey)
             && let Some(from) = request.peer_addr().filter(is_guess)
         {
@@ -327,6 +337,11 @@ pub(super) async fn admit(
         Err(_) if is_read => Err(ApiProblem::from(ErrorCode::Unavailable).into()),
         Err(_) => Err(ApiProblem::from(ErrorCode::OutcomeUnknown).into()),
     }
+}
+
+fn presented_key(request: &HttpRequest) -> Option<&str> {
+    let in_path = request.path().strip_prefix(incoming::PATH).map(|key| key.trim_end_matches('/'));
+    in_path.or_else(|| bearer(request.headers()))
 }
 
 fn body_problem(error: &Error) -> ApiProblem {
@@ -576,6 +591,16 @@ impl ApiCall {
             }
             Proposed { outcome: Outcome::Rejected(code), .. } => Err(code.into()),
         }
+    }
+
+    /// Submits a command about the app. Returns true if it changed nothing.
+    pub(super) async fn change_app(&self, command: AppCommand) -> Result<bool, ErrorCode> {
+        let command = Command::Cluster(ClusterCommand::App { app: AppId::clone(&self.app), command });
+        propose(&self.services().cluster, ShardId::META, command).await
+    }
+
+    pub(super) async fn change_team(&self, command: TeamCommand) -> Result<bool, ErrorCode> {
+        self.change_app(AppCommand::Team { command }).await
     }
 
     /// Carries out a change that opens the account. The app's backend owns its accounts, but staff does not.

@@ -8,7 +8,7 @@ use chat::ids::AppId;
 
 use super::call::{Api, ApiCall};
 use super::problem::ApiProblem;
-use super::{devices, factors, groups, invites, memberships, passwords, profiles, reviews, users};
+use super::{devices, factors, groups, invitations, invites, memberships, passwords, profiles, reviews, users};
 use crate::clients::services::Services;
 use crate::people::access::StaffActor;
 
@@ -53,5 +53,7 @@ pub(crate) fn serve_staff(scope: Scope) -> Scope {
     let scope = scope.service(groups::add_members).service(groups::remove_member);
     let scope = scope.service(groups::list_members).service(groups::set_role);
     let scope = scope.service(invites::list_invites).service(invites::revoke_invite);
+    let scope = scope.service(profiles::set_kind).service(invitations::add_invitation);
+    let scope = scope.service(invitations::list_invitations).service(invitations::revoke_invitation);
     scope.service(reviews::list_reviews).service(reviews::approve_message).service(reviews::end_review)
 }

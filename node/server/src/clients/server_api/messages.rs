@@ -5,7 +5,7 @@ use chat::app::{SYSTEM, is_system};
 use chat::body::{check_body, tidy_body};
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
-use chat::event::{InThread, Mentions, Relations};
+use chat::event::{InThread, Life, Mentions, Relations};
 use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::state::query;
 use chat::wire::{Body, EventContent, Target, WireEvent};
@@ -42,6 +42,15 @@ pub(crate) struct NewMessage {
     mentions: Mentions,
     /// Makes the message an answer in the thread of the message with this number.
     thread: Option<u64>,
+    /// In a group, only these users and the author can read the message. Everyone can if the list is empty.
+    #[serde(default, deserialize_with = "null_as_default")]
+    #[schema(value_type = Vec<UserName>, required = false)]
+    only_to: Vec<UserId>,
+    /// The message expires after this time.
+    expires_in_ms: Option<u64>,
+    /// In a private conversation, the message expires once the other user has read it.
+    #[serde(default, deserialize_with = "null_as_default")]
+    burn: bool,
 }
 
 /// A message that is committed on the durable disks of a majority.
@@ -58,7 +67,8 @@ pub(crate) struct Sent {
 #[utoipa::path(tag = "messages", request_body = NewMessage, responses((status = 200, description = "The message is stored", body = Sent), Refusals), security(("api_key" = ["messages:send"])))]
 #[post("/messages")]
 pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> Result<web::Json<Sent>, ApiProblem> {
-    let NewMessage { from, to, client_msg_id, body, reply_to, mentions, thread } = body.into_inner();
+    let NewMessage { from, to, client_msg_id, body, reply_to, mentions, thread, only_to, expires_in_ms, burn } =
+        body.into_inner();
     let body = tidied(body)?;
     let invalid = |message: &str| ApiProblem::new(ErrorCode::InvalidField, message);
     let is_to_system = matches!(&to, Target::User(user) if is_system(user));
@@ -71,8 +81,15 @@ pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> R
             format!("mentions: at most {} users", limits::MENTION_USERS),
         ));
     }
+    if only_to.len() > limits::TARGET_USERS {
+        return Err(invalid(&format!("only_to: at most {} users", limits::TARGET_USERS)));
+    }
+    if expires_in_ms.is_some_and(|ms| !(limits::EXPIRY_MS_MIN..=limits::EXPIRY_MS_MAX).contains(&ms)) {
+        return Err(invalid(&format!("expires_in_ms: from {} to {}", limits::EXPIRY_MS_MIN, limits::EXPIRY_MS_MAX)));
+    }
     call.check_actor(&from).await?;
-    let relations = Relations { reply_to, mentions, thread: thread.map(InThread::new), ..Relations::default() };
+    let life = Life { expires_in_ms, burn };
+    let relations = Relations { reply_to, mentions, only_to, life, thread: thread.map(InThread::new), forwarded: None };
     let relations = (relations != Relations::default()).then(|| Box::new(relations));
     let conversation = to.conversation(&from);
     let action = ConversationAction::send(client_msg_id, body.clone(), relations);

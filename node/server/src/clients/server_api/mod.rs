@@ -4,10 +4,10 @@
 //! - `problem`: errors as HTTP responses. `uses`: records whose data the responses show.
 //! - `users`, `passwords`, `devices`, `factors`, `profiles`, `memberships`, `shelves`, `messages`, `polls`, `search`, `threads`,
 //!   `events`, `files`, `reviews`, `groups`, `moderation`, `settings`, `scheduled`, `broadcasts`, `privacy`, `hang_up`,
-//!   `live`, `invites`: the endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
-//! - `account`, `forgotten`, `first_factor`: requests of users who cannot open a session. They have no key, name their
+//!   `live`, `invites`, `invitations`, `marks`: the endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
+//! - `account`, `forgotten`, `first_factor`, `sign_up`: requests of users who cannot open a session. They have no key, name their
 //!   app, and share `sessionless`.
-//! - `scim`: SCIM under `/scim/v2`, which shares the keys and their limits.
+//! - `scim`: SCIM under `/scim/v2`, and `incoming`: webhooks under `/hooks`. Both share the keys and their limits.
 //! - `input`: bodies and parameters of requests. `forms`: descriptions of types from `chat`.
 //!
 //! **Invariant:** a request reaches only the app that its key belongs to. The app is never part of an address or a
@@ -27,9 +27,12 @@ mod forgotten;
 mod forms;
 mod groups;
 mod hang_up;
+mod incoming;
 mod input;
+mod invitations;
 mod invites;
 mod live;
+mod marks;
 mod memberships;
 mod messages;
 mod moderation;
@@ -45,6 +48,7 @@ mod search;
 mod sessionless;
 mod settings;
 mod shelves;
+mod sign_up;
 mod threads;
 mod user_lists;
 mod users;
@@ -132,6 +136,9 @@ endpoints! {
     users::get_user,
     users::deactivate_user,
     users::activate_user,
+    invitations::add_invitation,
+    invitations::list_invitations,
+    invitations::revoke_invitation,
     passwords::set_password,
     passwords::reset_password,
     profiles::set_mail_address,
@@ -147,6 +154,9 @@ endpoints! {
     messages::history,
     messages::edit_message,
     messages::recall_message,
+    marks::react_to_message,
+    marks::pin_message,
+    marks::mark_read,
     search::search_messages,
     threads::main_history,
     threads::thread_history,
@@ -288,6 +298,10 @@ pub(crate) fn routes(api: Arc<Api>) -> impl FnOnce(&mut web::ServiceConfig) {
             .route(account::KEEP, web::post().to(account::keep))
             .route("/v1/account/forgot-password", web::post().to(forgotten::ask))
             .route("/v1/account/reset-password", web::post().to(forgotten::reset))
+            .route("/v1/account/invitation", web::post().to(sign_up::describe))
+            .route("/v1/account/sign-up-code", web::post().to(sign_up::ask_code))
+            .route("/v1/account/sign-up", web::post().to(sign_up::sign_up))
+            .route(&format!("{}{{secret:.+}}", incoming::PATH), web::post().to(incoming::receive))
             .route("/v1/account/factor", web::post().to(first_factor::set_up))
             .route(
                 &format!("{}{{commitment}}", erasure::service::PATH),

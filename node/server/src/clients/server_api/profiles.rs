@@ -136,13 +136,27 @@ pub(super) async fn set_profile(
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewKind {
-    /// `person`, `staff` (for people who work for the app) or `bot`.
-    #[schema(value_type = String, pattern = "^(person|staff|bot)$")]
+    /// `person`, `staff` (for people who work for the app), `bot`, or `limited` (for clients and visitors).
+    #[schema(value_type = String, pattern = "^(person|staff|bot|limited)$")]
     kind: AccountKind,
 }
 
+pub(super) fn check_kind(kind: AccountKind) -> Result<AccountKind, ApiProblem> {
+    match kind {
+        AccountKind::Webhook => Err(ApiProblem::new(ErrorCode::InvalidField, "kind: person, staff, bot or limited")),
+        kind => Ok(kind),
+    }
+}
+
+pub(super) fn address_taken(field: &str, holder: &UserId) -> ApiProblem {
+    let message =
+        format!("{field}: user {holder} has this mail address, and a shared one would log in to neither account");
+    ApiProblem::new(ErrorCode::IdConflict, message)
+}
+
 /// Sets the kind of an account. Messages of staff and bots do not count as spam. They reach users who accept no strangers, and these
-/// accounts can have more connections.
+/// accounts can have more connections. A limited account reaches only them and the members of its groups. Its sessions
+/// end when it becomes or stops being one.
 #[utoipa::path(tag = "users", params(("user" = UserName, Path)), request_body = NewKind, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[put("/users/{user}/kind")]
 pub(super) async fn set_kind(
@@ -150,7 +164,7 @@ pub(super) async fn set_kind(
     user: web::Path<UserId>,
     body: JsonBody<NewKind>,
 ) -> Result<web::Json<Done>, ApiProblem> {
-    let kind = body.into_inner().kind;
+    let kind = check_kind(body.into_inner().kind)?;
     call.write_audit_record("api.user.kind", &format!("user={user} kind={kind:?}")).await?;
     let duplicate = call.change_user(user.into_inner(), UserCommand::SetKind { kind }).await?;
     Ok(web::Json(Done { seq: None, duplicate }))
@@ -174,6 +188,12 @@ pub(super) async fn set_mail_address(
 ) -> Result<web::Json<Done>, ApiProblem> {
     let user = user.into_inner();
     let address = body.into_inner().address;
+    if let Some(new) = address.as_deref().and_then(|text| node_base::mail_address::read(text).ok())
+        && let Some(holder) =
+            Box::pin(call.services().access.other_holder(&call.app.user(user.clone()), new.as_ref())).await?
+    {
+        return Err(address_taken("address", &holder));
+    }
     let address = address.map(|text| seal_address(&call, &user, "address", &text)).transpose()?;
     call.write_audit_record("api.user.mail_address", &format!("user={user}")).await?;
     let duplicate = store_address(&call, &user, address).await?;

@@ -9,7 +9,7 @@ use chat::wire::{Credentials, WireError};
 use node_auth::Identity;
 use node_auth::factor::FactorRefusal;
 use security::Visitor;
-use security::usage::RecordedOperation;
+use security::usage::OperationRecord;
 use serde_json::Value;
 
 use crate::clients::credentials::{self, AttemptRefusal, LoginRefusal, StatelessChallenge};
@@ -48,7 +48,7 @@ pub(super) async fn admit(
 pub(super) async fn record(
     services: &Services,
     visitor: &Visitor,
-    operation: RecordedOperation,
+    operation: impl Into<OperationRecord>,
     identity: &Identity,
 ) -> Result<(), WireError> {
     let recorded = services.security.own_act(visitor, identity, operation.into()).await;

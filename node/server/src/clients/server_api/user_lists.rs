@@ -1,6 +1,6 @@
 //! Lists of users that staff import. The import itself is that of an app's backend ([`users::import`]).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use actix_web::HttpRequest;
 use chat::command::UserCommand;
@@ -24,6 +24,7 @@ use super::passwords::seal_password;
 use super::problem::ApiProblem;
 use super::users::{self, Imported, ImportedUser};
 use crate::people::access::{StaffActor, Takeover};
+use crate::people::search::AddressWish;
 
 impl StaffApi {
     /// The account of each listed user, in the order of the list.
@@ -37,11 +38,24 @@ impl StaffApi {
         let call = self.call(app, staff, request).await?;
         users::check_count(list.len())?;
         call.show_people(list.iter().map(|listed| &listed.user));
+        let wish = |listed: &ListedUser| {
+            Some(AddressWish { user: listed.user.clone(), address: listed.mail_address.clone()?, has_password: true })
+        };
+        let wishes: Vec<AddressWish> = list.iter().filter_map(wish).collect();
+        let holders = Box::pin(call.services().user_search.other_holders(&call.app, &wishes)).await?;
+        let holders: BTreeMap<_, _> =
+            wishes.into_iter().zip(holders).filter_map(|(wish, holder)| Some((wish.user, holder?))).collect();
         let app = AppId::clone(&call.app);
         let texts = call.services().texts.clone();
         let read = move |cluster: &Cluster| {
             // Reads all accounts before an error is returned, so that missing records are requested together.
-            list.iter().map(|listed| compare(cluster, &texts, &app, listed)).collect::<Vec<_>>()
+            let account = |listed: &ListedUser| {
+                Ok(match (compare(cluster, &texts, &app, listed)?, holders.get(&listed.user)) {
+                    (ListedAccount::None, Some(holder)) => ListedAccount::SameAddress(holder.clone()),
+                    (account, _) => account,
+                })
+            };
+            list.iter().map(account).collect::<Vec<_>>()
         };
         let accounts = call.services().cluster.reading_all(read).await.ok_or(ErrorCode::Internal)?;
         accounts.into_iter().collect::<Result<_, _>>().map_err(storage_problem)
@@ -86,7 +100,7 @@ impl StaffApi {
 
 impl From<ListedUser> for ImportedUser {
     fn from(ListedUser { user, name, mail_address, password }: ListedUser) -> Self {
-        Self { user: user.to_string(), password, password_hash: None, name, mail_address }
+        Self { user: user.to_string(), password, password_hash: None, name, mail_address, kind: None }
     }
 }
 

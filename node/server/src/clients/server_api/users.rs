@@ -1,5 +1,7 @@
 //! An app's users.
 
+use std::collections::BTreeMap;
+
 use actix_web::{get, post, web};
 use chat::app::{is_forbidden_for_new, is_reserved};
 use chat::command::UserCommand;
@@ -9,6 +11,7 @@ use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::Account;
 use chat::state::{apps, query};
+use chat::team::AccountDetails;
 use chat::user::{AccountKind, ItemKey, Profile};
 use cluster::{Cluster, ShardView};
 use futures_util::future::join_all;
@@ -25,8 +28,8 @@ use super::forms::UserName;
 use super::input::{JsonBody, Parameters};
 use super::passwords::seal_password;
 use super::problem::{ApiProblem, ProblemBody, Refusals};
-use super::profiles::{seal_address, seal_profile};
-use crate::people::search::{FoundUser, FoundUsers, Match, SearchQuery, SearchScope};
+use super::profiles::{address_taken, check_kind, seal_address, seal_profile};
+use crate::people::search::{AddressWish, FoundUser, FoundUsers, Match, SearchQuery, SearchScope};
 
 /// Users to create. Some may exist already.
 #[derive(Deserialize, ToSchema)]
@@ -54,6 +57,9 @@ pub(crate) struct ImportedUser {
     /// The address to which the service sends mail.
     #[schema(max_length = 254, example = "alice@example.org")]
     pub(super) mail_address: Option<String>,
+    /// The kind that the account has from its first moment, such as `limited` for a visitor.
+    #[schema(value_type = Option<String>, pattern = "^(person|staff|bot|limited)$")]
+    pub(super) kind: Option<AccountKind>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -98,12 +104,23 @@ pub(super) async fn import(call: &ApiCall, users: Vec<ImportedUser>) -> Result<I
     let ids: Vec<Result<UserId, IdError>> = users.iter().map(|user| user.user.trim().parse()).collect();
     let valid = ids.iter().filter_map(|id| id.as_ref().ok().cloned()).collect();
     let mut accounts = existing_accounts(call, valid).await?.into_iter();
+    let wish = |(new, id): (&ImportedUser, &Result<UserId, IdError>)| {
+        // Staff may set a first password afterwards.
+        let has_password = new.password.is_some() || new.password_hash.is_some() || call.staff.is_some();
+        let address = node_base::mail_address::read(new.mail_address.as_deref()?).ok()?.to_string();
+        Some(AddressWish { user: id.as_ref().ok()?.clone(), address, has_password })
+    };
+    let wishes: Vec<AddressWish> = users.iter().zip(&ids).filter_map(wish).collect();
+    let holders = Box::pin(call.services().user_search.other_holders(&call.app, &wishes)).await?;
+    let holders: BTreeMap<_, _> =
+        wishes.into_iter().zip(holders).filter_map(|(wish, holder)| Some((wish.user, holder?))).collect();
     let mut imports = Vec::with_capacity(users.len());
     for (new, id) in users.into_iter().zip(ids) {
         let account = if id.is_ok() { accounts.next().flatten() } else { None };
         let is_within_limit = account.is_some() || users_left > 0;
         users_left = users_left.saturating_sub(u64::from(id.is_ok() && account.is_none()));
-        imports.push(import_user(call, id, new, account, is_within_limit));
+        let holder = id.as_ref().ok().and_then(|id| holders.get(id));
+        imports.push(import_user(call, id, new, account, is_within_limit, holder));
     }
     Ok(Imported { results: join_all(imports).await })
 }
@@ -129,6 +146,7 @@ async fn import_user(
     new: ImportedUser,
     existing: Option<Account>,
     is_within_limit: bool,
+    address_holder: Option<&UserId>,
 ) -> ImportResult {
     let user = new.user.clone();
     let result = async {
@@ -143,7 +161,15 @@ async fn import_user(
             Some(text) => Some(seal_address(call, &id, "mail_address", text)?),
             None => None,
         };
+        if let Some(holder) = address_holder {
+            return Err(address_taken("mail_address", holder));
+        }
         let is_new = existing.is_none();
+        if let Some(kind) = new.kind.map(check_kind).transpose()?.filter(|_| !is_new)
+            && call.read_home(&id, |home| query::account_kind(home, &call.app, &id)).await? != kind
+        {
+            return Err(ApiProblem::new(ErrorCode::AccountExists, "the account exists, and is of another kind"));
+        }
         let result: Result<bool, ApiProblem> = match existing {
             // Fails before a password is hashed.
             Some(account) if has_password || account.password.is_some() => Err(ErrorCode::AccountExists.into()),
@@ -188,7 +214,7 @@ async fn set_missing_details(
 }
 
 async fn create_account(call: &ApiCall, user: UserId, new: ImportedUser) -> Result<bool, ApiProblem> {
-    let ImportedUser { password, password_hash, .. } = new;
+    let ImportedUser { password, password_hash, kind, .. } = new;
     if is_reserved(&user) {
         return Err(ErrorCode::Forbidden.into());
     }
@@ -211,7 +237,13 @@ async fn create_account(call: &ApiCall, user: UserId, new: ImportedUser) -> Resu
             Some(sealed.map_err(|_| ErrorCode::UserErased)?)
         }
     };
-    registration::create_account(&services.cluster, &call.app, &user, password).await.map_err(|error| match error {
+    let command = match kind {
+        None | Some(AccountKind::Person) => UserCommand::CreateAccount { password },
+        Some(kind) => {
+            UserCommand::CreateAccountWith { password, details: Box::new(AccountDetails::new(kind, None, None)) }
+        }
+    };
+    registration::create_by(&services.cluster, &call.app, &user, command).await.map_err(|error| match error {
         RegistrationError::Exists(existing) if existing != user => {
             let message = format!("the account exists as {existing}: ids that differ in capitals alone are one person");
             ApiProblem::new(ErrorCode::AccountExists, message)
@@ -258,7 +290,7 @@ pub(crate) struct User {
     /// The user can log in.
     active: bool,
     has_password: bool,
-    /// `person`, `staff` or `bot`.
+    /// `person`, `staff`, `bot`, `limited`, or `webhook` for the author of an incoming webhook.
     #[schema(value_type = String)]
     kind: AccountKind,
     /// The address itself is not returned.

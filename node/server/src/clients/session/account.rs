@@ -3,13 +3,15 @@
 use bytestring::ByteString;
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
-use chat::state::{apps, query};
+use chat::state::{apps, query, team};
+use chat::user::AccountKind;
 use chat::wire::{Credentials, OwnedPart, ServerFrame};
 use node_auth::directory::describe_link;
 use node_auth::{Identity, LoginPurpose};
 use node_base::fresh_read::read_fresh;
 use node_base::mail_address;
 use node_base::net::frames::encode;
+use serde_json::json;
 use storage::TextKind;
 
 use super::privacy::{account_task, confirm_identity};
@@ -41,7 +43,19 @@ impl SessionReader {
             let is_owned = link.as_ref().is_some_and(|link| link.owns_mail_address);
             let may_change_mail_address = !is_owned && reader.may_change_mail_address()?;
             let directory = link.as_ref().map(describe_link);
-            Ok(encode(&ServerFrame::Account { re, mail_address: sealed.map(open), may_change_mail_address, directory }))
+            let kind = Some(reader.kind_of(user)?).filter(|kind| *kind != AccountKind::Person);
+            let kind = kind.and_then(|kind| Some(json!(kind).as_str()?.to_owned()));
+            let meeting_url = team::settings(&reader.view(ShardId::META)?, app).map_err(internal)?.meeting_url;
+            let meeting_url = Some(meeting_url).filter(|url| !url.is_empty());
+            let mail_address = sealed.map(open);
+            Ok(encode(&ServerFrame::Account {
+                re,
+                mail_address,
+                may_change_mail_address,
+                directory,
+                kind,
+                meeting_url,
+            }))
         })
         .await
     }

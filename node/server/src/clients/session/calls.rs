@@ -8,9 +8,9 @@ use chat::app::is_system;
 use chat::call::{CallMode, CallPhase, Seat};
 use chat::command::{ConversationAction, PlainBody};
 use chat::errors::ErrorCode;
-use chat::ids::{ClientMsgId, ConversationId, GroupId, UserId};
+use chat::ids::{ClientMsgId, ConversationId, GroupId, ShardId, UserId};
 use chat::state::record::{OpenCall, StoredCall};
-use chat::state::{apps, query};
+use chat::state::{apps, query, team};
 use chat::wire::{CallSupport, ReadMode, ServerFrame, SignalBody, WireEvent};
 use chat::{level, limits};
 use node_auth::Identity;
@@ -83,7 +83,11 @@ pub(super) async fn prepare(reader: SessionReader, start: CallStart) -> Result<C
             let view = reader.view(reader.shard(&conversation))?;
             let pair = query::pair(&view, app, &conversation);
             let is_repeated = query::was_sent(&view, app, &conversation, user, id).map_err(internal)?;
-            Ok((pair.map_err(internal)?.since_ms.is_none(), is_repeated))
+            let is_direct = team::settings(&reader.view(ShardId::META)?, app).map_err(internal)?.direct_calls;
+            let sides = [user].into_iter().chain(conversation.peer_of(user)).filter(|_| is_direct);
+            let are_colleagues =
+                is_direct && read_all(sides, |side| reader.kind_of(side))?.iter().all(|kind| !kind.is_outsider());
+            Ok((pair.map_err(internal)?.since_ms.is_none() && !are_colleagues, is_repeated))
         };
         reader.gather(read).await
     })

@@ -330,6 +330,10 @@ impl SessionContext {
                 let answer = async move { router.retry_until(request, deadline, maybe_happened).await };
                 self.spawn_then(answer, move |core, now, answer| core.retried(now, ticket, answer));
             }
+            SessionEffect::CheckReach { group, users } => {
+                let checked = within_deadline(reader.check_reach(group, users));
+                self.spawn_then(checked, |core, now, hidden| core.reach_checked(now, hidden));
+            }
             SessionEffect::PrepareCall { re, start } => {
                 let prepared = calls::prepare(reader, start.clone());
                 self.spawn_then(prepared, move |core, now, call| core.call_prepared(now, re, start.conversation, call));

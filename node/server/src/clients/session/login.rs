@@ -35,6 +35,7 @@ use uuid::Uuid;
 use super::passwords;
 use super::reads::SessionReader;
 use crate::clients::credentials::{self, LoginRefusal, is_new_device, refusal_message};
+use crate::clients::newcomers;
 use crate::clients::services::Services;
 use crate::messaging::directory::{SessionInfo, UserSlot};
 
@@ -77,22 +78,26 @@ pub(super) async fn login(
     let platform = info.platform.clone();
     visitor.new_device = is_new_device(&services, identity, &device).await;
     info.token = login.token.clone();
-    let kind = account_kind(&services, identity).await;
-    let max_sessions = if kind.works_for_app() { limits::STAFF_SESSIONS } else { limits::USER_SESSIONS };
+    if visitor.new_device != Some(false) {
+        let joined = Box::pin(newcomers::join_first_groups(&services, identity)).await;
+        joined.map_err(|_| (ErrorCode::Unavailable, "the groups of a newcomer cannot be joined now"))?;
+    }
+    let works_for_app = account_kind(&services, identity).await.works_for_app();
+    let max_sessions = if works_for_app { limits::STAFF_SESSIONS } else { limits::USER_SESSIONS };
     let result = match services.sessions.acquire_session(identity, info, max_sessions) {
         None => Err((ErrorCode::TooManySessions, "too many sessions of this user on this node")),
         Some(mut slot) => match admitted_settings(&services, &login, &device, &visitor, &mut slot).await {
             Err(error) => Err((error.code(), refusal_message(error))),
             // Such a session never begins in the order of the log, so it neither replaces another nor is replaced.
-            Ok(settings) if login.is_companion || only_logs_out => Ok((slot, settings)),
-            Ok(settings) => {
+            Ok((settings, kind)) if login.is_companion || only_logs_out => Ok((slot, settings, kind)),
+            Ok((settings, kind)) => {
                 begin_session(&services, identity, &slot, (device.clone(), session, platform), settings.login_policy)
                     .await
-                    .map(|()| (slot, settings))
+                    .map(|()| (slot, settings, kind))
             }
         },
     };
-    let (slot, settings) = match result {
+    let (slot, settings, kind) = match result {
         Ok(entered) => entered,
         Err((code, words)) => {
             refusal_log::login(Some(identity.user.as_str()), words, false);
@@ -157,8 +162,8 @@ async fn account_kind(services: &Services, Identity { app, user }: &Identity) ->
     kind.flatten().unwrap_or_default()
 }
 
-/// Checks the account again after the session is registered, and returns the app's settings. A revocation, deactivation
-/// or freeze since the first check is either visible here, or this node receives it and ends the session. An account
+/// Checks the account again after the session is registered, and returns the app's settings and the account's kind.
+/// A revocation, deactivation, limitation or freeze since the first check is either visible here, or this node receives it and ends the session. An account
 /// that cannot be read counts as revoked.
 async fn admitted_settings(
     services: &Services,
@@ -166,7 +171,7 @@ async fn admitted_settings(
     device: &DeviceId,
     visitor: &Visitor,
     slot: &mut UserSlot,
-) -> Result<AppSettings, AuthError> {
+) -> Result<(AppSettings, AccountKind), AuthError> {
     let Identity { app, user } = &*login.identity;
     let home = services.cluster.home_shard(app, user);
     slot.set_listening(services.cluster.listen_for_user(app, user));
@@ -186,7 +191,9 @@ async fn admitted_settings(
     let device_id = device.clone();
     let account =
         services.cluster.reading(home, move |view| account_in(view, &texts, (&caller.app, &caller.user), &device_id));
-    match account.await.ok_or(AuthError::Revoked)?.map_err(|_| AuthError::Revoked)? {
+    let account = account.await.ok_or(AuthError::Revoked)?.map_err(|_| AuthError::Revoked)?;
+    let kind = account.as_ref().map(|account| account.kind).unwrap_or_default();
+    match account {
         Some(LoginAccount { status: AccountStatus::Deactivated, .. }) => return Err(AuthError::Deactivated),
         Some(LoginAccount { status: AccountStatus::Erasing, .. }) => return Err(AuthError::Erasing),
         Some(LoginAccount { is_device_logged_out: true, .. }) => return Err(AuthError::DeviceLoggedOut),
@@ -200,7 +207,7 @@ async fn admitted_settings(
     match apps::record(&services.cluster, app) {
         Ok(Some(app)) if app.frozen => Err(AuthError::Frozen),
         Ok(Some(app)) if !clients::accepts(&app, visitor) => Err(AuthError::Contained(ErrorCode::ClientNotRegistered)),
-        Ok(Some(app)) => Ok(app.settings),
+        Ok(Some(app)) => Ok((app.settings, kind)),
         Ok(None) | Err(_) => Err(AuthError::Internal),
     }
 }

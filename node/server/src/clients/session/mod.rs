@@ -23,6 +23,7 @@ mod find_groups;
 mod groups;
 mod held_reads;
 mod later;
+mod limited;
 mod login;
 mod logins;
 pub(crate) mod message;

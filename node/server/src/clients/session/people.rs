@@ -7,7 +7,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::{apps, query};
-use chat::user::{Contact, ContactState, Item, ItemKey, ItemValue};
+use chat::user::{AccountKind, Contact, ContactState, Item, ItemKey, ItemValue};
 use chat::wire::{Person, ServerFrame};
 use node_auth::{AccountStatus, Identity, account_status};
 use node_base::net::frames::encode;
@@ -24,19 +24,29 @@ pub(super) fn find(text: String, limit: Option<usize>) -> Checked<PageRead> {
 impl SessionReader {
     async fn find_people(self, re: u64, text: String, limit: usize) -> Result<ByteString, ErrorCode> {
         let app = self.caller.app.clone();
-        let scope = match apps::has_directory(&self.view(ShardId::META)?, &app).map_err(internal)? {
+        let is_limited = self.gather(|reader| reader.kind_of(&reader.caller.user)).await? == AccountKind::Limited;
+        let scope = match apps::has_directory(&self.view(ShardId::META)?, &app).map_err(internal)? && !is_limited {
             true => SearchScope::Directory,
             false => SearchScope::Known(self.gather(Self::known_people).await?),
         };
         let query = SearchQuery { text: text.clone(), scope, limit };
-        let found: Vec<UserId> = match self.services.user_search.find(&app, query).await {
+        let mut found: Vec<UserId> = match self.services.user_search.find(&app, query).await {
             // The app has too many users to find them by name.
             Err(ErrorCode::LimitReached) => UserId::new(text).into_iter().collect(),
             found => found?.users.into_iter().map(|found| found.user).collect(),
         };
+        if is_limited {
+            let hidden = self.hidden_users(found.clone()).await?;
+            found.retain(|user| !hidden.contains(user));
+        }
         let read = move |reader: &Self| read_all(&found, |user| reader.person(user));
         let people = self.gather(read).await?.into_iter().flatten().collect();
         Ok(encode(&ServerFrame::People { re, people }))
+    }
+
+    pub(super) fn kind_of(&self, user: &UserId) -> Result<AccountKind, ErrorCode> {
+        let app = &self.caller.app;
+        query::account_kind(&self.view(self.cluster.home_shard(app, user))?, app, user).map_err(internal)
     }
 
     /// Contacts of the user, and users with whom the user has a conversation.

@@ -207,7 +207,7 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
         R::Members { group, after, limit, read } => Page(groups::members(group, after, limit, read)?),
         R::JoinRequests { group, after, limit } => Page(groups::join_requests(group, after, limit)?),
         R::Bans { group, after, limit } => Page(groups::bans(group, after, limit)?),
-        R::FindGroups { text, limit } => Page(find_groups::find(text, limit)?),
+        R::FindGroups { text, limit, browse: _ } => Page(find_groups::find(text, limit)?),
 
         R::SetLive { group, rate } => act(group, A::SetLive { rate: Some(rate.unwrap_or(limits::LIVE_RATE)) }),
         R::EndLive { group } => act(group, A::SetLive { rate: None }),
@@ -245,7 +245,7 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
         R::Block { user } => act(pair(user), A::Block { on: true }),
         R::Unblock { user } => act(pair(user), A::Block { on: false }),
         R::DescribeContact { user, remark, tags } => Task(user_data::describe_contact(user, remark, tags)),
-        R::FindPeople { text, limit } => Page(people::find(text, limit)?),
+        R::FindPeople { text, limit, browse: _ } => Page(people::find(text, limit)?),
         R::Profiles { users } => Page(user_reads::profiles(users)),
 
         R::SetPicture { picture } => Task(pictures::set_own(picture)?),

@@ -9,7 +9,7 @@ use chat::event::{Event, SequencedEvent};
 use chat::ids::{ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::{apps, query};
-use chat::user::{Contact, ContactState, ItemKey, ItemValue, Profile};
+use chat::user::{AccountKind, Contact, ContactState, ItemKey, ItemValue, Profile};
 use chat::wire::{ReadMode, Reader as Receipts, ServerFrame, UserProfile};
 use node_auth::Identity;
 use node_base::net::frames::encode;
@@ -66,13 +66,28 @@ impl SessionReader {
         await_barriers(&self.cluster, shards).await?;
         let read = move |reader: &Self| {
             let profiles = read_all(&users, |user| reader.profile(user));
+            let states = read_all(&users, |user| {
+                let app = &reader.caller.app;
+                let is_deactivated =
+                    apps::is_deactivated(&reader.view(reader.cluster.home_shard(app, user))?, app, user);
+                Ok((reader.kind_of(user)?, is_deactivated.map_err(internal)?))
+            });
             // Detection ignores strangers that cannot be determined.
             let strangers = reader.strangers(&users).unwrap_or_default();
-            Ok((profiles?.into_iter().flatten().collect::<Vec<_>>(), strangers))
+            let mut deactivated = Vec::new();
+            let mut limited = Vec::new();
+            for (user, (kind, is_deactivated)) in
+                users.iter().zip(states?).filter(|(user, _)| !strangers.contains(user))
+            {
+                deactivated.extend(is_deactivated.then(|| user.clone()));
+                limited.extend((kind == AccountKind::Limited).then(|| user.clone()));
+            }
+            let profiles = profiles?.into_iter().flatten().collect();
+            Ok((ServerFrame::Profiles { re, profiles, deactivated, limited }, strangers))
         };
-        let (profiles, strangers) = self.gather(read).await?;
+        let (frame, strangers) = self.gather(read).await?;
         strangers.iter().for_each(|stranger| self.report_stranger(stranger));
-        Ok(encode(&ServerFrame::Profiles { re, profiles }))
+        Ok(encode(&frame))
     }
 
     pub(super) fn profile(&self, user: &UserId) -> Result<Option<UserProfile>, ErrorCode> {

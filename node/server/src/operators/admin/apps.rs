@@ -1,5 +1,7 @@
 //! `/v1/apps`: apps, their settings, and the keys of their tokens and backends.
 
+use std::collections::BTreeSet;
+
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
 use chat::app::{AppChange, AppCommand, NewApiKey, Scope};
@@ -10,17 +12,19 @@ use chat::ids::{AppId, KeyId, ShardId};
 use chat::limits;
 use chat::provider::ProviderOwner;
 use chat::state::record::{ApiKey, App};
-use chat::state::{apps, query};
+use chat::state::{apps, query, team};
+use chat::team::{NEWCOMER_GROUPS, TeamChange};
 use chat::text;
 use cluster::outcome::propose;
 use cluster::{Cluster, ShardView};
+use node_auth::identity::read_domain;
 use node_base::app_key::{self, StoredKey};
 use node_base::apps::quota;
 use node_base::apps::secret::ApiSecret;
 use node_base::clock::unix_ms;
-use node_base::metadata;
 use node_base::names::{NamedBy, display_name};
 use node_base::operator_error::OperatorRefusal;
+use node_base::{metadata, picture};
 use node_control::apps::{
     AddApiKey, ApiKeyInfo, AppChanges, AppInfo, AppSettingsInfo, CreatedApiKey, NamedClient, NewApp, NewTokenKey,
     TokenKeyInfo,
@@ -31,6 +35,7 @@ use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
 use super::staff::{AdminCaller, require_app_admin};
 use super::targets::require_revocable;
+use crate::clients::newcomers::first_missing_group;
 use crate::providers::ProviderService;
 
 // --- reading and changing the cluster's state --------------------------------------------------------------------
@@ -56,7 +61,18 @@ fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<
         let ApiKey { name, scopes, created_ms, expires_ms, last4, .. } = key;
         let reads_all = apps::reads_all(meta, &id)?;
         let directory = query::scim_key(meta, &id)?.map(|key| key.directory);
-        Ok::<_, StorageError>(ApiKeyInfo { id, name, scopes, created_ms, expires_ms, last4, reads_all, directory })
+        let posts_to = team::incoming_hook(meta, &id)?.map(|hook| hook.group);
+        Ok::<_, StorageError>(ApiKeyInfo {
+            id,
+            name,
+            scopes,
+            created_ms,
+            expires_ms,
+            last4,
+            reads_all,
+            directory,
+            posts_to,
+        })
     };
     let api_keys = apps::api_keys(meta, &app)?.into_iter().map(api_key).collect::<Result<_, _>>()?;
     let profiles_by = apps::profiles_by(meta, &app)?;
@@ -67,6 +83,7 @@ fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<
     let own_mail_address = apps::users_set_mail_address(meta, &app)?;
     let case_sensitive_ids = apps::has_case_sensitive_ids(meta, &app)?;
     let logins = apps::logins(meta, &app)?;
+    let team = team::settings(meta, &app)?;
     Ok(AppInfo {
         app,
         name: record.name,
@@ -84,6 +101,7 @@ fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<
             case_sensitive_ids,
             password_reset: logins.password_reset,
             require_factor: logins.require_factor,
+            team,
             ..record.settings.into()
         },
         clients: record.clients,
@@ -134,6 +152,11 @@ pub(super) async fn set(
         {
             return refusal_response(&refusal);
         }
+        if let AppChange::Team(change) = change
+            && let Err(refusal) = Box::pin(check_team_change(&node.cluster, &caller, &app, change)).await
+        {
+            return refusal_response(&refusal);
+        }
     }
     let quota = |change: &AppChange| {
         matches!(
@@ -163,6 +186,34 @@ pub(super) async fn set(
         return refusal_response(&refused);
     }
     respond(change(&node.cluster, app.into_inner(), AppCommand::Change { changes }).await)
+}
+
+/// Also brings the value into the form that is stored.
+async fn check_team_change(
+    cluster: &Cluster,
+    caller: &AdminCaller,
+    app: &AppId,
+    change: &mut TeamChange,
+) -> Result<(), OperatorRefusal> {
+    require_app_admin(caller, app, "the settings of a team decide who gets into its groups")?;
+    match change {
+        TeamChange::Title(title) if !title.is_empty() => clean_name(title)?,
+        TeamChange::Logo(url) if !url.is_empty() => {
+            *url = picture::cleaned(url).map_err(|error| OperatorRefusal::invalid(format!("logo: {error}")))?;
+        }
+        TeamChange::SignUpDomains(domains) => {
+            let read: Result<BTreeSet<String>, String> = domains.iter().map(|domain| read_domain(domain)).collect();
+            *domains = read.map_err(OperatorRefusal::invalid)?.into_iter().collect();
+        }
+        TeamChange::WelcomeGroups(groups) if groups.len() <= NEWCOMER_GROUPS => {
+            let missing = first_missing_group(cluster, app, groups).await;
+            if let Some(group) = missing.map_err(|code| OperatorRefusal::new(code, code.message()))? {
+                return Err(OperatorRefusal::invalid(format!("welcome_groups: there is no active group {}", group.0)));
+            }
+        }
+        _ => {}
+    }
+    change.problem().map_or(Ok(()), |problem| Err(OperatorRefusal::invalid(problem)))
 }
 
 pub(super) async fn add_key(

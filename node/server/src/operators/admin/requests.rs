@@ -89,6 +89,12 @@ pub(super) async fn correct(
     let corrected = async {
         let former = access.mail_address(&identity).await?.unwrap_or_default();
         let changes_address = correction.mail_address.as_ref().is_some_and(|new| *new != former);
+        let new = correction.mail_address.as_deref().filter(|_| changes_address);
+        if let Some(new) = new.and_then(|text| node_base::mail_address::read(text).ok())
+            && let Some(holder) = Box::pin(access.other_holder(&identity, new.as_ref())).await?
+        {
+            return Err(CorrectionError::Invalid(format!("mail_address: user {holder} has this address")));
+        }
         let vouches = !access.guards_against(&staff);
         let correct = Box::pin(service.correct(&identity, id, correction.into_inner(), vouches));
         if !changes_address {

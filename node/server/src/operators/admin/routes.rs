@@ -89,6 +89,9 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         Name::list_webhooks => route.to(webhooks::list),
         Name::add_webhook => route.to(webhooks::add),
         Name::remove_webhook => route.to(webhooks::remove),
+        Name::move_webhook => route.to(webhooks::move_to),
+        Name::add_incoming_hook => route.to(webhooks::add_incoming),
+        Name::remove_incoming_hook => route.to(webhooks::remove_incoming),
         Name::webhook_deliveries => route.to(webhooks::deliveries),
         Name::enable_webhook => route.to(webhooks::switch_on),
         Name::disable_webhook => route.to(webhooks::switch_off),
@@ -238,6 +241,10 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         | Name::remove_member
         | Name::set_role
         | Name::list_invites
+        | Name::set_kind
+        | Name::add_invitation
+        | Name::list_invitations
+        | Name::revoke_invitation
         | Name::revoke_invite
         | Name::list_reviews
         | Name::approve_review

@@ -54,7 +54,7 @@ use crate::people::vault::KeySync;
 use crate::providers::ProviderService;
 
 /// Limit of the bytes of a request's body.
-const BODY_BYTES: usize = 16 * 1024;
+const BODY_BYTES: usize = 48 * 1024;
 /// One worker is enough for the few operators.
 const WORKERS: usize = 1;
 const CONNECTIONS: usize = 256;

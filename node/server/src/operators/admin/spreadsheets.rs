@@ -92,6 +92,7 @@ fn plan(list: ReadList, accounts: Vec<ListedAccount>, makes_passwords: bool) -> 
     let ReadList { layout, people, mut problems, remarks } = list;
     let mut users = Vec::new();
     for (person, account) in people.into_iter().zip(accounts) {
+        let holder = if let ListedAccount::SameAddress(holder) = &account { Some(holder.clone()) } else { None };
         let change = match person.change(account, makes_passwords) {
             Ok(change) => change,
             Err(text) => {
@@ -111,7 +112,12 @@ fn plan(list: ReadList, accounts: Vec<ListedAccount>, makes_passwords: bool) -> 
             PlannedChange::Complete { .. } => "incomplete",
             PlannedChange::Keep => "kept",
         };
-        users.push(json!({ "row": row, "result": result, "listed": listed, "password_made": is_made }));
+        let mut user = json!({ "row": row, "result": result, "listed": listed, "password_made": is_made });
+        if let Some(holder) = holder {
+            user["listed"]["user"] = json!(holder);
+            user["holder"] = json!(holder);
+        }
+        users.push(user);
     }
     problems.sort_by_key(|problem| problem.row);
     Ok(json!({ "layout": layout, "users": users, "problems": problems, "remarks": remarks }))

@@ -8,6 +8,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::state::{apps, query};
+use chat::user::AccountKind;
 use cluster::ShardView;
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
 use node_auth::devices::last_revocation_ms;
@@ -98,9 +99,16 @@ impl AccountAccess {
                 self.0.notifier.prepare(identity, to, "confirm_address", texts).await?.send();
                 Ok(())
             }
+            // The answer would show whether somebody has the address.
+            Some(_) if self.is_limited(identity).await? => Err(ErrorCode::Forbidden),
             // Without a mail server an address opens nothing.
             new => self.change_address(identity, visitor, former, new).await,
         }
+    }
+
+    async fn is_limited(&self, identity: &Identity) -> Result<bool, ErrorCode> {
+        let kind = self.read_home(identity, |home| query::account_kind(home, &identity.app, &identity.user)).await?;
+        Ok(kind == AccountKind::Limited)
     }
 
     /// Returns the time of the account's last revocation.
@@ -123,7 +131,12 @@ impl AccountAccess {
         former: Option<String>,
         new: Option<String>,
     ) -> Result<(), ErrorCode> {
-        if let Some(new) = &new {
+        if let Some(new) = &new
+            && self.is_limited(identity).await?
+        {
+            // A visitor who has lost the cookie gives the same address again.
+            Box::pin(self.other_holder(identity, new)).await?.map_or(Ok(()), |_| Err(ErrorCode::AccountExists))?;
+        } else if let Some(new) = &new {
             // An address that two accounts have logs in to neither.
             match Box::pin(self.0.user_search.owner_of_mail_address(&identity.app, &new.to_lowercase())).await {
                 Ok(Some(owner)) if owner != identity.user => return Err(ErrorCode::AccountExists),

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use chat::command::UserCommand;
 use chat::errors::ErrorCode;
+use chat::ids::UserId;
 use chat::state::query;
 use cluster::outcome::propose_for;
 use cluster::{Cluster, ShardView};
@@ -28,7 +29,7 @@ pub(crate) use self::staff::{StaffActor, Takeover};
 use crate::people::containment::Containments;
 use crate::people::notify::Notifier;
 use crate::people::privacy::RecordsService;
-use crate::people::search::UserSearch;
+use crate::people::search::{AddressWish, UserSearch};
 
 pub(crate) struct AccessParts {
     pub(crate) cluster: Cluster,
@@ -78,6 +79,15 @@ impl AccountAccess {
         let Identity { app, user } = identity;
         let sealed = self.read_home(identity, |home| query::mail_address(home, app, user)).await?;
         Ok(sealed.map(|sealed| self.0.texts.open(app, user, TextKind::MailAddress, &sealed)))
+    }
+
+    /// The account that keeps this one from having the address.
+    pub(crate) async fn other_holder(&self, identity: &Identity, address: &str) -> Result<Option<UserId>, ErrorCode> {
+        let Identity { app, user } = identity;
+        let account = self.read_home(identity, |home| query::account(home, app, user)).await?;
+        let has_password = account.is_some_and(|account| account.password.is_some());
+        let wish = AddressWish { user: user.clone(), address: address.to_owned(), has_password };
+        Ok(self.0.user_search.other_holders(app, &[wish]).await?.pop().flatten())
     }
 
     async fn store_address(&self, identity: &Identity, address: Option<&str>) -> Result<(), ErrorCode> {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::errors::ErrorCode;
+use chat::ids::AppId;
 use lettre::Address;
 use node_auth::Identity;
 use node_base::apps;
@@ -11,6 +12,7 @@ use node_base::clock::{display_utc, unix_ms};
 use security::incident::Draft;
 use uuid::Uuid;
 
+use super::tell::Reader;
 use super::{Notifier, NotifierInner, SendError};
 
 /// The pauses between attempts, in seconds. A mail server may be down for hours.
@@ -44,18 +46,12 @@ impl Notifier {
         identity: &Identity,
         to: NoticeTo,
         template: &str,
-        mut texts: Vec<(&str, String)>,
+        texts: Vec<(&str, String)>,
     ) -> Result<AccountNotice, ErrorCode> {
         let inner = self.0.clone();
         let Identity { app, user } = identity;
         let reader = inner.reader(app, user).await.map_err(|_| ErrorCode::Unavailable)?.unwrap_or_default();
-        // Users do not know the id that an app without a name goes by.
-        let name = Some(apps::name(&inner.cluster, app)).filter(|name| name != app.as_str());
-        texts.extend([("app", name.unwrap_or_else(|| inner.config.service.clone())), ("time", display_utc(unix_ms()))]);
-        let draft = inner.render_for(&reader, template, texts).map_err(|error| {
-            tracing::error!(error, template, "cannot render a notice about an account");
-            ErrorCode::Internal
-        })?;
+        let draft = self.draft(app, &reader, template, texts)?;
         let mail = |address: Option<Address>| address.filter(|_| inner.mail.is_some()).map(AccountRoute::Mail);
         let route = match to {
             NoticeTo::Mailbox => mail(reader.address),
@@ -63,6 +59,35 @@ impl Notifier {
             NoticeTo::Address(address) => mail(address.parse().ok()),
         };
         Ok(AccountNotice { inner, route, draft })
+    }
+
+    /// Mails somebody who has no account yet, and waits for the mail server. The error says why that failed.
+    pub(crate) async fn mail_newcomer(
+        &self,
+        app: &AppId,
+        to: Address,
+        template: &str,
+        texts: Vec<(&str, String)>,
+    ) -> Result<(), String> {
+        let draft = self.draft(app, &Reader::default(), template, texts).map_err(|code| code.message().to_owned())?;
+        self.0.send_mail(to, draft).await.map(drop).map_err(|error| error.reason)
+    }
+
+    fn draft(
+        &self,
+        app: &AppId,
+        reader: &Reader,
+        template: &str,
+        mut texts: Vec<(&str, String)>,
+    ) -> Result<Draft, ErrorCode> {
+        // Users do not know the id that an app without a name goes by.
+        let name = Some(apps::name(&self.0.cluster, app)).filter(|name| name != app.as_str());
+        texts
+            .extend([("app", name.unwrap_or_else(|| self.0.config.service.clone())), ("time", display_utc(unix_ms()))]);
+        self.0.render_for(reader, template, texts).map_err(|error| {
+            tracing::error!(error, template, "cannot render a notice about an account");
+            ErrorCode::Internal
+        })
     }
 }
 

@@ -85,6 +85,9 @@ impl SearchedGroup {
     }
 
     fn fit(&self, text: &str, spellings: &[Vec<String>]) -> Option<Match> {
+        if text.is_empty() {
+            return Some(Match::Words);
+        }
         if *self.name == *text {
             return Some(Match::Whole);
         }

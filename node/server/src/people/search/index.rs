@@ -6,7 +6,7 @@ use chat::ids::UserId;
 use node_base::fold;
 use serde::{Deserialize, Serialize};
 
-/// A search for users by the beginnings of words in their names, by id or by mail address. Sent between nodes: new
+/// A search for users by the beginnings of words in their names, by id or by mail address. An empty text lists colleagues. Sent between nodes: new
 /// fields need a new message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SearchQuery {
@@ -24,6 +24,9 @@ pub(crate) enum SearchScope {
     Directory,
     /// For users of other apps: these users. Everybody is found by a complete id.
     Known(BTreeSet<UserId>),
+    /// Everybody who has one of these mail addresses, which are in small letters. A result has its address as its name.
+    /// Needs [`chat::level::TEAMS`].
+    Addresses(BTreeSet<String>),
 }
 
 /// How well a user fits. The best comes first.
@@ -56,6 +59,8 @@ pub(super) struct SearchedUser {
     mail_address: Box<str>,
     /// The user can log in.
     is_active: bool,
+    /// It is no client and no visitor.
+    pub(super) is_colleague: bool,
 }
 
 impl SearchedUser {
@@ -65,6 +70,7 @@ impl SearchedUser {
             words: fold::indexed(name, user.as_str()).into(),
             mail_address: mail_address.to_lowercase().into(),
             is_active,
+            is_colleague: true,
         }
     }
 }
@@ -94,10 +100,10 @@ impl ShardNames {
     pub(super) fn find(&self, query: &SearchQuery) -> Vec<FoundUser> {
         let text = query.text.trim().to_lowercase();
         let spellings = fold::words(&text);
-        if text.is_empty() {
-            return Vec::new();
-        }
         let matches = self.0.iter().filter_map(|(user, entry)| {
+            if let SearchScope::Addresses(addresses) = &query.scope {
+                return addresses.contains(&*entry.mail_address).then_some((Match::Whole, &*entry.mail_address, user));
+            }
             let fit = fit(&text, &spellings, &query.scope, user, entry)?;
             Some((fit, &*entry.name, user))
         });
@@ -131,6 +137,11 @@ fn fit(
     }
     if matches!(scope, SearchScope::Known(users) if !users.contains(user)) {
         return None;
+    }
+    if text.is_empty() {
+        let is_listed = !is_staff && (entry.is_colleague || matches!(scope, SearchScope::Known(_)));
+        // Those who have a name come first.
+        return is_listed.then_some(if entry.name.is_empty() { Match::Words } else { Match::Beginning });
     }
     if *entry.name == *text || *entry.mail_address == *text {
         return Some(Match::Whole);

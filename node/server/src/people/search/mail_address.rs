@@ -1,25 +1,86 @@
-//! Finds the account of a mail address, for a login.
+//! Finds the account of a mail address, for a login, and notices that an address is taken.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
-use chat::limits;
 use chat::state::query;
+use chat::{level, limits};
 use cluster::ShardView;
 use node_auth::{AccountStatus, account_status};
 use node_base::apps;
-use node_base::fresh_read::read_failure;
+use node_base::fresh_read::{read_failure, read_fresh};
 use storage::{StorageError, TextKind};
 
-use super::{Match, SearchQuery, SearchScope, UserSearch};
+use super::{FoundUser, Match, SearchQuery, SearchScope, UserSearch};
 
 /// Searches for logins that run at once. They come before any check of credentials, so they get only a part of a node.
 pub(super) const LOGIN_SEARCHES: usize = 2;
 /// Accounts that are compared, among those that have the address as their own or as their name.
 const CANDIDATES: usize = 20;
 
+/// An address that an account is to get.
+pub(crate) struct AddressWish {
+    pub(crate) user: UserId,
+    pub(crate) address: String,
+    /// The account has a password, or gets one.
+    pub(crate) has_password: bool,
+}
+
 impl UserSearch {
+    /// The accounts that have these addresses, also deactivated ones. Each has its address in small letters as its name.
+    pub(crate) async fn address_holders(
+        &self,
+        app: &AppId,
+        addresses: impl Iterator<Item = &str>,
+    ) -> Result<Vec<FoundUser>, ErrorCode> {
+        let addresses: BTreeSet<String> = addresses.map(str::to_lowercase).collect();
+        if addresses.is_empty() || self.0.cluster.get().is_none_or(|cluster| cluster.level() < level::TEAMS) {
+            return Ok(Vec::new());
+        }
+        let limit = addresses.len() * CANDIDATES;
+        match self.find(app, SearchQuery { text: String::new(), scope: SearchScope::Addresses(addresses), limit }).await
+        {
+            // Where addresses are not searched, nobody logs in by one.
+            Err(ErrorCode::LimitReached) => Ok(Vec::new()),
+            found => Ok(found?.users),
+        }
+    }
+
+    /// For each wish, another active account that has its address. An address that two accounts have logs in to neither.
+    /// So accounts may share one only while neither has a password.
+    pub(crate) async fn other_holders(
+        &self,
+        app: &AppId,
+        wishes: &[AddressWish],
+    ) -> Result<Vec<Option<UserId>>, ErrorCode> {
+        let cluster = self.0.cluster.get().ok_or(ErrorCode::Unavailable)?;
+        let mut holders = Vec::new();
+        for FoundUser { name, user, .. } in self.address_holders(app, wishes.iter().map(|wish| &*wish.address)).await? {
+            let read = |home: &ShardView| {
+                let account = query::account(home, app, &user);
+                let is_active = account_status(home, app, &user)? == AccountStatus::Active;
+                Ok(account?.filter(|_| is_active).map(|account| account.password.is_some()))
+            };
+            let has_password = read_fresh(cluster, cluster.home_shard(app, &user), read).await?;
+            holders.extend(has_password.map(|has_password| AddressWish { user, address: name, has_password }));
+        }
+        let mut others = Vec::new();
+        for AddressWish { user, address, has_password } in wishes {
+            let address = address.to_lowercase();
+            let same = || holders.iter().filter(|holder| holder.address == address);
+            let other = same().find(|holder| *has_password || holder.has_password).map(|holder| holder.user.clone());
+            // Who has the address already keeps it.
+            let other = other.filter(|_| same().all(|holder| holder.user != *user));
+            if other.is_none() {
+                holders.push(AddressWish { user: user.clone(), address, has_password: *has_password });
+            }
+            others.push(other);
+        }
+        Ok(others)
+    }
+
     /// The one account that has this address, which is in small letters.
     pub(crate) async fn owner_of_mail_address(&self, app: &AppId, address: &str) -> Result<Option<UserId>, ErrorCode> {
         let cluster = self.0.cluster.get().ok_or(ErrorCode::Unavailable)?;

@@ -5,7 +5,7 @@
 //! - [`index`]: the names of a shard, and the search in them. Pure.
 //! - `changes`: users whose names have to be read again.
 //! - `groups`: the search for groups.
-//! - `mail_address`: the account of a login by mail address.
+//! - `mail_address`: the accounts that have a mail address.
 
 mod changes;
 mod groups;
@@ -20,6 +20,7 @@ use chat::errors::ErrorCode;
 use chat::event::Committed;
 use chat::ids::{AppId, NodeId, ShardId, UserId};
 use chat::state::{apps, query};
+use chat::user::AccountKind;
 use chat::{level, limits};
 use cluster::pending_calls::Questions;
 use cluster::{Cluster, ShardView};
@@ -39,6 +40,7 @@ use changes::{Changed, Changes};
 pub(crate) use groups::GroupNames;
 pub(crate) use index::{FoundUser, Match, SearchQuery, SearchScope};
 use index::{SearchedUser, ShardNames};
+pub(crate) use mail_address::AddressWish;
 
 /// Another node may have to read all names first.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
@@ -281,8 +283,11 @@ impl SearchInner {
         let name = self.texts.profile_name(view, app, user)?.unwrap_or_default();
         let address = query::mail_address(view, app, user)?.unwrap_or_default();
         let address = self.texts.open(app, user, TextKind::MailAddress, &address);
-        let is_active = account_status(view, app, user)? == AccountStatus::Active;
-        Ok(Some(SearchedUser::new(user, &name, &address, is_active)))
+        let kind = query::account_kind(view, app, user)?;
+        let is_active = account_status(view, app, user)? == AccountStatus::Active && kind != AccountKind::Webhook;
+        let mut searched = SearchedUser::new(user, &name, &address, is_active);
+        searched.is_colleague = !kind.is_outsider();
+        Ok(Some(searched))
     }
 
     /// Forgets the names of apps that were not searched for longest, until the others fit.

@@ -53,6 +53,37 @@ async fn a_link_ends_with_its_makers_access_or_at_the_word_of_an_admin_or_of_sta
 }
 
 #[tokio::test]
+async fn an_invitation_ends_with_its_makers_access() -> Result<()> {
+    let stage = TestStage::start(1, 2).await?;
+    let backend = HttpBackend::of(&stage, 1).await?;
+    for end in ["revoked", "key-revoked", "key-disabled", "staff-revoked"] {
+        let key = staff(&stage, &format!("app api-key create main --name {end} --all-scopes --json")).await?;
+        let key: Value = serde_json::from_str(&key)?;
+        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+        let made = if end == "staff-revoked" {
+            let file = stage.cluster.dir().join("ada.token").display().to_string();
+            staff(&stage, &format!("staff add ada --role app_admin --app main --to {file}")).await?;
+            serde_json::from_str(&staff(&stage, &format!("invitation add --token-file {file} --json")).await?)?
+        } else {
+            backend.with_key(&text(&key["key"])).done("POST", "/v1/invitations", Some(json!({}))).await?
+        };
+        let form =
+            json!({"app": "main", "invitation": text(&made["link"]).split_once("invitation=").map(|(_, it)| it)});
+        backend.with_key("").done("POST", "/v1/account/invitation", Some(form.clone())).await?;
+        match end {
+            "revoked" => drop(staff(&stage, &format!("invitation revoke {}", text(&made["invitation"]))).await?),
+            "key-revoked" => drop(staff(&stage, &format!("app api-key revoke main {}", text(&key["id"]))).await?),
+            "key-disabled" => block(&stage, &format!("--api-key {}", text(&key["id"]))).await?,
+            _ => drop(staff(&stage, "staff revoke ada").await?),
+        }
+        for path in ["/v1/account/invitation", "/v1/account/sign-up"] {
+            backend.with_key("").refused("POST", path, Some(form.clone()), 403, "invite_invalid").await?;
+        }
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_group_that_two_share_outlasts_a_block_and_the_app_can_still_add() -> Result<()> {
     let stage = TestStage::start(1, 2).await?;
     let mut ann = DoorUser::new(&stage, "ann").await?;

@@ -76,7 +76,7 @@ const UNRESTRICTED: [&str; 5] = ["read_moved", "delivered_moved", "event recalle
 const UNFILTERED: [&str; 3] = ["text signal", "text set_profile/profile/avatar", "text send/body/button"];
 
 /// The example of each request, from the files that protect the protocol's form.
-fn examples() -> Result<Vec<Value>> {
+pub(super) fn examples() -> Result<Vec<Value>> {
     let mut files = std::fs::read_dir(repository().join("chat/golden/frames"))?.collect::<Result<Vec<_>, _>>()?;
     files.retain(|file| file.file_name().to_string_lossy().starts_with("client_"));
     files.sort_by_key(std::fs::DirEntry::file_name);

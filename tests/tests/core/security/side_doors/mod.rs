@@ -2,6 +2,7 @@
 
 mod admission;
 mod every_request;
+mod limited;
 mod running;
 
 use anyhow::{Context, Result, ensure};

@@ -4,6 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat::group::Role;
+pub(crate) use node_interchange::texts::DraftContent;
+use node_interchange::texts::{TextSource, emoji};
 use node_interchange::{GroupLine, UserLine};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -67,18 +69,6 @@ pub(crate) struct DraftMessage {
     pub(crate) reactions: Vec<DraftReaction>,
 }
 
-/// The part of a message that an edit replaces.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct DraftContent {
-    pub(crate) text: String,
-    pub(crate) mentions: Vec<String>,
-    pub(crate) mentions_all: bool,
-    /// The text is about its author, as after `/me`.
-    pub(crate) is_action: bool,
-    /// Latitude and longitude. The text is their label.
-    pub(crate) location: Option<[f64; 2]>,
-}
-
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct DraftReaction {
     pub(crate) reaction: String,
@@ -111,30 +101,37 @@ pub(crate) enum DraftChange {
     Delete,
 }
 
-impl DraftContent {
-    pub(crate) fn of(text: impl Into<String>) -> Self {
-        Self { text: text.into(), ..Self::default() }
+impl TextSource for Draft {
+    fn user_id(&self, source_id: &str) -> Option<String> {
+        self.people.user_id(source_id).map(str::to_owned)
     }
 
-    pub(super) fn append(&mut self, other: Self) {
-        self.add_line(&other.text);
-        self.mentions.extend(other.mentions);
-        self.mentions_all |= other.mentions_all;
+    fn meet_user(&mut self, id: &str, name: &str) -> bool {
+        // A later message may have the name of this user.
+        if self.people.get(id).is_none() && id.starts_with(['U', 'W']) {
+            self.add_unlisted_user(id, name);
+        }
+        self.people.get(id).is_some()
     }
 
-    /// Adds a line, unless it is blank.
-    pub(crate) fn add_line(&mut self, line: &str) {
-        if line.trim().is_empty() {
-            return;
-        }
-        if !self.text.is_empty() {
-            self.text.push('\n');
-        }
-        self.text.push_str(line);
+    fn lose_parts(&mut self, name: &str, count: u64) {
+        self.omissions.add(Omitted::LostPart, name, count);
+    }
+
+    fn lose_fields(&mut self, what: &str, record: &Value, known: &str) {
+        self.lose_other_fields(what, record, known);
     }
 }
 
 impl Draft {
+    /// The emoji of a reaction. A custom one stays as its name.
+    pub(super) fn reaction(&mut self, name: &str) -> String {
+        emoji::find(name).unwrap_or_else(|| {
+            self.omit(Omitted::CustomEmoji, name);
+            format!(":{name:.60}:")
+        })
+    }
+
     pub(crate) fn new(source: &'static str, people: SourcePeople) -> Self {
         Self { source, people, ..Self::default() }
     }

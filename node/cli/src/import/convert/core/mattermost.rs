@@ -146,7 +146,7 @@ impl MattermostExport {
         }
         let reaction = |reaction: &Value| {
             let user = reaction["user"].filled()?.to_owned();
-            Some(DraftReaction { reaction: emoji::reaction(reaction["emoji_name"].filled()?, draft), user })
+            Some(DraftReaction { reaction: draft.reaction(reaction["emoji_name"].filled()?), user })
         };
         let reactions = post["reactions"].list().iter().filter_map(reaction).collect();
         let mut message = DraftMessage {

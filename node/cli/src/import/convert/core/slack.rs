@@ -10,7 +10,7 @@ use super::draft::{Draft, DraftChange, DraftContent, DraftFile, DraftMessage, Dr
 use super::json::LooseValue;
 use super::mrkdwn::SlackText;
 use super::omissions::Omitted;
-use super::{cards, emoji, markup, names};
+use super::{markup, names};
 
 /// Tools that download the files into an export put them there, each in a folder with its id.
 pub(crate) const UPLOADS: &str = "__uploads";
@@ -163,37 +163,8 @@ impl SlackExport {
         draft.add_group(id, line, members);
     }
 
-    /// The text with the cards of bots and the messages that were shared, but without the previews of links.
     fn content(&self, record: &Value, draft: &mut Draft) -> DraftContent {
-        let text = record["text"].text();
-        let mut texts = SlackText::new(text, &self.channel_names, draft);
-        let mut content = texts.blocks(&record["blocks"]);
-        let is_typed = record["blocks"].list().iter().any(|block| block["type"] == "rich_text");
-        if !is_typed || content.text.is_empty() {
-            // The summary that a bot gives for notifications stays if the blocks do not repeat it.
-            let mut summary = texts.convert(text);
-            if !markup::shown_text(&content.text).contains(&*markup::shown_text(&summary.text)) {
-                summary.append(content);
-                content = summary;
-            }
-        }
-        for card in record["attachments"].list() {
-            let address = card["from_url"].filled().or_else(|| card["original_url"].filled());
-            let is_share = card["is_share"].is_true();
-            if address.is_some() && !is_share && !content.text.is_empty() {
-                texts.draft.omit(Omitted::LostPart, "preview of a link");
-                continue;
-            }
-            let mut shown = DraftContent::of(markup::bold(card["author_name"].text()));
-            cards::lines(card, texts.draft).iter().for_each(|line| shown.append(texts.convert(line)));
-            shown.append(texts.blocks(&card["blocks"]));
-            shown.add_line(address.filter(|address| card["title_link"] != *address).unwrap_or_default());
-            if is_share {
-                shown.text = markup::quote(&shown.text);
-            }
-            content.append(shown);
-        }
-        content
+        SlackText::new(record["text"].text(), &self.channel_names, draft).message(record)
     }
 
     fn add_message(&self, chat: &str, record: &Value, draft: &mut Draft) -> Option<()> {
@@ -332,7 +303,7 @@ fn reactions(chat: &str, record: &Value, draft: &mut Draft) -> Vec<DraftReaction
     for listed in record["reactions"].list() {
         let users = listed["users"].list();
         for user in users.iter().filter_map(LooseValue::filled) {
-            all.push(DraftReaction { reaction: emoji::reaction(listed["name"].text(), draft), user: user.to_owned() });
+            all.push(DraftReaction { reaction: draft.reaction(listed["name"].text()), user: user.to_owned() });
         }
         let unnamed = listed["count"].number().unwrap_or(0).saturating_sub(users.len() as u64);
         draft.omissions.add(Omitted::AnonymousReaction, &draft.chat_name(chat), unnamed);

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use actix::WeakAddr;
+use chat::user::AccountKind;
 use chat::wire::{Credentials, Device, FactorProof, Limits};
 use node_auth::{Authenticator, Login};
 use node_base::apps::{self, clients};
@@ -156,6 +157,7 @@ impl SessionContext {
         self.services.detector.observe(Signal { facts, ..opened });
         self.report_connection(false);
         self.core.borrow_mut().works_for_app = kind.works_for_app();
+        self.core.borrow_mut().is_limited = kind == AccountKind::Limited;
         self.slot.mark_authenticated();
         self.connection.queue.mark_authenticated();
         let since_ms = now_ms();

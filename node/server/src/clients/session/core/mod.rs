@@ -13,6 +13,7 @@ mod previews;
 mod recorded;
 mod refused;
 mod rooms;
+mod screening;
 mod tasks;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -21,7 +22,7 @@ use bytestring::ByteString;
 use chat::command::{ConversationAction, UserCommand};
 use chat::errors::{CloseCode, ErrorCode};
 use chat::event::{Mentions, Receipt};
-use chat::ids::{AppId, ClientMsgId, ConversationId, NodeId, UserId};
+use chat::ids::{AppId, ClientMsgId, ConversationId, GroupId, NodeId, UserId};
 use chat::limits;
 use chat::parse::edit_mentions;
 use chat::render::parse_frame;
@@ -63,6 +64,11 @@ pub(super) enum SessionEffect {
     /// The client does not read the close frame: abort the connection and stop.
     Abort,
     Stop,
+    /// Finds out whether a limited account is in the group, and which of the users are hidden from it.
+    CheckReach {
+        group: Option<GroupId>,
+        users: Vec<UserId>,
+    },
     Login {
         re: u64,
         auth: Credentials,
@@ -231,6 +237,9 @@ pub(super) struct SessionCore {
     guest: Option<guest::GuestState>,
     /// The account is marked as a bot or as staff.
     pub(super) works_for_app: bool,
+    pub(super) is_limited: bool,
+    /// Requests of a limited account. The first one is being checked.
+    screening: VecDeque<screening::ScreenedRequest>,
     /// Time when the session ends unless it is refreshed, on the clock of all inputs.
     expires_at_ms: Option<u64>,
     /// A login request is in flight. At most one.
@@ -294,6 +303,8 @@ impl SessionCore {
             user: None,
             guest: None,
             works_for_app: false,
+            is_limited: false,
+            screening: VecDeque::new(),
             expires_at_ms: None,
             login_request_pending: false,
             restraint: Restraint::default(),
@@ -407,10 +418,10 @@ impl SessionCore {
             (SessionPhase::Ready, Request::Resume { have, items, since_ms }) => self.resume(re, have, items, since_ms),
             (_, Request::Resume { .. }) => self.out_of_order(re, "resume once per connection"),
             (_, request @ Request::Edit { .. }) => match edit_mentions(text) {
-                Ok(mentions) => self.dispatch(now_ms, re, request, mentions),
+                Ok(mentions) => self.admit(now_ms, re, request, mentions),
                 Err(problem) => self.send_error(Some(re), ErrorCode::InvalidField, &problem.to_string(), None),
             },
-            (_, request) => self.dispatch(now_ms, re, request, None),
+            (_, request) => self.admit(now_ms, re, request, None),
         }
     }
 
@@ -493,7 +504,7 @@ impl SessionCore {
     /// Number of requests without an answer.
     fn in_flight(&self) -> usize {
         let pages = self.pending_pages.len() + usize::from(self.page_in_flight);
-        let actions = self.pending.len() + self.starting_calls;
+        let actions = self.pending.len() + self.starting_calls + self.screening.len();
         actions + self.tasks.len() + self.ephemeral.in_flight() + self.pending_refusals + pages
     }
 

@@ -13,6 +13,7 @@ import { ofRequests } from "./chinese/requests.js";
 import { ofResults } from "./chinese/results.js";
 import { ofServer } from "./chinese/server.js";
 import { ofStaff } from "./chinese/staff.js";
+import { ofTeam } from "./chinese/team.js";
 import { ofTitles } from "./chinese/titles.js";
 
 /** @type {Record<string, string>} */
@@ -31,4 +32,5 @@ export const chinese = {
   ...ofRequests,
   ...ofResults,
   ...ofStaff,
+  ...ofTeam,
 };

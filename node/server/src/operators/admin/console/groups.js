@@ -5,6 +5,7 @@ import { blocksOf } from "./blocks.js";
 import { badge, make, section, table } from "./dom.js";
 import { deed, field, fold, quoted } from "./forms.js";
 import { ACCESS, addMembers, changeMember, groupSettings, newGroup } from "./groups/forms.js";
+import { incomingHooks } from "./groups/incoming.js";
 import { invitesOf } from "./groups/invites.js";
 import { paged } from "./paging.js";
 import { after, appChoice, apps, called, findGroups, personLink } from "./people/find.js";
@@ -153,6 +154,7 @@ async function one(app, id, redraw) {
         ),
     ),
     isOpen && invitesOf(shown, invites),
+    isOpen && (await incomingHooks(shown)),
     isOpen &&
       section(
         t("Settings"),

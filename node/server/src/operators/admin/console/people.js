@@ -9,6 +9,7 @@ import { addPerson } from "./people/add.js";
 import { copies } from "./people/copies.js";
 import { appChoice, apps, findPeople, personLink } from "./people/find.js";
 import { inDoubt } from "./people/identities.js";
+import { invitations } from "./people/invitations.js";
 import { person } from "./people/person.js";
 import { requests } from "./people/requests.js";
 import { addSpreadsheet } from "./people/spreadsheet.js";
@@ -57,12 +58,13 @@ async function everybody(app) {
   // Requests about personal data stay within reach while the list cannot be read.
   const showAll = () =>
     show().catch((error) => found.replaceChildren(make("p", { className: "problem" }, error.message)));
-  const [steps] = await Promise.all([setup(app), showAll()]);
+  const [steps, invited] = await Promise.all([setup(app), invitations(app), showAll()]);
   return [
     may("POST", "/apps/{app}/users/import") &&
       section(t("Add people"), addPerson(app, showAll), addSpreadsheet(app, showAll)),
+    invited,
     section(t("Users"), form, found),
-    steps,
+    ...steps,
   ];
 }
 

@@ -41,7 +41,7 @@ function apiKeys(app, redraw) {
     };
     return [
       key.reads_all ? `${key.name} (${key.reads_all})` : key.name,
-      key.scopes.join(", "),
+      key.posts_to ? t("Incoming webhooks") : key.scopes.join(", "),
       key.expires_ms ? time(key.expires_ms) : t("for ever"),
       may("DELETE", "/apps/{app}/api-keys/{key}") &&
         fold(t("Revoke"), deed(revoke, [], redraw), deed(retire, [], redraw)),
@@ -167,6 +167,15 @@ function webhook(app, hook, redraw) {
     ask("POST", `${at}/replay`, { since_ms: Date.now() - 3_600_000 }),
   );
   const remove = simple(t("Remove"), "remove", () => ask("DELETE", at));
+  const move = deed(
+    {
+      verb: t("Change the address"),
+      run: ({ url }) => ask("PUT", `${at}/url`, { url: url.trim() }),
+      command: ({ url }) => `campanile hooks move ${app.app} ${hook.id} ${quoted(url)}`,
+    },
+    [field(t("New address"), { name: "url", type: "url", required: true, value: hook.url })],
+    redraw,
+  );
   const title = make(
     "div",
     { className: "title" },
@@ -181,6 +190,7 @@ function webhook(app, hook, redraw) {
     make("code", null, hook.url),
     may("GET", "/apps/{app}/webhooks/{id}/deliveries") && deliveries,
     fold(t("Test"), test, answer),
+    may("PUT", "/apps/{app}/webhooks/{id}/url") && fold(t("Change the address"), move),
     fold(t("Change"), onOff, may("POST", "/apps/{app}/webhooks/{id}/replay") && replay, remove),
   );
 }

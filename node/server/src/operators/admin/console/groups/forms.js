@@ -40,18 +40,19 @@ export function newGroup(app) {
   const form = deed(
     {
       verb: t("Make the group"),
-      run: ({ name, owner, join }) => {
+      run: async ({ name, owner, join }) => {
         if (!owner) throw new Error(t("Choose at least one person."));
-        return ask("POST", `/apps/${part(app)}/groups`, {
+        await ask("POST", `/apps/${part(app)}/groups`, {
           group,
           name,
           owner,
           members: others(owner),
-          kind: join === "open" ? "public" : "work",
+          kind: join === "invite" ? "work" : "public",
         });
+        if (join === "listed") await ask("PATCH", `/apps/${part(app)}/groups/${group}`, { change: { findable: true } });
       },
       command: ({ name, owner = "USER", join }) =>
-        `campanile group create --app ${app} ${quoted(name || "NAME")} --owner ${[owner, ...others(owner)].map(quoted).join(" ")}${join === "open" ? " --open" : ""}`,
+        `campanile group create --app ${app} ${quoted(name || "NAME")} --owner ${[owner, ...others(owner)].map(quoted).join(" ")}${join === "invite" ? "" : ` --${join}`}`,
     },
     [
       field(t("Name of the group"), { name: "name", required: true }),
@@ -60,7 +61,7 @@ export function newGroup(app) {
         "div",
         { className: "side" },
         ownerField,
-        field(t("Who may join"), { name: "join", options: ["invite", "open"].map((join) => [join, ACCESS[join]]) }),
+        field(t("Who may join"), { name: "join", options: [["invite", ACCESS.invite], ["listed", t("Open, and listed for all colleagues")], ["open", ACCESS.open]] }),
       ),
     ],
     () => location.assign(`#/groups/${part(app)}/${group}`),

@@ -28,7 +28,8 @@ export function addPerson(app, changed) {
   let unfinished = "";
   /** @param {Record<string, string>} values @param {HTMLFormElement} form */
   async function run(values, form) {
-    const { listed, result } = await preview(at, values);
+    const { listed, result, holder } = await preview(at, values);
+    if (holder) throw new Error(t("User {holder} has this mail address.", { holder }));
     if (listed.user !== unfinished) {
       const exists = new Error(t("The user id {user} is taken. If this is another person, enter another id.", listed));
       if (result !== "new") throw exists;

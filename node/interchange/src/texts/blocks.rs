@@ -2,13 +2,12 @@
 
 use serde_json::Value;
 
-use super::draft::DraftContent;
+use super::LooseValue;
 use super::emoji;
-use super::json::LooseValue;
 use super::markup::{self, shown_text};
 use super::mrkdwn::SlackText;
-use super::omissions::Omitted;
 use super::spans::SpanStyle;
+use super::{DraftContent, cards};
 
 const BLOCK_FIELDS: &str = "type text elements block_id style user_id name unicode skin_tone url unsafe range channel_id \
     usergroup_id team_id value indent offset border fields accessory verbatim emoji action_id options option_groups \
@@ -31,15 +30,47 @@ const PARTS: [&str; 11] = [
 const DEEPEST_LIST: u64 = 8;
 
 impl SlackText<'_> {
+    /// The text with the cards of bots and the messages that were shared, but without the previews of links.
+    pub fn message(&mut self, record: &Value) -> DraftContent {
+        let text = record["text"].text();
+        let mut content = self.blocks(&record["blocks"]);
+        let is_typed = record["blocks"].list().iter().any(|block| block["type"] == "rich_text");
+        if !is_typed || content.text.is_empty() {
+            // The summary that a bot gives for notifications stays if the blocks do not repeat it.
+            let mut summary = self.convert(text);
+            if !markup::shown_text(&content.text).contains(&*markup::shown_text(&summary.text)) {
+                summary.append(content);
+                content = summary;
+            }
+        }
+        for card in record["attachments"].list() {
+            let address = card["from_url"].filled().or_else(|| card["original_url"].filled());
+            let is_share = card["is_share"].is_true();
+            if address.is_some() && !is_share && !content.text.is_empty() {
+                self.source.lose_parts("preview of a link", 1);
+                continue;
+            }
+            let mut shown = DraftContent::of(markup::bold(card["author_name"].text()));
+            cards::lines(card, self.source).iter().for_each(|line| shown.append(self.convert(line)));
+            shown.append(self.blocks(&card["blocks"]));
+            shown.add_line(address.filter(|address| card["title_link"] != *address).unwrap_or_default());
+            if is_share {
+                shown.text = markup::quote(&shown.text);
+            }
+            content.append(shown);
+        }
+        content
+    }
+
     /// Takes a block or a list of them. The parser's limit of nesting bounds the recursion.
-    pub(super) fn blocks(&mut self, block: &Value) -> DraftContent {
+    fn blocks(&mut self, block: &Value) -> DraftContent {
         let mut content = DraftContent::default();
         block.list().iter().for_each(|block| content.append(self.blocks(block)));
         if !block.is_object() {
             return block.as_str().map_or(content, |text| DraftContent::of(markup::escape(text)));
         }
         let kind = block["type"].text();
-        self.draft.lose_other_fields("block", block, BLOCK_FIELDS);
+        self.source.lose_fields("block", block, BLOCK_FIELDS);
         match kind {
             "rich_text" => {
                 block["elements"].list().iter().for_each(|part| self.rich_part(part));
@@ -55,7 +86,7 @@ impl SlackText<'_> {
                 let address = ["url", "title_url", "image_url"].iter().find_map(|field| block[*field].filled());
                 content.add_line(&markup::link(block["alt_text"].text(), address.unwrap_or_default()));
                 if !matches!(kind, "" | "section" | "context" | "actions" | "divider") {
-                    self.draft.omit(Omitted::LostPart, &format!("block {kind}, except for its texts"));
+                    self.source.lose_parts(&format!("block {kind}, except for its texts"), 1);
                 }
             }
         }
@@ -82,14 +113,14 @@ impl SlackText<'_> {
     fn rich_part(&mut self, part: &Value) {
         let elements = part["elements"].list();
         let kind = part["type"].text();
-        self.draft.lose_other_fields("block", part, BLOCK_FIELDS);
+        self.source.lose_fields("block", part, BLOCK_FIELDS);
         self.writer.is_quote = kind == "rich_text_quote" || part["border"] == 1;
         match kind {
             "rich_text_section" | "rich_text_quote" => elements.iter().for_each(|element| self.element(element)),
             "rich_text_preformatted" => {
                 let outer = std::mem::take(&mut self.writer);
                 elements.iter().for_each(|element| self.element(element));
-                let code = std::mem::replace(&mut self.writer, outer).finish(self.draft);
+                let code = std::mem::replace(&mut self.writer, outer).finish(self.source);
                 self.writer.code_block(&shown_text(&code.text));
             }
             "rich_text_list" => {
@@ -102,7 +133,7 @@ impl SlackText<'_> {
                     self.writer.end_block();
                 }
             }
-            _ => self.draft.omit(Omitted::LostPart, &format!("block {kind}")),
+            _ => self.source.lose_parts(&format!("block {kind}"), 1),
         }
         self.writer.end_block();
     }
@@ -110,8 +141,8 @@ impl SlackText<'_> {
     fn element(&mut self, element: &Value) {
         let [bold, italic, struck, code] =
             ["bold", "italic", "strike", "code"].map(|name| element["style"][name].is_true());
-        self.draft.lose_other_fields("block", element, BLOCK_FIELDS);
-        self.draft.lose_other_fields("style", &element["style"], "bold italic strike code unlink");
+        self.source.lose_fields("block", element, BLOCK_FIELDS);
+        self.source.lose_fields("style", &element["style"], "bold italic strike code unlink");
         self.writer.style = SpanStyle { bold, italic, struck, code };
         let field = |name: &str| element[name].text();
         match field("type") {
@@ -131,7 +162,7 @@ impl SlackText<'_> {
             }
             kind => {
                 self.writer.link(field("text"), field("url"));
-                self.draft.omit(Omitted::LostPart, &format!("block {kind}, except for its texts"));
+                self.source.lose_parts(&format!("block {kind}, except for its texts"), 1);
             }
         }
         self.writer.style = SpanStyle::default();

@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
-use super::draft::{Draft, DraftContent};
 use super::emoji;
 use super::markup::{self, FENCE, MarkupPart};
 use super::spans::SpanWriter;
+use super::{DraftContent, TextSource};
 
 const MARKS: [char; 3] = ['*', '_', '~'];
 
@@ -21,8 +21,8 @@ enum MrkdwnAtom {
 }
 
 /// Converts the texts of one record.
-pub(super) struct SlackText<'a> {
-    pub(super) draft: &'a mut Draft,
+pub struct SlackText<'a> {
+    pub(super) source: &'a mut dyn TextSource,
     pub(super) writer: SpanWriter,
     /// The names of channels by their ids.
     channels: &'a HashMap<String, String>,
@@ -30,21 +30,21 @@ pub(super) struct SlackText<'a> {
     labels: HashMap<&'a str, &'a str>,
 }
 
-pub(super) fn of_whatsapp(text: &str, draft: &mut Draft) -> DraftContent {
+pub fn of_whatsapp(text: &str, source: &mut dyn TextSource) -> DraftContent {
     let atoms = markup::parts(text).into_iter().flat_map(|part| match part {
         MarkupPart::Prose(prose) => prose.chars().map(MrkdwnAtom::Sign).collect(),
         MarkupPart::Code(code) => vec![MrkdwnAtom::Code(code.to_owned())],
     });
-    SlackText::new("", &HashMap::new(), draft).write(atoms.collect(), false)
+    SlackText::new("", &HashMap::new(), source).write(atoms.collect(), false)
 }
 
 impl<'a> SlackText<'a> {
-    pub(super) fn new(text: &'a str, channels: &'a HashMap<String, String>, draft: &'a mut Draft) -> Self {
+    pub fn new(text: &'a str, channels: &'a HashMap<String, String>, source: &'a mut dyn TextSource) -> Self {
         let labels = tokens(text).filter_map(|(token, _)| token?.split_once('|')).collect();
-        Self { draft, writer: SpanWriter::default(), channels, labels }
+        Self { source, writer: SpanWriter::default(), channels, labels }
     }
 
-    pub(super) fn convert(&mut self, text: &str) -> DraftContent {
+    pub fn convert(&mut self, text: &str) -> DraftContent {
         let mut atoms = Vec::new();
         for part in markup::parts(text) {
             match part {
@@ -64,7 +64,7 @@ impl<'a> SlackText<'a> {
     }
 
     pub(super) fn take(&mut self) -> DraftContent {
-        std::mem::take(&mut self.writer).finish(self.draft)
+        std::mem::take(&mut self.writer).finish(self.source)
     }
 
     /// Only Slack needs no space behind the mark of a quotation.
@@ -107,7 +107,7 @@ impl<'a> SlackText<'a> {
     }
 
     fn in_code(&self, token: &str) -> String {
-        match token.strip_prefix('@').and_then(|id| self.draft.people.user_id(id)) {
+        match token.strip_prefix('@').and_then(|id| self.source.user_id(id)) {
             Some(user) => format!("@{user}"),
             None => token.split_once('|').map_or(token, |(_, label)| label).to_owned(),
         }
@@ -121,13 +121,7 @@ impl<'a> SlackText<'a> {
     fn token(&mut self, target: &str, label: &str) {
         let label_or = |other: &str| if label.is_empty() { other.to_owned() } else { label.to_owned() };
         match target.split_at_checked(1) {
-            // A later message may have the name of this user.
-            Some(("@", id)) if id.starts_with(['U', 'W']) || self.draft.people.get(id).is_some() => {
-                if self.draft.people.get(id).is_none() {
-                    self.draft.add_unlisted_user(id, label);
-                }
-                self.writer.mention(id, self.draft);
-            }
+            Some(("@", id)) if self.source.meet_user(id, label) => self.writer.mention(id, self.source),
             Some(("@", id)) => self.writer.text(&format!("@{}", label_or(id))),
             Some(("#", id)) => {
                 self.writer.text(&format!("#{}", self.channels.get(id).cloned().unwrap_or_else(|| label_or(id))))
@@ -181,40 +175,5 @@ fn pair_marks(line: &mut [MrkdwnAtom]) {
             }
             _ => {}
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use node_interchange::UserLine;
-
-    use super::*;
-
-    fn converted(text: &str) -> DraftContent {
-        let mut draft = Draft::new("slack", Default::default());
-        draft.people.add(UserLine { id: "U1".to_owned(), ..UserLine::default() }, "anna");
-        SlackText::new(text, &HashMap::from([("C1".to_owned(), "general".to_owned())]), &mut draft).convert(text)
-    }
-
-    #[test]
-    fn marks_links_and_names_become_those_of_campanile() {
-        for (slack, here) in [
-            ("*bold* _slanted_ ~gone~ *_both_*", "**bold** _slanted_ ~~gone~~ **_both_**"),
-            ("2*3*4, a * b * c, ~5 to ~6", "2*3*4, a * b * c, ~5 to ~6"),
-            ("**kept**\n# plain *bold*", "\\*\\*kept\\*\\*\n\\# plain **bold**"),
-            ("&gt;quoted\n_*now*_ <@U1>thanks", "> quoted\n**_now_** @anna thanks"),
-            ("*one\ntwo*", "*one\ntwo*"),
-            ("*ask <@U1>* or <@U2|old.name> in <#C1|> :tada:", "**ask @anna** or @slack-u2 in #general 🎉"),
-            ("<https://a.example/?x=*1*&amp;y|the page>", "[the page](https://a.example/?x=*1*&y)"),
-            ("<http://example.org|example.org> <mailto:a@example.org|a@example.org>", "example.org a@example.org"),
-            ("&gt; 1 &lt; 2 &amp;lt; <b> <", "> 1 < 2 &lt; <b> <"),
-            ("`*a* :tada: <http://a.example|a.example>`", "`*a* :tada: a.example`"),
-            ("```make\n*all*```", "```\nmake\n*all*\n```"),
-            ("<!subteam^S1|@ops> <!date^1^{date}|1 May>", "@ops 1 May"),
-        ] {
-            assert_eq!(converted(slack).text, here);
-        }
-        let both = converted("<!here> <@U1>");
-        assert!(both.text == "@all @anna" && both.mentions_all && both.mentions == ["U1"], "{both:?}");
     }
 }

@@ -3,11 +3,8 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use super::draft::Draft;
-use super::omissions::Omitted;
-
 static BY_NAME: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| {
-    let lines = include_str!("data/emoji.txt").lines().filter(|line| !line.starts_with("# "));
+    let lines = include_str!("emoji.txt").lines().filter(|line| !line.starts_with("# "));
     let emoji = lines.filter_map(|line| line.split_once(' '));
     let named = emoji.flat_map(|(emoji, names)| names.split(' ').map(move |name| (name, emoji)));
     named.chain([("simple_smile", "🙂")]).collect()
@@ -23,7 +20,7 @@ const SKIN_TONES: [(&str, &str, char); 5] = [
 ];
 const NAME_BYTES: usize = 100;
 
-fn find(name: &str) -> Option<String> {
+pub fn find(name: &str) -> Option<String> {
     if let Some(emoji) = BY_NAME.get(name) {
         let mut emoji = (*emoji).to_owned();
         chat::text::tidy_reaction(&mut emoji);
@@ -38,16 +35,8 @@ fn find(name: &str) -> Option<String> {
     Some(emoji)
 }
 
-/// The emoji of a reaction. A custom one stays as its name.
-pub(super) fn reaction(name: &str, draft: &mut Draft) -> String {
-    find(name).unwrap_or_else(|| {
-        draft.omit(Omitted::CustomEmoji, name);
-        format!(":{name:.60}:")
-    })
-}
-
 /// Replaces `:tada:` in a text. Unknown names stay, and so do parts of words, times and addresses.
-pub(super) fn replace(text: &str) -> String {
+pub fn replace(text: &str) -> String {
     let mut replaced = String::with_capacity(text.len());
     let mut rest = text;
     while let Some((before, after)) = rest.split_once(':') {

@@ -1,16 +1,15 @@
 //! Writes a text whose formats are known as the markup of Campanile. Each line is read back: a format that would
 //! change what is shown is dropped and counted, and the words stay.
 
-use super::draft::{Draft, DraftContent};
 use super::markup::{self, FENCE, escape, shown_text};
-use super::omissions::Omitted;
+use super::{DraftContent, TextSource};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct SpanStyle {
-    pub(super) bold: bool,
-    pub(super) italic: bool,
-    pub(super) struck: bool,
-    pub(super) code: bool,
+pub struct SpanStyle {
+    pub bold: bool,
+    pub italic: bool,
+    pub struck: bool,
+    pub code: bool,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -22,11 +21,11 @@ struct TextSpan {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct SpanWriter {
+pub struct SpanWriter {
     /// The style of what is added next.
-    pub(super) style: SpanStyle,
+    pub style: SpanStyle,
     /// The present line is quoted, and so are later ones.
-    pub(super) is_quote: bool,
+    pub is_quote: bool,
     content: DraftContent,
     line: Vec<TextSpan>,
     is_after_name: bool,
@@ -35,7 +34,7 @@ pub(super) struct SpanWriter {
 }
 
 impl SpanWriter {
-    pub(super) fn text(&mut self, text: &str) {
+    pub fn text(&mut self, text: &str) {
         if text.is_empty() {
             return;
         }
@@ -56,7 +55,7 @@ impl SpanWriter {
         }
     }
 
-    pub(super) fn link(&mut self, label: &str, address: &str) {
+    pub fn link(&mut self, label: &str, address: &str) {
         if label.contains('\n') || markup::named_link(label, address).is_none() {
             return self.text(&markup::plain_link(label, address));
         }
@@ -65,12 +64,12 @@ impl SpanWriter {
         self.is_after_block = false;
     }
 
-    pub(super) fn mention(&mut self, source_id: &str, draft: &Draft) {
+    pub fn mention(&mut self, source_id: &str, source: &dyn TextSource) {
         self.content.mentions.push(source_id.to_owned());
-        self.name(draft.people.user_id(source_id).unwrap_or_default());
+        self.name(&source.user_id(source_id).unwrap_or_default());
     }
 
-    pub(super) fn mention_all(&mut self) {
+    pub fn mention_all(&mut self) {
         self.content.mentions_all = true;
         self.name("all");
     }
@@ -84,7 +83,7 @@ impl SpanWriter {
         self.is_after_name = true;
     }
 
-    pub(super) fn code_block(&mut self, code: &str) {
+    pub fn code_block(&mut self, code: &str) {
         self.end_block();
         let code = code.trim_matches('\n');
         let fenced = [FENCE, "````"].map(|fence| format!("{fence}\n{code}\n{fence}"));
@@ -96,20 +95,16 @@ impl SpanWriter {
     }
 
     /// What follows begins on a line of its own.
-    pub(super) fn end_block(&mut self) {
+    pub fn end_block(&mut self) {
         if !self.line.is_empty() {
             self.end_line();
         }
         self.is_after_block = true;
     }
 
-    pub(super) fn finish(mut self, draft: &mut Draft) -> DraftContent {
+    pub fn finish(mut self, source: &mut dyn TextSource) -> DraftContent {
         self.end_block();
-        draft.omissions.add(
-            Omitted::LostPart,
-            "format that cannot be written here, as inside a word",
-            self.lost_formats,
-        );
+        source.lose_parts("format that cannot be written here, as inside a word", self.lost_formats);
         self.content.text.truncate(self.content.text.trim_end_matches('\n').len());
         self.content
     }

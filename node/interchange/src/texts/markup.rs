@@ -1,17 +1,17 @@
 //! The parts of Markdown that the sources share with Campanile.
 
-pub(super) use node_base::markup::{escape, shown_text};
+pub use node_base::markup::{escape, shown_text};
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum MarkupPart<'a> {
+pub enum MarkupPart<'a> {
     Prose(&'a str),
     /// With its backticks. Names and marks in it mean nothing.
     Code(&'a str),
 }
 
-pub(super) const FENCE: &str = "```";
+pub const FENCE: &str = "```";
 
-pub(super) fn parts(text: &str) -> Vec<MarkupPart<'_>> {
+pub fn parts(text: &str) -> Vec<MarkupPart<'_>> {
     let mut parts = Vec::new();
     let mut prose_start = 0;
     let mut from = 0;
@@ -34,7 +34,7 @@ pub(super) fn parts(text: &str) -> Vec<MarkupPart<'_>> {
 }
 
 /// A link without marks: its label stands in front of the address, unless it says the same.
-pub(super) fn plain_link(label: &str, address: &str) -> String {
+pub fn plain_link(label: &str, address: &str) -> String {
     let bare = address.split_once(':').map_or(address, |(_, rest)| rest).trim_matches('/');
     let is_same = [bare, address.trim_matches('/')].contains(&label.trim().trim_matches('/'));
     match label.trim() {
@@ -45,25 +45,25 @@ pub(super) fn plain_link(label: &str, address: &str) -> String {
 }
 
 /// None if the link needs no name, or if Campanile would not show it by this one.
-pub(super) fn named_link(label: &str, address: &str) -> Option<String> {
+pub fn named_link(label: &str, address: &str) -> Option<String> {
     let link = format!("[{}]({address})", escape(label));
     let needs_name = !label.trim().is_empty() && plain_link(label, address) != label;
     (needs_name && shown_text(&link).starts_with(&format!("{label} ("))).then_some(link)
 }
 
 /// The label is plain text.
-pub(super) fn link(label: &str, address: &str) -> String {
+pub fn link(label: &str, address: &str) -> String {
     named_link(label, address).unwrap_or_else(|| escape(&plain_link(label, address)).into_owned())
 }
 
 /// A line of plain text in bold, if that shows the same words.
-pub(super) fn bold(text: &str) -> String {
+pub fn bold(text: &str) -> String {
     let marked = format!("**{}**", escape(text));
     if shown_text(&marked) == text { marked } else { escape(text).into_owned() }
 }
 
 /// Blocks of code stay as they are, because they would show the mark.
-pub(super) fn quote(text: &str) -> String {
+pub fn quote(text: &str) -> String {
     let mut is_code = false;
     let quoted = |line: &str| {
         let stays = is_code || line.starts_with(FENCE) || line.starts_with("> ") || line.trim().is_empty();

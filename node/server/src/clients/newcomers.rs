@@ -1,0 +1,81 @@
+//! Adds a newcomer to groups at the first login: to those of the invitation, and to those of all newcomers. A login that
+//! fails in between is repeated, so no account stays without them.
+
+use std::time::Duration;
+
+use chat::command::ConversationAction;
+use chat::errors::ErrorCode;
+use chat::ids::{AppId, ConversationId, GroupId, ShardId};
+use chat::state::{query, team};
+use chat::team::newcomer_mark;
+use chat::user::AccountKind;
+use chat::{level, limits};
+use cluster::{Cluster, ShardView};
+use node_auth::{Caller, Identity};
+use node_base::fresh_read::{read_failure, read_fresh};
+use tokio::time::Instant;
+
+use super::services::Services;
+use crate::messaging::conversation::{ActionFailure, RequestOrder, new_backend_session};
+use crate::messaging::router::ConversationRequest;
+
+/// Does nothing for a user who has logged in before.
+pub(super) async fn join_first_groups(services: &Services, identity: &Identity) -> Result<(), ErrorCode> {
+    let deadline = Instant::now() + Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
+    for group in first_groups(&services.cluster, identity).await? {
+        let request = ConversationRequest {
+            caller: Caller::service(identity.app.clone()),
+            conversation: group.into(),
+            action: ConversationAction::Invite { users: vec![identity.user.clone()] },
+            order: RequestOrder { session: new_backend_session(), ticket: 0, after: None },
+        };
+        match services.router.request(request, deadline).await {
+            Ok(_) | Err(ActionFailure::Rejected(ErrorCode::AlreadyMember)) => {}
+            Err(ActionFailure::Rejected(code)) if !code.retryable() => {
+                let app = &identity.app;
+                tracing::warn!(event = "newcomer_not_added", %app, group = %group.0, why = code.name(), "a group does not take a newcomer");
+            }
+            Err(_) => return Err(ErrorCode::Unavailable),
+        }
+    }
+    Ok(())
+}
+
+async fn first_groups(cluster: &Cluster, Identity { app, user }: &Identity) -> Result<Vec<GroupId>, ErrorCode> {
+    let meta = cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
+    let settings = team::settings(&meta, app).map_err(read_failure)?;
+    if cluster.level() < level::TEAMS || settings.welcome_groups.is_empty() && !settings.has_had_sign_up {
+        return Ok(Vec::new());
+    }
+    let read = |home: &ShardView| {
+        let kind = query::account_kind(home, app, user);
+        let last_seen = query::last_seen(home, app, user);
+        Ok((query::devices(home, app, user)?.is_empty() && last_seen?.is_none()).then_some(kind?))
+    };
+    let Some(kind) = read_fresh(cluster, cluster.home_shard(app, user), read).await? else { return Ok(Vec::new()) };
+    let invitations = read_fresh(cluster, ShardId::META, |meta| team::invitations(meta, app)).await?;
+    let mark = newcomer_mark(user);
+    // An attempt with another invitation may have failed after it took a use. Its groups are not for this account.
+    let own = invitations.into_iter().map(|(_, invitation)| invitation).filter(|invitation| {
+        invitation.taken.contains(&mark) && invitation.is_limited == (kind == AccountKind::Limited)
+    });
+    let welcome = settings.welcome_groups.into_iter().filter(|_| kind == AccountKind::Person);
+    Ok(own.flat_map(|invitation| invitation.groups).chain(welcome).collect())
+}
+
+/// The first of these groups that does not exist, or is dissolved.
+pub(crate) async fn first_missing_group(
+    cluster: &Cluster,
+    app: &AppId,
+    groups: &[GroupId],
+) -> Result<Option<GroupId>, ErrorCode> {
+    for group in groups {
+        let conversation = ConversationId::from(*group);
+        let read = |view: &ShardView| query::group_settings(view, app, &conversation);
+        let settings = read_fresh(cluster, cluster.conversation_shard(app, &conversation), read).await?;
+        if settings.is_none_or(|settings| settings.dissolved) {
+            return Ok(Some(*group));
+        }
+    }
+    Ok(None)
+}

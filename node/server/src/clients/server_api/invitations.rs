@@ -1,0 +1,208 @@
+//! Links with which people make accounts. [`super::sign_up`] takes them.
+
+use actix_web::{delete, get, post, web};
+use chat::app::Scope;
+use chat::errors::ErrorCode;
+use chat::ids::{GroupId, KeyId, ShardId};
+use chat::staff::ROOT_NAME;
+use chat::state::record::{Invitation, InvitationMaker};
+use chat::state::team;
+use chat::team::{INVITATION_USES, INVITATIONS, NEWCOMER_GROUPS, TeamCommand};
+use chat::text;
+use cluster::ShardView;
+use node_base::apps::secret::ApiSecret;
+use node_base::clock::{display_utc, unix_ms};
+use node_base::mail_address;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::Done;
+use super::call::ApiCall;
+use super::input::{JsonBody, null_as_default};
+use super::problem::{ApiProblem, Refusals};
+use crate::clients::newcomers::first_missing_group;
+
+const DAY_MS: u64 = 24 * 3_600 * 1_000;
+const USUAL_LIFETIME_MS: u64 = 7 * DAY_MS;
+const LIFETIME_MS_MAX: u64 = 90 * DAY_MS;
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewInvitation {
+    /// A note for the list of invitations. No erasure removes it, so it should name no person.
+    #[serde(default, deserialize_with = "null_as_default")]
+    #[schema(max_length = 128)]
+    name: String,
+    /// The link is mailed to this address, and works only for it.
+    #[schema(max_length = 254, example = "carol@example.org")]
+    mail_address: Option<String>,
+    /// The accounts reach only the members of their groups, and staff and bots.
+    #[serde(default, deserialize_with = "null_as_default")]
+    limited: bool,
+    /// The newcomers join these groups. It needs the scope `groups:write`, too.
+    #[serde(default, deserialize_with = "null_as_default")]
+    #[schema(value_type = Vec<Uuid>, max_items = 20)]
+    groups: Vec<GroupId>,
+    /// The number of accounts. The default is 1.
+    #[schema(minimum = 1, maximum = 1000)]
+    uses: Option<u32>,
+    /// At most 90 days. The default is 7.
+    #[schema(minimum = 1)]
+    lifetime_ms: Option<u64>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(crate) struct CreatedInvitation {
+    /// Its id, which lets nobody in.
+    invitation: String,
+    /// Only this response has it.
+    link: String,
+    expires_ms: u64,
+}
+
+/// What an invitation keeps of the only address that may use it.
+pub(super) fn address_hash(secret: &ApiSecret, address: &str) -> [u8; 32] {
+    *blake3::hash(format!("{} {}", *secret.reveal(), address.to_lowercase()).as_bytes()).as_bytes()
+}
+
+fn invalid(message: impl Into<String>) -> ApiProblem {
+    ApiProblem::new(ErrorCode::InvalidField, message)
+}
+
+async fn check(call: &ApiCall, new: &NewInvitation) -> Result<(), ApiProblem> {
+    text::check_label(&new.name).map_err(|error| invalid(format!("name: {error}")))?;
+    let most_uses = if new.mail_address.is_some() { 1 } else { INVITATION_USES };
+    if new.uses.is_some_and(|uses| !(1..=most_uses).contains(&uses)) {
+        return Err(invalid(format!("uses: from 1 to {INVITATION_USES}, and 1 with a mail address")));
+    }
+    if new.lifetime_ms.is_some_and(|ms| !(1..=LIFETIME_MS_MAX).contains(&ms)) {
+        return Err(invalid("lifetime_ms: at most 90 days"));
+    }
+    if new.groups.len() > NEWCOMER_GROUPS {
+        return Err(invalid(format!("groups: at most {NEWCOMER_GROUPS}")));
+    }
+    if new.mail_address.is_some() && !call.services().notifier.sends_mail() {
+        return Err(ApiProblem::new(
+            ErrorCode::Forbidden,
+            "no mail server is set: make a link, and pass it on yourself",
+        ));
+    }
+    if !new.groups.is_empty() && call.staff.is_none() && !call.scopes().contains(&Scope::GroupsWrite) {
+        return Err(ApiProblem::new(ErrorCode::MissingScope, "groups: the API key lacks the scope groups:write"));
+    }
+    match first_missing_group(&call.services().cluster, &call.app, &new.groups).await? {
+        Some(group) => Err(invalid(format!("groups: there is no active group {}", group.0))),
+        None => Ok(()),
+    }
+}
+
+fn link(call: &ApiCall, secret: &ApiSecret, address: Option<&str>) -> String {
+    let mut values = form_urlencoded::Serializer::new(String::new());
+    values.append_pair("invitation", &secret.reveal());
+    values.extend_pairs(address.map(|address| ("address", address)));
+    values.extend_pairs((call.app.as_str() != "main").then(|| ("app", call.app.as_str())));
+    format!("{}#{}", call.services().page_url, values.finish())
+}
+
+/// Makes a link with which people create accounts. It ends when this API key is revoked.
+#[utoipa::path(tag = "users", request_body = NewInvitation, responses((status = 200, description = "The invitation", body = CreatedInvitation), Refusals), security(("api_key" = ["users:write"])))]
+#[post("/invitations")]
+pub(super) async fn add_invitation(
+    call: ApiCall,
+    body: JsonBody<NewInvitation>,
+) -> Result<web::Json<CreatedInvitation>, ApiProblem> {
+    let new = body.into_inner();
+    Box::pin(check(&call, &new)).await?;
+    let address = new.mail_address.as_deref().map(mail_address::read).transpose();
+    let address = address.map_err(|reason| invalid(reason.replacen("address", "mail_address", 1)))?;
+    let written = address.as_ref().map(ToString::to_string);
+    let holders = call.services().user_search.address_holders(&call.app, written.as_deref().into_iter()).await?;
+    if let Some(holder) = holders.first() {
+        let message = format!("user {} has this mail address: add that account to the groups", holder.user);
+        return Err(ApiProblem::new(ErrorCode::AccountExists, message));
+    }
+    let secret = ApiSecret::generate().map_err(|_| ErrorCode::Internal)?;
+    let id = secret.id.clone();
+    let expires_ms = unix_ms() + new.lifetime_ms.unwrap_or(USUAL_LIFETIME_MS);
+    let mut invitation = Box::<Invitation>::default();
+    invitation.name = new.name;
+    invitation.hash = secret.hash();
+    invitation.by = match &call.staff {
+        Some(_) if call.key.as_str() == ROOT_NAME => InvitationMaker::Root,
+        Some(_) => InvitationMaker::Staff(call.key.clone()),
+        None => InvitationMaker::ApiKey(call.key.clone()),
+    };
+    invitation.is_limited = new.limited;
+    invitation.groups = new.groups;
+    invitation.address = written.as_deref().map(|address| address_hash(&secret, address));
+    invitation.expires_ms = expires_ms;
+    invitation.uses = new.uses.unwrap_or(1);
+    call.write_audit_record("api.invitation.add", &format!("invitation={id} limited={}", new.limited)).await?;
+    call.change_team(TeamCommand::AddInvitation { id: id.clone(), invitation }).await.map_err(|code| match code {
+        ErrorCode::LimitReached => ApiProblem::new(code, format!("an app may have {INVITATIONS} open invitations")),
+        code => code.into(),
+    })?;
+    let link = link(&call, &secret, written.as_deref());
+    if let Some(address) = address {
+        let texts = vec![("link", link.clone()), ("until", display_utc(expires_ms))];
+        if let Err(why) = call.services().notifier.mail_newcomer(&call.app, address, "invitation", texts).await {
+            call.change_team(TeamCommand::RevokeInvitation { id }).await?;
+            return Err(ApiProblem::new(ErrorCode::Unavailable, format!("the mail was not sent: {why}")));
+        }
+    }
+    Ok(web::Json(CreatedInvitation { invitation: id.to_string(), link, expires_ms }))
+}
+
+#[derive(Serialize, ToSchema)]
+pub(crate) struct OpenInvitations {
+    invitations: Vec<OpenInvitation>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(crate) struct OpenInvitation {
+    invitation: String,
+    name: String,
+    /// It is for one mail address.
+    by_mail: bool,
+    limited: bool,
+    #[schema(value_type = Vec<Uuid>)]
+    groups: Vec<GroupId>,
+    /// The remaining number of uses.
+    uses: u32,
+    expires_ms: u64,
+}
+
+/// Lists the invitations that can still be used.
+#[utoipa::path(tag = "users", responses((status = 200, description = "All of them", body = OpenInvitations), Refusals), security(("api_key" = ["users:read"])))]
+#[get("/invitations")]
+pub(super) async fn list_invitations(call: ApiCall) -> Result<web::Json<OpenInvitations>, ApiProblem> {
+    let read = |meta: &ShardView| {
+        let mut invitations = Vec::new();
+        for (id, invitation) in team::invitations(meta, &call.app)? {
+            if team::is_open(meta, &invitation, unix_ms())? {
+                invitations.push(OpenInvitation {
+                    invitation: id.to_string(),
+                    by_mail: invitation.address.is_some(),
+                    limited: invitation.is_limited,
+                    uses: invitation.uses_left(),
+                    expires_ms: invitation.expires_ms,
+                    name: invitation.name,
+                    groups: invitation.groups,
+                });
+            }
+        }
+        invitations.sort_by_key(|invitation| invitation.expires_ms);
+        Ok(OpenInvitations { invitations })
+    };
+    call.read(ShardId::META, read).await.map(web::Json)
+}
+
+/// Revokes an invitation. Accounts that it has made stay. The result is a `duplicate` if there is no such invitation.
+#[utoipa::path(tag = "users", params(("invitation" = String, Path)), responses((status = 200, description = "The link lets nobody in", body = Done), Refusals), security(("api_key" = ["users:write"])))]
+#[delete("/invitations/{invitation}")]
+pub(super) async fn revoke_invitation(call: ApiCall, id: web::Path<KeyId>) -> Result<web::Json<Done>, ApiProblem> {
+    let id = id.into_inner();
+    call.write_audit_record("api.invitation.revoke", &format!("invitation={id}")).await?;
+    let duplicate = call.change_team(TeamCommand::RevokeInvitation { id }).await?;
+    Ok(web::Json(Done { seq: None, duplicate }))
+}

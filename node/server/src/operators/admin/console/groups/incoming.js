@@ -1,0 +1,52 @@
+// The addresses at which tools post to a group.
+
+import { ask, get, may, part } from "../api.js";
+import { make, section, table } from "../dom.js";
+import { command, deed, field, fold, quoted } from "../forms.js";
+import { t, time } from "../words.js";
+
+/** @param {import("./forms.js").ShownGroup} shown */
+export async function incomingHooks({ app, group, redraw }) {
+  if (!may("DELETE", "/apps/{app}/incoming-hooks/{id}")) return undefined;
+  const at = `/apps/${part(app)}/incoming-hooks`;
+  const list = make("div", null);
+  /** @param {any} key */
+  function row({ id, name, created_ms }) {
+    const remove = {
+      verb: t("Remove"),
+      danger: true,
+      run: () => ask("DELETE", `${at}/${id}`),
+      command: () => `campanile hooks incoming remove ${app} ${id}`,
+    };
+    return [name, time(created_ms), fold(t("Remove"), deed(remove, [], redraw))];
+  }
+  async function showList() {
+    const { api_keys } = await get(`/apps/${part(app)}`);
+    const rows = api_keys.filter((/** @type {any} */ key) => key.posts_to === group.group).map(row);
+    list.replaceChildren(
+      rows.length
+        ? table(t("Incoming webhooks"), [t("Name"), t("When"), t("Actions")], rows)
+        : make("p", { className: "faint" }, t("There are none.")),
+    );
+  }
+  const made = make("div", { "aria-live": "polite" });
+  const add = deed(
+    {
+      verb: t("Make the address"),
+      run: ({ name }) => ask("POST", at, { group: group.group, name }),
+      command: ({ name }) => `campanile hooks incoming add ${app} ${group.group} --name ${quoted(name || "NAME")}`,
+    },
+    [field(t("Name of its messages' author"), { name: "name", required: true })],
+    (/** @type {any} */ { url }) => {
+      const hint = t("Paste it where a tool asks for the webhook of Slack. It is shown this once.");
+      made.prepend(make("div", { className: "secret" }, make("p", null, hint), command(url, t("Copy the address"))));
+      return showList();
+    },
+  );
+  await showList();
+  return section(
+    t("Incoming webhooks"),
+    list,
+    may("POST", "/apps/{app}/incoming-hooks") && fold(t("Let a tool post here"), add, made),
+  );
+}
