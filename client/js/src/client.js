@@ -41,6 +41,8 @@ export function createClient(options) {
     getProfile: (user) => store().getProfile(user),
     getPresence: (user) => store().getPresence(user),
     getBlocked: () => store().people.blocked,
+    getContacts: () => store().people.contacts,
+    getStanding: (user) => store().people.standings.get(user),
     getUnread: () => store().getUnread(),
     getPositions: () => store().getPositions(),
     getServiceTime: () => engine.serviceTime(),

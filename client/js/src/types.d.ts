@@ -375,6 +375,17 @@ export interface Profile {
   fields: Record<string, string>;
 }
 
+/** `limited`: an outsider such as a customer, who sees only their own groups. */
+export type Standing = "deactivated" | "limited";
+
+export interface Contact {
+  user: string;
+  /** `asked`: this user waits for the answer. `asking`: the other one does. */
+  state: "asked" | "asking" | "contact";
+  /** What was written with the request. */
+  text: string;
+}
+
 export interface PushOptions {
   /** The page's own, unless it is given. */
   serviceWorker?: ServiceWorkerRegistration;
@@ -396,6 +407,8 @@ export interface ClientEvents {
   outdated: Outdated;
   /** A scheduled message or a reminder has changed. `createLater` reads them again by itself. */
   later: undefined;
+  /** For a group's admins. It is not told for the time without a connection: the request `join_requests` lists who waits. */
+  joinAsked: { conversation: string; user: string; text: string };
   /** What `createCalls` listens to. Its values may change with any release. */
   call: unknown;
   /** The same for `createLiveRoom`. */
@@ -543,6 +556,10 @@ export interface ChatClient {
   loadProfiles(users: string[], options?: { fresh?: boolean }): void;
   /** The users whom this one has blocked, on any device. The requests `block` and `unblock` change it. */
   getBlocked(): readonly string[];
+  /** With the open requests in both directions. The requests `ask_contact`, `answer_contact` and `remove_contact` change it. */
+  getContacts(): readonly Contact[];
+  /** Undefined for an ordinary user. It comes with the profile, and only `loadProfiles` with `fresh` learns of a change. */
+  getStanding(user: string): Standing | undefined;
   /** Whose presence is to be known from now on. Returns the end of it. */
   watchPresence(users: string[]): () => void;
 

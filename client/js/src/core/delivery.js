@@ -101,6 +101,7 @@ export class Delivery {
     store.threads.event(conversation, event);
     store.outbox.seen(conversation, event);
     store.outbox.held(conversation);
+    if (event.target) store.askUntold?.(store, conversation, event);
     if (/^(recalled|expired|edited|pinned|unpinned)$/.test(event.event))
       store.outdated(conversation, event.target, event.target, /^(recalled|expired)$/.test(event.event));
     if (event.event !== "message" || event.from === store.user || !event.body || !store.threads.belongs(event)) return;

@@ -1,6 +1,7 @@
 // The parts of the store that are loaded after the first paint.
 import { forgetErased } from "./erased.js";
 import { Overlay } from "./overlay.js";
+import { askUntold } from "./untold.js";
 
 /** At each change of the connection. @param {{ store: import("./store.js").Store, connection: { status: string } }} client */
 export function extend({ store, connection }) {
@@ -8,5 +9,6 @@ export function extend({ store, connection }) {
   if (connection.status === "online") forgetErased(store);
   if (store.views !== store) return;
   store.views = new Overlay(store);
+  store.askUntold = askUntold;
   if (store.acts.requests.length) store.version += 1;
 }

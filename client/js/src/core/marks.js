@@ -1,4 +1,4 @@
-// What the service keeps the same on all devices of the user: marks of conversations, blocked users, and the user's profile.
+// What the service keeps the same on all devices of the user: marks of conversations, contacts, blocked users, and the user's profile.
 import { keepFolders } from "./folders.js";
 
 /** @import { Profile, Target } from "../types.js" */
@@ -13,7 +13,10 @@ export function sync(store, after = 0) {
   store.requests.ask({ type: "sync", after, limit: 200, list: true }, (answer) => {
     store.syncs.delete(pushed);
     // The service forgets old removals.
-    if (answer && !after) for (const user of store.people.blocked) setBlocked(store, user, false);
+    if (answer && !after) {
+      for (const user of store.people.blocked) setBlocked(store, user, false);
+      for (const { user } of store.people.contacts) setContact(store, user);
+    }
     keep(store, answer?.items.concat(pushed) ?? []);
     if (answer?.more) sync(store, answer.version);
   });
@@ -25,12 +28,20 @@ function setBlocked(store, user, on) {
   store.version += 1;
 }
 
+/** @param {Store} store @param {string} user @param {any} [contact] */
+function setContact(store, user, contact) {
+  const others = store.people.contacts.filter((one) => one.user !== user);
+  store.people.contacts = others.concat(contact ? { user, state: contact.state, text: contact.text ?? "" } : []);
+  store.version += 1;
+}
+
 /** @param {Store} store @param {any[]} items */
 export function keep(store, items) {
   keepFolders(store, items);
   let isMissing = false;
-  for (const { item, conversation: id, marks, profile, user, since_ms } of items) {
+  for (const { item, conversation: id, marks, profile, user, since_ms, contact } of items) {
     if (item === "blocked") setBlocked(store, user, since_ms > 0);
+    if (item === "contact") setContact(store, user, contact);
     if (item === "profile") store.people.know(store.user, profile);
     if (item !== "marks") continue;
     const conversation = store.conversation(id);

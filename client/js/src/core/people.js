@@ -2,7 +2,7 @@ import { conversationId } from "./ids.js";
 import { DELETED_USER } from "./message.js";
 import { stable } from "./stable.js";
 
-/** @import { Presence, Profile } from "../types.js" */
+/** @import { Contact, Presence, Profile, Standing } from "../types.js" */
 /** @typedef {import("./list.js").Entry} Conversation */
 
 /** Users in one request, of profiles and of presence. */
@@ -30,6 +30,10 @@ export class People {
   presence = new Map();
   /** @type {string[]} */
   blocked = [];
+  /** @type {Contact[]} */
+  contacts = [];
+  /** Without ordinary users. @type {Map<string, Standing>} */
+  standings = new Map();
 
   /** @param {import("./store.js").Store} store */
   constructor(store) {
@@ -129,18 +133,22 @@ export class People {
     for (let from = 0; from < users.length; from += BATCH) {
       const frame = { type, users: users.slice(from, from + BATCH) };
       this.#store.requests.ask(frame, (answer) => {
-        if (answer?.profiles) this.#take(frame.users, answer.profiles);
+        if (answer?.profiles) this.#take(frame.users, answer);
         this.seen(answer?.users ?? []);
       });
     }
   }
 
-  /** A profile that has lost its last field or its picture is missing in the answer. @param {string[]} asked @param {any[]} profiles */
-  #take(asked, profiles) {
+  /** A profile that has lost its last field or its picture is missing in the answer. @param {string[]} asked @param {any} answer */
+  #take(asked, { profiles, deactivated, limited }) {
     for (const { user, ...profile } of profiles) this.know(user, { fields: {}, ...profile });
     for (const user of asked) {
+      if (deactivated?.includes(user)) this.standings.set(user, "deactivated");
+      else if (limited?.includes(user)) this.standings.set(user, "limited");
+      else this.standings.delete(user);
       const known = this.profiles.get(user);
-      if (known && !profiles.some((one) => one.user === user)) this.know(user, { ...known, avatar: "", fields: {} });
+      if (known && !profiles.some((/** @type {any} */ one) => one.user === user))
+        this.know(user, { ...known, avatar: "", fields: {} });
     }
   }
 

@@ -53,6 +53,9 @@ export const PUSHED = {
     if (items.length) keep(store, items);
     else sync(store);
   },
+  join_asked(store, { group, user, text = "" }) {
+    store.out.push({ emit: "joinAsked", value: { conversation: `g:${group}`, user, text } });
+  },
   poll_changed(store, frame) {
     recount(store, frame.conversation, frame.seq, frame);
   },

@@ -66,6 +66,8 @@ export class Store {
   copy;
   /** Once its code is here. @type {Pick<typeof import("./erased.js"), "forgetUser" | "rereadSoon"> | undefined} */
   erasure;
+  /** The same. @type {typeof import("./untold.js").askUntold | undefined} */
+  askUntold;
   /** What the app reads. Once its code is here, it has the waiting changes too. @type {Store | import("./overlay.js").Overlay} */
   views = this;
 
