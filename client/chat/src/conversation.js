@@ -80,6 +80,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
 
   function draw() {
     if (!id || signal.aborted) return;
+    reading?.keepPlace();
     const conversation = client.getConversation(id);
     const messages = client.getMessages(id);
     // After a long absence the client begins anew at the first unread message.
@@ -119,6 +120,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   /** What follows from where one looks: read, previews, more messages, the way to the newest. */
   function settle({ unread }, messages) {
     if (!scroller.clientHeight) return;
+    reading?.keepPlace();
     const nodes = onScreen(scroller, list).seen;
     const seen = nodes.map(itemOf);
     for (const item of seen) previews?.ask(item);

@@ -8,6 +8,7 @@ import { finishCode } from "./code.js";
 import { makeFolding, rangeOf } from "./folding.js";
 import { addMoves } from "./moves.js";
 import { makePinBar } from "./pin-bar.js";
+import { keepingPlace } from "./place.js";
 import css from "./reading.css";
 
 /** @import { ChatClient, Message } from "@campanile/client" */
@@ -27,6 +28,7 @@ export function makeReading(client, log, { at, signal }) {
   addMoves(log, signal);
 
   return {
+    keepPlace: keepingPlace(log, signal),
     /** @param {string | undefined} id */
     show(id) {
       folding.clear();
