@@ -21,16 +21,19 @@ export async function copyText(text) {
 /** @param {HTMLElement} pre */
 export async function finishCode(pre) {
   const code = pre.querySelector("code");
-  const text = code?.textContent ?? "";
-  const label = pre.querySelector("small")?.textContent ?? "";
+  const label = pre.querySelector("small");
   const block = make("div", { className: "code-block", dir: "ltr" });
   // Long lines scroll, also by the keyboard.
   pre.tabIndex = 0;
   pre.replaceWith(block);
+  // The word behind the fence is the first line of the code, unless it is known as a language.
+  let text = pre.textContent ?? "";
   block.append(pre, iconButton("copy", t("Copy the code"), { onclick: () => copyText(text) }));
-  const pieces = label && (await loadColours())?.coloured(text, label.trim());
-  if (pieces)
-    code?.replaceChildren(
-      ...pieces.map(({ text, kind }) => (kind ? make("span", { "data-token": kind }, text) : text)),
-    );
+  if (!label || !code) return;
+  const word = label.textContent.trim();
+  const loaded = await loadColours();
+  if (!loaded?.isLanguage(word)) return code.prepend(...label.childNodes);
+  text = code.textContent;
+  const pieces = loaded.coloured(text, word);
+  code.replaceChildren(...pieces.map(({ text, kind }) => (kind ? make("span", { "data-token": kind }, text) : text)));
 }

@@ -35,9 +35,20 @@ const FAMILIES = [
 /** In the order of `split`: what lies between the matches, then each group. */
 const KINDS = ["", "comment", "string", "keyword", "number"];
 
+/** Languages that get no colours. */
+const OTHERS =
+  `clojure cmake console csv diff docker dockerfile elixir erlang graphql haskell hcl http jsonc latex lua makefile markdown
+  md nginx objc perl plain plaintext powershell proto ps1 r svelte terraform text txt vue zig`.split(/\s+/);
+
+/** @param {string} language */
+const familyOf = (language) => FAMILIES.find(({ names }) => names.split(" ").includes(language.toLowerCase()));
+
+/** @param {string} word */
+export const isLanguage = (word) => Boolean(familyOf(word)) || OTHERS.includes(word.toLowerCase());
+
 /** The whole code in pieces. That of an unknown language is one piece without a kind. @param {string} code @param {string} language */
 export function coloured(code, language) {
-  const family = FAMILIES.find(({ names }) => names.split(" ").includes(language.toLowerCase()));
+  const family = familyOf(language);
   const pieces = family ? code.split(new RegExp(`(${[...family.rules, NUMBER].join(")|(")})`, family.flags)) : [code];
   return pieces.map((text, place) => ({ text, kind: KINDS[place % KINDS.length] })).filter(({ text }) => text);
 }
