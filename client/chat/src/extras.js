@@ -48,7 +48,7 @@ import { makeStreams } from "./streams.js";
 import { addStyles } from "./styles.js";
 import { makeSuggestions } from "./suggestions.js";
 import { makeThreads } from "./threads/threads.js";
-import { leadTypingToField } from "./writing/keys.js";
+import { leadTypingToField } from "./writing/typing.js";
 import { makeWriting } from "./writing/writing.js";
 
 /** @import { ChatClient, Message, Target } from "@campanile/client" */

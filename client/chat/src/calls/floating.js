@@ -38,7 +38,8 @@ function letDrag(node) {
  */
 export function float(node, element, signal) {
   const root = /** @type {ShadowRoot} */ (element.shadowRoot);
-  const host = make("campanile-call");
+  // By this, writing/typing.js knows whose field gets what is typed here.
+  const host = Object.assign(make("campanile-call"), { chat: element });
   styledRoot(host).append(node);
   node.classList.toggle("beside-box", element.hasAttribute("launcher"));
   letDrag(node);

@@ -10,6 +10,7 @@ import { parse } from "../markup.js";
 import "../refusals.js";
 import { addStyles } from "../styles.js";
 import { textNodes } from "../text.js";
+import { leadTyping } from "../writing/typing.js";
 import { makeActions } from "./actions.js";
 import { makeFeed } from "./feed.js";
 import css from "./room.css";
@@ -89,7 +90,10 @@ export function startRoom(stage, { viewer, group, site, refused, again, signal }
   const onclick = () => ("user" in viewer && viewer.getConnection().status === "closed" ? again() : room.retry());
   const retry = make("button", { className: "link", type: "button", onclick }, t("Try again"));
   const parts = [heading.node, make("div", { id: "status" }, line, retry), feed.node, notice.node, foot, actions?.node];
-  stage.replaceChildren(make("div", { id: "room", className: "top", lang: language, dir: direction() }, parts));
+  const node = make("div", { id: "room", className: "top", lang: language, dir: direction() }, parts);
+  stage.replaceChildren(node);
+  const isOurs = (/** @type {Event} */ event) => node.contains(event.composedPath()[0]);
+  leadTyping({ isOurs, fieldsFor: () => [field.querySelector("input")], signal });
 
   /** @type {ServiceError | undefined} */
   let told;

@@ -152,6 +152,15 @@ test("a call rings above a closed box, and both sides control it while they chat
   await bob.press("Mute the microphone");
   await alice.call.getByRole("img", { name: "Their microphone is muted" }).waitFor();
 
+  // Typing after a click switches no microphone on: her text goes to the field, and his large window has none.
+  await alice.press("Mute the microphone");
+  for (const { page, call } of [alice, bob]) {
+    await page.keyboard.type("one moment");
+    assert.equal(await call.locator("[name=microphone][aria-pressed=true]").count(), 1);
+  }
+  assert.equal(await alice.page.locator("textarea").inputValue(), "one moment");
+  await alice.press("Mute the microphone");
+
   // She takes another microphone, and shows her screen.
   await alice.press("Devices");
   await alice.call.locator("select[name=microphone]").selectOption({ label: "Fake Audio Input 2" });
