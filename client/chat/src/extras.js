@@ -41,6 +41,7 @@ import polls from "./polls/polls.css";
 import { makePolls } from "./polls/polls.js";
 import { makePreviews } from "./previews.js";
 import { makeReading } from "./reading/reading.js";
+import { makeRelations } from "./relations/relations.js";
 import { makeSchedule } from "./schedule/schedule.js";
 import { makeSearch } from "./search/search.js";
 import { makeSharing } from "./sharing/sharing.js";
@@ -104,6 +105,7 @@ export function makeExtras(client, chat) {
     const onclick = () => show(dialog, t("New messages"), alertChoices(alerts));
     at("details").before(iconButton("bell", t("Show notifications"), { id: "alerts", onclick }));
   }
+  const relations = makeRelations(client, chat);
   /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
   function extend({ at, opened, compose, conversation }) {
     compose.extend({ makeTray, makeSendLater, makeWriting });
@@ -120,6 +122,7 @@ export function makeExtras(client, chat) {
     // This ends a recording: the microphone must not stay on in a closed box.
     const box = /** @type {any} */ (client).site?.element;
     box?.addEventListener("campanile-toggle", () => compose.show(opened.id()), { signal });
+    relations.extend({ at, opened, compose });
     offerPolls(client, { at, opened, conversation, signal });
   }
   extend(chat);
@@ -128,10 +131,15 @@ export function makeExtras(client, chat) {
   const pictures = showUploaded(client, [chat.views.chat, ...Object.values(chat.views.parts)], signal);
   const drawers = [makeBlockedBar(client, chat), makeStatusLine(client, chat)];
   if (calls) drawers.push(calls.draw);
+  drawers.push(relations.draw);
   if (!only) drawers.push(makeTabs(client, { at, stored, list, signal }));
   if (!only) listenForShortcuts(client, chat);
   const sharing = makeSharing(client, chat);
-  const moreActions = (/** @type {Message} */ message) => [...sharing.actions(message), ...actions(message)];
+  const moreActions = (/** @type {Message} */ message) => [
+    ...sharing.actions(message),
+    ...actions(message),
+    ...relations.actions(message),
+  ];
   const arranging = only ? undefined : makeArranging(client, chat);
   const threads = makeThreads(client, { ...chat, extend, withExtras: (use) => use(extras) });
 

@@ -2,12 +2,12 @@
 
 import { set } from "./dom.js";
 import { counted, t } from "./language.js";
-import { face, nameOf, SYSTEM, titleIn } from "./people.js";
+import { face, isDeactivated, nameOf, SYSTEM, standingOf, titleIn } from "./people.js";
 import { lastSeen } from "./time.js";
 import { distinctTitle } from "./titles.js";
 
 export function makeHead(client, { title, state, about, typing }) {
-  function standing({ kind, members, peer }, presence) {
+  function stateOf({ kind, members, peer }, presence) {
     if (kind === "group") return members ? counted(members, "1 member", "{count} members") : "";
     if (peer === client.user || peer === SYSTEM || !presence) return "";
     return presence.lastSeen && presence.state === "offline"
@@ -26,9 +26,10 @@ export function makeHead(client, { title, state, about, typing }) {
     const conversation = client.getConversation(id);
     const { peer } = conversation;
     const name = client.site?.words.title ?? titleIn(conversation);
-    const presence = peer && client.getPresence(peer);
+    const presence = peer && !isDeactivated(client, peer) && client.getPresence(peer);
+    const states = [standingOf(client, peer), stateOf(conversation, presence)];
     set(title, "textContent", client.site?.words.title ?? distinctTitle(client, conversation));
-    set(state, "textContent", client.site?.words.subtitle ?? standing(conversation, presence));
+    set(state, "textContent", client.site?.words.subtitle ?? states.filter(Boolean).join(" · "));
     set(typing, "textContent", writing(conversation.typing));
     const drawn = [id, name, conversation.avatar, presence?.state].join(" ");
     if (about.dataset.drawn === drawn) return;

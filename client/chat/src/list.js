@@ -37,6 +37,8 @@ export function makeList(client, { box, search, open, drawn, signal }) {
   const learnt = new Set();
   /** What finds people and messages. It comes with extras.js. */
   let searcher;
+  /** What counts the requests to join. The same. */
+  let joins;
   /** Says which conversations the shown folder or shelf has. It is missing for the main list. */
   let inPart;
 
@@ -96,8 +98,11 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const isOpen = entry.id === selected;
     const drawn = [entry, presence, people.map((user) => nameOf(client, user)).join(), dayOf(now), isOpen];
     drawn.push(entry.mutedUntil > now, searcher?.drawn(entry), entry.peer && distinctTitle(client, entry));
+    drawn.push(joins?.count(entry.id));
     if (!row.drawn || drawn.some((value, place) => value !== row.drawn[place])) {
-      const nodes = entry.kind ? contents(client, entry, { presence, isOpen, now }) : searcher.contents(entry, now);
+      const nodes = entry.kind
+        ? contents(client, entry, { presence, isOpen, now, joins })
+        : searcher.contents(entry, now);
       row.node.replaceChildren(...nodes);
       searcher?.mark(row.node, entry);
       row.node.classList.toggle("unread", entry.unread > 0);
@@ -212,6 +217,9 @@ export function makeList(client, { box, search, open, drawn, signal }) {
       box.scrollTop = 0;
       draw();
     },
+    showJoins(requests) {
+      joins = requests;
+    },
     isEmpty: () => shown.length === 0,
     /** The service is still looking for the first row. */
     isSearching,
@@ -226,7 +234,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
   };
 }
 
-function contents(client, entry, { presence, isOpen, now }) {
+function contents(client, entry, { presence, isOpen, now, joins }) {
   const { id, avatar, activeAt, unread, mentions, pinned, mutedUntil } = entry;
   const title = titleIn(entry);
   const muted = mutedUntil > now;
@@ -241,6 +249,7 @@ function contents(client, entry, { presence, isOpen, now }) {
     "span",
     { className: "line" },
     lastLine(client, entry, isOpen),
+    joins?.badge(id),
     mentions > 0 &&
       make("span", { className: "badge" }, "@", make("span", { className: "unseen" }, t("you are mentioned"))),
     unread > 0 &&

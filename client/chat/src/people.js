@@ -50,6 +50,15 @@ export function nameOf(client, user) {
   return name === DELETED_USER ? t("Deleted user") : name;
 }
 
+/** A site may bring a client of an earlier version. */
+export const isDeactivated = (client, user) => client.getStanding?.(user) === "deactivated";
+
+/** @type {Record<string, string>} */
+const STANDINGS = { deactivated: "Deactivated", limited: "Guest" };
+
+/** What sets a user apart from the others. Empty for most. */
+export const standingOf = (client, user) => t(STANDINGS[client.getStanding?.(user)] ?? "");
+
 /** How a user is called in a sentence. "Notices" is the title of a chat, and cannot act. */
 export const actorName = (client, user) =>
   user === SYSTEM && !client.getProfile(user)?.name ? t("The system") : nameOf(client, user);

@@ -4,13 +4,13 @@ import { make } from "./dom.js";
 import { emoji, findEmoji, loadEmoji } from "./emoji/shortcodes.js";
 import { withIds } from "./finder.js";
 import { t } from "./language.js";
-import { face, isolated, nameOf } from "./people.js";
+import { face, isDeactivated, isolated, nameOf } from "./people.js";
 import { fold } from "./text.js";
 import { replaceIn } from "./writing/field.js";
 import { openFence } from "./writing/formats.js";
 
 const MOST = 6;
-const BEGUN = /(?<![\w.@/])@[\p{L}\p{N}._-]*(?: [\p{L}\p{N}]+)?$|^\/[\p{L}\p{N}_-]*$|(?<!\S):[a-z+][\w+-]+$/u;
+const BEGUN = /(?<![\w.@/])[@＠][\p{L}\p{N}._-]*(?: [\p{L}\p{N}]+)?$|^\/[\p{L}\p{N}_-]*$|(?<!\S):[a-z+][\w+-]+$/u;
 
 /** `opened` has the open conversation's `id()` and `members()`. `picked(user)` hears who was meant by a name. */
 export function makeSuggestions(client, { field, box, opened, picked }) {
@@ -21,7 +21,7 @@ export function makeSuggestions(client, { field, box, opened, picked }) {
   const begun = () => field.value.slice(0, field.selectionStart).match(BEGUN)?.[0] ?? "";
 
   function people(wanted) {
-    const others = opened.members().filter((user) => user !== client.user);
+    const others = opened.members().filter((user) => user !== client.user && !isDeactivated(client, user));
     const fits = ({ user, name }) => ` ${fold(name)} ${fold(user)}`.includes(` ${wanted}`);
     const fitting = others.map((user) => ({ user, name: nameOf(client, user) })).filter(fits);
     const rows = withIds(fitting.slice(0, MOST)).map(({ user, name, about }) => ({

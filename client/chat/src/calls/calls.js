@@ -8,7 +8,7 @@ import { t } from "../language.js";
 import { later } from "../later.js";
 import { deviceMemory } from "../memory.js";
 import { isOnline, OFFLINE } from "../offline.js";
-import { SYSTEM } from "../people.js";
+import { isDeactivated, SYSTEM } from "../people.js";
 import { blockedBy } from "../personal/blocked-list.js";
 import { DELETED_USER, refusal } from "../words.js";
 
@@ -53,8 +53,10 @@ export function makeCalls(client, { at, account, only, opened, signal }, alerts)
     });
 
   /** The microphone must not be on without the window. @param {string} user @param {boolean} video */
-  const start = (user, video) =>
-    isOnline(client) ? withWindow(() => calls.start(user, { video })) : tell(refusal(OFFLINE));
+  function start(user, video) {
+    if (isDeactivated(client, user)) return tell(t("This account is deactivated."));
+    return isOnline(client) ? withWindow(() => calls.start(user, { video })) : tell(refusal(OFFLINE));
+  }
 
   function peer() {
     const id = opened.id();
@@ -62,7 +64,9 @@ export function makeCalls(client, { at, account, only, opened, signal }, alerts)
   }
   /** @param {string} user */
   const canCall = (user) =>
-    calls.get().available && !["", client.user, SYSTEM, DELETED_USER, ...blockedBy(client)].includes(user);
+    calls.get().available &&
+    !isDeactivated(client, user) &&
+    !["", client.user, SYSTEM, DELETED_USER, ...blockedBy(client)].includes(user);
 
   const buttons = [
     iconButton("phone", t("Voice call"), { id: "call-voice", onclick: () => start(peer(), false) }),

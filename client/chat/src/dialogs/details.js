@@ -5,10 +5,11 @@ import { pictureButtons } from "../faces/buttons.js";
 import { muteField } from "../folders/marks.js";
 import { choice, form } from "../forms.js";
 import { t } from "../language.js";
-import { face, isolated, nameOf, titleIn } from "../people.js";
+import { face, isolated, nameOf, standingOf, titleIn } from "../people.js";
 import { blocking } from "../personal/blocking.js";
 import { statusOf } from "../personal/status.js";
 import { pinText } from "../reading/pin-bar.js";
+import { contactChoice } from "../relations/contacts.js";
 import { refusal } from "../words.js";
 import { access } from "./access.js";
 import { withAnswer } from "./answers.js";
@@ -35,7 +36,7 @@ export function details(
     about.classList.toggle("pictured", Boolean(avatar));
     about.replaceChildren(
       face(peer ?? id, title, avatar),
-      make("div", {}, isolated(title), group && make("small", {}, t("Group"))),
+      make("div", {}, isolated(title), make("small", {}, group ? t("Group") : standingOf(client, peer))),
     );
   }
   drawAbout();
@@ -52,7 +53,8 @@ export function details(
   });
   if (!group) {
     const status = make("p", { className: "description", dir: "auto" }, peer !== client.user && statusOf(client, peer));
-    return show(dialog, t("Details"), about, status, contents, pins, blocking(client, dialog, peer));
+    const relation = [contactChoice(client, peer), ...blocking(client, dialog, peer)];
+    return show(dialog, t("Details"), about, status, contents, pins, relation);
   }
 
   const { description, ways } = groupInfo(client, id, { dialog, showDetails, showInvitations });

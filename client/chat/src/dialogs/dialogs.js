@@ -13,6 +13,7 @@ import { blockedList } from "../personal/blocked-list.js";
 import { logoutButton } from "../personal/logout.js";
 import { shortcutList } from "../personal/shortcut-list.js";
 import { statusForm } from "../personal/status.js";
+import { allContacts } from "../relations/contacts.js";
 import { kindField } from "./access.js";
 import { withAnswer } from "./answers.js";
 import { peopleField } from "./find-people.js";
@@ -202,6 +203,7 @@ export function own(client, dialog, { alerts, pictures, account, showFactors }) 
         link(myDataLink(client, account), t("My data"), t("Devices, privacy, a copy of everything, deletion")),
       passwordWay,
       factorWay,
+      way(() => show(dialog, t("Contacts"), allContacts(client)), t("Contacts")),
       way(() => show(dialog, t("Blocked people"), blockedList(client)), t("Blocked people")),
       way(() => show(dialog, t("Keyboard shortcuts"), shortcutList()), t("Keyboard shortcuts")),
       account.policy && link({ href: account.policy }, t("Privacy policy")),

@@ -6,6 +6,7 @@ import { choice } from "../forms.js";
 import { joinRefusal } from "../joining.js";
 import { counted, t } from "../language.js";
 import { face, isolated, nameOf } from "../people.js";
+import { JOINS_MOST } from "../relations/joins.js";
 import { refusal } from "../words.js";
 
 /** @import { ChatClient } from "@campanile/client" */
@@ -84,13 +85,13 @@ export function findableSwitch(findable, join, change) {
 }
 
 /** @param {ChatClient} client @param {string} group */
-export async function joinRequests(client, group) {
+export async function joinRequests(client, group, heading = t("Requests to join")) {
   /** @type {{ requests: { user: string, text?: string }[] }} */
-  const { requests } = await ask(client, { type: "join_requests", group, limit: MOST });
+  const { requests } = await ask(client, { type: "join_requests", group, limit: JOINS_MOST });
   if (!requests.length) return [];
   const users = requests.map(({ user }) => user);
   const { profiles } = await ask(client, { type: "profiles", users });
-  const list = make("ul", { tabIndex: -1, "aria-label": t("Requests to join") });
+  const list = make("ul", { tabIndex: -1, "aria-label": heading });
   const rows = requests.map(({ user, text }) => {
     const profile = profiles.find((/** @type {{ user: string }} */ one) => one.user === user);
     const name = profile?.name || nameOf(client, user);
@@ -105,10 +106,10 @@ export async function joinRequests(client, group) {
       return make("button", { className: "quiet", type: "button", "aria-label": `${label}: ${name}`, onclick }, label);
     };
     const about = make("div", {}, isolated(name), text && make("small", { dir: "auto" }, text));
-    const buttons = [answer(t("Let in"), true), answer(t("Decline"), false)];
+    const buttons = make("span", { className: "buttons" }, answer(t("Let in"), true), answer(t("Decline"), false));
     const row = make("li", { className: "person" }, face(user, name, profile?.avatar), about, buttons);
     return row;
   });
   list.append(...rows);
-  return [make("div", { className: "join-requests" }, make("h3", {}, t("Requests to join")), list)];
+  return [make("div", { className: "join-requests" }, make("h3", {}, heading), list)];
 }

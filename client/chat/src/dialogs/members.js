@@ -4,7 +4,7 @@
 import { focused, iconButton, make, tell } from "../dom.js";
 import { withIds } from "../finder.js";
 import { t } from "../language.js";
-import { face, isolated, nameOf } from "../people.js";
+import { face, isolated, nameOf, standingOf } from "../people.js";
 import { statusOf } from "../personal/status.js";
 import { refusal } from "../words.js";
 
@@ -109,7 +109,13 @@ export function memberList(client, id, chatWith) {
   function row(member, own) {
     const { user, role, name } = member;
     const isOther = user !== client.user;
-    const about = [member.about, role !== "member" && t(role), !isOther && t("you"), statusOf(client, user)]
+    const about = [
+      member.about,
+      standingOf(client, user),
+      role !== "member" && t(role),
+      !isOther && t("you"),
+      statusOf(client, user),
+    ]
       .filter(Boolean)
       .join(" · ");
     const contents = [
@@ -144,7 +150,7 @@ export function memberList(client, id, chatWith) {
     const shown = JSON.stringify([
       named,
       avatars,
-      members.map(({ user }) => statusOf(client, user)),
+      members.map(({ user }) => [statusOf(client, user), standingOf(client, user)]),
       managed,
       role,
       isFixed,

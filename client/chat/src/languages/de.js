@@ -165,6 +165,8 @@ export default {
   "End answering": "Antwort abbrechen",
   "This text is too long: {long} bytes, and {most} are allowed.":
     "Der Text ist zu lang: {long} Bytes, erlaubt sind {most}.",
+  "This text is too long for a message.": "Dieser Text ist zu lang für eine Nachricht.",
+  "Attach it as a file": "Als Datei anhängen",
   "The message stays as it was.": "Die Nachricht bleibt unverändert.",
   "Next try in {seconds} s.": "Nächster Versuch in {seconds} s.",
   "This needs a connection. Try again when it is back.":
@@ -293,6 +295,9 @@ export default {
   "This has no effect while the group is by invitation only.":
     "Das wirkt nicht, solange man nur auf Einladung beitreten kann.",
   "Requests to join": "Beitrittsanfragen",
+  "Requests to join “{title}”": "Beitrittsanfragen für „{title}“",
+  Requests: "Anfragen",
+  "Requests for contact": "Kontaktanfragen",
   "Let in": "Aufnehmen",
   Decline: "Ablehnen",
   "{by} added the group to the search": "{by} hat die Gruppe auffindbar gemacht",
@@ -357,6 +362,8 @@ export default {
   "Remove from the group?": "Aus der Gruppe entfernen?",
   you: "Sie",
   "Begin a private chat": "Privaten Chat beginnen",
+  "About the sender": "Über den Absender",
+  "Write a message": "Nachricht schreiben",
   "Manage {name}": "{name} verwalten",
   "Show more": "Mehr anzeigen",
   Smileys: "Smileys",
@@ -535,6 +542,8 @@ export default {
   "Stopping…": "Wird gestoppt…",
   Staff: "Team",
   "The chat is not available now.": "Der Chat ist gerade nicht verfügbar.",
+  "The service does not know the address {origin}. Open the chat at its usual address. Whoever runs it can set this one as {setting}.":
+    "Der Dienst kennt die Adresse {origin} nicht. Öffnen Sie den Chat unter seiner üblichen Adresse. Wer ihn betreibt, kann diese als {setting} eintragen.",
   "This message cannot be shown here.": "Diese Nachricht kann hier nicht angezeigt werden.",
   "An earlier message": "Eine frühere Nachricht",
   edited: "bearbeitet",
@@ -680,6 +689,16 @@ export default {
     "Blockierte Personen können Ihnen nicht privat schreiben. In Gruppen sehen Sie deren Nachrichten weiterhin.",
   "You have blocked nobody.": "Sie haben niemanden blockiert.",
   "You have blocked {name}.": "Sie haben {name} blockiert.",
+  Contacts: "Kontakte",
+  "You have no contacts.": "Sie haben keine Kontakte.",
+  "Ask for contact": "Kontakt anfragen",
+  "Withdraw the request": "Anfrage zurückziehen",
+  "Remove the contact": "Kontakt entfernen",
+  "Remove for both of you?": "Für beide entfernen?",
+  "{name} asks to become your contact.": "{name} möchte Ihr Kontakt werden.",
+  "{name} may accept messages from contacts only.": "{name} nimmt vielleicht nur Nachrichten von Kontakten an.",
+  "Your message is sent once {name} accepts your request.":
+    "Ihre Nachricht wird gesendet, sobald {name} Ihre Anfrage annimmt.",
   Status: "Status",
   "On holiday until Monday": "Bis Montag im Urlaub",
   "Others see your status.": "Andere sehen Ihren Status.",
@@ -730,6 +749,8 @@ export default {
   "You are logged in too often. Log out somewhere else first.":
     "Sie sind zu oft angemeldet. Melden Sie sich zuerst woanders ab.",
   "This account is deactivated.": "Dieses Konto ist deaktiviert.",
+  Deactivated: "Deaktiviert",
+  Guest: "Gast",
   "This account is about to be deleted. Under “My data” you can still keep it.":
     "Dieses Konto wird bald gelöscht. Unter „Meine Daten“ können Sie es noch behalten.",
   "This app allows only its own clients.": "Diese App erlaubt nur ihre eigenen Clients.",

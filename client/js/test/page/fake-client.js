@@ -1,5 +1,6 @@
 // A client without a service, with sample data: for tests of what the page draws, and to look at it.
-// The address says what is there: ?many=10000 conversations, ?messages=500, ?state=recovering, ?empty, ?policy, ?questions, ?threads
+// The address says what is there: ?many=10000 conversations, ?messages=500, ?state=recovering, ?empty, ?policy, ?questions, ?threads,
+// ?standings, ?requests
 // A test lets others write by window.service.
 // Files that the page sends stay on their way until a test says how far they are: window.uploads.
 
@@ -349,6 +350,7 @@ export function createClient(options) {
           }
         : null,
     getProfile: (id) => profiles.get(id),
+    getStanding: (id) => (wanted.has("standings") ? { bob: "deactivated", carol: "limited" }[id] : undefined),
     getPresence: (id) =>
       ({ bob: { state: "online" }, layla: { state: "away" } })[id] ?? {
         state: "offline",

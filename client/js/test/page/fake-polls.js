@@ -20,7 +20,7 @@ export function addPollsAndFolders(client, { wanted, alter, update, changed }) {
       return { seq: Number(group === CHOIR) };
     },
     group: () => ({ join: "approval", history: "all" }),
-    join_requests: () => ({ requests: [{ user: "yuki", text: "I ring bells" }] }),
+    join_requests: () => ({ requests: wanted.has("requests") ? [{ user: "yuki", text: "I ring bells" }] : [] }),
     profiles: () => ({ profiles: [] }),
   };
   Object.assign(client, {

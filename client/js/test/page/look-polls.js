@@ -5,7 +5,7 @@ import { enter, inspect, row } from "./browser.js";
 
 /** @param {import("playwright-core").Browser} browser @param {string} url */
 export async function looksAtPollsAndFolders(browser, url) {
-  const { page, problems } = await enter(browser, { url, context: { bypassCSP: true } });
+  const { page, problems } = await enter(browser, { url, query: "?requests", context: { bypassCSP: true } });
   const button = (name) => page.getByRole("button", { name, exact: true });
   const keys = async (...names) => {
     for (const name of names) await page.keyboard.press(name);
