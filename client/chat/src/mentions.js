@@ -3,8 +3,8 @@
 
 /** @typedef {{ user: string, name: string }} Person */
 
-/** Not the @ of a mail address. */
-const AT = /(?<![\w.@/])@/g;
+/** Not the @ of a mail address. Japanese and Chinese keyboards write the wide one. */
+const AT = /(?<![\w.@/])[@＠]/g;
 /** A name ends with its word. Scripts without spaces between words go on at once. */
 const WORD_GOES_ON = /^[._-]?[\p{Script=Latin}\p{Script=Cyrillic}\p{Script=Greek}\p{Script=Arabic}\p{N}]/u;
 

@@ -17,7 +17,7 @@ import { askWhen, noteField, whileOnline } from "./when.js";
 /** The mentions follow the text. Those that no text has named stay. @param {ChatClient} client @param {any} item @param {string} text */
 export async function newMentions(client, { conversation, message }, text) {
   const people = mentioned(client, message);
-  if (conversation.startsWith("g:") && text.includes("@")) {
+  if (conversation.startsWith("g:") && /[@＠]/.test(text)) {
     /** @type {any} */
     const answer = await client.request({ type: "members", group: conversation.slice(2), limit: 500 });
     for (const { user } of answer.members) people.push({ user, name: nameOf(client, user) });
