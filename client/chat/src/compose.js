@@ -12,7 +12,7 @@ import { nameOf, titleIn } from "./people.js";
 import { refusal } from "./words.js";
 
 /** As the service has it: docs/reference/limits.md. */
-const TEXT_BYTES_MAX = 16_384;
+export const TEXT_BYTES_MAX = 16_384;
 /** Its keyboard has no Shift+Enter: there Enter is a new line, and the button sends. */
 export const isPhone = () => matchMedia("(pointer: coarse)").matches;
 
@@ -352,7 +352,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   }
 
   function extend({ makeTray, makeSendLater, makeWriting }) {
-    writing = makeWriting(client, { field, about, desk, edit, stop });
+    writing = makeWriting(client, { field, about, desk, edit, stop, attach });
     sendLater = makeSendLater({ form, written });
     const refuse = (sentence) => set(problem, "textContent", sentence);
     tray = makeTray(client, { box: form.querySelector(".tray"), changed: draw, refuse, signal });

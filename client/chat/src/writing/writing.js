@@ -13,11 +13,13 @@ import { makeFormatBar } from "./format-bar.js";
 import { openFence } from "./formats.js";
 import { isApple } from "./keys.js";
 import { pasted } from "./pasted.js";
+import { offerAsFile } from "./too-long.js";
 import css from "./writing.css";
 
 /** @import { ChatClient, Message } from "@campanile/client" */
 /** @typedef {{ answers?: Message, edits?: Message }} Purpose */
-/** @typedef {{ field: HTMLTextAreaElement, about: HTMLElement, desk: () => Purpose, edit: (message: Message) => void, stop: () => void }} Composer */
+/** @typedef {{ field: HTMLTextAreaElement, about: HTMLElement, desk: () => Purpose, edit: (message: Message) => void, stop: () => void,
+ *   attach: (files: File[]) => void }} Composer */
 
 addStyles(css);
 
@@ -38,7 +40,9 @@ export function canEdit(client, { type, from, seq, body, poll, call, time }) {
 }
 
 /** @param {ChatClient} client @param {Composer} composer */
-export function makeWriting(client, { field, about, desk, edit, stop }) {
+export function makeWriting(client, composer) {
+  const { field, about, desk, edit, stop } = composer;
+  const drawOffer = offerAsFile(client, composer);
   const hint = make("p", { className: "hint in-code", "aria-live": "polite" });
   field.parentElement?.before(hint);
   const drawBar = isOn(client, "formatting") ? makeFormatBar(field) : undefined;
@@ -46,6 +50,7 @@ export function makeWriting(client, { field, about, desk, edit, stop }) {
 
   function draw() {
     drawBar?.();
+    drawOffer();
     drawPurpose(client, about, desk(), stop);
     const keys = isApple() ? "⌘+Enter" : "Ctrl+Enter";
     set(hint, "textContent", isInCode() ? t("In a code block, Enter is a new line. {keys} sends.", { keys }) : "");
