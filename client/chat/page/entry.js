@@ -7,7 +7,7 @@ import { deviceName } from "../src/device-name.js";
 import { at } from "../src/dom.js";
 import { frameRefusal } from "../src/framing.js";
 import { t } from "../src/language.js";
-import { loginRefusal, withoutBlanks } from "../src/refusals.js";
+import { isUnknownOrigin, loginRefusal, withoutBlanks } from "../src/refusals.js";
 import { socketAddress } from "../src/service.js";
 import { refusal } from "../src/words.js";
 import {
@@ -94,6 +94,7 @@ async function admit(client, account, chat) {
 
 function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection, start) {
   at("login-state").textContent = "";
+  if (isUnknownOrigin(connection.error)) return refuse(loginRefusal(connection.error));
   const offer = connection.error?.factor;
   if (offer) return wrongFactor ? wrongFactor(connection.error) : askForFactor(login, offer, start);
   const { password, newPassword, ...account } = login;

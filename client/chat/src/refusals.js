@@ -61,11 +61,20 @@ const REFUSALS = {
 
 addRefusals(REFUSALS);
 
+/** The service has no error of its own for a page at an address that it does not know. @param {any} error */
+export const isUnknownOrigin = (error) => error?.name === "forbidden" && /\borigin\b/.test(error.cause);
+
 /**
  * A name that can be neither an id nor a mail address is as wrong as an unknown one. Before the login, a user has no role.
  * @param {any} error of a login with a password
  */
 export function loginRefusal(error) {
+  const facts = isUnknownOrigin(error) && { origin: location.origin, setting: "[client] url" };
+  if (facts)
+    return t(
+      "The service does not know the address {origin}. Open the chat at its usual address. Whoever runs it can set this one as {setting}.",
+      facts,
+    );
   if (error?.name === "forbidden") return t("The chat is not available now.");
   return refusal(error?.name === "invalid_field" ? { name: "bad_credentials" } : error);
 }
