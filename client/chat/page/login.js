@@ -7,6 +7,7 @@ import { t, translate } from "../src/language.js";
 import { deviceMemory, forgetUser, memory } from "../src/memory.js";
 import { refusal } from "../src/words.js";
 import { cleanAddress } from "./address.js";
+import { showBrand } from "./brand.js";
 
 /** It may live under a path. */
 export const service = new URL(".", location.href).href;
@@ -55,6 +56,7 @@ export function askForLogin(begin, back = {}) {
   const account = back.login ?? (named ? (stayingAs(named) ?? named) : known);
   prepareForm(begin, account, before?.user && before.user === account?.user && !back.app);
   if (back.app ?? link.app) screens.login.elements.app.value = back.app ?? link.app;
+  showBrand(screens.login.elements.app.value);
   if (link.invite) screens.login.querySelector("p").textContent = t("Log in to see your invitation.");
   screens.waiting.querySelector(".link").onclick = () => {
     tab.set("another", true);
@@ -110,7 +112,7 @@ async function showWays() {
   listProviders();
   const { app } = screens.login.elements;
   const asked = app.value;
-  const notice = await appNotice(asked.trim());
+  const [notice] = await Promise.all([appNotice(asked.trim()), showBrand(asked.trim())]);
   if (asked !== app.value || !screens.login.isConnected) return;
   at("forgot").hidden = !notice.password_reset;
   at("forgotten").hidden = Boolean(notice.password_reset);

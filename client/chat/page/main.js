@@ -10,6 +10,7 @@ import { isFramed } from "../src/framing.js";
 import { bestLanguage, number, setLanguage, translate } from "../src/language.js";
 import { deviceMemory, forgetUser } from "../src/memory.js";
 import { followAddress } from "./address.js";
+import { brandLine, chatHeading, showBrand, showUnread } from "./brand.js";
 import { enterWith } from "./entry.js";
 import {
   asApp,
@@ -85,7 +86,7 @@ async function show(client, login) {
   if (isApp) chat.setAttribute("worker", "push-worker.js");
   const way = login.token ? { getToken: () => login.token } : { hasPassword: !provider, provider, usedRecoveryCode };
   // In a frame it is the site that logs its users out.
-  chat.account = { ...way, app, isWholePage: true, logout: isFramed() ? undefined : logout };
+  chat.account = { ...way, app, isWholePage: true, brandLine, logout: isFramed() ? undefined : logout };
   const address = followAddress(chat, ({ user, token, password, reset }) => {
     if (user !== login.user || password || reset || (token && !login.token)) return false;
     if (token) remember(Object.assign(login, { token }));
@@ -93,16 +94,17 @@ async function show(client, login) {
   });
   chat.addEventListener("campanile-unread", (/** @type {CustomEvent} */ { detail }) => {
     const messages = detail.messages + detail.threads;
-    document.title = messages ? `(${messages > 999 ? `${number(999)}+` : number(messages)}) Campanile` : "Campanile";
+    showUnread(messages > 999 ? `${number(999)}+` : messages ? number(messages) : "");
   });
   chat.addEventListener("campanile-closed", (/** @type {CustomEvent} */ { detail }) => {
     if (isLogout(detail.error)) forget();
     if (!isLeaving) end(ending(detail), ELSEWHERE.includes(detail.error?.name));
   });
   // Password managers would find the fields of the first screen.
-  at("welcome").replaceWith(make("main", {}, make("h1", { className: "unseen" }, "Campanile"), chat));
+  at("welcome").replaceWith(make("main", {}, chatHeading, chat));
   loadRestSoon();
   offerToInstall(app);
+  showBrand(app);
   if (isApp) setTimeout(() => asApp("keepInstalled"), IDLE_MS);
 }
 

@@ -31,7 +31,7 @@ function unreadIn(client, only) {
 }
 
 /**
- * `account`: {service, getToken; of the node's own page: hasPassword, usedRecoveryCode, isWholePage; provider, logout}. `stored` lasts over a reload. With `only` there
+ * `account`: {service, getToken; of the node's own page: hasPassword, usedRecoveryCode, isWholePage, brandLine; provider, logout}. `stored` lasts over a reload. With `only` there
  * is that conversation and no list. `emit(name, detail)` tells the site. `again` connects anew, if the site has not brought its own client.
  * Everything ends with `signal`.
  */
@@ -327,6 +327,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     endPresence();
   });
   tellIn(at("toast"));
+  if (account.brandLine) parts.list.prepend(account.brandLine);
   views.chat.classList.toggle("only", Boolean(only));
   at("details").hidden = at("about").disabled = !isOn(client, "details");
   turnTo(only);

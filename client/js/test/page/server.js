@@ -66,6 +66,7 @@ export async function underPath(node) {
 export async function servePage(more = {}) {
   const files = await buildNodeFiles(fileURLToPath(new URL("fake-client.js", import.meta.url)));
   const answers = {
+    "app.json": "{}",
     "v1/nodes": '{"nodes": []}',
     "v1/providers": '{"providers": []}',
     "my-data/app": JSON.stringify(NOTICE),
