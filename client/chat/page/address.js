@@ -27,7 +27,7 @@ export function cleanAddress({ chat, thread, at, peer, group, name, invite }) {
 export function followAddress(chat, isSameLogin) {
   function read() {
     const link = broughtBy(location.hash);
-    if (link.user && !isSameLogin(link)) return location.reload();
+    if (link.invitation || (link.user && !isSameLogin(link))) return location.reload();
     // A link that only brings a new token leaves the user where they are.
     if (link.token && !link.chat) Object.assign(link, { chat: chat.conversation, thread: chat.thread });
     Object.assign(chat, {

@@ -113,6 +113,8 @@ function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection
     );
   const trimmed = withoutBlanks(password, connection.error);
   if (trimmed) return start({ ...account, password: trimmed });
+  if (login.isTaken && name === "bad_credentials")
+    return refuse(t("This mail address has an account already. Log in with its password."));
   if (password) return refuse(loginRefusal(connection.error));
   if (login.token) return refuse(ending(connection));
   // What lasted on this device is over.

@@ -32,7 +32,7 @@ const screens = {
   step: make("section", { className: "card" }),
 };
 
-const hasSecret = (link) => link.password || link.token || link.reset;
+const hasSecret = (link) => link.password || link.token || link.reset || link.invitation;
 
 /** Of what an earlier page left for this one: it is good for one time. */
 function taken(name) {
@@ -50,12 +50,14 @@ export function askForLogin(begin, back = {}) {
   const link = broughtBy(location.hash);
   const deletion = tab.get("reason") && deletionNotice(tab.get("login"));
   const before = tab.get("login");
+  const newcomer = signUpOf(link);
   const wantsAnother = taken("another");
   const known = wantsAnother ? undefined : (before ?? staying().find((one) => !startApp || one.app === startApp));
   const named = link.user && { user: link.user, app: link.app ?? startApp ?? "main" };
   const account = back.login ?? (named ? (stayingAs(named) ?? named) : known);
   prepareForm(begin, account, before?.user && before.user === account?.user && !back.app);
-  if (back.app ?? link.app) screens.login.elements.app.value = back.app ?? link.app;
+  const app = back.app ?? newcomer?.app ?? link.app;
+  if (app) screens.login.elements.app.value = app;
   showBrand(screens.login.elements.app.value);
   if (link.invite) screens.login.querySelector("p").textContent = t("Log in to see your invitation.");
   screens.waiting.querySelector(".link").onclick = () => {
@@ -65,7 +67,7 @@ export function askForLogin(begin, back = {}) {
   };
   // The chat may have replaced this screen when the notice arrives.
   const policyLink = at("policy");
-  appNotice(account?.app ?? startApp ?? "main").then(({ policy }) => {
+  appNotice(newcomer?.app ?? account?.app ?? startApp ?? "main").then(({ policy }) => {
     policyLink.hidden = !policy;
     if (policy) policyLink.href = policy;
   });
@@ -89,6 +91,7 @@ export function askForLogin(begin, back = {}) {
   };
   if (back.login) wait({});
   else if (back.problem) showForm();
+  else if (newcomer) signUp(newcomer, begin, [account, ...staying()].find(isLoggedIn));
   else if (token) wait({ token });
   else if (named && link.reset) resetByLink({ ...named, reset: link.reset }, begin);
   else if (link.password) chooseNew({ ...account, password: link.password, stay: true }, begin);
@@ -103,7 +106,7 @@ function turnTo(screen) {
   at("login-state").before(screen);
   document.documentElement.classList.remove("stays");
   at("forgotten").hidden = screen !== screens.login;
-  at("forgot").hidden = true;
+  at("forgot").hidden = at("newcomer").hidden = true;
   if (screen === screens.login) showWays();
 }
 
@@ -112,10 +115,16 @@ async function showWays() {
   listProviders();
   const { app } = screens.login.elements;
   const asked = app.value;
-  const [notice] = await Promise.all([appNotice(asked.trim()), showBrand(asked.trim())]);
+  const [notice, brand] = await Promise.all([appNotice(asked.trim()), showBrand(asked.trim())]);
   if (asked !== app.value || !screens.login.isConnected) return;
   at("forgot").hidden = !notice.password_reset;
   at("forgotten").hidden = Boolean(notice.password_reset);
+  at("newcomer").hidden = !brand.sign_up;
+  at("forgotten").textContent = t(
+    brand.sign_up
+      ? "Forgotten your password? Ask the people who run this chat."
+      : "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.",
+  );
 }
 
 /** The app whose providers the form shows. */
@@ -155,6 +164,7 @@ function prepareForm(begin, account, isBack) {
     showStep(t("Forgot your password?"), (parts) =>
       parts.linkRequest({ url: service, app: app.value.trim(), user: user.value }),
     );
+  at("newcomer").querySelector("button").onclick = () => signUp({ app: app.value.trim() }, begin);
   form.querySelector("details").open = app.value !== "main";
   if (isBack) form.querySelector("p").textContent = t("Welcome back. Your drafts and unsent messages are still here.");
   // Not before now: the browser itself would send the form.
@@ -181,11 +191,11 @@ function focusForm() {
 }
 
 /** A screen that few logins need. `build` makes its `node` and `focus` of the parts that are loaded for it. */
-async function showStep(title, build) {
-  const parts = await loadLoginParts().catch(() => undefined);
+async function showStep(title, build, load = loadLoginParts) {
+  const parts = await load().catch(() => undefined);
   if (!parts) return refuse(t("This did not load. Check the connection, or reload the page."));
   const step = build(parts);
-  const cancel = make("button", { className: "link", type: "button", onclick: () => refuse("") }, t("Cancel"));
+  const cancel = make("button", { className: "link", type: "button", onclick: () => giveUp("") }, t("Cancel"));
   screens.step.replaceChildren(make("h2", {}, title), step.node, cancel);
   turnTo(screens.step);
   step.focus();
@@ -216,6 +226,55 @@ function resetByLink(link, begin) {
   };
   showStep(t("Choose a new password"), (parts) =>
     parts.passwordByLink({ ...link, url: service }, finish(begin), finish(refuse)),
+  );
+}
+
+const isLoggedIn = (account) => account?.user && (account.token || stays(account));
+
+/** The sign-up that a link begins, or that this tab was in the middle of. Another link ends it. */
+function signUpOf({ invitation, address, app = startApp ?? "main", user }) {
+  if (user) taken("sign-up");
+  const begun = tab.get("sign-up");
+  return invitation && invitation !== begun?.invitation ? { app, invitation, address } : begun;
+}
+
+/** Back to the form. A reload then stays there, too. */
+function giveUp(reason) {
+  taken("sign-up");
+  refuse(reason);
+}
+
+/** `present` is an account that is logged in here. */
+function signUp(progress, begin, present) {
+  const { app } = progress;
+  const keep = (next) => tab.set("sign-up", next);
+  function logIn(login) {
+    taken("sign-up");
+    const { elements } = screens.login;
+    elements.user.value = login.user;
+    elements.app.value = app;
+    elements.stay.checked = login.stay;
+    if (!login.password) return refuse("");
+    waitFor(login, t("Logging in as {user}…", login));
+    begin({ ...login, app });
+  }
+  function goOn() {
+    taken("sign-up");
+    remember(present);
+    location.reload();
+  }
+  keep(progress);
+  const page = {
+    service,
+    keep,
+    logIn,
+    giveUp,
+    present: progress.invitation && present && { user: present.user, goOn },
+  };
+  showStep(
+    t("Create an account"),
+    ({ signUpStep }) => signUpStep(progress, page),
+    () => import("./sign-up.js"),
   );
 }
 

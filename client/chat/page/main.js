@@ -127,7 +127,7 @@ for (const name of ["dragover", "drop"]) {
 const loginParts = location.hash.startsWith("#campanile_") ? loadLoginParts().catch(reloadLater) : undefined;
 const brought = broughtBy(location.hash);
 // A reload would lose the secret of such a link, or the provider's ticket.
-stayCurrent(Boolean(brought.password || brought.reset || loginParts));
+stayCurrent(Boolean(brought.password || brought.reset || brought.invitation || loginParts));
 if (navigator.serviceWorker?.controller) asApp("forgetLoggedOut");
 setLanguage(bestLanguage([deviceMemory("appearance").get("language") ?? "", ...navigator.languages])).then(async () => {
   translate(document.body);

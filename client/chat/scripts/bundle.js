@@ -91,7 +91,7 @@ const fewFiles = {
     esbuild.onLoad(
       {
         filter:
-          /page.install\.js$|src.(extras|site.site|files.viewer|calls.window|live.room|emoji.picker|login.index|push|offline.keeper|core.thread-views)\.js$/,
+          /page.(install|sign-up)\.js$|src.(extras|site.site|files.viewer|calls.window|live.room|emoji.picker|login.index|push|offline.keeper|core.thread-views)\.js$/,
       },
       async ({ path }) => ({
         contents: `import "#chat/index.js";\n${await readFile(path, "utf8")}`,

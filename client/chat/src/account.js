@@ -39,14 +39,14 @@ export function setStaying({ user, app, provider }, on) {
  * What stands behind `#`, which no server sees: `user=alice&password=…` from the office, `user=alice&reset=…` from a mail,
  * `user=alice&token=…` from an app, or `alice` in the demo.
  * `chat` is the open conversation, `thread` its open thread, and `at` a message to show. With `peer` or `group` the page shows that conversation alone.
- * `invite` and `name` are those of an invitation link.
+ * `invite` and `name` are those of a link to a group. `invitation` and `address` are those of a link that makes an account.
  * @param {string} hash
- * @returns {{ user?: string, app?: string, password?: string, reset?: string, token?: string, chat?: string, thread?: string, at?: string, peer?: string, group?: string, invite?: string, name?: string }}
+ * @returns {{ user?: string, app?: string, password?: string, reset?: string, token?: string, chat?: string, thread?: string, at?: string, peer?: string, group?: string, invite?: string, name?: string, invitation?: string, address?: string }}
  */
 export function broughtBy(hash) {
   const text = hash.replace(/^#/, "");
   const given = new URLSearchParams(text);
-  if (["user", "chat", "peer", "group", "invite"].some((name) => given.has(name)))
+  if (["user", "chat", "peer", "group", "invite", "invitation"].some((name) => given.has(name)))
     return Object.fromEntries([...given].filter(([, value]) => value));
   try {
     return text && !text.includes("=") ? { user: decodeURIComponent(text) } : {};

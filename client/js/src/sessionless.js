@@ -1,10 +1,10 @@
-// Requests of users who cannot log in: the password is forgotten, or the app requires a second factor that they lack.
+// Requests of users who cannot log in: they have no account yet, the password is forgotten, or the app requires a second factor that they lack.
 
 /** @import { AccountName, FirstFactorLogin, PasswordReset } from "./types.js" */
 import { serviceError } from "./core/link-error.js";
 
 /** With a proof of work, if the service wants one. @param {string} url @param {string} path @param {object} fields @returns {Promise<any>} */
-async function post(url, path, fields) {
+export async function post(url, path, fields) {
   const service = url.replace(/^ws(?=s?:)/, "http").replace(/\/v1\/connect$|\/$/, "");
   const ask = async (/** @type {{ proof?: string }} */ more) => {
     const answer = await fetch(`${service}/v1/account/${path}`, {

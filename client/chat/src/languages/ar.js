@@ -22,6 +22,32 @@ export default {
   "Log in": "تسجيل الدخول",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "نسيت كلمة المرور أو ليس لديك حساب؟ تواصل مع مسؤولي هذه الدردشة.",
+  "Forgotten your password? Ask the people who run this chat.": "هل نسيت كلمة المرور؟ اسأل القائمين على هذه الدردشة.",
+  "Create an account": "إنشاء حساب",
+  "Create another account": "إنشاء حساب آخر",
+  "Create the account": "إنشاء الحساب",
+  "{user} is logged in here. This invitation is for a new account.":
+    "الحساب {user} مسجَّل الدخول هنا. هذه الدعوة لحساب جديد.",
+  "As a guest you see only the groups that you are invited to.": "بصفتك ضيفًا، لن ترى إلا المجموعات التي تُدعى إليها.",
+  "Mail address": "عنوان البريد",
+  "Send me a code": "أرسل لي رمزًا",
+  "Send a new code": "إرسال رمز جديد",
+  "A new code is on its way.": "رمز جديد في طريقه إليك.",
+  "Change the address": "تغيير العنوان",
+  "We have sent a code to {address}. It is good for 30 minutes.": "أرسلنا رمزًا إلى {address}. وهو صالح لمدة 30 دقيقة.",
+  "This is not a mail address.": "هذا ليس عنوان بريد.",
+  "This address cannot get an account here. Use the one that was invited, or that of your organization.":
+    "لا يمكن إنشاء حساب هنا بهذا العنوان. استخدم العنوان الذي وُجّهت إليه الدعوة أو عنوانك في مؤسستك.",
+  "The mail could not be sent. Try again later.": "تعذّر إرسال البريد. حاول لاحقًا.",
+  "This code is wrong, or it is too old.": "هذا الرمز خاطئ أو انتهت صلاحيته.",
+  "This name cannot be used. Choose another one.": "لا يمكن استخدام هذا الاسم. اختر اسمًا آخر.",
+  "There is no room for more accounts. Ask the people who run this chat.":
+    "لا مكان لمزيد من الحسابات. اسأل القائمين على هذه الدردشة.",
+  "This mail address has an account already. Log in with its password.":
+    "لعنوان البريد هذا حساب بالفعل. سجّل الدخول بكلمة مروره.",
+  "Your account is ready. Note this user name: you need it to log in.":
+    "حسابك جاهز. دوّن اسم المستخدم هذا، فستحتاج إليه لتسجيل الدخول.",
+  "I have noted it": "لقد دوّنته",
   "Forgot your password?": "هل نسيت كلمة المرور؟",
   "Send me a link": "أرسل لي رابطًا",
   "If this account can get a link, it is on its way. If no mail comes, ask the people who run this chat.":

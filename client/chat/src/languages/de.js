@@ -22,6 +22,36 @@ export default {
   "Log in": "Anmelden",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "Passwort vergessen oder noch kein Konto? Wenden Sie sich an die Betreiber dieses Chats.",
+  "Forgotten your password? Ask the people who run this chat.":
+    "Passwort vergessen? Wenden Sie sich an die Betreiber dieses Chats.",
+  "Create an account": "Konto erstellen",
+  "Create another account": "Weiteres Konto erstellen",
+  "Create the account": "Konto anlegen",
+  "{user} is logged in here. This invitation is for a new account.":
+    "Hier ist {user} angemeldet. Diese Einladung gilt für ein neues Konto.",
+  "As a guest you see only the groups that you are invited to.":
+    "Als Gast sehen Sie nur die Gruppen, in die Sie eingeladen werden.",
+  "Mail address": "E-Mail-Adresse",
+  "Send me a code": "Code senden",
+  "Send a new code": "Neuen Code senden",
+  "A new code is on its way.": "Ein neuer Code ist unterwegs.",
+  "Change the address": "Adresse ändern",
+  "We have sent a code to {address}. It is good for 30 minutes.":
+    "Wir haben einen Code an {address} gesendet. Er gilt 30 Minuten.",
+  "This is not a mail address.": "Das ist keine E-Mail-Adresse.",
+  "This address cannot get an account here. Use the one that was invited, or that of your organization.":
+    "Mit dieser Adresse ist hier kein Konto möglich. Nehmen Sie die eingeladene Adresse oder die Ihrer Organisation.",
+  "The mail could not be sent. Try again later.":
+    "Die E-Mail konnte nicht gesendet werden. Bitte später erneut versuchen.",
+  "This code is wrong, or it is too old.": "Dieser Code ist falsch oder zu alt.",
+  "This name cannot be used. Choose another one.": "Dieser Name ist nicht möglich. Wählen Sie einen anderen.",
+  "There is no room for more accounts. Ask the people who run this chat.":
+    "Es ist kein Platz für weitere Konten. Wenden Sie sich an die Betreiber.",
+  "This mail address has an account already. Log in with its password.":
+    "Zu dieser E-Mail-Adresse gibt es schon ein Konto. Melden Sie sich mit dessen Passwort an.",
+  "Your account is ready. Note this user name: you need it to log in.":
+    "Ihr Konto ist bereit. Notieren Sie diesen Benutzernamen: Sie brauchen ihn zum Anmelden.",
+  "I have noted it": "Ich habe ihn notiert",
   "Forgot your password?": "Passwort vergessen?",
   "Send me a link": "Link senden",
   "If this account can get a link, it is on its way. If no mail comes, ask the people who run this chat.":

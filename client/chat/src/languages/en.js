@@ -22,6 +22,35 @@ export default {
   "Log in": "Log in",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.",
+  "Forgotten your password? Ask the people who run this chat.":
+    "Forgotten your password? Ask the people who run this chat.",
+  "Create an account": "Create an account",
+  "Create another account": "Create another account",
+  "Create the account": "Create the account",
+  "{user} is logged in here. This invitation is for a new account.":
+    "{user} is logged in here. This invitation is for a new account.",
+  "As a guest you see only the groups that you are invited to.":
+    "As a guest you see only the groups that you are invited to.",
+  "Mail address": "Mail address",
+  "Send me a code": "Send me a code",
+  "Send a new code": "Send a new code",
+  "A new code is on its way.": "A new code is on its way.",
+  "Change the address": "Change the address",
+  "We have sent a code to {address}. It is good for 30 minutes.":
+    "We have sent a code to {address}. It is good for 30 minutes.",
+  "This is not a mail address.": "This is not a mail address.",
+  "This address cannot get an account here. Use the one that was invited, or that of your organization.":
+    "This address cannot get an account here. Use the one that was invited, or that of your organization.",
+  "The mail could not be sent. Try again later.": "The mail could not be sent. Try again later.",
+  "This code is wrong, or it is too old.": "This code is wrong, or it is too old.",
+  "This name cannot be used. Choose another one.": "This name cannot be used. Choose another one.",
+  "There is no room for more accounts. Ask the people who run this chat.":
+    "There is no room for more accounts. Ask the people who run this chat.",
+  "This mail address has an account already. Log in with its password.":
+    "This mail address has an account already. Log in with its password.",
+  "Your account is ready. Note this user name: you need it to log in.":
+    "Your account is ready. Note this user name: you need it to log in.",
+  "I have noted it": "I have noted it",
   "Forgot your password?": "Forgot your password?",
   "Send me a link": "Send me a link",
   "If this account can get a link, it is on its way. If no mail comes, ask the people who run this chat.":

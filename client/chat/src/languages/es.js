@@ -22,6 +22,35 @@ export default {
   "Log in": "Iniciar sesión",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "¿Olvidaste la contraseña o aún no tienes cuenta? Pide una a los responsables de este chat.",
+  "Forgotten your password? Ask the people who run this chat.":
+    "¿Olvidaste tu contraseña? Pregunta a quienes gestionan este chat.",
+  "Create an account": "Crear una cuenta",
+  "Create another account": "Crear otra cuenta",
+  "Create the account": "Crear la cuenta",
+  "{user} is logged in here. This invitation is for a new account.":
+    "{user} tiene la sesión iniciada aquí. Esta invitación es para una cuenta nueva.",
+  "As a guest you see only the groups that you are invited to.":
+    "Como invitado solo ves los grupos a los que te inviten.",
+  "Mail address": "Dirección de correo",
+  "Send me a code": "Enviarme un código",
+  "Send a new code": "Enviar otro código",
+  "A new code is on its way.": "Un código nuevo está en camino.",
+  "Change the address": "Cambiar la dirección",
+  "We have sent a code to {address}. It is good for 30 minutes.":
+    "Hemos enviado un código a {address}. Vale durante 30 minutos.",
+  "This is not a mail address.": "Esto no es una dirección de correo.",
+  "This address cannot get an account here. Use the one that was invited, or that of your organization.":
+    "Esta dirección no puede tener una cuenta aquí. Usa la que recibió la invitación o la de tu organización.",
+  "The mail could not be sent. Try again later.": "No se pudo enviar el correo. Inténtalo más tarde.",
+  "This code is wrong, or it is too old.": "Este código es incorrecto o ha caducado.",
+  "This name cannot be used. Choose another one.": "Este nombre no se puede usar. Elige otro.",
+  "There is no room for more accounts. Ask the people who run this chat.":
+    "No hay sitio para más cuentas. Pregunta a quienes gestionan este chat.",
+  "This mail address has an account already. Log in with its password.":
+    "Esta dirección de correo ya tiene una cuenta. Inicia sesión con su contraseña.",
+  "Your account is ready. Note this user name: you need it to log in.":
+    "Tu cuenta está lista. Anota este usuario: lo necesitas para iniciar sesión.",
+  "I have noted it": "Ya lo he anotado",
   "Forgot your password?": "¿Olvidaste tu contraseña?",
   "Send me a link": "Enviarme un enlace",
   "If this account can get a link, it is on its way. If no mail comes, ask the people who run this chat.":

@@ -22,6 +22,35 @@ export default {
   "Log in": "Se connecter",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "Mot de passe oublié, ou pas encore de compte ? Adressez-vous aux responsables de cette messagerie.",
+  "Forgotten your password? Ask the people who run this chat.":
+    "Mot de passe oublié ? Adressez-vous aux responsables de ce chat.",
+  "Create an account": "Créer un compte",
+  "Create another account": "Créer un autre compte",
+  "Create the account": "Créer le compte",
+  "{user} is logged in here. This invitation is for a new account.":
+    "Une session de {user} est ouverte ici. Cette invitation est pour un nouveau compte.",
+  "As a guest you see only the groups that you are invited to.":
+    "En tant qu’invité, vous ne voyez que les groupes où l’on vous invite.",
+  "Mail address": "Adresse e-mail",
+  "Send me a code": "M’envoyer un code",
+  "Send a new code": "Envoyer un nouveau code",
+  "A new code is on its way.": "Un nouveau code est en route.",
+  "Change the address": "Changer d’adresse",
+  "We have sent a code to {address}. It is good for 30 minutes.":
+    "Nous avons envoyé un code à {address}. Il est valable 30 minutes.",
+  "This is not a mail address.": "Ce n’est pas une adresse e-mail.",
+  "This address cannot get an account here. Use the one that was invited, or that of your organization.":
+    "Cette adresse ne permet pas de créer un compte ici. Utilisez celle qui a été invitée ou celle de votre organisation.",
+  "The mail could not be sent. Try again later.": "L’e-mail n’a pas pu être envoyé. Réessayez plus tard.",
+  "This code is wrong, or it is too old.": "Ce code est incorrect ou a expiré.",
+  "This name cannot be used. Choose another one.": "Ce nom ne peut pas être utilisé. Choisissez-en un autre.",
+  "There is no room for more accounts. Ask the people who run this chat.":
+    "Il n’y a plus de place pour d’autres comptes. Adressez-vous aux responsables de ce chat.",
+  "This mail address has an account already. Log in with its password.":
+    "Cette adresse e-mail a déjà un compte. Connectez-vous avec son mot de passe.",
+  "Your account is ready. Note this user name: you need it to log in.":
+    "Votre compte est prêt. Notez cet identifiant : il vous servira à vous connecter.",
+  "I have noted it": "Je l’ai noté",
   "Forgot your password?": "Mot de passe oublié ?",
   "Send me a link": "M’envoyer un lien",
   "If this account can get a link, it is on its way. If no mail comes, ask the people who run this chat.":
