@@ -12,6 +12,7 @@ import { later } from "./later.js";
 import { makeList } from "./list.js";
 import { forgetUser } from "./memory.js";
 import { refusingOffline } from "./offline.js";
+import { followAccount } from "./own-account.js";
 import { face, isolated, nameOf } from "./people.js";
 import { whereIs } from "./place.js";
 import { refusal } from "./words.js";
@@ -54,6 +55,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
 
   const unanswered = new Set();
   const guarded = refusingOffline(client, unanswered);
+  const learnAccount = followAccount(client, account, () => drawSoon());
 
   /** What extras.js has added to this chat, once it is loaded. */
   let extras;
@@ -308,7 +310,10 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     // Also after a logout in another tab, or by the site.
     if (connection.error?.name === "logged_out") forgetUser(client.user);
     if (isClosed && status !== "closed") emit("closed", { reason: connection.reason, error: connection.error });
-    if (connection.status === "online" && status !== "online") preloadExtras();
+    if (connection.status === "online" && status !== "online") {
+      preloadExtras();
+      learnAccount();
+    }
     status = connection.status;
   }
 

@@ -8,6 +8,7 @@ import { isFile } from "./files/about.js";
 import { t } from "./language.js";
 import { ALL, findMentions } from "./mentions.js";
 import { isOnline, OFFLINE } from "./offline.js";
+import { draftOf, setDraft } from "./own-account.js";
 import { nameOf, titleIn } from "./people.js";
 import { refusal } from "./words.js";
 
@@ -139,8 +140,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   function leave() {
     const { text = "", edits, answers, typed } = desk();
     if (edits || answers || !typed) return;
-    if (client.getConversation(id).draft !== text) client.setDraft(id, text);
-    if (client.getConversation(id).draft !== text) return;
+    if (draftOf(client, id) !== text) setDraft(client, id, text);
+    if (draftOf(client, id) !== text) return;
     desks.delete(id);
     handedOver.add(id);
   }
@@ -150,7 +151,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     const { edits, typed, answers } = desk();
     const message = answers && client.getMessage(id, answers.seq);
     if (message && (!answers.type || message.id !== answers.id)) return found(message);
-    const { peer, title, draft, thread } = client.getConversation(id);
+    const { peer, title, thread } = client.getConversation(id);
+    const draft = draftOf(client, id);
     const hadText = field.value;
     // Begun on another device.
     if (!typed && !edits) set(field, "value", draft);
@@ -251,7 +253,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     change({ text: field.value, typed: true, edits: undefined, answers: undefined, before: undefined, picked: [] });
     if (!edits) {
       lastTyped.delete(here);
-      client.setDraft(here, "");
+      setDraft(client, here, "");
       sendAll(here, text, { replyTo: answers?.seq, mentions: named });
       wrote();
     } else if (text !== latestText(edits)) {
@@ -274,7 +276,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
       if (target === id && field.value !== typed) return;
       desks.set(target, { text: "", typed: true });
       lastTyped.delete(target);
-      client.setDraft(target, "");
+      setDraft(client, target, "");
       keep(target);
       if (target !== id) return;
       field.value = "";
@@ -321,7 +323,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     change({ text: field.value, typed: true });
     if (desk().edits) return;
     lastTyped.set(id, field.value);
-    client.setDraft(id, field.value);
+    setDraft(client, id, field.value);
     if (field.value) client.typing(id);
   });
   function insert(sign) {

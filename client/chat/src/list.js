@@ -4,6 +4,7 @@
 import { icon, make, set } from "./dom.js";
 import { number, parts, t } from "./language.js";
 import { fileIcon, inShort } from "./message.js";
+import { draftOf } from "./own-account.js";
 import { face, isolated, nameOf, peopleIn, titleIn } from "./people.js";
 import { whereIs } from "./place.js";
 import { fold } from "./text.js";
@@ -94,7 +95,8 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const presence = entry.peer && client.getPresence(entry.peer)?.state;
     const people = [...(entry.typing ?? []), ...peopleIn(entry.lastMessage ?? entry.message ?? {})];
     const isOpen = entry.id === selected;
-    const drawn = [entry, presence, people.map((user) => nameOf(client, user)).join(), dayOf(now), isOpen];
+    const draft = entry.kind && !isOpen && draftOf(client, entry.id);
+    const drawn = [entry, presence, people.map((user) => nameOf(client, user)).join(), dayOf(now), isOpen, draft];
     drawn.push(entry.mutedUntil > now, searcher?.drawn(entry), entry.peer && distinctTitle(client, entry));
     if (!row.drawn || drawn.some((value, place) => value !== row.drawn[place])) {
       const nodes = entry.kind ? contents(client, entry, { presence, isOpen, now }) : searcher.contents(entry, now);
@@ -259,12 +261,13 @@ export const lines = (...children) => make("span", { className: "lines" }, ...ch
 export const isolatedTitle = (title) => make("bdi", { className: "name" }, title);
 
 /** The draft of the open conversation stands in its field already. */
-function lastLine(client, { draft, typing, lastMessage, kind }, isOpen) {
+function lastLine(client, { id, typing, lastMessage, kind }, isOpen) {
   if (typing.length) {
     const who =
       kind === "group" ? parts("{name} is typing…", { name: isolated(nameOf(client, typing[0])) }) : t("typing…");
     return make("span", { className: "last typing" }, who);
   }
+  const draft = draftOf(client, id);
   if (draft && !isOpen)
     return make("span", { className: "last" }, make("b", {}, t("Draft: ")), isolated(firstLine(draft)));
   return lastMessage ? said(client, lastMessage, kind) : make("span", { className: "last" });
