@@ -3,6 +3,7 @@
 
 import { make } from "./dom.js";
 import { t } from "./language.js";
+import { isLimited } from "./own-account.js";
 import { refusal } from "./words.js";
 
 /** The refusal of the user's own wish to join. @param {any} error */
@@ -24,5 +25,6 @@ export function joinOffer(client, id) {
       text.textContent = joinRefusal(error);
     }
   }
-  return make("div", { className: "buttons join-offer" }, text, make("button", { type: "button", onclick }, t("Join")));
+  const join = !isLimited(client) && make("button", { type: "button", onclick }, t("Join"));
+  return make("div", { className: "buttons join-offer" }, text, join);
 }

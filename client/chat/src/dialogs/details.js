@@ -5,6 +5,7 @@ import { pictureButtons } from "../faces/buttons.js";
 import { muteField } from "../folders/marks.js";
 import { choice, form } from "../forms.js";
 import { t } from "../language.js";
+import { isLimited } from "../own-account.js";
 import { face, isolated, nameOf, titleIn } from "../people.js";
 import { blocking } from "../personal/blocking.js";
 import { statusOf } from "../personal/status.js";
@@ -94,7 +95,7 @@ export function details(
     make("h3", {}, t("Members")),
     owned,
     members.node,
-    invite.nodes,
+    !isLimited(client) && invite.nodes,
     leave,
   );
   members.load();

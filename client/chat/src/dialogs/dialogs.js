@@ -7,6 +7,7 @@ import { withIds } from "../finder.js";
 import { form, passwordForm, rename } from "../forms.js";
 import { t } from "../language.js";
 import { alertChoices } from "../notifications/settings.js";
+import { isLimited } from "../own-account.js";
 import { isolated, nameOf } from "../people.js";
 import { appearanceFields } from "../personal/appearance.js";
 import { blockedList } from "../personal/blocked-list.js";
@@ -120,7 +121,7 @@ export function newConversation(client, dialog, open) {
   }
 
   draw();
-  const toGroup = make("label", { className: "choice" }, asGroup, t("As a group"));
+  const toGroup = !isLimited(client) && make("label", { className: "choice" }, asGroup, t("As a group"));
   show(
     dialog,
     t("New conversation"),

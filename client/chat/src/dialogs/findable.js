@@ -5,6 +5,7 @@ import { make, tell } from "../dom.js";
 import { choice } from "../forms.js";
 import { joinRefusal } from "../joining.js";
 import { counted, t } from "../language.js";
+import { isLimited } from "../own-account.js";
 import { face, isolated, nameOf } from "../people.js";
 import { refusal } from "../words.js";
 
@@ -20,7 +21,7 @@ const ask = (client, frame) => client.request(frame);
 
 /** The groups that have the text of a field in their names. @param {ChatClient} client @param {HTMLInputElement} field @param {(id: string) => void} open */
 export function foundGroups(client, field, open) {
-  if (!client.supports("findableGroups")) return undefined;
+  if (!client.supports("findableGroups") || isLimited(client)) return undefined;
   const list = make("ul", { "aria-label": t("Groups") });
   const node = make("div", { className: "found-groups", hidden: true }, make("h3", {}, t("Groups")), list);
   /** @type {ReturnType<typeof setTimeout> | undefined} */

@@ -5,6 +5,7 @@ import { make } from "../dom.js";
 import { isOn } from "../features.js";
 import { form } from "../forms.js";
 import { t } from "../language.js";
+import { isLimited } from "../own-account.js";
 import { withAnswer } from "./answers.js";
 import { show, way } from "./dialogs.js";
 import { RANKS } from "./members.js";
@@ -43,7 +44,7 @@ export function groupInfo(client, id, { dialog, showDetails, showInvitations }) 
         Object.values(permissions).some(({ may, users }) => may.includes(right) && users.includes(client.user));
       description.textContent = announcement;
       editing.hidden = !allows("change_info");
-      inviting.hidden = Boolean(directory) || !allows("invite") || !isOn(client, "links");
+      inviting.hidden = Boolean(directory) || !allows("invite") || !isOn(client, "links") || isLimited(client);
       ways.hidden = Boolean(dissolved) || (editing.hidden && inviting.hidden);
     },
   );

@@ -679,6 +679,8 @@ export default {
   "A link can be copied only in the browser that made it.": "لا يمكن نسخ الرابط إلا في المتصفح الذي أنشأه.",
   "Revoke another link": "إبطال رابط آخر",
   "Paste the link": "الصق الرابط",
+  "A guest cannot join by a link. Ask a member to add you.":
+    "لا يمكن للضيف الانضمام برابط. اطلب من أحد الأعضاء إضافتك.",
   "Log in to see your invitation.": "سجّل الدخول لرؤية دعوتك.",
   Description: "الوصف",
   "Edit the description": "تعديل الوصف",

@@ -699,6 +699,8 @@ export default {
     "Ein Link lässt sich nur in dem Browser kopieren, der ihn erstellt hat.",
   "Revoke another link": "Anderen Link widerrufen",
   "Paste the link": "Link einfügen",
+  "A guest cannot join by a link. Ask a member to add you.":
+    "Gäste können nicht per Link beitreten. Bitten Sie ein Mitglied, Sie hinzuzufügen.",
   "Log in to see your invitation.": "Melden Sie sich an, um Ihre Einladung zu sehen.",
   Description: "Beschreibung",
   "Edit the description": "Beschreibung bearbeiten",

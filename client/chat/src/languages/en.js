@@ -686,6 +686,7 @@ export default {
   "A link can be copied only in the browser that made it.": "A link can be copied only in the browser that made it.",
   "Revoke another link": "Revoke another link",
   "Paste the link": "Paste the link",
+  "A guest cannot join by a link. Ask a member to add you.": "A guest cannot join by a link. Ask a member to add you.",
   "Log in to see your invitation.": "Log in to see your invitation.",
   Description: "Description",
   "Edit the description": "Edit the description",

@@ -697,6 +697,8 @@ export default {
     "Un enlace solo se puede copiar en el navegador que lo creó.",
   "Revoke another link": "Revocar otro enlace",
   "Paste the link": "Pega el enlace",
+  "A guest cannot join by a link. Ask a member to add you.":
+    "Un invitado no puede unirse con un enlace. Pide a un miembro que te añada.",
   "Log in to see your invitation.": "Inicia sesión para ver tu invitación.",
   Description: "Descripción",
   "Edit the description": "Editar la descripción",

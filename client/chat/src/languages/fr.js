@@ -702,6 +702,8 @@ export default {
     "Un lien ne peut être copié que dans le navigateur qui l’a créé.",
   "Revoke another link": "Révoquer un autre lien",
   "Paste the link": "Collez le lien",
+  "A guest cannot join by a link. Ask a member to add you.":
+    "Un invité ne peut pas rejoindre un groupe par un lien. Demandez à un membre de vous ajouter.",
   "Log in to see your invitation.": "Connectez-vous pour voir votre invitation.",
   Description: "Description",
   "Edit the description": "Modifier la description",

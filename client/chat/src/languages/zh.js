@@ -651,6 +651,7 @@ export default {
   "A link can be copied only in the browser that made it.": "链接只能在创建它的浏览器中复制。",
   "Revoke another link": "撤销其他链接",
   "Paste the link": "粘贴链接",
+  "A guest cannot join by a link. Ask a member to add you.": "访客无法通过链接加入，请让成员添加您。",
   "Log in to see your invitation.": "登录以查看邀请。",
   Description: "群简介",
   "Edit the description": "编辑群简介",

@@ -5,6 +5,7 @@ import { show } from "../dialogs/dialogs.js";
 import { make } from "../dom.js";
 import { form } from "../forms.js";
 import { counted, t } from "../language.js";
+import { isLimited } from "../own-account.js";
 import { face, isolated } from "../people.js";
 
 /** @import { ChatClient } from "@campanile/client" */
@@ -15,7 +16,7 @@ const MOST = 5;
 
 /** @param {ChatClient} client @param {string} text @returns {Promise<Group[]>} */
 export async function findGroups(client, text) {
-  if (!client.supports("findableGroups")) return [];
+  if (!client.supports("findableGroups") || isLimited(client)) return [];
   /** @type {any} */
   const frame = { type: "find_groups", text, limit: 4 * MOST };
   /** @type {any} */

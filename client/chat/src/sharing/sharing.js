@@ -9,6 +9,7 @@ import { form } from "../forms.js";
 import { joinRefusal } from "../joining.js";
 import { parts, t } from "../language.js";
 import { memory, userMemory } from "../memory.js";
+import { isLimited } from "../own-account.js";
 import { isolated, nameOf } from "../people.js";
 import { fieldsOf, invitationIn, messageIn, messageLink } from "./addresses.js";
 import { copyLink } from "./copy-link.js";
@@ -88,6 +89,7 @@ async function askToJoin(client, { group, code, name }, { dialog, open, signal }
   const isMember = await client.request({ type: "members", group, limit: 1 }).then(Boolean, () => false);
   if (signal.aborted) return;
   if (isMember) return open(`g:${group}`);
+  if (isLimited(client)) return tell(t("A guest cannot join by a link. Ask a member to add you."));
   async function join() {
     await client.request({ type: "join", group, invite: code }).catch((error) => {
       if (error.name === "already_member") return;

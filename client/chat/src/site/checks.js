@@ -40,6 +40,12 @@ async function missingPeer(client, peer, app) {
   const users = answer.people.map(({ user }) => user);
   if (users.includes(peer)) return;
   const near = users.find((user) => user.toLowerCase() === peer.toLowerCase());
+  /** @type {any} */
+  const { kind } = await client.request({ type: "get_account" });
+  if (kind === "limited" && !near) {
+    const message = `A limited account cannot reach the peer "${peer}". Create it if it is missing, and run: campanile user kind ${peer} staff --app ${app}`;
+    return { name: "peer_not_found", message };
+  }
   const fix = near ? `Write "${near}".` : `Create it: campanile user add ${peer} --app ${app}`;
   return { name: "peer_not_found", message: `The peer "${peer}" is no active user. ${fix}` };
 }
