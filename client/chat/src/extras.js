@@ -47,6 +47,8 @@ import { makeSharing } from "./sharing/sharing.js";
 import { makeStreams } from "./streams.js";
 import { addStyles } from "./styles.js";
 import { makeSuggestions } from "./suggestions.js";
+import { makeAround } from "./team/around.js";
+import team from "./team/team.css";
 import { makeThreads } from "./threads/threads.js";
 import { leadTypingToField } from "./writing/keys.js";
 import { makeWriting } from "./writing/writing.js";
@@ -73,6 +75,7 @@ import { makeWriting } from "./writing/writing.js";
 
 Object.assign(PATHS, MENU_PATHS);
 addStyles(forms + files + css + personal + polls + folders + pending);
+addStyles(team);
 
 /** Adds all of this to a chat. Returns what its buttons call. @param {ChatClient} client @param {Chat} chat */
 export function makeExtras(client, chat) {
@@ -130,6 +133,7 @@ export function makeExtras(client, chat) {
   if (calls) drawers.push(calls.draw);
   if (!only) drawers.push(makeTabs(client, { at, stored, list, signal }));
   if (!only) listenForShortcuts(client, chat);
+  if (!only) drawers.push(makeAround(client, chat));
   const sharing = makeSharing(client, chat);
   const moreActions = (/** @type {Message} */ message) => [...sharing.actions(message), ...actions(message)];
   const arranging = only ? undefined : makeArranging(client, chat);

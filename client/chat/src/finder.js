@@ -5,6 +5,8 @@ import { fold } from "./text.js";
 /** After the last key. */
 const REST_MS = 150;
 const MOST = 20;
+/** As many as the service gives at once. */
+const MOST_BROWSED = 50;
 
 /** Two people of one name are told apart by their ids. Everybody else is shown by name alone. */
 export function withIds(people) {
@@ -15,8 +17,11 @@ export function withIds(people) {
   });
 }
 
-async function findPeople(client, text) {
-  const { people } = await client.request({ type: "find_people", text, limit: MOST });
+/** What a request for people or groups asks for. Without a text it is all that the user may see, by name. */
+export const searchFor = (text) => (text ? { text, limit: MOST } : { text, browse: true, limit: MOST_BROWSED });
+
+export async function findPeople(client, text) {
+  const { people } = await client.request({ type: "find_people", ...searchFor(text) });
   const others = people.filter(({ user }) => user !== client.user);
   return withIds(others.map(({ user, profile }) => ({ user, name: profile?.name || user, avatar: profile?.avatar })));
 }

@@ -72,6 +72,7 @@ export function newConversation(client, dialog, open) {
   const asGroup = make("input", { type: "checkbox", name: "group", onchange: () => draw() });
   const people = peopleField(client, {
     label: t("With whom?"),
+    browses: true,
     isChosen: (user) => asGroup.checked && members.has(user),
     choose({ user, name }) {
       if (!asGroup.checked) return begin({ user });

@@ -1,7 +1,7 @@
 // Lets one choose among people whom the service finds by name. Only people who exist are offered.
 
 import { focused, make } from "../dom.js";
-import { makeFinder, withIds } from "../finder.js";
+import { findPeople, makeFinder, withIds } from "../finder.js";
 import { counted, t } from "../language.js";
 import { face, isolated, nameOf, SYSTEM } from "../people.js";
 import { refusal } from "../words.js";
@@ -11,8 +11,9 @@ const MOST = 20;
 /**
  * A field, and below it the people that it finds: at first those whom one has talked with. `choose(person)` gets the one that is pressed.
  * `isChosen(user)` marks those who are chosen already. Without `atFirst` the list is empty until the user types.
+ * With `browses`, colleagues follow those whom one has talked with.
  */
-export function peopleField(client, { label, choose, isChosen = () => false, atFirst = true }) {
+export function peopleField(client, { label, choose, isChosen = () => false, atFirst = true, browses = false }) {
   const field = make("input", {
     type: "search",
     name: "people",
@@ -29,10 +30,13 @@ export function peopleField(client, { label, choose, isChosen = () => false, atF
   /** Enter came before the answer did. */
   let entered = false;
 
+  let colleagues = [];
+
   const known = () => {
     if (!atFirst) return [];
     const peers = client.getConversations().items.filter(({ peer }) => peer && peer !== client.user && peer !== SYSTEM);
-    return withIds(peers.map(({ peer, avatar }) => ({ user: peer, name: nameOf(client, peer), avatar })));
+    const recent = peers.slice(0, MOST).map(({ peer, avatar }) => ({ user: peer, name: nameOf(client, peer), avatar }));
+    return withIds([...recent, ...colleagues.filter(({ user }) => !recent.some((one) => one.user === user))]);
   };
 
   function draw() {
@@ -48,7 +52,7 @@ export function peopleField(client, { label, choose, isChosen = () => false, atF
   }
 
   const find = makeFinder(client, (people, text, error) => {
-    shown = text ? people : known().slice(0, MOST);
+    shown = text ? people : known();
     const none = error
       ? refusal(error)
       : t("Nobody was found. People with whom you share no conversation may be found only by their complete user id.");
@@ -90,8 +94,19 @@ export function peopleField(client, { label, choose, isChosen = () => false, atF
     (all[next] ?? field).focus();
   });
 
-  shown = known().slice(0, MOST);
+  /** If the service lists nobody, the user can still type. */
+  async function browse() {
+    colleagues = await findPeople(client, "").catch(() => []);
+    if (field.value.trim() || !colleagues.length) return;
+    const held = [...list.querySelectorAll("button")].indexOf(focused());
+    shown = known();
+    draw();
+    list.querySelectorAll("button")[held]?.focus();
+  }
+
+  shown = known();
   draw();
+  if (browses) browse();
   return {
     field,
     nodes: [make("label", {}, label, field), state, list],

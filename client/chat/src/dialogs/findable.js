@@ -2,6 +2,7 @@
 // Groups that are found by name: the search for them, the owner's switch, and the requests of those who want to join.
 
 import { make, tell } from "../dom.js";
+import { searchFor } from "../finder.js";
 import { choice } from "../forms.js";
 import { joinRefusal } from "../joining.js";
 import { counted, t } from "../language.js";
@@ -19,27 +20,41 @@ const MOST = 20;
 /** @param {ChatClient} client @param {any} frame @returns {Promise<any>} */
 const ask = (client, frame) => client.request(frame);
 
-/** The groups that have the text of a field in their names. @param {ChatClient} client @param {HTMLInputElement} field @param {(id: string) => void} open */
+/** Rows of the groups that have a text in their names. @param {ChatClient} client @param {string} text @param {(id: string) => void} open @returns {Promise<HTMLElement[]>} */
+export async function groupRows(client, text, open) {
+  if (!client.supports("findableGroups") || isLimited(client)) return [];
+  // The search for people says what went wrong.
+  const answer = await ask(client, { type: "find_groups", ...searchFor(text) }).catch(() => undefined);
+  /** @type {Found[]} */
+  const groups = answer?.groups ?? [];
+  // Who looks around has their own groups in the list already.
+  return groups.filter(({ member }) => text || !member).map((group) => groupRow(client, group, open));
+}
+
+/** The groups that have the text of a field in their names, and all while it is empty. @param {ChatClient} client @param {HTMLInputElement} field @param {(id: string) => void} open */
 export function foundGroups(client, field, open) {
-  if (!client.supports("findableGroups") || isLimited(client)) return undefined;
   const list = make("ul", { "aria-label": t("Groups") });
   const node = make("div", { className: "found-groups", hidden: true }, make("h3", {}, t("Groups")), list);
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   let timer;
+  let isBrowsing = false;
 
   async function find() {
     const text = field.value.trim();
-    // The search for people says what went wrong.
-    const answer = text && (await ask(client, { type: "find_groups", text, limit: MOST }).catch(() => undefined));
+    const rows = await groupRows(client, text, open);
     if (text !== field.value.trim()) return;
-    list.replaceChildren(...(answer?.groups ?? []).map((/** @type {Found} */ group) => groupRow(client, group, open)));
+    isBrowsing = !text;
+    list.replaceChildren(...rows);
     node.hidden = !list.children.length;
   }
 
   field.addEventListener("input", () => {
+    // They would look like hits.
+    if (isBrowsing) node.hidden = true;
     clearTimeout(timer);
     timer = setTimeout(find, REST_MS);
   });
+  find();
   return node;
 }
 
