@@ -48,6 +48,7 @@ import { makeStreams } from "./streams.js";
 import { addStyles } from "./styles.js";
 import { makeSuggestions } from "./suggestions.js";
 import { makeAround } from "./team/around.js";
+import { makeMeetingButton } from "./team/meeting.js";
 import team from "./team/team.css";
 import { makeThreads } from "./threads/threads.js";
 import { leadTypingToField } from "./writing/keys.js";
@@ -134,6 +135,7 @@ export function makeExtras(client, chat) {
   if (!only) drawers.push(makeTabs(client, { at, stored, list, signal }));
   if (!only) listenForShortcuts(client, chat);
   if (!only) drawers.push(makeAround(client, chat));
+  drawers.push(makeMeetingButton(client, chat));
   const sharing = makeSharing(client, chat);
   const moreActions = (/** @type {Message} */ message) => [...sharing.actions(message), ...actions(message)];
   const arranging = only ? undefined : makeArranging(client, chat);

@@ -772,6 +772,11 @@ export default {
   Call: "مكالمة",
   "Voice call": "مكالمة صوتية",
   "Video call": "مكالمة فيديو",
+  "Start a meeting": "بدء اجتماع",
+  "The group gets a link to a new room at {host}. It admits anybody who has it.":
+    "ستتلقى المجموعة رابطًا إلى غرفة جديدة على {host}. يمكن لكل من لديه الرابط الدخول إليها.",
+  "Send the link": "إرسال الرابط",
+  "Join the meeting: {link}": "انضم إلى الاجتماع: {link}",
   "Incoming voice call": "مكالمة صوتية واردة",
   "Incoming video call": "مكالمة فيديو واردة",
   "Missed call": "مكالمة فائتة",

@@ -796,6 +796,11 @@ export default {
   Call: "Anruf",
   "Voice call": "Sprachanruf",
   "Video call": "Videoanruf",
+  "Start a meeting": "Besprechung starten",
+  "The group gets a link to a new room at {host}. It admits anybody who has it.":
+    "Die Gruppe erhält einen Link zu einem neuen Raum bei {host}. Wer den Link hat, kommt hinein.",
+  "Send the link": "Link senden",
+  "Join the meeting: {link}": "An der Besprechung teilnehmen: {link}",
   "Incoming voice call": "Eingehender Sprachanruf",
   "Incoming video call": "Eingehender Videoanruf",
   "Missed call": "Verpasster Anruf",

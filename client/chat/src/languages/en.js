@@ -781,6 +781,11 @@ export default {
   Call: "Call",
   "Voice call": "Voice call",
   "Video call": "Video call",
+  "Start a meeting": "Start a meeting",
+  "The group gets a link to a new room at {host}. It admits anybody who has it.":
+    "The group gets a link to a new room at {host}. It admits anybody who has it.",
+  "Send the link": "Send the link",
+  "Join the meeting: {link}": "Join the meeting: {link}",
   "Incoming voice call": "Incoming voice call",
   "Incoming video call": "Incoming video call",
   "Missed call": "Missed call",

@@ -793,6 +793,11 @@ export default {
   Call: "Llamada",
   "Voice call": "Llamada de voz",
   "Video call": "Videollamada",
+  "Start a meeting": "Iniciar una reunión",
+  "The group gets a link to a new room at {host}. It admits anybody who has it.":
+    "El grupo recibe un enlace a una sala nueva en {host}. Cualquiera que lo tenga puede entrar.",
+  "Send the link": "Enviar el enlace",
+  "Join the meeting: {link}": "Únete a la reunión: {link}",
   "Incoming voice call": "Llamada de voz entrante",
   "Incoming video call": "Videollamada entrante",
   "Missed call": "Llamada perdida",

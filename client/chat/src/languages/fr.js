@@ -798,6 +798,11 @@ export default {
   Call: "Appel",
   "Voice call": "Appel vocal",
   "Video call": "Appel vidéo",
+  "Start a meeting": "Lancer une réunion",
+  "The group gets a link to a new room at {host}. It admits anybody who has it.":
+    "Le groupe reçoit un lien vers une nouvelle salle sur {host}. Toute personne qui a ce lien peut y entrer.",
+  "Send the link": "Envoyer le lien",
+  "Join the meeting: {link}": "Rejoindre la réunion : {link}",
   "Incoming voice call": "Appel vocal entrant",
   "Incoming video call": "Appel vidéo entrant",
   "Missed call": "Appel manqué",

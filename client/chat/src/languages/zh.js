@@ -741,6 +741,11 @@ export default {
   Call: "通话",
   "Voice call": "语音通话",
   "Video call": "视频通话",
+  "Start a meeting": "发起会议",
+  "The group gets a link to a new room at {host}. It admits anybody who has it.":
+    "群组将收到 {host} 上一个新会议室的链接。任何持有链接的人都可以进入。",
+  "Send the link": "发送链接",
+  "Join the meeting: {link}": "加入会议： {link}",
   "Incoming voice call": "语音来电",
   "Incoming video call": "视频来电",
   "Missed call": "未接来电",
