@@ -95,7 +95,10 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     about: at("about-message"),
     memory: stored,
     members: () => members,
-    wrote: () => conversation.wrote(),
+    wrote() {
+      conversation.wrote();
+      extras?.wrote();
+    },
     withExtras,
     signal,
   });

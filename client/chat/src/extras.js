@@ -29,6 +29,9 @@ import { later } from "./later.js";
 import { makeMenu } from "./menu.js";
 import { MENU_PATHS } from "./menu-icons.js";
 import { alertChoices } from "./notifications/settings.js";
+import { makeOffers } from "./offers/bar.js";
+import { notificationsOffer } from "./offers/notifications.js";
+import offers from "./offers/offers.css";
 import pending from "./pending/pending.css";
 import { makeWaiting, showPending } from "./pending/pending.js";
 import { returnToLanguage } from "./personal/appearance.js";
@@ -76,7 +79,7 @@ import { makeWriting } from "./writing/writing.js";
 
 Object.assign(PATHS, MENU_PATHS);
 addStyles(forms + files + css + personal + polls + folders + pending);
-addStyles(team);
+addStyles(team + offers);
 
 /** Adds all of this to a chat. Returns what its buttons call. @param {ChatClient} client @param {Chat} chat */
 export function makeExtras(client, chat) {
@@ -162,6 +165,7 @@ export function makeExtras(client, chat) {
     pickEmoji,
     makeRecorder,
     joinOffer,
+    wrote: makeOffers(chat, [() => notificationsOffer(alerts, account.element)]),
     drawPersonal() {
       for (const draw of drawers) draw();
     },

@@ -354,6 +354,9 @@ export default {
   "Choose two different times.": "Wählen Sie zwei verschiedene Uhrzeiten.",
   "A new version is ready.": "Eine neue Version ist bereit.",
   Reload: "Neu laden",
+  "Do you want to be notified of new messages?": "Möchten Sie über neue Nachrichten benachrichtigt werden?",
+  "Notify me": "Benachrichtigen",
+  "Notifications are on.": "Benachrichtigungen sind eingeschaltet.",
   "Show notifications": "Benachrichtigungen anzeigen",
   "The browser does not let this page show notifications.":
     "Der Browser erlaubt dieser Seite keine Benachrichtigungen.",

@@ -351,6 +351,9 @@ export default {
   "Choose two different times.": "Choisissez deux heures différentes.",
   "A new version is ready.": "Une nouvelle version est prête.",
   Reload: "Recharger",
+  "Do you want to be notified of new messages?": "Voulez-vous recevoir une notification pour les nouveaux messages ?",
+  "Notify me": "Me prévenir",
+  "Notifications are on.": "Les notifications sont activées.",
   "Show notifications": "Afficher les notifications",
   "The browser does not let this page show notifications.":
     "Le navigateur n’autorise pas les notifications de cette page.",

@@ -20,6 +20,12 @@ const REACH = {
   noWorker: "Only while this page is open.",
 };
 
+/** Says whether notifications come while the page is closed. @param {Alerts} alerts */
+export async function reachOf(alerts) {
+  const sentence = REACH[await alerts.reach()];
+  return sentence && alerts.settings().notifications ? t(sentence) : "";
+}
+
 /** @param {Alerts} alerts */
 function notifications(alerts) {
   // Only Safari has `standalone`.
@@ -31,8 +37,7 @@ function notifications(alerts) {
   const reach = make("small", { role: "status" });
   async function drawReach() {
     reach.textContent = "";
-    const sentence = REACH[await alerts.reach()];
-    if (sentence && alerts.settings().notifications) reach.textContent = t(sentence);
+    reach.textContent = await reachOf(alerts);
   }
   drawReach();
   const box = choice(t("Show notifications"), alerts.settings().notifications, async (on) => {
