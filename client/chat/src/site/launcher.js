@@ -41,6 +41,17 @@ export function makeLauncher(element, emit) {
     set(news, "textContent", waiting);
   }
 
+  /** No z-index is above all layers of every site, but the browser's top layer is. @param {boolean} isOpen */
+  function raise(isOpen) {
+    set(element, "popover", isOpen ? "manual" : null);
+    if (!isOpen || element.matches(":popover-open")) return;
+    element.showPopover();
+    // The latest one is on top, and a call must stay within reach.
+    const call = element.shadowRoot?.querySelector("campanile-call")?.shadowRoot?.getElementById("call");
+    call?.hidePopover();
+    call?.showPopover();
+  }
+
   /** The chat may not have started yet: `open` then moves the focus on to its field later. */
   function enter() {
     const { peer, group } = element;
@@ -64,6 +75,10 @@ export function makeLauncher(element, emit) {
   return {
     node,
     box,
+    remove() {
+      node.remove();
+      raise(false);
+    },
     /** @param {Record<string, string>} own the site's words @param {boolean} hasTarget the site has called `open` */
     update(own, hasTarget) {
       words = own;
@@ -71,6 +86,7 @@ export function makeLauncher(element, emit) {
       const expanded = Boolean(element.expanded);
       const hadFocus = box.matches(":focus-within");
       draw();
+      raise(expanded);
       if (expanded === wasOpen) return;
       wasOpen = expanded;
       kept.set("expanded", expanded);

@@ -199,7 +199,7 @@ export function joinSite(element, { known, ask, token, emit, changed }) {
         launcher ??= makeLauncher(element, emit);
         if (!launcher.node.isConnected) root.replaceChildren(launcher.node);
         launcher.update(choices.words, hasTarget);
-      } else launcher?.node.remove();
+      } else launcher?.remove();
       const user = service && isVisitor() ? visitor.user(Boolean(!element.launcher || element.expanded)) : undefined;
       return { user, parts: chosen.parts, stage: element.launcher ? launcher?.box : undefined };
     },
