@@ -11,6 +11,7 @@ import { isOnline, OFFLINE } from "../offline.js";
 import { SYSTEM } from "../people.js";
 import { blockedBy } from "../personal/blocked-list.js";
 import { DELETED_USER, refusal } from "../words.js";
+import { hearOfNoCalls, turnCallersAway } from "./absent.js";
 
 /** @import { Calls, ChatClient } from "@campanile/client" */
 /** @import { Chat } from "../extras.js" */
@@ -35,7 +36,11 @@ function share(client) {
 
 /** @param {ChatClient} client @param {Chat} chat @param {ReturnType<typeof import("../alerts.js").makeAlerts>} alerts */
 export function makeCalls(client, { at, account, only, opened, signal }, alerts) {
-  if (!isOn(client, "calls")) return undefined;
+  if (!isOn(client, "calls")) {
+    const ringsElsewhere = () => Boolean(shared.get(client.subscribe)?.chats.size);
+    turnCallersAway(client, { isVisitor: account.element.visitor && !account.element.user, ringsElsewhere, signal });
+    return undefined;
+  }
   const { calls, chats } = shared.get(client.subscribe) ?? share(client);
   const self = { only, draw };
   /** @type {typeof import("./window.js") | undefined} */
@@ -91,6 +96,7 @@ export function makeCalls(client, { at, account, only, opened, signal }, alerts)
   }
 
   chats.add(self);
+  hearOfNoCalls(client, calls, signal);
   // The end of the last subscription hangs up.
   const unsubscribe = calls.subscribe(draw);
   signal.addEventListener("abort", () => {

@@ -824,6 +824,7 @@ export default {
   "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
     "تعذّر الاتصال بين الجهازين. جرّب شبكة أخرى أو اسأل القائمين على هذه الدردشة.",
   "This person accepts no calls from you.": "هذا الشخص لا يقبل مكالماتك.",
+  "{name} has a chat open that takes no calls.": "الدردشة المفتوحة لدى {name} لا تستقبل المكالمات.",
   "This conversation has a call already.": "توجد مكالمة جارية في هذه المحادثة.",
   "The call was answered on another device.": "تم الرد على المكالمة من جهاز آخر.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":

@@ -850,6 +850,7 @@ export default {
   "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
     "Die beiden Geräte erreichen einander nicht. Versuchen Sie ein anderes Netz, oder fragen Sie die Betreiber dieses Chats.",
   "This person accepts no calls from you.": "Diese Person nimmt keine Anrufe von Ihnen an.",
+  "{name} has a chat open that takes no calls.": "{name} hat einen Chat geöffnet, der keine Anrufe annimmt.",
   "This conversation has a call already.": "In dieser Unterhaltung läuft schon ein Anruf.",
   "The call was answered on another device.": "Der Anruf wurde auf einem anderen Gerät angenommen.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":

@@ -835,6 +835,7 @@ export default {
   "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
     "The two devices cannot reach each other. Try another network, or ask the people who run this chat.",
   "This person accepts no calls from you.": "This person accepts no calls from you.",
+  "{name} has a chat open that takes no calls.": "{name} has a chat open that takes no calls.",
   "This conversation has a call already.": "This conversation has a call already.",
   "The call was answered on another device.": "The call was answered on another device.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":

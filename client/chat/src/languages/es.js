@@ -847,6 +847,7 @@ export default {
   "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
     "Los dos dispositivos no logran conectarse. Conviene probar otra red o consultar a quienes gestionan este chat.",
   "This person accepts no calls from you.": "Esta persona no acepta llamadas de esta cuenta.",
+  "{name} has a chat open that takes no calls.": "{name} tiene abierto un chat que no admite llamadas.",
   "This conversation has a call already.": "Ya hay una llamada en esta conversación.",
   "The call was answered on another device.": "La llamada se contestó en otro dispositivo.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":

@@ -852,6 +852,7 @@ export default {
   "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
     "Les deux appareils ne parviennent pas à se joindre. Essayez un autre réseau, ou contactez les responsables de ce chat.",
   "This person accepts no calls from you.": "Cette personne n’accepte pas vos appels.",
+  "{name} has a chat open that takes no calls.": "{name} utilise un chat qui ne prend pas les appels.",
   "This conversation has a call already.": "Un appel est déjà en cours dans cette conversation.",
   "The call was answered on another device.": "L’appel a été pris sur un autre appareil.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":

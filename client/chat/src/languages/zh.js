@@ -791,6 +791,7 @@ export default {
   "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
     "两台设备无法连通。请尝试其他网络，或联系管理员。",
   "This person accepts no calls from you.": "对方不接受你的来电。",
+  "{name} has a chat open that takes no calls.": "{name}正在使用的聊天窗口不支持通话。",
   "This conversation has a call already.": "此会话中已有通话。",
   "The call was answered on another device.": "已在其他设备上接听。",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":
