@@ -23,6 +23,7 @@ const CHOICES = {
   featuresOn: "features-on",
   featuresOff: "features-off",
   pictureOrigins: "picture-origins",
+  pageUrl: "page-url",
 };
 /** Properties, and the attributes that hold them. */
 const ATTRIBUTES = {
@@ -209,11 +210,14 @@ export class ChatElement extends Base {
       return this.#site?.showRoom(stage, { viewer, group: room, again: this.#again, signal: this.#running.end.signal });
     }
     if (!client) return this.#gated?.part?.draw(stage);
-    this.#running ??= this.#start(site ? /** @type {ChatClient} */ ({ ...client, site }) : client, {
-      service,
-      only,
-      shows,
-    });
+    this.#running ??= this.#start(
+      site ? /** @type {ChatClient} */ ({ ...client, site, send: site.sendOf(client) }) : client,
+      {
+        service,
+        only,
+        shows,
+      },
+    );
     const { chat, stored } = this.#running;
     if (!chat || !stored) return;
     const open = this.getAttribute("conversation") ?? stored.get("open") ?? "";

@@ -100,6 +100,8 @@ export interface ChatOptions {
   expanded?: boolean;
   /** Instead of `user`: a POST to `tokenUrl` makes an account when the chat is first shown. */
   visitor?: boolean;
+  /** With `peer` or `group`: the page from which the user asks, which is sent before the question. `auto` is this page without its query. The attribute is `page-url`. */
+  pageUrl?: string;
   /** A text above the first message. It is neither sent nor stored. */
   greeting?: string;
   /** The ids of the users whose messages have a mark, with spaces between them. */

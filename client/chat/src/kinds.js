@@ -4,8 +4,10 @@
 import { makeCallCards } from "./calls/card.js";
 import { make } from "./dom.js";
 import { t } from "./language.js";
+import { findLinks } from "./links.js";
 import { saidIn } from "./message.js";
 import { isolated } from "./people.js";
+import { pageIn } from "./site/asked-from.js";
 import { textNodes } from "./text.js";
 
 /** @import { ChatClient, Message } from "@campanile/client" */
@@ -36,6 +38,17 @@ const merged = ({ title, items }) =>
     items.map((/** @type {any} */ { from, body }) => make("blockquote", {}, isolated(from), ": ", contentsOf(body))),
   );
 
+/** Anybody can send any address. It is a link only if the service's link filter has read it as the same one. @param {string} address @param {boolean} isOwn */
+function askedFrom(address, isOwn) {
+  const isLink = /^https?:/.test(address) && findLinks(address)[0]?.href === address;
+  return make(
+    "div",
+    { className: "text asked-from" },
+    make("small", {}, t(isOwn ? "You write from this page:" : "Written from this page, as the sender's browser says:")),
+    isLink ? textNodes([{ tag: "a", href: address, children: [address] }]) : isolated(address),
+  );
+}
+
 /** Returns what gives a message's card, if it has one. @param {ChatClient & { site?: any }} client @param {Parameters<typeof makeCallCards>[1]} calls */
 export function makeCards(client, calls) {
   const callCard = makeCallCards(client, calls);
@@ -45,6 +58,8 @@ export function makeCards(client, calls) {
     const { body } = message;
     if (message.call) return callCard(message);
     if (!body || !/^(location|contact|merged|custom)$/.test(body.kind)) return undefined;
+    const page = pageIn(body);
+    if (page && !cards.has(body)) cards.set(body, askedFrom(page, message.from === client.user));
     if (!cards.has(body)) {
       const own = body.kind === "merged" ? merged(body) : block(contentsOf(body));
       // The chat's own notice must not read like the sender's words.

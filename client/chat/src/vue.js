@@ -41,6 +41,7 @@ export const Chat = defineComponent(
       "getToken",
       "tokenUrl",
       "linkUrl",
+      "pageUrl",
       "token",
       "provider",
       "app",

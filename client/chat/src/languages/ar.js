@@ -546,6 +546,8 @@ export default {
   "Stop the answer": "إيقاف الإجابة",
   "Stopping…": "جارٍ الإيقاف…",
   Staff: "فريق العمل",
+  "You write from this page:": "أنت تكتب من هذه الصفحة:",
+  "Written from this page, as the sender's browser says:": "كُتبت من هذه الصفحة، بحسب متصفح المرسل:",
   "The chat is not available now.": "الدردشة غير متاحة الآن.",
   "This message cannot be shown here.": "لا يمكن عرض هذه الرسالة هنا.",
   "An earlier message": "رسالة سابقة",

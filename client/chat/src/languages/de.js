@@ -567,6 +567,8 @@ export default {
   "Stop the answer": "Antwort stoppen",
   "Stopping…": "Wird gestoppt…",
   Staff: "Team",
+  "You write from this page:": "Sie schreiben von dieser Seite:",
+  "Written from this page, as the sender's browser says:": "Laut Browser des Absenders von dieser Seite geschrieben:",
   "The chat is not available now.": "Der Chat ist gerade nicht verfügbar.",
   "This message cannot be shown here.": "Diese Nachricht kann hier nicht angezeigt werden.",
   "An earlier message": "Eine frühere Nachricht",

@@ -555,6 +555,8 @@ export default {
   "Stop the answer": "Stop the answer",
   "Stopping…": "Stopping…",
   Staff: "Staff",
+  "You write from this page:": "You write from this page:",
+  "Written from this page, as the sender's browser says:": "Written from this page, as the sender's browser says:",
   "The chat is not available now.": "The chat is not available now.",
   "This message cannot be shown here.": "This message cannot be shown here.",
   "An earlier message": "An earlier message",

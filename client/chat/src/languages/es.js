@@ -566,6 +566,9 @@ export default {
   "Stop the answer": "Detener la respuesta",
   "Stopping…": "Deteniendo…",
   Staff: "Equipo",
+  "You write from this page:": "Escribes desde esta página:",
+  "Written from this page, as the sender's browser says:":
+    "Escrito desde esta página, según el navegador del remitente:",
   "The chat is not available now.": "El chat no está disponible ahora.",
   "This message cannot be shown here.": "Este mensaje no se puede mostrar aquí.",
   "An earlier message": "Un mensaje anterior",

@@ -569,6 +569,9 @@ export default {
   "Stop the answer": "Arrêter la réponse",
   "Stopping…": "Arrêt en cours…",
   Staff: "Équipe",
+  "You write from this page:": "Vous écrivez depuis cette page :",
+  "Written from this page, as the sender's browser says:":
+    "Écrit depuis cette page, d’après le navigateur de l’expéditeur :",
   "The chat is not available now.": "Le chat n’est pas disponible pour le moment.",
   "This message cannot be shown here.": "Ce message ne peut pas être affiché ici.",
   "An earlier message": "Un message précédent",

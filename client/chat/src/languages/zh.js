@@ -529,6 +529,8 @@ export default {
   "Stop the answer": "停止回答",
   "Stopping…": "正在停止…",
   Staff: "工作人员",
+  "You write from this page:": "您正从此页面发送消息：",
+  "Written from this page, as the sender's browser says:": "据发送者的浏览器称，消息发自此页面：",
   "The chat is not available now.": "聊天暂时不可用。",
   "This message cannot be shown here.": "此消息无法在这里显示。",
   "An earlier message": "较早的消息",

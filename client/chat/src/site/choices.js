@@ -87,6 +87,7 @@ export function readChoices(attributes, words) {
     origins: origins.flatMap((text) => originOf(text) ?? []),
     staff: listed(attributes.staff),
     greeting: attributes.greeting,
+    tellsPage: "page-url" in attributes,
     words: Object.fromEntries(texts.filter(([key]) => WORD_KEYS.includes(key))),
     sentences: Object.fromEntries(texts.filter(([key]) => !WORD_KEYS.includes(key))),
   };

@@ -5,6 +5,7 @@ import { icon, make } from "../dom.js";
 import { direction, language, reworded, t } from "../language.js";
 import { otherOrigins } from "../people.js";
 import { addStyles } from "../styles.js";
+import { sendWithPage } from "./asked-from.js";
 import { watchClient } from "./checks.js";
 import { missingAttribute, readChoices, unknownWords, wrongAttributes } from "./choices.js";
 import { drawnBySite } from "./drawn.js";
@@ -93,6 +94,8 @@ function forParts(element, { off, staff, greeting, words, sentences }, warn) {
     off: new Set(off),
     greeting,
     words,
+    /** @param {import("@campanile/client").ChatClient} client */
+    sendOf: (client) => sendWithPage(client, element),
     /** By the id, which the service vouches for. Users can choose any name and profile. @param {string} user */
     markOf: (user) =>
       staff.includes(user) && make("span", { className: "staff" }, icon("sent"), words.staff ?? t("Staff")),
