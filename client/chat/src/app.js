@@ -67,6 +67,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
       act,
       at,
       account,
+      learnAccount,
       stored,
       only,
       open,

@@ -29,6 +29,7 @@ const CHOICES = {
 const ATTRIBUTES = {
   ...CHOICES,
   expanded: "expanded",
+  askMail: "ask-mail",
   user: "user",
   token: "token",
   tokenUrl: "token-url",
@@ -43,7 +44,7 @@ const ATTRIBUTES = {
   thread: "thread",
   worker: "worker",
 };
-const SWITCHES = ["launcher", "visitor", "expanded"];
+const SWITCHES = ["launcher", "visitor", "expanded", "ask-mail"];
 /** Properties that hold more than a text. */
 const VALUES = ["getToken", "words", "renderCustom"];
 

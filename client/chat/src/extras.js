@@ -30,6 +30,7 @@ import { makeMenu } from "./menu.js";
 import { MENU_PATHS } from "./menu-icons.js";
 import { alertChoices } from "./notifications/settings.js";
 import { makeOffers } from "./offers/bar.js";
+import { makeMailOffer } from "./offers/mail.js";
 import { notificationsOffer } from "./offers/notifications.js";
 import offers from "./offers/offers.css";
 import pending from "./pending/pending.css";
@@ -65,6 +66,7 @@ import { makeWriting } from "./writing/writing.js";
  * @property {(id: string) => any} at The elements of views.js.
  * @property {{ chat: HTMLElement, parts: Record<string, HTMLElement> }} views
  * @property {any} account
+ * @property {() => Promise<void>} learnAccount Renews what `accountOf` gives.
  * @property {ReturnType<typeof import("./memory.js").memory>} stored
  * @property {string | undefined} only
  * @property {(target: Target | undefined, seq?: number) => void} open
@@ -138,7 +140,8 @@ export function makeExtras(client, chat) {
   if (!only) drawers.push(makeTabs(client, { at, stored, list, signal }));
   if (!only) listenForShortcuts(client, chat);
   if (!only) drawers.push(makeAround(client, chat));
-  drawers.push(makeMeetingButton(client, chat));
+  const mail = makeMailOffer(client, chat);
+  drawers.push(makeMeetingButton(client, chat), mail.draw);
   const sharing = makeSharing(client, chat);
   const moreActions = (/** @type {Message} */ message) => [...sharing.actions(message), ...actions(message)];
   const arranging = only ? undefined : makeArranging(client, chat);
@@ -165,7 +168,7 @@ export function makeExtras(client, chat) {
     pickEmoji,
     makeRecorder,
     joinOffer,
-    wrote: makeOffers(chat, [() => notificationsOffer(alerts, account.element)]),
+    wrote: makeOffers(chat, [mail.offer, () => notificationsOffer(alerts, account.element)]),
     drawPersonal() {
       for (const draw of drawers) draw();
     },

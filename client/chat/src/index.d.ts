@@ -102,6 +102,8 @@ export interface ChatOptions {
   visitor?: boolean;
   /** With `peer` or `group`: the page from which the user asks, which is sent before the question. `auto` is this page without its query. The attribute is `page-url`. */
   pageUrl?: string;
+  /** Lets the user leave a mail address, if the app allows that. For apps that mail users who are away. The attribute is `ask-mail`. */
+  askMail?: boolean;
   /** A text above the first message. It is neither sent nor stored. */
   greeting?: string;
   /** The ids of the users whose messages have a mark, with spaces between them. */

@@ -39,6 +39,7 @@ const inHtml = ({
   launcher,
   visitor,
   expanded,
+  askMail,
   ...rest
 }) => ({
   class: className,
@@ -51,6 +52,7 @@ const inHtml = ({
   launcher: launcher || undefined,
   visitor: visitor || undefined,
   expanded: expanded || undefined,
+  "ask-mail": askMail || undefined,
   ...rest,
 });
 

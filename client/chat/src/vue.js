@@ -55,6 +55,7 @@ export const Chat = defineComponent(
       "launcher",
       "expanded",
       "visitor",
+      "askMail",
       "greeting",
       "staff",
       "words",

@@ -543,6 +543,16 @@ export default {
   "A newer version of this page can show this message": "يمكن لإصدار أحدث من هذه الصفحة عرض هذه الرسالة",
   "Open the chat": "فتح الدردشة",
   "Close the chat": "إغلاق الدردشة",
+  "Leave a mail address": "ترك عنوان بريد",
+  "Cannot wait? We can tell you by mail when there is an answer.":
+    "لا يمكنك الانتظار؟ يمكننا إبلاغك بالبريد عند وصول رد.",
+  "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.":
+    "إذا وصل رد أثناء غيابك فستتلقى بريدًا. تقرأ الرد هنا، في هذا المتصفح.",
+  "To remove the address, save an empty field.": "لإزالة العنوان، احفظ الحقل فارغًا.",
+  "Open the link that we have sent there. The address counts from then on.":
+    "افتح الرابط الذي أرسلناه إلى هذا العنوان. عندها يُعتمد العنوان.",
+  "Saved.": "تم الحفظ.",
+  "Saved. You get no more mail.": "تم الحفظ. لن تتلقى بريدًا بعد الآن.",
   "Stop the answer": "إيقاف الإجابة",
   "Stopping…": "جارٍ الإيقاف…",
   Staff: "فريق العمل",

@@ -564,6 +564,16 @@ export default {
     "Eine neuere Version dieser Seite kann diese Nachricht anzeigen",
   "Open the chat": "Chat öffnen",
   "Close the chat": "Chat schließen",
+  "Leave a mail address": "E-Mail-Adresse hinterlassen",
+  "Cannot wait? We can tell you by mail when there is an answer.":
+    "Keine Zeit zu warten? Wir können Ihnen per E-Mail Bescheid geben, wenn eine Antwort da ist.",
+  "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.":
+    "Kommt eine Antwort, während Sie weg sind, erhalten Sie eine E-Mail. Die Antwort lesen Sie hier, in diesem Browser.",
+  "To remove the address, save an empty field.": "Um die Adresse zu entfernen, speichern Sie das leere Feld.",
+  "Open the link that we have sent there. The address counts from then on.":
+    "Öffnen Sie den Link, den wir dorthin gesendet haben. Erst dann gilt die Adresse.",
+  "Saved.": "Gespeichert.",
+  "Saved. You get no more mail.": "Gespeichert. Sie erhalten keine E-Mails mehr.",
   "Stop the answer": "Antwort stoppen",
   "Stopping…": "Wird gestoppt…",
   Staff: "Team",

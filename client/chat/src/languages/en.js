@@ -552,6 +552,16 @@ export default {
   "A newer version of this page can show this message": "A newer version of this page can show this message",
   "Open the chat": "Open the chat",
   "Close the chat": "Close the chat",
+  "Leave a mail address": "Leave a mail address",
+  "Cannot wait? We can tell you by mail when there is an answer.":
+    "Cannot wait? We can tell you by mail when there is an answer.",
+  "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.":
+    "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.",
+  "To remove the address, save an empty field.": "To remove the address, save an empty field.",
+  "Open the link that we have sent there. The address counts from then on.":
+    "Open the link that we have sent there. The address counts from then on.",
+  "Saved.": "Saved.",
+  "Saved. You get no more mail.": "Saved. You get no more mail.",
   "Stop the answer": "Stop the answer",
   "Stopping…": "Stopping…",
   Staff: "Staff",

@@ -563,6 +563,16 @@ export default {
     "Una versión más reciente de esta página puede mostrar este mensaje",
   "Open the chat": "Abrir el chat",
   "Close the chat": "Cerrar el chat",
+  "Leave a mail address": "Dejar una dirección de correo",
+  "Cannot wait? We can tell you by mail when there is an answer.":
+    "¿No puedes esperar? Podemos avisarte por correo cuando haya una respuesta.",
+  "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.":
+    "Si llega una respuesta mientras no estás, recibirás un correo. La respuesta se lee aquí, en este navegador.",
+  "To remove the address, save an empty field.": "Para quitar la dirección, guarda el campo vacío.",
+  "Open the link that we have sent there. The address counts from then on.":
+    "Abre el enlace que hemos enviado allí. La dirección vale a partir de entonces.",
+  "Saved.": "Guardado.",
+  "Saved. You get no more mail.": "Guardado. No recibirás más correos.",
   "Stop the answer": "Detener la respuesta",
   "Stopping…": "Deteniendo…",
   Staff: "Equipo",

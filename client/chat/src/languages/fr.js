@@ -566,6 +566,16 @@ export default {
     "Une version plus récente de cette page peut afficher ce message",
   "Open the chat": "Ouvrir le chat",
   "Close the chat": "Fermer le chat",
+  "Leave a mail address": "Laisser une adresse e-mail",
+  "Cannot wait? We can tell you by mail when there is an answer.":
+    "Pas le temps d’attendre ? Nous pouvons vous prévenir par e-mail quand il y a une réponse.",
+  "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.":
+    "Si une réponse arrive en votre absence, vous recevez un e-mail. La réponse se lit ici, dans ce navigateur.",
+  "To remove the address, save an empty field.": "Pour retirer l’adresse, enregistrez le champ vide.",
+  "Open the link that we have sent there. The address counts from then on.":
+    "Ouvrez le lien que nous y avons envoyé. L’adresse compte à partir de ce moment.",
+  "Saved.": "Enregistré.",
+  "Saved. You get no more mail.": "Enregistré. Vous ne recevrez plus d’e-mails.",
   "Stop the answer": "Arrêter la réponse",
   "Stopping…": "Arrêt en cours…",
   Staff: "Équipe",

@@ -526,6 +526,15 @@ export default {
   "A newer version of this page can show this message": "新版页面才能显示这条消息",
   "Open the chat": "打开聊天",
   "Close the chat": "关闭聊天",
+  "Leave a mail address": "留下邮箱地址",
+  "Cannot wait? We can tell you by mail when there is an answer.": "没时间等？有回复时我们可以发邮件通知您。",
+  "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.":
+    "如果您离开期间有回复，您会收到邮件。回复需在此浏览器的本页面查看。",
+  "To remove the address, save an empty field.": "要删除地址，请清空后保存。",
+  "Open the link that we have sent there. The address counts from then on.":
+    "请打开我们发送到该地址的链接，之后该地址才会生效。",
+  "Saved.": "已保存。",
+  "Saved. You get no more mail.": "已保存。您不会再收到邮件。",
   "Stop the answer": "停止回答",
   "Stopping…": "正在停止…",
   Staff: "工作人员",

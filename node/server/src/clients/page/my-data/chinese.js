@@ -35,10 +35,7 @@ export const chinese = {
   "My mail address": "我的邮箱地址",
   "My mail address: {address}": "我的邮箱地址：{address}",
   "Save the address": "保存地址",
-  "Open the link that we have sent there. The address counts from then on.":
-    "请打开我们发送到该地址的链接，此后该地址才会生效。",
   "Saved. Notices about your account go there.": "已保存。有关账号的通知会发送到该地址。",
-  "Saved. You get no more mail.": "已保存。您不会再收到邮件。",
   "My password": "我的密码",
 
   // Devices
