@@ -5,6 +5,7 @@ import { show } from "../dialogs/dialogs.js";
 import { iconButton, make, set } from "../dom.js";
 import { form } from "../forms.js";
 import { t } from "../language.js";
+import { isOnline } from "../offline.js";
 import { accountOf } from "../own-account.js";
 
 /** @import { ChatClient } from "@campanile/client" */
@@ -33,7 +34,7 @@ export function makeMailOffer(client, { at, account, stored, learnAccount }) {
 
   async function ask() {
     // It may have been confirmed in another tab.
-    await learnAccount();
+    if (isOnline(client)) await learnAccount();
     const value = accountOf(client).mail_address ?? "";
     const field = make("input", {
       name: "mail",
