@@ -27,7 +27,7 @@ const DEVICES = [
   { id: "old", name: "", platform: "desktop", last_login_ms: now - 90 * DAY_MS },
 ];
 
-/** `wanted` says what is there, as for the client: ?questions, ?policy, ?factors. `people`: id → name. */
+/** `wanted` says what is there, as for the client: ?questions, ?policy, ?factors, ?kind=staff, ?meetings. `people`: id → name. */
 export function makeAccount(wanted, people) {
   let devices = DEVICES.map((one) => ({ ...one, first_seen_ms: one.last_login_ms }));
   let privacy = { last_seen: "everyone", online: "everyone", read: "everyone" };
@@ -78,14 +78,20 @@ export function makeAccount(wanted, people) {
         setTimeout(() => Object.assign(one, { archive: "/v1/archives/x", archive_until_ms: now + 3 * DAY_MS }), 1_500);
       return { ...one, keep_until_ms: right === "deletion" ? now + 7 * DAY_MS : undefined };
     },
-    get_account: () => ({ mail_address: "alice@example.org", may_change_mail_address: true }),
+    get_account: () => ({
+      mail_address: "alice@example.org",
+      may_change_mail_address: true,
+      kind: wanted.get("kind") ?? undefined,
+      meeting_url: wanted.has("meetings") ? "https://meet.example.org/{room}#lobby" : undefined,
+    }),
     ...(wanted.has("factors") && factorAnswers()),
     set_mail_address() {},
     change_password({ password, new: next }) {
       if (password === "wrong") throw error("bad_credentials");
       if (next.length < 8) throw error("weak_password");
     },
-    find_people({ text }) {
+    find_people({ text, browse }) {
+      if (!text && !browse) throw error("invalid_field");
       const fold = (/** @type {string} */ word) => word.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
       const words = (id, name) => [id, ...fold(name).split(/\s+/), fold(name)];
       const found = Object.entries(people).filter(([id, name]) =>

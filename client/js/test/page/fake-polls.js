@@ -19,7 +19,7 @@ export function addPollsAndFolders(client, { wanted, alter, update, changed }) {
       if (group === CHOIR) update(`g:${CHOIR}`, { title: "Bell choir", activeAt: Date.now() });
       return { seq: Number(group === CHOIR) };
     },
-    group: () => ({ join: "approval", history: "all" }),
+    group: () => ({ join: "approval", history: "all", rights: { invite: "member" } }),
     join_requests: () => ({ requests: [{ user: "yuki", text: "I ring bells" }] }),
     profiles: () => ({ profiles: [] }),
   };
