@@ -64,7 +64,7 @@ export function makeLauncher(element, emit) {
     if (event.key !== "Escape" || event.defaultPrevented || event.isComposing) return;
     const isForAnother = event
       .composedPath()
-      .some((one) => one instanceof Element && one.matches("dialog, [popover], #thread"));
+      .some((one) => one !== element && one instanceof Element && one.matches("dialog, [popover], #thread"));
     if (!isForAnother) element.expanded = false;
   });
   element.addEventListener("campanile-unread", ({ detail }) => {

@@ -272,9 +272,9 @@ test("when the node that served a page dies, pictures and emoji go on at another
   const visit = (user) => pageOf(t, { url, user, password, context: { ignoreHTTPSErrors: true } });
   const [ann, ben] = await Promise.all([visit("ann"), visit("ben")]);
 
-  // All that a page may ever load, so that a new part cannot be forgotten. Only a site shows live rooms.
+  // All that a page may ever load, so that a new part cannot be forgotten. Only a site shows live rooms, and only a newcomer signs up.
   const needed = readdirSync(join(NODE_PAGE, "built/page")).filter(
-    (name) => name.endsWith(".js") && !/^(ar|de|es|fr|zh|my-data|chinese|site|room|push)-/.test(name),
+    (name) => name.endsWith(".js") && !/^(ar|de|es|fr|zh|my-data|chinese|site|room|push|sign-up)-/.test(name),
   );
   for (const page of [ann, ben]) {
     const loaded = () =>
