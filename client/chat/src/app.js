@@ -12,6 +12,7 @@ import { later } from "./later.js";
 import { makeList } from "./list.js";
 import { forgetUser } from "./memory.js";
 import { refusingOffline } from "./offline.js";
+import { followAccount } from "./own-account.js";
 import { face, isolated, nameOf } from "./people.js";
 import { whereIs } from "./place.js";
 import { refusal } from "./words.js";
@@ -31,7 +32,7 @@ function unreadIn(client, only) {
 }
 
 /**
- * `account`: {service, getToken; of the node's own page: hasPassword, usedRecoveryCode, isWholePage; provider, logout}. `stored` lasts over a reload. With `only` there
+ * `account`: {service, getToken; of the node's own page: hasPassword, usedRecoveryCode, isWholePage, brandLine; provider, logout}. `stored` lasts over a reload. With `only` there
  * is that conversation and no list. `emit(name, detail)` tells the site. `again` connects anew, if the site has not brought its own client.
  * Everything ends with `signal`.
  */
@@ -54,6 +55,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
 
   const unanswered = new Set();
   const guarded = refusingOffline(client, unanswered);
+  const learnAccount = followAccount(client, account, () => drawSoon());
 
   /** What extras.js has added to this chat, once it is loaded. */
   let extras;
@@ -65,6 +67,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
       act,
       at,
       account,
+      learnAccount,
       stored,
       only,
       open,
@@ -93,7 +96,10 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     about: at("about-message"),
     memory: stored,
     members: () => members,
-    wrote: () => conversation.wrote(),
+    wrote() {
+      conversation.wrote();
+      extras?.wrote();
+    },
     withExtras,
     signal,
   });
@@ -308,7 +314,10 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     // Also after a logout in another tab, or by the site.
     if (connection.error?.name === "logged_out") forgetUser(client.user);
     if (isClosed && status !== "closed") emit("closed", { reason: connection.reason, error: connection.error });
-    if (connection.status === "online" && status !== "online") preloadExtras();
+    if (connection.status === "online" && status !== "online") {
+      preloadExtras();
+      learnAccount();
+    }
     status = connection.status;
   }
 
@@ -327,6 +336,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     endPresence();
   });
   tellIn(at("toast"));
+  if (account.brandLine) parts.list.prepend(account.brandLine);
   views.chat.classList.toggle("only", Boolean(only));
   at("details").hidden = at("about").disabled = !isOn(client, "details");
   turnTo(only);

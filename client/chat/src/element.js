@@ -23,11 +23,13 @@ const CHOICES = {
   featuresOn: "features-on",
   featuresOff: "features-off",
   pictureOrigins: "picture-origins",
+  pageUrl: "page-url",
 };
 /** Properties, and the attributes that hold them. */
 const ATTRIBUTES = {
   ...CHOICES,
   expanded: "expanded",
+  askMail: "ask-mail",
   user: "user",
   token: "token",
   tokenUrl: "token-url",
@@ -42,7 +44,7 @@ const ATTRIBUTES = {
   thread: "thread",
   worker: "worker",
 };
-const SWITCHES = ["launcher", "visitor", "expanded"];
+const SWITCHES = ["launcher", "visitor", "expanded", "ask-mail"];
 /** Properties that hold more than a text. */
 const VALUES = ["getToken", "words", "renderCustom"];
 
@@ -209,11 +211,14 @@ export class ChatElement extends Base {
       return this.#site?.showRoom(stage, { viewer, group: room, again: this.#again, signal: this.#running.end.signal });
     }
     if (!client) return this.#gated?.part?.draw(stage);
-    this.#running ??= this.#start(site ? /** @type {ChatClient} */ ({ ...client, site }) : client, {
-      service,
-      only,
-      shows,
-    });
+    this.#running ??= this.#start(
+      site ? /** @type {ChatClient} */ ({ ...client, site, send: site.sendOf(client) }) : client,
+      {
+        service,
+        only,
+        shows,
+      },
+    );
     const { chat, stored } = this.#running;
     if (!chat || !stored) return;
     const open = this.getAttribute("conversation") ?? stored.get("open") ?? "";

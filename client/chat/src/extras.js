@@ -29,6 +29,10 @@ import { later } from "./later.js";
 import { makeMenu } from "./menu.js";
 import { MENU_PATHS } from "./menu-icons.js";
 import { alertChoices } from "./notifications/settings.js";
+import { makeOffers } from "./offers/bar.js";
+import { makeMailOffer } from "./offers/mail.js";
+import { notificationsOffer } from "./offers/notifications.js";
+import offers from "./offers/offers.css";
 import pending from "./pending/pending.css";
 import { makeWaiting, showPending } from "./pending/pending.js";
 import { returnToLanguage } from "./personal/appearance.js";
@@ -48,6 +52,9 @@ import { makeSharing } from "./sharing/sharing.js";
 import { makeStreams } from "./streams.js";
 import { addStyles } from "./styles.js";
 import { makeSuggestions } from "./suggestions.js";
+import { makeAround } from "./team/around.js";
+import { makeMeetingButton } from "./team/meeting.js";
+import team from "./team/team.css";
 import { makeThreads } from "./threads/threads.js";
 import { leadTypingToField } from "./writing/typing.js";
 import { makeWriting } from "./writing/writing.js";
@@ -60,6 +67,7 @@ import { makeWriting } from "./writing/writing.js";
  * @property {(id: string) => any} at The elements of views.js.
  * @property {{ chat: HTMLElement, parts: Record<string, HTMLElement> }} views
  * @property {any} account
+ * @property {() => Promise<void>} learnAccount Renews what `accountOf` gives.
  * @property {ReturnType<typeof import("./memory.js").memory>} stored
  * @property {string | undefined} only
  * @property {(target: Target | undefined, seq?: number) => void} open
@@ -74,6 +82,7 @@ import { makeWriting } from "./writing/writing.js";
 
 Object.assign(PATHS, MENU_PATHS);
 addStyles(forms + files + css + personal + polls + folders + pending);
+addStyles(team + offers);
 
 /** Adds all of this to a chat. Returns what its buttons call. @param {ChatClient} client @param {Chat} chat */
 export function makeExtras(client, chat) {
@@ -134,6 +143,9 @@ export function makeExtras(client, chat) {
   drawers.push(relations.draw);
   if (!only) drawers.push(makeTabs(client, { at, stored, list, signal }));
   if (!only) listenForShortcuts(client, chat);
+  if (!only) drawers.push(makeAround(client, chat));
+  const mail = makeMailOffer(client, chat);
+  drawers.push(makeMeetingButton(client, chat), mail.draw);
   const sharing = makeSharing(client, chat);
   const moreActions = (/** @type {Message} */ message) => [
     ...sharing.actions(message),
@@ -164,6 +176,7 @@ export function makeExtras(client, chat) {
     pickEmoji,
     makeRecorder,
     joinOffer,
+    wrote: makeOffers(chat, [mail.offer, () => notificationsOffer(alerts, account.element)]),
     drawPersonal() {
       for (const draw of drawers) draw();
     },

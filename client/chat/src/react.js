@@ -32,23 +32,27 @@ const inHtml = ({
   className,
   tokenUrl,
   linkUrl,
+  pageUrl,
   featuresOn,
   featuresOff,
   pictureOrigins,
   launcher,
   visitor,
   expanded,
+  askMail,
   ...rest
 }) => ({
   class: className,
   "token-url": tokenUrl,
   "link-url": linkUrl,
+  "page-url": pageUrl,
   "features-on": featuresOn,
   "features-off": featuresOff,
   "picture-origins": pictureOrigins,
   launcher: launcher || undefined,
   visitor: visitor || undefined,
   expanded: expanded || undefined,
+  "ask-mail": askMail || undefined,
   ...rest,
 });
 

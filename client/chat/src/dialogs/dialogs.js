@@ -7,6 +7,7 @@ import { withIds } from "../finder.js";
 import { form, passwordForm, rename } from "../forms.js";
 import { t } from "../language.js";
 import { alertChoices } from "../notifications/settings.js";
+import { isLimited } from "../own-account.js";
 import { isolated, nameOf } from "../people.js";
 import { appearanceFields } from "../personal/appearance.js";
 import { blockedList } from "../personal/blocked-list.js";
@@ -72,6 +73,7 @@ export function newConversation(client, dialog, open) {
   const asGroup = make("input", { type: "checkbox", name: "group", onchange: () => draw() });
   const people = peopleField(client, {
     label: t("With whom?"),
+    browses: true,
     isChosen: (user) => asGroup.checked && members.has(user),
     choose({ user, name }) {
       if (!asGroup.checked) return begin({ user });
@@ -121,7 +123,7 @@ export function newConversation(client, dialog, open) {
   }
 
   draw();
-  const toGroup = make("label", { className: "choice" }, asGroup, t("As a group"));
+  const toGroup = !isLimited(client) && make("label", { className: "choice" }, asGroup, t("As a group"));
   show(
     dialog,
     t("New conversation"),

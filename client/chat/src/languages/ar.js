@@ -22,6 +22,32 @@ export default {
   "Log in": "تسجيل الدخول",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "نسيت كلمة المرور أو ليس لديك حساب؟ تواصل مع مسؤولي هذه الدردشة.",
+  "Forgotten your password? Ask the people who run this chat.": "هل نسيت كلمة المرور؟ اسأل القائمين على هذه الدردشة.",
+  "Create an account": "إنشاء حساب",
+  "Create another account": "إنشاء حساب آخر",
+  "Create the account": "إنشاء الحساب",
+  "{user} is logged in here. This invitation is for a new account.":
+    "الحساب {user} مسجَّل الدخول هنا. هذه الدعوة لحساب جديد.",
+  "As a guest you see only the groups that you are invited to.": "بصفتك ضيفًا، لن ترى إلا المجموعات التي تُدعى إليها.",
+  "Mail address": "عنوان البريد",
+  "Send me a code": "أرسل لي رمزًا",
+  "Send a new code": "إرسال رمز جديد",
+  "A new code is on its way.": "رمز جديد في طريقه إليك.",
+  "Change the address": "تغيير العنوان",
+  "We have sent a code to {address}. It is good for 30 minutes.": "أرسلنا رمزًا إلى {address}. وهو صالح لمدة 30 دقيقة.",
+  "This is not a mail address.": "هذا ليس عنوان بريد.",
+  "This address cannot get an account here. Use the one that was invited, or that of your organization.":
+    "لا يمكن إنشاء حساب هنا بهذا العنوان. استخدم العنوان الذي وُجّهت إليه الدعوة أو عنوانك في مؤسستك.",
+  "The mail could not be sent. Try again later.": "تعذّر إرسال البريد. حاول لاحقًا.",
+  "This code is wrong, or it is too old.": "هذا الرمز خاطئ أو انتهت صلاحيته.",
+  "This name cannot be used. Choose another one.": "لا يمكن استخدام هذا الاسم. اختر اسمًا آخر.",
+  "There is no room for more accounts. Ask the people who run this chat.":
+    "لا مكان لمزيد من الحسابات. اسأل القائمين على هذه الدردشة.",
+  "This mail address has an account already. Log in with its password.":
+    "لعنوان البريد هذا حساب بالفعل. سجّل الدخول بكلمة مروره.",
+  "Your account is ready. Note this user name: you need it to log in.":
+    "حسابك جاهز. دوّن اسم المستخدم هذا، فستحتاج إليه لتسجيل الدخول.",
+  "I have noted it": "لقد دوّنته",
   "Forgot your password?": "هل نسيت كلمة المرور؟",
   "Send me a link": "أرسل لي رابطًا",
   "If this account can get a link, it is on its way. If no mail comes, ask the people who run this chat.":
@@ -322,6 +348,9 @@ export default {
   "Choose two different times.": "اختر وقتين مختلفين.",
   "A new version is ready.": "إصدار جديد جاهز.",
   Reload: "إعادة التحميل",
+  "Do you want to be notified of new messages?": "هل تريد تلقي إشعارات بالرسائل الجديدة؟",
+  "Notify me": "أبلغني",
+  "Notifications are on.": "الإشعارات مفعّلة.",
   "Show notifications": "إظهار الإشعارات",
   "The browser does not let this page show notifications.": "لا يسمح المتصفح لهذه الصفحة بإظهار الإشعارات.",
   "Change the password": "تغيير كلمة المرور",
@@ -521,9 +550,21 @@ export default {
   "A newer version of this page can show this message": "يمكن لإصدار أحدث من هذه الصفحة عرض هذه الرسالة",
   "Open the chat": "فتح الدردشة",
   "Close the chat": "إغلاق الدردشة",
+  "Leave a mail address": "ترك عنوان بريد",
+  "Cannot wait? We can tell you by mail when there is an answer.":
+    "لا يمكنك الانتظار؟ يمكننا إبلاغك بالبريد عند وصول رد.",
+  "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.":
+    "إذا وصل رد أثناء غيابك فستتلقى بريدًا. تقرأ الرد هنا، في هذا المتصفح.",
+  "To remove the address, save an empty field.": "لإزالة العنوان، احفظ الحقل فارغًا.",
+  "Open the link that we have sent there. The address counts from then on.":
+    "افتح الرابط الذي أرسلناه إلى هذا العنوان. عندها يُعتمد العنوان.",
+  "Saved.": "تم الحفظ.",
+  "Saved. You get no more mail.": "تم الحفظ. لن تتلقى بريدًا بعد الآن.",
   "Stop the answer": "إيقاف الإجابة",
   "Stopping…": "جارٍ الإيقاف…",
   Staff: "فريق العمل",
+  "You write from this page:": "أنت تكتب من هذه الصفحة:",
+  "Written from this page, as the sender's browser says:": "كُتبت من هذه الصفحة، بحسب متصفح المرسل:",
   "The chat is not available now.": "الدردشة غير متاحة الآن.",
   "The service does not know the address {origin}. Open the chat at its usual address. Whoever runs it can set this one as {setting}.":
     "لا تعرف الخدمة العنوان {origin}. افتح الدردشة من عنوانها المعتاد. يمكن لمن يديرها ضبط هذا العنوان في {setting}.",
@@ -662,6 +703,8 @@ export default {
   "A link can be copied only in the browser that made it.": "لا يمكن نسخ الرابط إلا في المتصفح الذي أنشأه.",
   "Revoke another link": "إبطال رابط آخر",
   "Paste the link": "الصق الرابط",
+  "A guest cannot join by a link. Ask a member to add you.":
+    "لا يمكن للضيف الانضمام برابط. اطلب من أحد الأعضاء إضافتك.",
   "Log in to see your invitation.": "سجّل الدخول لرؤية دعوتك.",
   Description: "الوصف",
   "Edit the description": "تعديل الوصف",
@@ -764,6 +807,11 @@ export default {
   Call: "مكالمة",
   "Voice call": "مكالمة صوتية",
   "Video call": "مكالمة فيديو",
+  "Start a meeting": "بدء اجتماع",
+  "The group gets a link to a new room at {host}. It admits anybody who has it.":
+    "ستتلقى المجموعة رابطًا إلى غرفة جديدة على {host}. يمكن لكل من لديه الرابط الدخول إليها.",
+  "Send the link": "إرسال الرابط",
+  "Join the meeting: {link}": "انضم إلى الاجتماع: {link}",
   "Incoming voice call": "مكالمة صوتية واردة",
   "Incoming video call": "مكالمة فيديو واردة",
   "Missed call": "مكالمة فائتة",
@@ -808,6 +856,7 @@ export default {
   "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
     "تعذّر الاتصال بين الجهازين. جرّب شبكة أخرى أو اسأل القائمين على هذه الدردشة.",
   "This person accepts no calls from you.": "هذا الشخص لا يقبل مكالماتك.",
+  "{name} has a chat open that takes no calls.": "الدردشة المفتوحة لدى {name} لا تستقبل المكالمات.",
   "This conversation has a call already.": "توجد مكالمة جارية في هذه المحادثة.",
   "The call was answered on another device.": "تم الرد على المكالمة من جهاز آخر.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":

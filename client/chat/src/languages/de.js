@@ -22,6 +22,36 @@ export default {
   "Log in": "Anmelden",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "Passwort vergessen oder noch kein Konto? Wenden Sie sich an die Betreiber dieses Chats.",
+  "Forgotten your password? Ask the people who run this chat.":
+    "Passwort vergessen? Wenden Sie sich an die Betreiber dieses Chats.",
+  "Create an account": "Konto erstellen",
+  "Create another account": "Weiteres Konto erstellen",
+  "Create the account": "Konto anlegen",
+  "{user} is logged in here. This invitation is for a new account.":
+    "Hier ist {user} angemeldet. Diese Einladung gilt für ein neues Konto.",
+  "As a guest you see only the groups that you are invited to.":
+    "Als Gast sehen Sie nur die Gruppen, in die Sie eingeladen werden.",
+  "Mail address": "E-Mail-Adresse",
+  "Send me a code": "Code senden",
+  "Send a new code": "Neuen Code senden",
+  "A new code is on its way.": "Ein neuer Code ist unterwegs.",
+  "Change the address": "Adresse ändern",
+  "We have sent a code to {address}. It is good for 30 minutes.":
+    "Wir haben einen Code an {address} gesendet. Er gilt 30 Minuten.",
+  "This is not a mail address.": "Das ist keine E-Mail-Adresse.",
+  "This address cannot get an account here. Use the one that was invited, or that of your organization.":
+    "Mit dieser Adresse ist hier kein Konto möglich. Nehmen Sie die eingeladene Adresse oder die Ihrer Organisation.",
+  "The mail could not be sent. Try again later.":
+    "Die E-Mail konnte nicht gesendet werden. Bitte später erneut versuchen.",
+  "This code is wrong, or it is too old.": "Dieser Code ist falsch oder zu alt.",
+  "This name cannot be used. Choose another one.": "Dieser Name ist nicht möglich. Wählen Sie einen anderen.",
+  "There is no room for more accounts. Ask the people who run this chat.":
+    "Es ist kein Platz für weitere Konten. Wenden Sie sich an die Betreiber.",
+  "This mail address has an account already. Log in with its password.":
+    "Zu dieser E-Mail-Adresse gibt es schon ein Konto. Melden Sie sich mit dessen Passwort an.",
+  "Your account is ready. Note this user name: you need it to log in.":
+    "Ihr Konto ist bereit. Notieren Sie diesen Benutzernamen: Sie brauchen ihn zum Anmelden.",
+  "I have noted it": "Ich habe ihn notiert",
   "Forgot your password?": "Passwort vergessen?",
   "Send me a link": "Link senden",
   "If this account can get a link, it is on its way. If no mail comes, ask the people who run this chat.":
@@ -329,6 +359,9 @@ export default {
   "Choose two different times.": "Wählen Sie zwei verschiedene Uhrzeiten.",
   "A new version is ready.": "Eine neue Version ist bereit.",
   Reload: "Neu laden",
+  "Do you want to be notified of new messages?": "Möchten Sie über neue Nachrichten benachrichtigt werden?",
+  "Notify me": "Benachrichtigen",
+  "Notifications are on.": "Benachrichtigungen sind eingeschaltet.",
   "Show notifications": "Benachrichtigungen anzeigen",
   "The browser does not let this page show notifications.":
     "Der Browser erlaubt dieser Seite keine Benachrichtigungen.",
@@ -538,9 +571,21 @@ export default {
     "Eine neuere Version dieser Seite kann diese Nachricht anzeigen",
   "Open the chat": "Chat öffnen",
   "Close the chat": "Chat schließen",
+  "Leave a mail address": "E-Mail-Adresse hinterlassen",
+  "Cannot wait? We can tell you by mail when there is an answer.":
+    "Keine Zeit zu warten? Wir können Ihnen per E-Mail Bescheid geben, wenn eine Antwort da ist.",
+  "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.":
+    "Kommt eine Antwort, während Sie weg sind, erhalten Sie eine E-Mail. Die Antwort lesen Sie hier, in diesem Browser.",
+  "To remove the address, save an empty field.": "Um die Adresse zu entfernen, speichern Sie das leere Feld.",
+  "Open the link that we have sent there. The address counts from then on.":
+    "Öffnen Sie den Link, den wir dorthin gesendet haben. Erst dann gilt die Adresse.",
+  "Saved.": "Gespeichert.",
+  "Saved. You get no more mail.": "Gespeichert. Sie erhalten keine E-Mails mehr.",
   "Stop the answer": "Antwort stoppen",
   "Stopping…": "Wird gestoppt…",
   Staff: "Team",
+  "You write from this page:": "Sie schreiben von dieser Seite:",
+  "Written from this page, as the sender's browser says:": "Laut Browser des Absenders von dieser Seite geschrieben:",
   "The chat is not available now.": "Der Chat ist gerade nicht verfügbar.",
   "The service does not know the address {origin}. Open the chat at its usual address. Whoever runs it can set this one as {setting}.":
     "Der Dienst kennt die Adresse {origin} nicht. Öffnen Sie den Chat unter seiner üblichen Adresse. Wer ihn betreibt, kann diese als {setting} eintragen.",
@@ -678,6 +723,8 @@ export default {
     "Ein Link lässt sich nur in dem Browser kopieren, der ihn erstellt hat.",
   "Revoke another link": "Anderen Link widerrufen",
   "Paste the link": "Link einfügen",
+  "A guest cannot join by a link. Ask a member to add you.":
+    "Gäste können nicht per Link beitreten. Bitten Sie ein Mitglied, Sie hinzuzufügen.",
   "Log in to see your invitation.": "Melden Sie sich an, um Ihre Einladung zu sehen.",
   Description: "Beschreibung",
   "Edit the description": "Beschreibung bearbeiten",
@@ -785,6 +832,11 @@ export default {
   Call: "Anruf",
   "Voice call": "Sprachanruf",
   "Video call": "Videoanruf",
+  "Start a meeting": "Besprechung starten",
+  "The group gets a link to a new room at {host}. It admits anybody who has it.":
+    "Die Gruppe erhält einen Link zu einem neuen Raum bei {host}. Wer den Link hat, kommt hinein.",
+  "Send the link": "Link senden",
+  "Join the meeting: {link}": "An der Besprechung teilnehmen: {link}",
   "Incoming voice call": "Eingehender Sprachanruf",
   "Incoming video call": "Eingehender Videoanruf",
   "Missed call": "Verpasster Anruf",
@@ -831,6 +883,7 @@ export default {
   "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
     "Die beiden Geräte erreichen einander nicht. Versuchen Sie ein anderes Netz, oder fragen Sie die Betreiber dieses Chats.",
   "This person accepts no calls from you.": "Diese Person nimmt keine Anrufe von Ihnen an.",
+  "{name} has a chat open that takes no calls.": "{name} hat einen Chat geöffnet, der keine Anrufe annimmt.",
   "This conversation has a call already.": "In dieser Unterhaltung läuft schon ein Anruf.",
   "The call was answered on another device.": "Der Anruf wurde auf einem anderen Gerät angenommen.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":

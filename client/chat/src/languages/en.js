@@ -22,6 +22,35 @@ export default {
   "Log in": "Log in",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.",
+  "Forgotten your password? Ask the people who run this chat.":
+    "Forgotten your password? Ask the people who run this chat.",
+  "Create an account": "Create an account",
+  "Create another account": "Create another account",
+  "Create the account": "Create the account",
+  "{user} is logged in here. This invitation is for a new account.":
+    "{user} is logged in here. This invitation is for a new account.",
+  "As a guest you see only the groups that you are invited to.":
+    "As a guest you see only the groups that you are invited to.",
+  "Mail address": "Mail address",
+  "Send me a code": "Send me a code",
+  "Send a new code": "Send a new code",
+  "A new code is on its way.": "A new code is on its way.",
+  "Change the address": "Change the address",
+  "We have sent a code to {address}. It is good for 30 minutes.":
+    "We have sent a code to {address}. It is good for 30 minutes.",
+  "This is not a mail address.": "This is not a mail address.",
+  "This address cannot get an account here. Use the one that was invited, or that of your organization.":
+    "This address cannot get an account here. Use the one that was invited, or that of your organization.",
+  "The mail could not be sent. Try again later.": "The mail could not be sent. Try again later.",
+  "This code is wrong, or it is too old.": "This code is wrong, or it is too old.",
+  "This name cannot be used. Choose another one.": "This name cannot be used. Choose another one.",
+  "There is no room for more accounts. Ask the people who run this chat.":
+    "There is no room for more accounts. Ask the people who run this chat.",
+  "This mail address has an account already. Log in with its password.":
+    "This mail address has an account already. Log in with its password.",
+  "Your account is ready. Note this user name: you need it to log in.":
+    "Your account is ready. Note this user name: you need it to log in.",
+  "I have noted it": "I have noted it",
   "Forgot your password?": "Forgot your password?",
   "Send me a link": "Send me a link",
   "If this account can get a link, it is on its way. If no mail comes, ask the people who run this chat.":
@@ -326,6 +355,9 @@ export default {
   "Choose two different times.": "Choose two different times.",
   "A new version is ready.": "A new version is ready.",
   Reload: "Reload",
+  "Do you want to be notified of new messages?": "Do you want to be notified of new messages?",
+  "Notify me": "Notify me",
+  "Notifications are on.": "Notifications are on.",
   "Show notifications": "Show notifications",
   "The browser does not let this page show notifications.": "The browser does not let this page show notifications.",
   "Change the password": "Change the password",
@@ -527,9 +559,21 @@ export default {
   "A newer version of this page can show this message": "A newer version of this page can show this message",
   "Open the chat": "Open the chat",
   "Close the chat": "Close the chat",
+  "Leave a mail address": "Leave a mail address",
+  "Cannot wait? We can tell you by mail when there is an answer.":
+    "Cannot wait? We can tell you by mail when there is an answer.",
+  "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.":
+    "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.",
+  "To remove the address, save an empty field.": "To remove the address, save an empty field.",
+  "Open the link that we have sent there. The address counts from then on.":
+    "Open the link that we have sent there. The address counts from then on.",
+  "Saved.": "Saved.",
+  "Saved. You get no more mail.": "Saved. You get no more mail.",
   "Stop the answer": "Stop the answer",
   "Stopping…": "Stopping…",
   Staff: "Staff",
+  "You write from this page:": "You write from this page:",
+  "Written from this page, as the sender's browser says:": "Written from this page, as the sender's browser says:",
   "The chat is not available now.": "The chat is not available now.",
   "The service does not know the address {origin}. Open the chat at its usual address. Whoever runs it can set this one as {setting}.":
     "The service does not know the address {origin}. Open the chat at its usual address. Whoever runs it can set this one as {setting}.",
@@ -666,6 +710,7 @@ export default {
   "A link can be copied only in the browser that made it.": "A link can be copied only in the browser that made it.",
   "Revoke another link": "Revoke another link",
   "Paste the link": "Paste the link",
+  "A guest cannot join by a link. Ask a member to add you.": "A guest cannot join by a link. Ask a member to add you.",
   "Log in to see your invitation.": "Log in to see your invitation.",
   Description: "Description",
   "Edit the description": "Edit the description",
@@ -771,6 +816,11 @@ export default {
   Call: "Call",
   "Voice call": "Voice call",
   "Video call": "Video call",
+  "Start a meeting": "Start a meeting",
+  "The group gets a link to a new room at {host}. It admits anybody who has it.":
+    "The group gets a link to a new room at {host}. It admits anybody who has it.",
+  "Send the link": "Send the link",
+  "Join the meeting: {link}": "Join the meeting: {link}",
   "Incoming voice call": "Incoming voice call",
   "Incoming video call": "Incoming video call",
   "Missed call": "Missed call",
@@ -817,6 +867,7 @@ export default {
   "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
     "The two devices cannot reach each other. Try another network, or ask the people who run this chat.",
   "This person accepts no calls from you.": "This person accepts no calls from you.",
+  "{name} has a chat open that takes no calls.": "{name} has a chat open that takes no calls.",
   "This conversation has a call already.": "This conversation has a call already.",
   "The call was answered on another device.": "The call was answered on another device.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":

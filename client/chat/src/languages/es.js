@@ -22,6 +22,35 @@ export default {
   "Log in": "Iniciar sesión",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "¿Olvidaste la contraseña o aún no tienes cuenta? Pide una a los responsables de este chat.",
+  "Forgotten your password? Ask the people who run this chat.":
+    "¿Olvidaste tu contraseña? Pregunta a quienes gestionan este chat.",
+  "Create an account": "Crear una cuenta",
+  "Create another account": "Crear otra cuenta",
+  "Create the account": "Crear la cuenta",
+  "{user} is logged in here. This invitation is for a new account.":
+    "{user} tiene la sesión iniciada aquí. Esta invitación es para una cuenta nueva.",
+  "As a guest you see only the groups that you are invited to.":
+    "Como invitado solo ves los grupos a los que te inviten.",
+  "Mail address": "Dirección de correo",
+  "Send me a code": "Enviarme un código",
+  "Send a new code": "Enviar otro código",
+  "A new code is on its way.": "Un código nuevo está en camino.",
+  "Change the address": "Cambiar la dirección",
+  "We have sent a code to {address}. It is good for 30 minutes.":
+    "Hemos enviado un código a {address}. Vale durante 30 minutos.",
+  "This is not a mail address.": "Esto no es una dirección de correo.",
+  "This address cannot get an account here. Use the one that was invited, or that of your organization.":
+    "Esta dirección no puede tener una cuenta aquí. Usa la que recibió la invitación o la de tu organización.",
+  "The mail could not be sent. Try again later.": "No se pudo enviar el correo. Inténtalo más tarde.",
+  "This code is wrong, or it is too old.": "Este código es incorrecto o ha caducado.",
+  "This name cannot be used. Choose another one.": "Este nombre no se puede usar. Elige otro.",
+  "There is no room for more accounts. Ask the people who run this chat.":
+    "No hay sitio para más cuentas. Pregunta a quienes gestionan este chat.",
+  "This mail address has an account already. Log in with its password.":
+    "Esta dirección de correo ya tiene una cuenta. Inicia sesión con su contraseña.",
+  "Your account is ready. Note this user name: you need it to log in.":
+    "Tu cuenta está lista. Anota este usuario: lo necesitas para iniciar sesión.",
+  "I have noted it": "Ya lo he anotado",
   "Forgot your password?": "¿Olvidaste tu contraseña?",
   "Send me a link": "Enviarme un enlace",
   "If this account can get a link, it is on its way. If no mail comes, ask the people who run this chat.":
@@ -330,6 +359,9 @@ export default {
   "Choose two different times.": "Las dos horas deben ser distintas.",
   "A new version is ready.": "Hay una versión nueva.",
   Reload: "Recargar",
+  "Do you want to be notified of new messages?": "¿Quieres recibir notificaciones de los mensajes nuevos?",
+  "Notify me": "Avisarme",
+  "Notifications are on.": "Las notificaciones están activadas.",
   "Show notifications": "Mostrar notificaciones",
   "The browser does not let this page show notifications.": "El navegador no permite notificaciones de esta página.",
   "Change the password": "Cambiar la contraseña",
@@ -538,9 +570,22 @@ export default {
     "Una versión más reciente de esta página puede mostrar este mensaje",
   "Open the chat": "Abrir el chat",
   "Close the chat": "Cerrar el chat",
+  "Leave a mail address": "Dejar una dirección de correo",
+  "Cannot wait? We can tell you by mail when there is an answer.":
+    "¿No puedes esperar? Podemos avisarte por correo cuando haya una respuesta.",
+  "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.":
+    "Si llega una respuesta mientras no estás, recibirás un correo. La respuesta se lee aquí, en este navegador.",
+  "To remove the address, save an empty field.": "Para quitar la dirección, guarda el campo vacío.",
+  "Open the link that we have sent there. The address counts from then on.":
+    "Abre el enlace que hemos enviado allí. La dirección vale a partir de entonces.",
+  "Saved.": "Guardado.",
+  "Saved. You get no more mail.": "Guardado. No recibirás más correos.",
   "Stop the answer": "Detener la respuesta",
   "Stopping…": "Deteniendo…",
   Staff: "Equipo",
+  "You write from this page:": "Escribes desde esta página:",
+  "Written from this page, as the sender's browser says:":
+    "Escrito desde esta página, según el navegador del remitente:",
   "The chat is not available now.": "El chat no está disponible ahora.",
   "The service does not know the address {origin}. Open the chat at its usual address. Whoever runs it can set this one as {setting}.":
     "El servicio no conoce la dirección {origin}. Abre el chat en su dirección habitual. Quien lo administra puede configurar esta como {setting}.",
@@ -677,6 +722,8 @@ export default {
     "Un enlace solo se puede copiar en el navegador que lo creó.",
   "Revoke another link": "Revocar otro enlace",
   "Paste the link": "Pega el enlace",
+  "A guest cannot join by a link. Ask a member to add you.":
+    "Un invitado no puede unirse con un enlace. Pide a un miembro que te añada.",
   "Log in to see your invitation.": "Inicia sesión para ver tu invitación.",
   Description: "Descripción",
   "Edit the description": "Editar la descripción",
@@ -782,6 +829,11 @@ export default {
   Call: "Llamada",
   "Voice call": "Llamada de voz",
   "Video call": "Videollamada",
+  "Start a meeting": "Iniciar una reunión",
+  "The group gets a link to a new room at {host}. It admits anybody who has it.":
+    "El grupo recibe un enlace a una sala nueva en {host}. Cualquiera que lo tenga puede entrar.",
+  "Send the link": "Enviar el enlace",
+  "Join the meeting: {link}": "Únete a la reunión: {link}",
   "Incoming voice call": "Llamada de voz entrante",
   "Incoming video call": "Videollamada entrante",
   "Missed call": "Llamada perdida",
@@ -828,6 +880,7 @@ export default {
   "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
     "Los dos dispositivos no logran conectarse. Conviene probar otra red o consultar a quienes gestionan este chat.",
   "This person accepts no calls from you.": "Esta persona no acepta llamadas de esta cuenta.",
+  "{name} has a chat open that takes no calls.": "{name} tiene abierto un chat que no admite llamadas.",
   "This conversation has a call already.": "Ya hay una llamada en esta conversación.",
   "The call was answered on another device.": "La llamada se contestó en otro dispositivo.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":

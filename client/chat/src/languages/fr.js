@@ -22,6 +22,35 @@ export default {
   "Log in": "Se connecter",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "Mot de passe oublié, ou pas encore de compte ? Adressez-vous aux responsables de cette messagerie.",
+  "Forgotten your password? Ask the people who run this chat.":
+    "Mot de passe oublié ? Adressez-vous aux responsables de ce chat.",
+  "Create an account": "Créer un compte",
+  "Create another account": "Créer un autre compte",
+  "Create the account": "Créer le compte",
+  "{user} is logged in here. This invitation is for a new account.":
+    "Une session de {user} est ouverte ici. Cette invitation est pour un nouveau compte.",
+  "As a guest you see only the groups that you are invited to.":
+    "En tant qu’invité, vous ne voyez que les groupes où l’on vous invite.",
+  "Mail address": "Adresse e-mail",
+  "Send me a code": "M’envoyer un code",
+  "Send a new code": "Envoyer un nouveau code",
+  "A new code is on its way.": "Un nouveau code est en route.",
+  "Change the address": "Changer d’adresse",
+  "We have sent a code to {address}. It is good for 30 minutes.":
+    "Nous avons envoyé un code à {address}. Il est valable 30 minutes.",
+  "This is not a mail address.": "Ce n’est pas une adresse e-mail.",
+  "This address cannot get an account here. Use the one that was invited, or that of your organization.":
+    "Cette adresse ne permet pas de créer un compte ici. Utilisez celle qui a été invitée ou celle de votre organisation.",
+  "The mail could not be sent. Try again later.": "L’e-mail n’a pas pu être envoyé. Réessayez plus tard.",
+  "This code is wrong, or it is too old.": "Ce code est incorrect ou a expiré.",
+  "This name cannot be used. Choose another one.": "Ce nom ne peut pas être utilisé. Choisissez-en un autre.",
+  "There is no room for more accounts. Ask the people who run this chat.":
+    "Il n’y a plus de place pour d’autres comptes. Adressez-vous aux responsables de ce chat.",
+  "This mail address has an account already. Log in with its password.":
+    "Cette adresse e-mail a déjà un compte. Connectez-vous avec son mot de passe.",
+  "Your account is ready. Note this user name: you need it to log in.":
+    "Votre compte est prêt. Notez cet identifiant : il vous servira à vous connecter.",
+  "I have noted it": "Je l’ai noté",
   "Forgot your password?": "Mot de passe oublié ?",
   "Send me a link": "M’envoyer un lien",
   "If this account can get a link, it is on its way. If no mail comes, ask the people who run this chat.":
@@ -327,6 +356,9 @@ export default {
   "Choose two different times.": "Choisissez deux heures différentes.",
   "A new version is ready.": "Une nouvelle version est prête.",
   Reload: "Recharger",
+  "Do you want to be notified of new messages?": "Voulez-vous recevoir une notification pour les nouveaux messages ?",
+  "Notify me": "Me prévenir",
+  "Notifications are on.": "Les notifications sont activées.",
   "Show notifications": "Afficher les notifications",
   "The browser does not let this page show notifications.":
     "Le navigateur n’autorise pas les notifications de cette page.",
@@ -541,9 +573,22 @@ export default {
     "Une version plus récente de cette page peut afficher ce message",
   "Open the chat": "Ouvrir le chat",
   "Close the chat": "Fermer le chat",
+  "Leave a mail address": "Laisser une adresse e-mail",
+  "Cannot wait? We can tell you by mail when there is an answer.":
+    "Pas le temps d’attendre ? Nous pouvons vous prévenir par e-mail quand il y a une réponse.",
+  "If an answer comes while you are away, you get a mail. You read the answer here, in this browser.":
+    "Si une réponse arrive en votre absence, vous recevez un e-mail. La réponse se lit ici, dans ce navigateur.",
+  "To remove the address, save an empty field.": "Pour retirer l’adresse, enregistrez le champ vide.",
+  "Open the link that we have sent there. The address counts from then on.":
+    "Ouvrez le lien que nous y avons envoyé. L’adresse compte à partir de ce moment.",
+  "Saved.": "Enregistré.",
+  "Saved. You get no more mail.": "Enregistré. Vous ne recevrez plus d’e-mails.",
   "Stop the answer": "Arrêter la réponse",
   "Stopping…": "Arrêt en cours…",
   Staff: "Équipe",
+  "You write from this page:": "Vous écrivez depuis cette page :",
+  "Written from this page, as the sender's browser says:":
+    "Écrit depuis cette page, d’après le navigateur de l’expéditeur :",
   "The chat is not available now.": "Le chat n’est pas disponible pour le moment.",
   "The service does not know the address {origin}. Open the chat at its usual address. Whoever runs it can set this one as {setting}.":
     "Le service ne connaît pas l’adresse {origin}. Ouvrez le chat à son adresse habituelle. La personne qui le gère peut indiquer celle-ci dans {setting}.",
@@ -682,6 +727,8 @@ export default {
     "Un lien ne peut être copié que dans le navigateur qui l’a créé.",
   "Revoke another link": "Révoquer un autre lien",
   "Paste the link": "Collez le lien",
+  "A guest cannot join by a link. Ask a member to add you.":
+    "Un invité ne peut pas rejoindre un groupe par un lien. Demandez à un membre de vous ajouter.",
   "Log in to see your invitation.": "Connectez-vous pour voir votre invitation.",
   Description: "Description",
   "Edit the description": "Modifier la description",
@@ -788,6 +835,11 @@ export default {
   Call: "Appel",
   "Voice call": "Appel vocal",
   "Video call": "Appel vidéo",
+  "Start a meeting": "Lancer une réunion",
+  "The group gets a link to a new room at {host}. It admits anybody who has it.":
+    "Le groupe reçoit un lien vers une nouvelle salle sur {host}. Toute personne qui a ce lien peut y entrer.",
+  "Send the link": "Envoyer le lien",
+  "Join the meeting: {link}": "Rejoindre la réunion : {link}",
   "Incoming voice call": "Appel vocal entrant",
   "Incoming video call": "Appel vidéo entrant",
   "Missed call": "Appel manqué",
@@ -834,6 +886,7 @@ export default {
   "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
     "Les deux appareils ne parviennent pas à se joindre. Essayez un autre réseau, ou contactez les responsables de ce chat.",
   "This person accepts no calls from you.": "Cette personne n’accepte pas vos appels.",
+  "{name} has a chat open that takes no calls.": "{name} utilise un chat qui ne prend pas les appels.",
   "This conversation has a call already.": "Un appel est déjà en cours dans cette conversation.",
   "The call was answered on another device.": "L’appel a été pris sur un autre appareil.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":

@@ -5,6 +5,7 @@ import { icon, make } from "../dom.js";
 import { direction, language, reworded, t } from "../language.js";
 import { otherOrigins } from "../people.js";
 import { addStyles } from "../styles.js";
+import { sendWithPage } from "./asked-from.js";
 import { watchClient } from "./checks.js";
 import { missingAttribute, readChoices, unknownWords, wrongAttributes } from "./choices.js";
 import { drawnBySite } from "./drawn.js";
@@ -93,6 +94,8 @@ function forParts(element, { off, staff, greeting, words, sentences }, warn) {
     off: new Set(off),
     greeting,
     words,
+    /** @param {import("@campanile/client").ChatClient} client */
+    sendOf: (client) => sendWithPage(client, element),
     /** By the id, which the service vouches for. Users can choose any name and profile. @param {string} user */
     markOf: (user) =>
       staff.includes(user) && make("span", { className: "staff" }, icon("sent"), words.staff ?? t("Staff")),
@@ -199,7 +202,7 @@ export function joinSite(element, { known, ask, token, emit, changed }) {
         launcher ??= makeLauncher(element, emit);
         if (!launcher.node.isConnected) root.replaceChildren(launcher.node);
         launcher.update(choices.words, hasTarget);
-      } else launcher?.node.remove();
+      } else launcher?.remove();
       const user = service && isVisitor() ? visitor.user(Boolean(!element.launcher || element.expanded)) : undefined;
       return { user, parts: chosen.parts, stage: element.launcher ? launcher?.box : undefined };
     },
