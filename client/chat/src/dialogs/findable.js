@@ -16,7 +16,6 @@ import { refusal } from "../words.js";
 
 /** After the last key. */
 const REST_MS = 150;
-const MOST = 20;
 
 /** @param {ChatClient} client @param {any} frame @returns {Promise<any>} */
 const ask = (client, frame) => client.request(frame);

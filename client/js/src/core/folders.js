@@ -8,9 +8,16 @@ import { stable } from "./stable.js";
 const PAGE = 500;
 
 /** The service does not rewrite an arrangement when a message brings the conversation back. @param {import("./list.js").Entry} conversation */
-export function shelfOf({ arranged, last }) {
+export function shelfOf({ arranged, last, answered }) {
   const { shelf = "main", returns_after = Infinity } = arranged ?? {};
-  return (last?.seq ?? 0) > returns_after ? "main" : shelf;
+  return Math.max(last?.seq ?? 0, answered) > returns_after ? "main" : shelf;
+}
+
+/** @param {Store} store @param {import("./list.js").Entry} conversation @param {Arranged} arranged */
+function keepArrangement({ list }, conversation, arranged) {
+  conversation.arranged = arranged;
+  // Only the service knows whether those later events are answers.
+  if (shelfOf(conversation) !== shelfOf({ ...conversation, answered: 0 })) list.look(conversation);
 }
 
 /** Takes the folders and arrangements among the user's items. @param {Store} store @param {any[]} items */
@@ -20,7 +27,7 @@ export function keepFolders(store, items) {
   if (!ours.length) return;
   const folders = new Map(list.folders.map((folder) => [folder.id, folder]));
   for (const { item, id, folder, conversation, arrangement } of ours) {
-    if (item === "arrangement") store.conversation(conversation).arranged = arrangement ?? {};
+    if (item === "arrangement") keepArrangement(store, store.conversation(conversation), arrangement ?? {});
     else if (folder) folders.set(id, { id, name: folder.name, order: folder.order ?? 0 });
     else folders.delete(id);
   }

@@ -52,6 +52,8 @@ export function entry(id, peer) {
     marked: false,
     /** @type {import("./folders.js").Arranged | undefined} */
     arranged: undefined,
+    /** An answer in a thread, which `last` does not show, may be as late as this seq. It brings the conversation back, too. */
+    answered: 0,
     drafts: {
       /** The service has one of these. @type {string[]} */
       saved: [],
@@ -179,6 +181,7 @@ export class List {
       const left = Math.max(0, head - read);
       const last = item.last_message && shown(item.last_message, this.#store.user);
       conversation.last = stable(conversation.last, last);
+      conversation.answered = item.shelf ? 0 : head;
       conversation.unread = Math.min(left, item.unread);
       const mentions = Math.min(left, item.mentions ?? 0);
       Object.assign(changes, { head, read, mentions, activeAt: item.active_ms });
@@ -276,6 +279,7 @@ export class List {
     if (event.mentions?.roles?.length) isKnown = false;
     // A ban does not say whether the user was a member.
     if (!isKnown || event.event === "banned") this.look();
+    if (isAside && event.event === "message") conversation.answered = seq;
     if (isAside) return this.update(conversation, { head: seq });
     const changes = event.event === "message" ? this.#message(conversation, event) : this.#member(view, event);
     // Imported messages, and the other events of an import, may be older than those before them.

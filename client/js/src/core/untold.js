@@ -15,7 +15,8 @@ const ORDER_MS = 3_000;
 /** @param {Store} store @param {Conversation} conversation @param {any} change */
 export function askUntold(store, conversation, change) {
   const { list, threads, timelines } = store;
-  if (change.event === "edited") rereadMentions(store, conversation, change.target);
+  if (change.event === "edited" && mayMention(store, conversation, change))
+    rereadMentions(store, conversation, change.target);
   // A message that is not held here was taken for an answer in a thread, which moves nothing.
   const isAnswer = [...conversation.threads.values()].some((thread) => timelines.line(thread, change.target));
   const isOnTop = list.order.find(({ view }) => view.pinned === conversation.view.pinned) === conversation;
@@ -27,6 +28,15 @@ const placesIn = (conversation) => [conversation, ...conversation.threads.values
 
 /** @param {Conversation} place */
 const isLoading = ({ timeline }) => timeline?.loading;
+
+/** Most edits concern no mention, and all members would ask about each. @param {Store} store @param {Conversation} conversation @param {any} change */
+function mayMention(store, conversation, { target, body }) {
+  /** @param {Conversation} place @returns {any[]} */
+  const copies = (place) => [store.timelines.line(place, target)?.view, place.last, place.view.first];
+  /** @param {Conversation} place */
+  const did = (place) => isLoading(place) || copies(place).some((copy) => copy?.seq === target && copy.mentions);
+  return /[@＠]/.test(body?.text ?? "") || placesIn(conversation).some(did);
+}
 
 /** Reads the mentions of an edited message, if the client holds it. @param {Store} store @param {Conversation} conversation @param {number} seq */
 function rereadMentions(store, conversation, seq) {

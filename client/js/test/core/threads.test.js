@@ -41,6 +41,17 @@ function begin({ head = 1, events = [FIRST], list = {} } = {}) {
   return talk;
 }
 
+test("an answer brings an archived conversation back, also after a reload", () => {
+  const archived = [{ item: "arrangement", conversation: BOB, arrangement: { shelf: "archive", returns_after: 1 } }];
+  const open = begin();
+  open.say({ type: "items_changed", items: archived });
+  assert.equal(open.store.getConversation(BOB).shelf, "archive");
+  open.say(answer(2));
+  const reloaded = begin({ head: 2 });
+  reloaded.say({ type: "items_changed", items: archived });
+  for (const talk of [open, reloaded]) assert.equal(talk.store.getConversation(BOB).shelf, "main");
+});
+
 test("answers are counted at their first message, and move nothing else", () => {
   const talk = begin();
   const before = talk.store.getConversation(BOB);

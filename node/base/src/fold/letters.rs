@@ -49,7 +49,7 @@ pub enum MatchStart {
     No,
     /// A word. In scripts without blanks, every letter may begin one.
     Word,
-    /// A part of a word: digits behind letters or leading zeros, or an Arabic or Hebrew word behind a prefix.
+    /// A part of a word: digits behind letters or leading zeros, another script, or an Arabic or Hebrew word behind a prefix.
     Part,
 }
 
@@ -102,7 +102,7 @@ impl TextFolder {
             if c.is_ascii_lowercase()
                 && folder.gap == LetterGap::None
                 && let Some(last) = &mut folder.last
-                && last.kind == LetterKind::Spaced
+                && last.c.is_ascii()
             {
                 // Most letters only continue a word.
                 *last = FoldedLetter {
@@ -215,12 +215,19 @@ fn behind(last: FoldedLetter, gap: LetterGap, c: char) -> (LetterGap, MatchStart
     }
     match (last.c.is_ascii_digit(), gap, c.is_ascii_digit()) {
         (false, LetterGap::None, true) => (gap, MatchStart::Part),
+        (_, LetterGap::None, false) if changes_script(last.c, c) => (gap, MatchStart::Part),
         (_, LetterGap::None, _) => (gap, MatchStart::No),
         (true, _, true) | (true, LetterGap::Wide, _) | (_, LetterGap::Wide, true) => {
             (LetterGap::InNumber, MatchStart::Word)
         }
         _ => (gap, MatchStart::Word),
     }
+}
+
+/// Digits count as Latin here. Marks and letters that scripts share continue a word.
+fn changes_script(last: char, next: char) -> bool {
+    let [last, next] = [last, next].map(|c| if c.is_ascii() { Script::Latin } else { script(c) });
+    last != next && ![last, next].iter().any(|script| matches!(*script, Script::Common | Script::Inherited))
 }
 
 /// Latin letters that Unicode does not take apart, such as `ß`, `ø` and `þ`.

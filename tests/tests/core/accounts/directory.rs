@@ -118,7 +118,18 @@ async fn an_employee_comes_is_renamed_leaves_and_comes_back() -> Result<()> {
     assert_eq!(login(&stage, 2, "laptop", password("bob", PASSWORD)).await?.1["name"], "bad_credentials");
     scim(&other, "DELETE /Users/alice", None, 404).await?;
     scim(&other, &format!("DELETE /Groups/{sales}"), None, 404).await?;
+    finds_the_groups_that_it_wrote(&other).await?;
     stage.equal_digests().await
+}
+
+async fn finds_the_groups_that_it_wrote(directory: &HttpBackend) -> Result<()> {
+    for name in ["Two  blanks", "No\u{a0}break", " Edges ", &"ж".repeat(78)] {
+        let made = scim(directory, "POST /Groups", Some(json!({"displayName": name})), 201).await?;
+        let filter: String = format!("displayName eq \"{name}\"").bytes().map(|byte| format!("%{byte:02X}")).collect();
+        let found = scim(directory, &format!("GET /Groups?filter={filter}"), None, 200).await?;
+        assert_eq!(found["Resources"][0]["id"], made["id"], "{name}: {found}");
+    }
+    Ok(())
 }
 
 async fn refuses_local_changes(alice: &mut Raw, backend: &HttpBackend, sales: &str) -> Result<()> {

@@ -4,10 +4,10 @@
 use std::io::Read;
 
 use anyhow::{Context, Result, ensure};
-use campanile_client::Client;
+use campanile_client::{Client, ClientOptions};
 use chat::arrangement::{Folder, Shelf};
 use chat::group::{GroupChange, JoinMode};
-use chat::ids::{ConversationId, GroupId};
+use chat::ids::{ConversationId, DeviceId, GroupId};
 use chat::privacy::Right;
 use chat::wire::Target;
 use serde_json::json;
@@ -65,6 +65,30 @@ async fn the_list_is_the_same_on_two_devices_and_after_a_restart_and_groups_are_
     ensure!(listed(&alice, Some(Shelf::Archive), None).await? == [choir.into()]);
     let list = backend.get("/v1/users/alice/conversations").await?;
     ensure!(list.to_string().contains(r#""shelf":"archive""#), "{list}");
+    an_answer_brings_it_back_on_all_devices(&stage, &alice, &bob, choir).await
+}
+
+async fn an_answer_brings_it_back_on_all_devices(
+    stage: &TestStage,
+    alice: &Client,
+    bob: &Client,
+    choir: GroupId,
+) -> Result<()> {
+    let first = bob.send_text(Target::Group(choir), "Who comes?").await?.seq;
+    alice.set_shelf(choir.into(), Shelf::Archive, Some(first)).await?;
+    let answer = json!({
+        "from": "bob", "to": Target::Group(choir), "client_msg_id": Uuid::now_v7(), "thread": first,
+        "body": { "kind": "text", "text": "I do" },
+    });
+    HttpBackend::of(stage, 1).await?.done("POST", "/v1/messages", Some(answer)).await?;
+    for threads in [false, true] {
+        let mut options = ClientOptions { threads, ..stage.options("alice", &[1])? };
+        options.device.id = DeviceId::new(format!("threads-{threads}"))?;
+        let (device, _events) = Client::connect(options).await?;
+        let page = device.recent_conversations_in(Some(Shelf::Main), None, None).await?;
+        let line = page.items.iter().find(|item| item.conversation == choir.into());
+        ensure!(line.is_some_and(|line| line.shelf == Shelf::Main), "with threads: {threads}");
+    }
     Ok(())
 }
 

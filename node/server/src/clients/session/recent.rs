@@ -115,7 +115,7 @@ impl SessionReader {
         let viewer = self.viewer(&conversation)?;
         let last = history.last_message(app, &conversation, &viewer, (visible, head)).map_err(internal)?;
         let bytes = last.as_ref().map_or(0, ShownEvent::json_bound);
-        let shelf = self.shelf(&conversation, last.as_ref().map(ShownEvent::seq))?;
+        let shelf = self.shelf(&conversation)?;
         let last_message = last.map(|last| history.encoder().show(&last, &viewer)).transpose().map_err(internal)?;
         let (name, avatar) = match conversation.peer_of(user) {
             Some(peer) => self.name_and_avatar(peer)?,

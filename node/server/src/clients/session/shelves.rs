@@ -64,15 +64,16 @@ impl SessionReader {
         if head <= after {
             return Ok(None);
         }
-        let viewer = self.viewer(conversation)?;
+        // An account has one shelf, so answers in threads count on each of its devices.
+        let viewer = self.viewer(conversation)?.with_threads(false);
         let last = self.history.last_message(&self.caller.app, conversation, &viewer, (visible.max(after + 1), head));
         Ok(last.map_err(internal)?.as_ref().map(ShownEvent::seq))
     }
 
-    /// The shelf that a conversation with this last message is on.
-    pub(super) fn shelf(&self, conversation: &ConversationId, last_message: Option<u64>) -> Result<Shelf, ErrorCode> {
+    pub(super) fn shelf(&self, conversation: &ConversationId) -> Result<Shelf, ErrorCode> {
         let Identity { app, user } = &*self.caller;
         let home = self.view(self.cluster.home_shard(app, user))?;
-        Ok(query::arrangement(&home, app, user, conversation).map_err(internal)?.shelf_now(last_message))
+        let arrangement = query::arrangement(&home, app, user, conversation).map_err(internal)?;
+        Ok(arrangement.shelf_now(self.returning_message(conversation, &arrangement)?))
     }
 }

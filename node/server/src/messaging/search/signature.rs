@@ -30,7 +30,7 @@ const SPAN_EVENTS: u64 = 64 * BLOCK_EVENTS;
 const LAYOUT: u32 = 1;
 /// A text whose filters show most changes of the folding and the tokens, even if [`LAYOUT`] stays.
 const SAMPLE: &str = "Grüße, Þór! e-mail O’Brien C++ 1.299,00 € ORD004711 5550 1234 Schluss**rechnung** [a](https://example.org) \
-    ΟΔΌΣ Ёж 价格表 ｶﾞｲﾄﾞ 한국 ราคา ५०९ 🇩🇪👍 \u{648}\u{627}\u{644}\u{643}\u{62a}\u{627}\u{628} \u{5d4}\u{5d1}\u{5d9}\u{5ea}";
+    ΟΔΌΣ Ёж 价格表 ｶﾞｲﾄﾞ API문서 ราคา ५०९ 🇩🇪👍 \u{648}\u{627}\u{644}\u{643}\u{62a}\u{627}\u{628} \u{5d4}\u{5d1}\u{5d9}\u{5ea}";
 /// Pieces of these lengths are tokens anywhere in a word, and shorter ones at its beginning. With two lengths, a term
 /// that may be inside a word has at least three tokens.
 const PIECE_LETTERS: RangeInclusive<usize> = INNER_LETTERS - 1..=INNER_LETTERS;

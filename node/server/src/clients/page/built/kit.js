@@ -1,4 +1,4 @@
-import "./page/kit-JMP4KKAM.js";
-import "./page/chunk-RDCQPXMK.js";
-import "./page/chunk-HPNOVWOK.js";
+import "./page/kit-K2IR2TBU.js";
+import "./page/chunk-UEA3L6TQ.js";
+import "./page/chunk-KMH2D2C3.js";
 import "./page/chunk-IMDCOXNH.js";

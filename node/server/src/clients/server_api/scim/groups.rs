@@ -163,7 +163,13 @@ pub(super) async fn list(call: &ScimCall, listing: &mut Listing<'_>) -> Result<(
         return offer(call, listing, by_id(call, &id).await?.as_slice()).await;
     }
     if let Some(name) = listing.required_text("displayName") {
-        return offer(call, listing, call.directory.group_named(&name).await?.as_slice()).await;
+        let mut found = call.directory.group_named(&name).await?;
+        // The stored name is tidied and cut. The directory has to find its group under the name that it wrote.
+        let is_tidied = |entry: &DirectoryGroup| entry.name.to_lowercase() != name.to_lowercase();
+        if let Some((_, entry)) = found.as_mut().filter(|(_, entry)| entry.is_provisioned && is_tidied(entry)) {
+            entry.name.clone_from(&name);
+        }
+        return offer(call, listing, found.as_slice()).await;
     }
     let mut after = None;
     loop {

@@ -24,7 +24,8 @@ export const ofTeam = {
   Logo: "标志",
   "Remove the logo": "移除标志",
   "The logo has to be a PNG, JPEG or WebP.": "标志必须是 PNG、JPEG 或 WebP 图片。",
-  "Everybody who opens the chat page sees them, also before the login.": "任何打开聊天页面的人都能看到，登录前也是如此。",
+  "Everybody who opens the chat page sees them, also before the login.":
+    "任何打开聊天页面的人都能看到，登录前也是如此。",
   Meetings: "会议",
   "Address of a meeting": "会议地址",
   "Groups get a button that posts it with a random room. The link admits anybody who has it.":
@@ -59,7 +60,8 @@ export const ofTeam = {
     "他们只能查找和联系所在群组的成员，以及员工和机器人账号。",
   "Groups that they join": "他们将加入的群组",
   "The link was mailed to {mail}. It works until {until}.": "链接已发送至 {mail}，有效期至 {until}。",
-  "Pass this link on. It is shown this once, and works until {until}.": "请转发此链接。链接仅显示一次，有效期至 {until}。",
+  "Pass this link on. It is shown this once, and works until {until}.":
+    "请转发此链接。链接仅显示一次，有效期至 {until}。",
   "Copy the link": "复制链接",
   "By mail": "通过邮件",
   "By link": "通过链接",

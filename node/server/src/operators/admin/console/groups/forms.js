@@ -61,7 +61,14 @@ export function newGroup(app) {
         "div",
         { className: "side" },
         ownerField,
-        field(t("Who may join"), { name: "join", options: [["invite", ACCESS.invite], ["listed", t("Open, and listed for all colleagues")], ["open", ACCESS.open]] }),
+        field(t("Who may join"), {
+          name: "join",
+          options: [
+            ["invite", ACCESS.invite],
+            ["listed", t("Open, and listed for all colleagues")],
+            ["open", ACCESS.open],
+          ],
+        }),
       ),
     ],
     () => location.assign(`#/groups/${part(app)}/${group}`),
