@@ -108,6 +108,10 @@ api "$API/groups" -d "{\"group\": \"$group\", \"name\": \"Team\", \"owner\": \"a
 stands CURSOR "$cursor"
 stands g:UUID g:$group
 follow build/receivers
+follow operate/invitations
+follow operate/incoming-webhooks 1
+stands HOOK_URL "$(campanile hooks incoming add main Operations --name Builds --json | jq -r .url)"
+follow operate/incoming-webhooks
 
 # Support
 token=$(printf '{"sub":"alice"}' | base64)

@@ -12,6 +12,14 @@ const QUIET = [
   "--disable-sync",
 ];
 
+/** For calls: a camera and a microphone that need no hardware, and routes within this machine. */
+export const FALSE_DEVICES = [
+  "--use-fake-device-for-media-stream=fps=2",
+  "--use-fake-ui-for-media-stream",
+  "--allow-loopback-in-peer-connection",
+  "--disable-features=WebRtcHideLocalIpsWithMdns",
+];
+
 /** Only the whole browser with a profile on disk installs apps and shows notifications. It reaches only this machine. */
 export const launchProfile = (options) =>
   chromium.launchPersistentContext("", {

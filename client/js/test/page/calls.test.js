@@ -5,17 +5,10 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { notificationOf } from "../../../chat/src/notifications/wording.js";
 import { signToken } from "../../../node/src/index.js";
-import { launch } from "../chromium.js";
+import { FALSE_DEVICES, launch } from "../chromium.js";
 import { startNode, until } from "../node.js";
 import { inspect, newPage, PATIENCE_MS, PHONE, problemsOf } from "./browser.js";
 import { listen } from "./server.js";
-
-const FALSE_DEVICES = [
-  "--use-fake-device-for-media-stream=fps=2",
-  "--use-fake-ui-for-media-stream",
-  "--allow-loopback-in-peer-connection",
-  "--disable-features=WebRtcHideLocalIpsWithMdns",
-];
 
 /** Runs in the page. It notes each track and tone, and refuses the microphone while `isRefused` is set. */
 function watchMedia() {
