@@ -166,7 +166,8 @@ pub fn incoming_hook<V: View>(meta: &V, id: &KeyId) -> Result<Option<IncomingHoo
     load(meta, &key::incoming_hook(id))
 }
 
-#[cfg(all(test, feature = "latest"))]
+#[cfg(test)]
+#[cfg(feature = "latest")]
 mod tests {
     use super::*;
     use crate::app::{AppCommand, NewApiKey, Scope};

@@ -76,7 +76,8 @@ async fn sum_of(stage: &TestStage, metric: &str) -> Result<u64> {
 async fn uploads_ask_few_nodes_and_their_limits_stay_exact() -> Result<()> {
     const SIZE: usize = 100_000;
     let stage = stage(1).await?;
-    let limit = async |limit| stage.cluster.admin(1)?.set_app(&app(), vec![AppChange::Files(limit)]).await;
+    let admin = stage.cluster.admin(1)?;
+    let limit = async |limit| admin.set_app(&app(), vec![AppChange::Files(limit)]).await;
     limit(FileLimit::AppBytes(1 << 40)).await?;
     let bytes = content(SIZE, 1);
     let to_all = async || sum_of(&stage, "campanile_file_requests_to_all_total ").await;
