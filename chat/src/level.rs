@@ -272,6 +272,8 @@ pub(crate) mod since {
     pub(crate) const IMPORTS_NAME_OWNERS: u16 = 7;
     /// Invites, and the places of visitors in live rooms, end with the access that they came from.
     pub(crate) const ACCESS_ENDS: u16 = 8;
+    /// The app itself pins messages in groups.
+    pub(crate) const APP_PINS: u16 = 8;
 }
 
 /// From this level on, a push address has one owner.

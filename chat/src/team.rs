@@ -3,10 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::app::NewApiKey;
 use crate::ids::{GroupId, KeyId, UserId};
 use crate::sealed::SealedText;
-use crate::state::record::Invitation;
 use crate::user::{AccountKind, Profile};
 use crate::{limits, text};
 
@@ -74,6 +72,41 @@ impl TeamChange {
     }
 }
 
+/// Who has made an invitation. It works only while its maker exists.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum InvitationMaker {
+    #[default]
+    Root,
+    Staff(KeyId),
+    ApiKey(KeyId),
+}
+
+/// A link with which people make accounts. Its id is in the key.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Invitation {
+    /// A note of its maker.
+    pub name: String,
+    /// SHA-256 of the secret.
+    pub hash: [u8; 32],
+    pub by: InvitationMaker,
+    pub is_limited: bool,
+    pub groups: Vec<GroupId>,
+    /// The only mail address that may use it, hashed with the secret.
+    pub address: Option<[u8; 32]>,
+    pub expires_ms: u64,
+    pub uses: u32,
+    /// See [`newcomer_mark`].
+    pub taken: Vec<[u8; 16]>,
+}
+
+impl Invitation {
+    pub fn uses_left(&self) -> u32 {
+        self.uses.saturating_sub(self.taken.len() as u32)
+    }
+}
+
 /// Commands for the metadata shard. Repeating one changes nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -93,7 +126,10 @@ pub enum TeamCommand {
     /// Adds an API key that can only send to `group`, as `author`.
     AddIncomingHook {
         id: KeyId,
-        key: NewApiKey,
+        name: String,
+        /// Of the secret, as for other keys.
+        hash: [u8; 32],
+        last4: String,
         group: GroupId,
         author: UserId,
     },

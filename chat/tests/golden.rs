@@ -1329,8 +1329,9 @@ fn case_sensitive_ids() {
 
 #[test]
 fn teams() {
-    use chat::state::record::{AppLogo, AppTeam, IncomingHook, Invitation, InvitationMaker, KindOfAccount};
+    use chat::state::record::{AppLogo, AppTeam, IncomingHook, KindOfAccount};
     use chat::team::{AccountDetails, TeamChange, TeamCommand};
+    use chat::team::{Invitation, InvitationMaker};
     use chat::user::AccountKind;
 
     let id = || chat::ids::KeyId::new("k1").unwrap();
@@ -1365,18 +1366,12 @@ fn teams() {
         TeamChange::SignUpDomains(vec!["d".to_owned()]),
         TeamChange::WelcomeGroups(vec![group]),
     ];
-    let key = chat::app::NewApiKey {
-        name: "e".to_owned(),
-        scopes: vec![],
-        hash: [7; 32],
-        expires_ms: None,
-        last4: "f".to_owned(),
-    };
+    let (name, last4) = ("e".to_owned(), "f".to_owned());
     let of_team = [
         TeamCommand::AddInvitation { id: id(), invitation: Box::new(invitation) },
         TeamCommand::RevokeInvitation { id: id() },
         TeamCommand::TakeInvitation { id: id(), newcomer: [9; 16] },
-        TeamCommand::AddIncomingHook { id: id(), key, group, author: user("hook") },
+        TeamCommand::AddIncomingHook { id: id(), name, hash: [7; 32], last4, group, author: user("hook") },
     ];
     let others = [
         AppCommand::Change { changes: changes.map(AppChange::Team).to_vec() },

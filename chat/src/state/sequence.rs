@@ -78,6 +78,7 @@ pub(crate) fn require_allowed_for_app<E>(
         ConversationCommand::Edit { .. } | ConversationCommand::EditWithMentions { .. } => {
             is_group && level >= APP_EDITS_IN_GROUPS
         }
+        ConversationCommand::Pin { .. } => is_group && level >= since::APP_PINS,
         ConversationCommand::RevokeInvite { .. } => is_group && level >= since::ACCESS_ENDS,
         _ => false,
     };

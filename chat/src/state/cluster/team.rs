@@ -3,14 +3,17 @@
 use bytes::Bytes;
 
 use super::app::{require_app, store_api_key};
+use crate::app::NewApiKey;
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::ids::{AppId, KeyId};
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
-use crate::state::record::{AppLogo, AppTeam, IncomingHook, Invitation, InvitationMaker, Record};
+use crate::state::record::{AppLogo, AppTeam, IncomingHook, Record};
 use crate::state::view::View;
 use crate::state::{key, query};
-use crate::team::{INVITATION_USES, INVITATIONS, NEWCOMER_GROUPS, TeamChange, TeamCommand};
+use crate::team::{
+    INVITATION_USES, INVITATIONS, Invitation, InvitationMaker, NEWCOMER_GROUPS, TeamChange, TeamCommand,
+};
 use crate::{limits, text};
 
 /// Returns true if the setting had the value before.
@@ -54,9 +57,15 @@ pub(super) fn apply<V: View>(
             Ok(done(!exists))
         }
         TeamCommand::TakeInvitation { id, newcomer } => take_invitation(overlay, app, id, newcomer),
-        TeamCommand::AddIncomingHook { id, key, group, author } => {
-            require(key.scopes.is_empty(), ErrorCode::InvalidField)?;
-            store_api_key(overlay, app, id, key, None, Some(IncomingHook::new(*group, author.clone())))
+        TeamCommand::AddIncomingHook { id, name, hash, last4, group, author } => {
+            let key = NewApiKey {
+                name: name.clone(),
+                scopes: Vec::new(),
+                hash: *hash,
+                expires_ms: None,
+                last4: last4.clone(),
+            };
+            store_api_key(overlay, app, id, &key, None, Some(IncomingHook::new(*group, author.clone())))
         }
     }
 }
@@ -170,7 +179,7 @@ pub fn incoming_hook<V: View>(meta: &V, id: &KeyId) -> Result<Option<IncomingHoo
 #[cfg(feature = "latest")]
 mod tests {
     use super::*;
-    use crate::app::{AppCommand, NewApiKey, Scope};
+    use crate::app::{AppCommand, Scope};
     use crate::command::{ClusterCommand, Command};
     use crate::staff::{RootHashes, StaffCommand};
     use crate::state::testing::{Shard, app, duplicate, ok, rejected};

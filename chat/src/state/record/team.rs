@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{GroupId, KeyId, UserId};
+use crate::ids::{GroupId, UserId};
 use crate::state::key::Space;
 use crate::stored;
+use crate::team::Invitation;
 
 /// The settings of [`crate::team::TeamChange`]. Without a record, nothing is chosen.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,41 +27,6 @@ pub struct AppTeam {
 #[non_exhaustive]
 pub struct AppLogo {
     pub url: String,
-}
-
-/// Who has made an invitation. It works only while its maker exists.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum InvitationMaker {
-    #[default]
-    Root,
-    Staff(KeyId),
-    ApiKey(KeyId),
-}
-
-/// A link with which people make accounts. Its id is in the key.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Invitation {
-    /// A note of its maker.
-    pub name: String,
-    /// SHA-256 of the secret.
-    pub hash: [u8; 32],
-    pub by: InvitationMaker,
-    pub is_limited: bool,
-    pub groups: Vec<GroupId>,
-    /// The only mail address that may use it, hashed with the secret.
-    pub address: Option<[u8; 32]>,
-    pub expires_ms: u64,
-    pub uses: u32,
-    /// See [`crate::team::newcomer_mark`].
-    pub taken: Vec<[u8; 16]>,
-}
-
-impl Invitation {
-    pub fn uses_left(&self) -> u32 {
-        self.uses.saturating_sub(self.taken.len() as u32)
-    }
 }
 
 /// Belongs to an API key that can only send to one group. Its id is in the key.

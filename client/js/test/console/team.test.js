@@ -51,9 +51,9 @@ async function setUp(desk) {
     await submit(form, {}, "Switch on");
     await desk.getByText(step).waitFor({ state: "detached" });
   }
-  const looks = await unfold(desk, "Name and logo");
-  await submit(looks, { "Name of the chat": "Bell & Partners" }, "Save");
-  await looks.getByText("Saved").waitFor();
+
+  await submit(await unfold(desk, "Name and logo"), { "Name of the chat": "Bell & Partners" }, "Save");
+  await desk.getByText("Saved").waitFor();
 }
 
 test("one link brings in five colleagues, two call, an alert arrives, and a client finds nobody else", async (t) => {

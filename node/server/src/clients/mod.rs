@@ -1,9 +1,8 @@
 //! The listener for clients: sessions, the server API, file transfers and the chat page.
 //!
 //! Each connection, by WebSocket or by `long_polling`, has a `session` actor.
-//! Backends call `server_api` over HTTP on the same listener.
-//! `credentials` checks logins, `newcomers` completes the first one,
-//! `transfers` serves uploads and downloads, and `page` serves the chat page.
+//! Backends call `server_api` over HTTP on the same listener. `credentials` checks logins, `newcomers` completes the
+//! first one, `transfers` serves uploads and downloads, and `page` serves the chat page.
 //!
 //! Imports: `backends`, `people`, `messaging`, and the modules at the crate's root. Never `operators` or `run`.
 //!

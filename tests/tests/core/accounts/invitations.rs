@@ -100,11 +100,13 @@ async fn colleagues_and_a_client_come_in_with_confirmed_addresses() -> Result<()
     assert_eq!(visitor.get("/manifest.json").await?["name"], "Bells");
     assert_eq!(sign_up(&visitor, &mail, None, "eve@mail.bell.example").await?.name(), "forbidden");
     assert_eq!(sign_up(&visitor, &mail, None, "BOSS@bell.example").await?.name(), "account_exists");
-    let ann = sign_up(&visitor, &mail, None, " Ann@bell.example").await?.body["user"].take();
+    let ann = sign_up(&visitor, &mail, None, " Ann@bell.example").await?;
+    ensure!(ann.status == 200, "{ann:?}");
+    let ann = &ann.body["user"];
     assert_eq!(groups_after_login(&stage, &backend, "ann@bell.example").await?, ["All"]);
-    staff(&stage, &format!("group remove All {}", text(&ann)?)).await?;
+    staff(&stage, &format!("group remove All {}", text(ann)?)).await?;
     ensure!(groups_after_login(&stage, &backend, "ann@bell.example").await?.is_empty(), "a removal holds");
-    staff(&stage, &format!("user deactivate {}", text(&ann)?)).await?;
+    staff(&stage, &format!("user deactivate {}", text(ann)?)).await?;
     assert_eq!(sign_up(&visitor, &mail, None, "ann@bell.example").await?.name(), "account_exists");
 
     staff(&stage, "invitation add --limited --group Case --mail carol@client.example").await?;

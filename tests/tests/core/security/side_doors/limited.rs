@@ -5,6 +5,7 @@ use chat::errors::CloseCode;
 use serde_json::{Value, json};
 use tests::TestStage;
 use tests::http::HttpBackend;
+use tests::raw::RawHeard;
 use uuid::Uuid;
 
 use super::every_request::examples;
@@ -99,10 +100,15 @@ async fn a_limited_account_cannot_tell_a_hidden_user_or_group_from_none() -> Res
 
     // Who turns to her can be answered.
     hidden.says(&json!({"user": "alice"}), "hello").await?;
-    alice.says(&json!({"user": "zhidden"}), "hello").await?;
+    alice.says(&json!({"user": "zhidden"}), "to you").await?;
     // A session does not keep the rights that it began with.
     staff(&stage, "user kind zhidden limited").await?;
-    assert_eq!(hidden.raw.closed().await?, CloseCode::Revoked as u16);
+    let code = loop {
+        if let RawHeard::Closed(code) = hidden.raw.hear().await? {
+            break code;
+        }
+    };
+    assert_eq!(code, CloseCode::Revoked as u16);
     let create = json!({"type": "create_group", "group": Uuid::now_v7(), "name": "Own"});
     assert_eq!(DoorUser::new(&stage, "zhidden").await?.asks(create).await?["name"], "forbidden");
     Ok(())

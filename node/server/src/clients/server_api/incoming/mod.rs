@@ -4,7 +4,7 @@
 mod payload;
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use chat::app::{AppCommand, NewApiKey};
+use chat::app::AppCommand;
 use chat::command::{ConversationAction, UserCommand};
 use chat::errors::ErrorCode;
 use chat::event::{Mentions, Relations, Role};
@@ -90,8 +90,8 @@ impl StaffApi {
         let id = secret.id.clone();
         let author = UserId::new(format!("hook-{id}")).expect("it is a valid id");
         let profile = seal_profile(&call, &author, Profile { name: name.clone(), ..Profile::default() })?;
-        let key = NewApiKey { name, scopes: Vec::new(), hash: secret.hash(), expires_ms: None, last4: secret.last4() };
-        let add = TeamCommand::AddIncomingHook { id: id.clone(), key, group, author: author.clone() };
+        let (hash, last4) = (secret.hash(), secret.last4());
+        let add = TeamCommand::AddIncomingHook { id: id.clone(), name, hash, last4, group, author: author.clone() };
         call.change_team(add).await.map_err(|code| match code {
             ErrorCode::LimitReached => {
                 ApiProblem::new(code, format!("an app may have {INCOMING_HOOKS} incoming webhooks"))
