@@ -50,11 +50,12 @@ pub(super) fn apply<V: View>(
     match command {
         TeamCommand::AddInvitation { id, invitation } => add_invitation(overlay, app, id, invitation),
         TeamCommand::RevokeInvitation { id } => {
-            let exists = overlay.load::<Invitation>(&key::invitation(app, id))?.is_some();
-            if exists {
-                overlay.remove(key::invitation(app, id));
+            let stored = overlay.load::<Invitation>(&key::invitation(app, id))?.filter(|stored| stored.expires_ms > 0);
+            let is_ended = stored.is_none();
+            if let Some(stored) = stored {
+                end_invitation(overlay, key::invitation(app, id), stored);
             }
-            Ok(done(!exists))
+            Ok(done(is_ended))
         }
         TeamCommand::TakeInvitation { id, newcomer } => take_invitation(overlay, app, id, newcomer),
         TeamCommand::AddIncomingHook { id, name, hash, last4, group, author } => {
@@ -118,11 +119,20 @@ fn take_invitation<V: View>(
     Ok(done(false))
 }
 
+/// One that was used stays, because its newcomers join its groups at their first login.
+fn end_invitation<V: View>(overlay: &mut Overlay<'_, V>, key: Bytes, invitation: Invitation) {
+    if invitation.taken.is_empty() {
+        overlay.remove(key);
+    } else {
+        overlay.store(key, &Invitation { expires_ms: 0, ..invitation });
+    }
+}
+
 /// Ends the invitations of all apps. A restore would bring used ones back, and a stolen root token may have made some.
 pub(super) fn end_invitations<V: View>(overlay: &mut Overlay<'_, V>) -> ApplyResult<(), V> {
     for (app, _) in query::apps(&*overlay, limits::APPS).map_err(ApplyError::View)? {
-        for (key, _) in overlay.scan(&key::invitations(&app), INVITATIONS)? {
-            overlay.remove(key);
+        for (key, value) in overlay.scan(&key::invitations(&app), INVITATIONS)? {
+            end_invitation(overlay, key, Invitation::from_bytes(&value));
         }
     }
     Ok(())
@@ -233,8 +243,10 @@ mod tests {
             Command::Cluster(ClusterCommand::Staff { command: Box::new(replace) }),
         ] {
             let mut meta = invited();
+            meta.one(take("two", 1));
             meta.one(end.clone());
-            assert_eq!(meta.one(take("two", 1)), rejected(ErrorCode::InviteInvalid), "{end:?}");
+            assert_eq!(meta.one(take("two", 2)), rejected(ErrorCode::InviteInvalid), "{end:?}");
+            assert_eq!(invitations(&meta.state, &app()).unwrap()[0].1.taken.len(), 1, "its newcomer keeps its groups");
         }
     }
 }

@@ -136,13 +136,22 @@ impl<'a> SlackText<'a> {
 
 /// The pieces of a text: each has what stood between `<` and `>`, if anything, and the text behind that.
 fn tokens(text: &str) -> impl Iterator<Item = (Option<&str>, &str)> {
-    let is_token = |token: &str| token.starts_with(['@', '#', '!']) || token.contains(':');
     let mut start = 0;
     text.match_indices('<').map(|(at, _)| at).chain([text.len()]).map(move |end| {
         let piece = &text[std::mem::replace(&mut start, end)..end];
         let parts = piece.strip_prefix('<').and_then(|rest| rest.split_once('>')).filter(|(token, _)| is_token(token));
         parts.map_or((None, piece), |(token, plain)| (Some(token), plain))
     })
+}
+
+/// Tools do not escape the brackets in their logs, as in `Vec<std::string::String>`.
+fn is_token(token: &str) -> bool {
+    let (target, label) = token.split_once('|').unwrap_or((token, ""));
+    let is_word = target.strip_prefix('!').is_some_and(|word| word.starts_with(|c: char| c.is_ascii_lowercase()));
+    let is_address = |(scheme, rest): (&str, &str)| {
+        rest.starts_with("//") || ["mailto", "tel", "sms"].contains(&scheme) || target == label
+    };
+    is_word || !target.contains(' ') && (target.starts_with(['@', '#']) || target.split_once(':').is_some_and(is_address))
 }
 
 fn unescape(text: &str) -> String {

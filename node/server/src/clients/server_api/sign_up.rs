@@ -54,7 +54,7 @@ const CODE_PERIOD_MS: u64 = 15 * 60_000;
 const CODES_PER_HOUR: NonZeroU32 = NonZeroU32::new(5).expect("it is not zero");
 /// An address gets the next id if its accounts were erased, or have other addresses now.
 const IDS_PER_ADDRESS: u32 = 16;
-const HAS_ACCOUNT: &str = "this mail address has an account: log in with it";
+const HAS_ACCOUNT: &str = "this mail address has an account: log in with it, and ask to be added to further groups";
 
 /// Limits the mails to one address. Each node counts for itself.
 pub(super) struct CodeLimiter(DefaultKeyedRateLimiter<String>);

@@ -334,6 +334,10 @@ impl SessionContext {
                 let checked = within_deadline(reader.check_reach(group, users));
                 self.spawn_then(checked, |core, now, hidden| core.reach_checked(now, hidden));
             }
+            SessionEffect::CheckPresence(user) => {
+                let checked = within_deadline(reader.check_reach(None, vec![user.clone()]));
+                self.spawn_then(checked, move |core, _, hidden| core.presence_checked(&user, hidden == Ok(Vec::new())));
+            }
             SessionEffect::PrepareCall { re, start } => {
                 let prepared = calls::prepare(reader, start.clone());
                 self.spawn_then(prepared, move |core, now, call| core.call_prepared(now, re, start.conversation, call));

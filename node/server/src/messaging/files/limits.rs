@@ -36,6 +36,9 @@ impl FileService {
             return Err(ErrorCode::FileTooLarge);
         }
         let counted = counted_bytes(size);
+        if limits.app_bytes == 0 {
+            self.outdate_sum(quota_of(&identity.app, None)).await;
+        }
         if !self.fits_app(&identity.app, counted, limits.app_bytes, RESPONSE_TIMEOUT).await {
             return Err(ErrorCode::FilesFull);
         }

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use chat::ids::{AppId, UserId};
+use chat::ids::{AppId, NodeId, UserId};
 use chat::level;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -88,6 +88,19 @@ pub(super) fn quota_of(app: &AppId, user: Option<&UserId>) -> Uuid {
 }
 
 impl FileService {
+    fn keeper_of(&self, quota: Uuid) -> Option<NodeId> {
+        let members = self.members().ok().filter(|_| self.has_level(level::UPLOADS_ASK_FEW))?;
+        members.ranked(quota).into_iter().find(|node| members.is_reached(*node))
+    }
+
+    /// Ends a sum while its limit is off, so that none is too low when the limit returns.
+    pub(super) async fn outdate_sum(&self, quota: Uuid) {
+        let more = QuotaUse { bytes: 1, unnamed: 0 };
+        if let Some(keeper) = self.keeper_of(quota) {
+            self.request_within(keeper, FileRequest::Reserve { quota, more, limit: QuotaUse::default() }, SUM_TIMEOUT).await;
+        }
+    }
+
     /// Returns true if `more` fits into the limit. Awaits `count` only if the sum cannot tell.
     pub(super) async fn fits_quota(
         &self,
@@ -97,8 +110,7 @@ impl FileService {
         within: Duration,
         count: impl Future<Output = QuotaCount>,
     ) -> bool {
-        let keeper = self.members().ok().filter(|_| self.has_level(level::UPLOADS_ASK_FEW));
-        let keeper = keeper.and_then(|members| members.ranked(quota).into_iter().find(|it| members.is_reached(*it)));
+        let keeper = self.keeper_of(quota);
         let ask = async |request| self.request_within(keeper?, request, within.min(SUM_TIMEOUT)).await;
         let reserved = ask(FileRequest::Reserve { quota, more, limit }).await;
         if matches!(reserved, Some(FileResponse::Done(true))) {

@@ -98,6 +98,8 @@ async fn a_limited_account_cannot_tell_a_hidden_user_or_group_from_none() -> Res
     hidden.hears("the end").await?;
     ensure!(!json!(hidden.pushed).to_string().contains("alice"), "{:?}", hidden.pushed);
 
+    sees_presence_only_within_her_group(&stage, &mut alice, &mut lawyer, own).await?;
+
     // Who turns to her can be answered.
     hidden.says(&json!({"user": "alice"}), "hello").await?;
     alice.says(&json!({"user": "zhidden"}), "to you").await?;
@@ -111,5 +113,25 @@ async fn a_limited_account_cannot_tell_a_hidden_user_or_group_from_none() -> Res
     assert_eq!(code, CloseCode::Revoked as u16);
     let create = json!({"type": "create_group", "group": Uuid::now_v7(), "name": "Own"});
     assert_eq!(DoorUser::new(&stage, "zhidden").await?.asks(create).await?["name"], "forbidden");
+    Ok(())
+}
+
+async fn sees_presence_only_within_her_group(
+    stage: &TestStage,
+    alice: &mut DoorUser,
+    lawyer: &mut DoorUser,
+    group: Uuid,
+) -> Result<()> {
+    let mut former = DoorUser::new(stage, "former").await?;
+    lawyer.does(json!({"type": "invite", "group": group, "users": ["former"]})).await?;
+    alice.does(json!({"type": "subscribe_presence", "users": ["former", "lawyer"]})).await?;
+    lawyer.does(json!({"type": "kick", "group": group, "user": "former"})).await?;
+    for user in [&mut former, lawyer] {
+        user.does(json!({"type": "set_presence", "state": "away"})).await?;
+    }
+    alice.hears("away").await?;
+    alice.does(json!({"type": "profiles", "users": ["former"]})).await?;
+    let away: Vec<String> = alice.pushed.iter().map(Value::to_string).filter(|it| it.contains("away")).collect();
+    ensure!(away.iter().all(|frame| !frame.contains("former")), "{away:?}");
     Ok(())
 }

@@ -62,7 +62,11 @@ fn emphasize(card: &mut Value) {
     let bold = |title: String| Value::from(format!("*{}*", title.trim().replace('\n', " ")));
     if let Some(title) = card["title"].id() {
         card["title"] = bold(match card["title_link"].take().filled() {
-            Some(link) => format!("<{link}|{}>", title.trim().replace('<', "&lt;").replace('>', "&gt;")),
+            Some(link) => {
+                let encoded = |sign: char| if "<|> ".contains(sign) { format!("%{:02X}", u32::from(sign)) } else { sign.into() };
+                let link: String = link.chars().map(encoded).collect();
+                format!("<{link}|{}>", title.trim().replace('<', "&lt;").replace('>', "&gt;"))
+            }
             None => title,
         });
     }

@@ -64,6 +64,8 @@ pub(super) struct EphemeralState {
     pending_subscriptions: Vec<u64>,
     /// The newest presence of each user that did not fit into the outgoing queue.
     pending_presence: BTreeMap<UserId, ByteString>,
+    /// The same for a limited account, while it is checked that it still reaches the user.
+    unchecked_presence: BTreeMap<UserId, ByteString>,
     /// Time of the last typing notice in each conversation.
     typing_sent_ms: BTreeMap<ConversationId, u64>,
     /// Start of the current second, and the number of signals in it.
@@ -212,6 +214,20 @@ impl SessionCore {
     }
 
     pub(super) fn presence_changed(&mut self, user: &UserId, frame: &ByteString) {
+        if !self.is_limited {
+            self.show_presence(user, frame);
+        } else if self.ephemeral.unchecked_presence.insert(user.clone(), frame.clone()).is_none() {
+            self.effects.push(SessionEffect::CheckPresence(user.clone()));
+        }
+    }
+
+    pub(in crate::clients::session) fn presence_checked(&mut self, user: &UserId, is_reached: bool) {
+        if let Some(frame) = self.ephemeral.unchecked_presence.remove(user).filter(|_| is_reached && !self.is_closing()) {
+            self.show_presence(user, &frame);
+        }
+    }
+
+    fn show_presence(&mut self, user: &UserId, frame: &ByteString) {
         if !self.ephemeral.subscribed.contains(user) {
             return;
         }

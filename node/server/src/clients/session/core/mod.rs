@@ -69,6 +69,8 @@ pub(super) enum SessionEffect {
         group: Option<GroupId>,
         users: Vec<UserId>,
     },
+    /// The same for a user whose presence has changed.
+    CheckPresence(UserId),
     Login {
         re: u64,
         auth: Credentials,
