@@ -118,6 +118,7 @@ class SignUp {
     const sentence = parts("{user} is logged in here. This invitation is for a new account.", { user: isolated(user) });
     this.#show(
       make("p", {}, sentence),
+      make("p", {}, t("If you have an account, ask to be added to the invitation's groups.")),
       button("main", t("Go on as {user}", { user }), goOn),
       button("quiet", t("Create another account"), () => this.#goOn({ wantsAnother: true })),
     );
@@ -208,6 +209,11 @@ class SignUp {
       this.#showId(user, password);
     } catch (/** @type {any} */ error) {
       if (error.name !== "account_exists" || !hasAddress || !this.node.isConnected) throw error;
+      // A login would look as if the invitation had worked.
+      if (this.#progress.invitation) {
+        const taken = t("This mail address has an account already. Log in with its password.");
+        throw { sentence: `${taken} ${t("If you have an account, ask to be added to the invitation's groups.")}` };
+      }
       this.#page.logIn({ user: address, password, stay, isTaken: true });
     }
   }

@@ -118,8 +118,8 @@ pub(crate) enum GroupSubcommand {
     Access {
         #[command(flatten)]
         target: GroupTarget,
-        /// Invited users, also those whom an admin of the group approves, or all
-        #[arg(value_parser = ["invite", "approval", "open"])]
+        /// Invited users, also those whom an admin of the group approves, all who know its id, or all, who then see it
+        #[arg(value_parser = ["invite", "approval", "open", "listed"])]
         join: String,
     },
     /// End a group for good. Its members can still read its messages

@@ -62,7 +62,12 @@ pub(super) async fn run(command: GroupSubcommand) -> Result<(), CommandFailure> 
         }
         GroupSubcommand::Access { target, join } => {
             let (admin, group) = find(&target).await?;
-            admin.change_group(&target.app, &group, &json!({ "change": { "join": join } })).await?;
+            let is_listed = join == "listed";
+            let mode = if is_listed { "open" } else { &join };
+            admin.change_group(&target.app, &group, &json!({ "change": { "join": mode } })).await?;
+            if is_listed {
+                admin.change_group(&target.app, &group, &json!({ "change": { "findable": true } })).await?;
+            }
             done(&target, &group, &format!("has the access {join:?}"))
         }
         GroupSubcommand::Dissolve { target, yes } => {

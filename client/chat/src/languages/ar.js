@@ -28,6 +28,8 @@ export default {
   "Create the account": "إنشاء الحساب",
   "{user} is logged in here. This invitation is for a new account.":
     "الحساب {user} مسجَّل الدخول هنا. هذه الدعوة لحساب جديد.",
+  "If you have an account, ask to be added to the invitation's groups.":
+    "إذا كان لديك حساب، فاطلب إضافتك إلى مجموعات الدعوة.",
   "As a guest you see only the groups that you are invited to.": "بصفتك ضيفًا، لن ترى إلا المجموعات التي تُدعى إليها.",
   "Mail address": "عنوان البريد",
   "Send me a code": "أرسل لي رمزًا",

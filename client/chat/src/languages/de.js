@@ -29,6 +29,8 @@ export default {
   "Create the account": "Konto anlegen",
   "{user} is logged in here. This invitation is for a new account.":
     "Hier ist {user} angemeldet. Diese Einladung gilt für ein neues Konto.",
+  "If you have an account, ask to be added to the invitation's groups.":
+    "Wenn Sie ein Konto haben, bitten Sie darum, zu den Gruppen der Einladung hinzugefügt zu werden.",
   "As a guest you see only the groups that you are invited to.":
     "Als Gast sehen Sie nur die Gruppen, in die Sie eingeladen werden.",
   "Mail address": "E-Mail-Adresse",

@@ -29,6 +29,8 @@ export default {
   "Create the account": "Create the account",
   "{user} is logged in here. This invitation is for a new account.":
     "{user} is logged in here. This invitation is for a new account.",
+  "If you have an account, ask to be added to the invitation's groups.":
+    "If you have an account, ask to be added to the invitation's groups.",
   "As a guest you see only the groups that you are invited to.":
     "As a guest you see only the groups that you are invited to.",
   "Mail address": "Mail address",

@@ -29,6 +29,8 @@ export default {
   "Create the account": "Crear la cuenta",
   "{user} is logged in here. This invitation is for a new account.":
     "{user} tiene la sesión iniciada aquí. Esta invitación es para una cuenta nueva.",
+  "If you have an account, ask to be added to the invitation's groups.":
+    "Si ya tienes una cuenta, pide que te añadan a los grupos de la invitación.",
   "As a guest you see only the groups that you are invited to.":
     "Como invitado solo ves los grupos a los que te inviten.",
   "Mail address": "Dirección de correo",

@@ -29,6 +29,8 @@ export default {
   "Create the account": "Créer le compte",
   "{user} is logged in here. This invitation is for a new account.":
     "Une session de {user} est ouverte ici. Cette invitation est pour un nouveau compte.",
+  "If you have an account, ask to be added to the invitation's groups.":
+    "Si vous avez un compte, demandez à être ajouté aux groupes de l’invitation.",
   "As a guest you see only the groups that you are invited to.":
     "En tant qu’invité, vous ne voyez que les groupes où l’on vous invite.",
   "Mail address": "Adresse e-mail",

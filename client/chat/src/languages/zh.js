@@ -27,6 +27,8 @@ export default {
   "Create another account": "另建一个账号",
   "Create the account": "完成创建",
   "{user} is logged in here. This invitation is for a new account.": "{user} 已在此登录。此邀请用于创建新账号。",
+  "If you have an account, ask to be added to the invitation's groups.":
+    "如果您已有账号，请让对方将您加入邀请中的群组。",
   "As a guest you see only the groups that you are invited to.": "作为访客，您只能看到邀请您加入的群组。",
   "Mail address": "邮箱地址",
   "Send me a code": "给我发送验证码",

@@ -164,7 +164,8 @@ test("a visitor leaves an address, and is told of the answer by mail", async () 
   await Promise.all([page.waitForResponse(link), page.getByRole("button").click()]);
 
   await backend.send({ user: "emil" }, "It ships today.", { from: "support" });
-  assert.equal((await mailWith(/https:\/\/shop\.example\.org/)).to, "emil@example.org");
+  const told = await mailWith(/https:\/\/shop\.example\.org/);
+  assert.deepEqual([told.to, /emil: (\d)/.exec(told.text)[1]], ["emil@example.org", "1"]);
 
   await page.goto(shop.url);
   await page.locator("#launcher").click();

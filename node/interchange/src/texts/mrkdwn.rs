@@ -151,7 +151,8 @@ fn is_token(token: &str) -> bool {
     let is_address = |(scheme, rest): (&str, &str)| {
         rest.starts_with("//") || ["mailto", "tel", "sms"].contains(&scheme) || target == label
     };
-    is_word || !target.contains(' ') && (target.starts_with(['@', '#']) || target.split_once(':').is_some_and(is_address))
+    is_word
+        || !target.contains(' ') && (target.starts_with(['@', '#']) || target.split_once(':').is_some_and(is_address))
 }
 
 fn unescape(text: &str) -> String {

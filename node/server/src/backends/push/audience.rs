@@ -8,7 +8,7 @@ use chat::ids::{AppId, ClientMsgId, ConversationId, DeviceId, ShardId, UserId};
 use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::{FollowedThreads, Member};
-use chat::state::{apps, containment, query};
+use chat::state::{apps, containment, query, team};
 use chat::user::{ItemKey, ItemValue};
 use chat::wire::{Body, EventContent, PushTarget};
 use cluster::{Cluster, ShardView};
@@ -446,10 +446,13 @@ impl Audience {
         MessageOrigin { name: name.and_then(Result::ok).flatten(), title: self.title(app) }
     }
 
-    /// Returns the app's name.
+    /// Returns the name on the app's page, or else the app's name.
     pub(super) fn title(&self, app: &AppId) -> String {
-        let record = self.cluster.view(ShardId::META).and_then(|meta| query::app(&meta, app).ok().flatten());
-        record.map_or_else(|| app.to_string(), |known| known.name)
+        let named = self.cluster.view(ShardId::META).and_then(|meta| {
+            let title = team::settings(&meta, app).ok()?.title;
+            if title.is_empty() { Some(query::app(&meta, app).ok()??.name) } else { Some(title) }
+        });
+        named.unwrap_or_else(|| app.to_string())
     }
 }
 

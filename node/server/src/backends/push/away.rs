@@ -4,12 +4,13 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
+use chat::app::is_system;
 use chat::command::{Command, UserCommand};
 use chat::ids::{AppId, ShardId, UserId};
 use chat::limits;
 use chat::push::AwayMail;
 use chat::state::{apps, query};
-use chat::user::{ItemKey, ItemValue};
+use chat::user::{AccountKind, ItemKey, ItemValue};
 use cluster::ShardView;
 use futures_util::{StreamExt, stream};
 use node_base::clock::{sure_ms, unix_ms};
@@ -109,6 +110,7 @@ impl PushNotifier {
             let cluster = events.cluster();
             let home = cluster.view(cluster.home_shard(&app, &user)).ok_or(HistoryError::NoShard)?;
             let knows_threads = devices_know_threads(&home, &texts, &app, &user)?;
+            let is_limited = query::account_kind(&home, &app, &user)? == AccountKind::Limited;
             read_each(query::listed(&home, &app, &user)?, |conversation| {
                 let marks = query::item(&home, &app, &user, &ItemKey::Marks(conversation.clone()));
                 let missed_ms = events.history().last_missed_ms(&app, &conversation, &user, knows_threads)?;
@@ -117,7 +119,12 @@ impl PushNotifier {
                 let is_muted = matches!(marks?, Some(ItemValue::Marks(marks)) if marks.muted_until_ms > unix_ms());
                 let view =
                     cluster.view(cluster.conversation_shard(&app, &conversation)).ok_or(HistoryError::NoShard)?;
-                Ok::<_, HistoryError>(has_news && !is_muted && query::live_room(&view, &app, &conversation)?.is_none())
+                // A support box does not show the service's notices, and they would use up the one mail of an absence.
+                let is_unseen = is_limited
+                    && conversation.peer_of(&user).is_some()
+                    && query::conversation(&view, &app, &conversation)?.is_some_and(|it| is_system(&it.created_by));
+                let is_live = query::live_room(&view, &app, &conversation)?.is_some();
+                Ok::<_, HistoryError>(has_news && !is_muted && !is_unseen && !is_live)
             })
         };
         let with_news = self.0.events.gather(has_news).await?;

@@ -97,7 +97,8 @@ impl FileService {
     pub(super) async fn outdate_sum(&self, quota: Uuid) {
         let more = QuotaUse { bytes: 1, unnamed: 0 };
         if let Some(keeper) = self.keeper_of(quota) {
-            self.request_within(keeper, FileRequest::Reserve { quota, more, limit: QuotaUse::default() }, SUM_TIMEOUT).await;
+            self.request_within(keeper, FileRequest::Reserve { quota, more, limit: QuotaUse::default() }, SUM_TIMEOUT)
+                .await;
         }
     }
 

@@ -153,7 +153,7 @@ pub(super) async fn set(
             return refusal_response(&refusal);
         }
         if let AppChange::Team(change) = change
-            && let Err(refusal) = Box::pin(check_team_change(&node.cluster, &caller, &app, change)).await
+            && let Err(refusal) = Box::pin(check_team_change(&node, &caller, &app, change)).await
         {
             return refusal_response(&refusal);
         }
@@ -190,7 +190,7 @@ pub(super) async fn set(
 
 /// Also brings the value into the form that is stored.
 async fn check_team_change(
-    cluster: &Cluster,
+    NodeParts { cluster, notifier, .. }: &NodeParts,
     caller: &AdminCaller,
     app: &AppId,
     change: &mut TeamChange,
@@ -200,6 +200,9 @@ async fn check_team_change(
         TeamChange::Title(title) if !title.is_empty() => clean_name(title)?,
         TeamChange::Logo(url) if !url.is_empty() => {
             *url = picture::cleaned(url).map_err(|error| OperatorRefusal::invalid(format!("logo: {error}")))?;
+        }
+        TeamChange::SignUpDomains(domains) if !domains.is_empty() && !notifier.sends_mail() => {
+            return Err(OperatorRefusal::invalid("sign_up_domains: no mail server is set, so no code could be sent"));
         }
         TeamChange::SignUpDomains(domains) => {
             let read: Result<BTreeSet<String>, String> = domains.iter().map(|domain| read_domain(domain)).collect();

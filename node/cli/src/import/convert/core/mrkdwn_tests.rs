@@ -25,7 +25,10 @@ fn marks_links_and_names_become_those_of_campanile() {
         ("&gt; 1 &lt; 2 &amp;lt; <b> <", "> 1 < 2 &lt; <b> <"),
         ("`*a* :tada: <http://a.example|a.example>`", "`*a* :tada: a.example`"),
         ("```make\n*all*```", "```\nmake\n*all*\n```"),
-        ("`Vec<std::string::String> <svc: a|b> <!DOCTYPE html>`", "`Vec<std::string::String> <svc: a|b> <!DOCTYPE html>`"),
+        (
+            "`Vec<std::string::String> <svc: a|b> <!DOCTYPE html>`",
+            "`Vec<std::string::String> <svc: a|b> <!DOCTYPE html>`",
+        ),
         ("<!subteam^S1|@ops> <!date^1^{date}|1 May>", "@ops 1 May"),
     ] {
         assert_eq!(converted(slack).text, here);

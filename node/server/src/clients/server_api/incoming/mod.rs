@@ -37,12 +37,11 @@ pub(super) async fn receive(
     request: HttpRequest,
     body: web::Payload,
 ) -> Result<HttpResponse, ApiProblem> {
-    let (call, _slot) = api.into_inner().admit_unlisted(&request).await.map_err(|problem| {
-        match problem.is(ErrorCode::BadApiKey) {
+    let (call, _slot) =
+        api.into_inner().admit_unlisted(&request).await.map_err(|problem| match problem.is(ErrorCode::BadApiKey) {
             true => ApiProblem::new(ErrorCode::BadApiKey, "this address is unknown, or was removed"),
             false => problem,
-        }
-    })?;
+        })?;
     Box::pin(send(&call, body)).await.inspect_err(|_| call.count_use(BackendUse::Refusal))?;
     // Grafana takes every other answer for a failure.
     Ok(HttpResponse::Ok().content_type("text/plain; charset=utf-8").body("ok"))

@@ -63,7 +63,8 @@ fn emphasize(card: &mut Value) {
     if let Some(title) = card["title"].id() {
         card["title"] = bold(match card["title_link"].take().filled() {
             Some(link) => {
-                let encoded = |sign: char| if "<|> ".contains(sign) { format!("%{:02X}", u32::from(sign)) } else { sign.into() };
+                let encoded =
+                    |sign: char| if "<|> ".contains(sign) { format!("%{:02X}", u32::from(sign)) } else { sign.into() };
                 let link: String = link.chars().map(encoded).collect();
                 format!("<{link}|{}>", title.trim().replace('<', "&lt;").replace('>', "&gt;"))
             }

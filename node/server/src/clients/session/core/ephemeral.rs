@@ -222,7 +222,8 @@ impl SessionCore {
     }
 
     pub(in crate::clients::session) fn presence_checked(&mut self, user: &UserId, is_reached: bool) {
-        if let Some(frame) = self.ephemeral.unchecked_presence.remove(user).filter(|_| is_reached && !self.is_closing()) {
+        if let Some(frame) = self.ephemeral.unchecked_presence.remove(user).filter(|_| is_reached && !self.is_closing())
+        {
             self.show_presence(user, &frame);
         }
     }

@@ -4,7 +4,7 @@ import { ask, get, may, part } from "./api.js";
 import { blocksOf } from "./blocks.js";
 import { badge, make, section, table } from "./dom.js";
 import { deed, field, fold, quoted } from "./forms.js";
-import { ACCESS, addMembers, changeMember, groupSettings, newGroup } from "./groups/forms.js";
+import { ACCESS, accessOf, addMembers, changeMember, groupSettings, newGroup } from "./groups/forms.js";
 import { incomingHooks } from "./groups/incoming.js";
 import { invitesOf } from "./groups/invites.js";
 import { paged } from "./paging.js";
@@ -158,7 +158,7 @@ async function one(app, id, redraw) {
     isOpen &&
       section(
         t("Settings"),
-        make("p", null, ACCESS[group.join]),
+        make("p", null, ACCESS[accessOf(group)]),
         may("PATCH", "/apps/{app}/groups/{group}") && groupSettings(shown),
       ),
     held && blocksOf(held, (about) => about.conversation === `g:${id}`, `group_quarantined/${part(app)}/${id}`, redraw),

@@ -54,7 +54,7 @@ const directCalls = (app) =>
         "p",
         null,
         t(
-          "Their calls then need no relay, and the two learn each other's IP addresses. Calls with limited accounts still need one.",
+          "Their calls then need no relay, and the two learn each other's IP addresses. Calls with limited accounts need one, except between contacts.",
         ),
       ),
     ],

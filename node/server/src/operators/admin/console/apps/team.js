@@ -19,7 +19,10 @@ async function fitted(file) {
     const canvas = make("canvas", { width: side, height: side });
     const scale = side / Math.max(picture.width, picture.height);
     const [width, height] = [picture.width * scale, picture.height * scale];
-    canvas.getContext("2d")?.drawImage(picture, (side - width) / 2, (side - height) / 2, width, height);
+    const context = canvas.getContext("2d");
+    // Dark letters on no ground would vanish in the dark theme.
+    if (context) Object.assign(context, { fillStyle: "white" }).fillRect(0, 0, side, side);
+    context?.drawImage(picture, (side - width) / 2, (side - height) / 2, width, height);
     url = canvas.toDataURL("image/png");
     if (url.length <= LOGO_CHARS) break;
   }

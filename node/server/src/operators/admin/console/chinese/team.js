@@ -13,8 +13,8 @@ export const ofTeam = {
   webhook: "Webhook",
   "Let colleagues call each other": "允许同事互相通话",
   "Colleagues can call each other.": "同事之间可以通话了。",
-  "Their calls then need no relay, and the two learn each other's IP addresses. Calls with limited accounts still need one.":
-    "他们的通话将不再需要中继，双方会得知对方的 IP 地址。与受限账号的通话仍需中继。",
+  "Their calls then need no relay, and the two learn each other's IP addresses. Calls with limited accounts need one, except between contacts.":
+    "他们的通话将不再需要中继，双方会得知对方的 IP 地址。与受限账号的通话需要中继，联系人之间除外。",
   "Notifications show the text": "通知中显示消息内容",
   "It is encrypted on its way, but whoever looks at the screen can read it. Otherwise they only say that there is a new message.":
     "内容在传输中是加密的，但看到屏幕的人都能读到。否则通知只提示有新消息。",

@@ -14,7 +14,11 @@ export const ACCESS = {
   invite: t("By invitation only"),
   approval: t("By invitation, or with an admin's approval"),
   open: t("Open to every user who knows its id"),
+  listed: t("Open, and listed for all colleagues"),
 };
+
+/** @param {{ join: string, findable?: boolean }} group */
+export const accessOf = ({ join, findable }) => (join === "open" && findable ? "listed" : join);
 
 /** @param {string} title @param {ReturnType<typeof picker>} people @param {HTMLFormElement} form */
 function foldWith(title, people, form) {
@@ -65,7 +69,7 @@ export function newGroup(app) {
           name: "join",
           options: [
             ["invite", ACCESS.invite],
-            ["listed", t("Open, and listed for all colleagues")],
+            ["listed", ACCESS.listed],
             ["open", ACCESS.open],
           ],
         }),
@@ -130,7 +134,12 @@ export function changeMember({ at, named, group, redraw }, member) {
 export function groupSettings({ at, named, group, redraw }) {
   /** @param {string} title @param {string} verb Of the command. @param {HTMLElement} input */
   function setting(title, verb, input) {
-    const run = (/** @type {object} */ change) => ask("PATCH", at, { change });
+    /** @param {Record<string, string>} change */
+    async function run(change) {
+      const findable = change.join === "listed";
+      if (findable || change.join === "open") await ask("PATCH", at, { change: { findable } });
+      await ask("PATCH", at, { change: findable ? { join: "open" } : change });
+    }
     const command = (/** @type {object} */ change) =>
       `campanile group ${verb} ${named} ${quoted(Object.values(change)[0])}`;
     return fold(title, deed({ verb: t("Save"), run, command, done: t("Saved") }, [input], redraw));
@@ -145,7 +154,7 @@ export function groupSettings({ at, named, group, redraw }) {
     setting(
       t("Change who may join"),
       "access",
-      field(t("Who may join"), { name: "join", options: Object.entries(ACCESS), value: group.join }),
+      field(t("Who may join"), { name: "join", options: Object.entries(ACCESS), value: accessOf(group) }),
     ),
   ];
 }
