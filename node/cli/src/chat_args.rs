@@ -51,7 +51,7 @@ pub(crate) struct SendArgs {
     /// Message id, to repeat a send whose outcome is unknown
     #[arg(long, value_name = "UUID")]
     pub(crate) id: Option<Uuid>,
-    /// Text of the message
+    /// Text of the message, or - for the standard input
     pub(crate) text: String,
     /// Print JSON
     #[arg(long)]

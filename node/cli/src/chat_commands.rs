@@ -1,5 +1,8 @@
 //! `campanile send` and `tail`.
 
+use std::io::{self, Read};
+use std::path::Path;
+
 use campanile_client::{Client, ClientEvent, Range, RequestError, SendError};
 use chat::app::DELETED_USER;
 use chat::group::GroupChange;
@@ -18,10 +21,10 @@ pub(super) async fn send(args: SendArgs) -> Result<(), CommandFailure> {
         (None, Some(group)) => Target::Group(GroupId(group)),
         (None, None) => return Err(CommandFailure::new(Code::Argument, Exit::Usage, "name --to or --group")),
     };
+    let text = if args.text == "-" { piped_text()? } else { args.text };
     let (client, _events) = login::connect(&args.login).await?;
     let id = ClientMsgId(args.id.unwrap_or_else(Uuid::now_v7));
-    let sent =
-        client.send_with_id(target, id, Body::Text { text: args.text }).await.map_err(|error| send_failure(&error))?;
+    let sent = client.send_with_id(target, id, Body::Text { text }).await.map_err(|error| send_failure(&error))?;
     let result = json!({
         "conversation": sent.conversation, "seq": sent.seq, "duplicate": sent.duplicate, "client_msg_id": id
     });
@@ -33,6 +36,15 @@ pub(super) async fn send(args: SendArgs) -> Result<(), CommandFailure> {
             sent.seq, sent.conversation
         )
     })
+}
+
+fn piped_text() -> Result<String, CommandFailure> {
+    /// More than a message can have in any encoding, so that a longer text is refused and not cut.
+    const BYTES: u64 = 1 << 20;
+    let mut bytes = Vec::new();
+    let read = io::stdin().take(BYTES).read_to_end(&mut bytes);
+    read.map_err(|error| CommandFailure::unreadable(Path::new("the standard input"), &error))?;
+    Ok(crate::user_import::decode(&bytes).text.replace("\r\n", "\n").trim_end().to_owned())
 }
 
 fn send_failure(error: &SendError) -> CommandFailure {

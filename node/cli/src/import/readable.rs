@@ -21,8 +21,10 @@ pub(super) struct GroupReach {
 impl GroupReach {
     /// A private group of deactivated people has lost no reader, and they read it again if they return.
     pub(super) fn is_unreadable(&self) -> bool {
-        let has_reader = self.is_open || self.has_active_member || self.has_member && !self.is_findable;
-        self.has_messages && !has_reader
+        // A search finds no empty group.
+        let has_reader =
+            if self.is_findable { self.is_open && self.has_member } else { self.is_open || self.has_member };
+        self.has_messages && !has_reader && !self.has_active_member
     }
 }
 

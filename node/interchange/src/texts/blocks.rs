@@ -9,10 +9,11 @@ use super::mrkdwn::SlackText;
 use super::spans::SpanStyle;
 use super::{DraftContent, cards};
 
-const BLOCK_FIELDS: &str = "type text elements block_id style user_id name unicode skin_tone url unsafe range channel_id \
-    usergroup_id team_id value indent offset border fields accessory verbatim emoji action_id options option_groups \
-    label element placeholder title title_url description alt_text image_url image_width image_height image_bytes \
-    fallback timestamp format rows column_settings";
+const BLOCK_FIELDS: &str = "type text{*} elements{*} block_id style{*} user_id name unicode skin_tone url unsafe \
+    range channel_id usergroup_id team_id value indent offset border fields{*} accessory{*} verbatim emoji action_id \
+    options{*} option_groups{*} label{*} element{*} placeholder{*} title{*} title_url description{*} alt_text \
+    image_url image_width image_height image_bytes fallback timestamp format rows{*} column_settings{align \
+    is_wrapped}";
 /// The parts of a layout, in the order in which they are shown.
 const PARTS: [&str; 11] = [
     "title",
@@ -79,7 +80,10 @@ impl SlackText<'_> {
             "mrkdwn" => return self.convert(block["text"].text()),
             "markdown" => content.add_line(block["text"].text()),
             "plain_text" | "raw_text" => content.add_line(&markup::escape(&emoji::replace(block["text"].text()))),
-            "header" => content.add_line(&markup::bold(&emoji::replace(block["text"]["text"].text()))),
+            "header" => {
+                self.source.lose_fields("block", &block["text"], BLOCK_FIELDS);
+                content.add_line(&markup::bold(&emoji::replace(block["text"]["text"].text())));
+            }
             "table" => return self.table(block["rows"].list()),
             _ => {
                 PARTS.iter().for_each(|part| content.append(self.blocks(&block[*part])));
@@ -129,6 +133,7 @@ impl SlackText<'_> {
                     let number = number.saturating_add(part["offset"].number().unwrap_or(0));
                     let sign = if part["style"] == "ordered" { format!("{number}.") } else { "•".to_owned() };
                     self.writer.text(&format!("{indent}{sign} "));
+                    self.source.lose_fields("block", item, BLOCK_FIELDS);
                     item["elements"].list().iter().for_each(|element| self.element(element));
                     self.writer.end_block();
                 }

@@ -5,9 +5,10 @@ use serde_json::Value;
 use super::LooseValue;
 use super::TextSource;
 
-const CARD_FIELDS: &str = "id ts color fallback mrkdwn_in callback_id pretext author_name title title_link text fields \
-    actions image_url image_width image_height image_bytes footer blocks files message_blocks from_url original_url \
-    is_share is_msg_unfurl is_reply_unfurl is_thread_root_unfurl author_id author_subname channel_id channel_team";
+const CARD_FIELDS: &str = "id ts color fallback mrkdwn_in callback_id pretext author_name title title_link text \
+    fields{title value short} actions{*} image_url image_width image_height image_bytes footer blocks{*} files{*} \
+    message_blocks{*} from_url original_url is_share is_msg_unfurl is_reply_unfurl is_thread_root_unfurl author_id \
+    author_subname channel_id channel_team";
 
 /// The lines that a card shows below its author, in the markup of its source.
 pub fn lines(card: &Value, source: &mut dyn TextSource) -> Vec<String> {

@@ -90,6 +90,8 @@ pub(crate) struct Services {
     pub notifier: Notifier,
     /// The address of the chat page.
     pub page_url: String,
+    /// The time that a new connection has for its login.
+    pub login_timeout_ms: u64,
     /// Whether a load balancer should send clients to this node.
     pub(crate) serves_clients: Box<dyn Fn() -> bool + Send + Sync>,
 }

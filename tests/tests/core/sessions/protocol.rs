@@ -155,7 +155,6 @@ async fn refused_at_the_door(scene: &Scene) -> Result<()> {
     for (url, protocol, status, says) in [
         (&elsewhere, Some("campanile.v1.json"), 404, "/v1/connect"),
         (&scene.url, Some("mqtt"), 400, "campanile.v1.json"),
-        (&scene.url, None, 400, "campanile.v1.json"),
     ] {
         let (found, body) = Raw::refused(url, protocol, ca).await?;
         let error: Value = serde_json::from_slice(&body)?;

@@ -11,7 +11,7 @@ use jiff::tz::TimeZone;
 use reqwest::Url;
 
 use super::core::hosts::FileHost;
-use super::core::stamps::DateOrder;
+use super::core::whatsapp::WhatsappChoices;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConvertSubcommand {
@@ -131,9 +131,8 @@ pub(crate) struct ConvertWhatsappArgs {
     /// Time zone of the phone that made the export, such as Europe/Berlin
     #[arg(long, value_name = "ZONE", value_parser = parse_time_zone)]
     pub(super) time_zone: TimeZone,
-    /// Order of day, month and year [default: the one that the dates show]
-    #[arg(long, value_name = "ORDER")]
-    pub(super) date_order: Option<DateOrder>,
+    #[command(flatten)]
+    pub(super) choices: WhatsappChoices,
     #[command(flatten)]
     pub(super) output: ConvertOutputArgs,
 }

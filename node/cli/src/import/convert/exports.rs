@@ -20,7 +20,7 @@ use super::core::names;
 use super::core::omissions::Omitted;
 use super::core::slack::{self, SlackExport, SlackFile};
 use super::core::telegram::{self, MEDIA, TelegramExport, TimeZoneNeeded};
-use super::core::whatsapp::{DateOrderNeeded, WhatsappChat};
+use super::core::whatsapp::{DateProblem, WhatsappChat, report_namesakes};
 use super::export_files::ExportFiles;
 use super::report::ConversionReport;
 use super::source_client::SourceClient;
@@ -169,13 +169,22 @@ pub(super) async fn convert_whatsapp(args: &ConvertWhatsappArgs) -> Result<Conve
             (_, name) => name.trim_end_matches(".txt"),
         };
         let has_file = &|path: &str| export.find(path).is_some();
-        let chat = WhatsappChat { title, path, time_zone: &args.time_zone, date_order: args.date_order, has_file };
-        sent.extend(chat.add(&String::from_utf8_lossy(&bytes), &mut conversion.draft).map_err(|DateOrderNeeded| {
-            let message = format!("the dates in {path} do not show whether the day or the month comes first");
-            CommandFailure::new(Code::Argument, Exit::Usage, message).next("add --date-order dmy or --date-order mdy")
+        let chat = WhatsappChat { title, path, time_zone: &args.time_zone, choices: &args.choices, has_file };
+        sent.extend(chat.add(&String::from_utf8_lossy(&bytes), &mut conversion.draft).map_err(|problem| {
+            let (message, next) = match problem {
+                DateProblem::OrderNeeded => (
+                    format!("the dates in {path} do not show whether the day or the month comes first"),
+                    "add --date-order dmy or --date-order mdy",
+                ),
+                DateProblem::Contradicts(date) => {
+                    (format!("{path} has the date {date:?}, which does not fit --date-order"), "leave --date-order out")
+                }
+            };
+            CommandFailure::new(Code::Argument, Exit::Usage, message).next(next)
         })?);
         conversion.store()?;
     }
+    report_namesakes(&mut conversion.draft);
     conversion.finish(FileSources { export: Some(export), client: None }).await
 }
 

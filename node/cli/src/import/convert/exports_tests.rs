@@ -362,12 +362,12 @@ async fn whatsapp_chats_of_both_phones_are_converted() {
     write(&export.join("a/notes.txt"), "6/30/23, 4:00 PM - Dora: this is a file");
     let iphone = "[01.07.23, 10:00:00] Ben: \u{200e}Ben ist ein Kontakt.\r\n\
                   \u{200e}[01.07.23, 10:00:01] Ben: Da \u{200e}<Anhang: 1-PHOTO.jpg>\r\n\
-                  [01.07.23, 10:00:02] ~\u{202f}Anna: Schön\r\n";
+                  [01.07.23, 10:00:02] Anna: Schön\r\n";
     write(&export.join("WhatsApp Chat - Ben/_chat.txt"), iphone);
     write(&export.join("WhatsApp Chat - Ben/1-PHOTO.jpg"), "a photo");
     let to = dir.path().join("history");
     let time_zone = jiff::tz::TimeZone::get("Europe/Berlin").unwrap();
-    let args = ConvertWhatsappArgs { export, time_zone, date_order: None, output: output(&to) };
+    let args = ConvertWhatsappArgs { export, time_zone, choices: Default::default(), output: output(&to) };
     let report = Box::pin(convert_whatsapp(&args)).await.unwrap();
     let expected = r#"wa-anna "Anna"
 wa-ben "Ben"
@@ -403,7 +403,7 @@ async fn what_whatsapp_writes_under_a_name_is_counted_and_is_no_message() {
     ];
     write(&export.join("Choir.txt"), texts.map(|text| format!("30/6/2023, 16:15 - Ben: {text}")).join("\n"));
     let output = output(&dir.path().join("history"));
-    let args = ConvertWhatsappArgs { export, time_zone: jiff::tz::TimeZone::UTC, date_order: None, output };
+    let args = ConvertWhatsappArgs { export, time_zone: jiff::tz::TimeZone::UTC, choices: Default::default(), output };
     let report = Box::pin(convert_whatsapp(&args)).await.unwrap();
     assert_eq!(report.counts.messages, 2);
     assert!(left_out(&report).starts_with("UnsupportedMessage 1, SystemMessage 2,"), "{report:?}");

@@ -91,10 +91,9 @@ impl ConnectEndpoint {
                 format!("invalid WebSocket handshake: {error}"),
             )
         };
-        let mut response = ws::handshake(request.head()).map_err(invalid)?;
+        let response = accept(request.head(), format).map_err(invalid)?;
         let (client, mut slot) = self.admit_client(request.head(), is_proxied, request.conn_data::<Tls>())?;
         slot.address_slot = request.conn_data::<Arc<AddressSlot>>().cloned();
-        let response = response.insert_header((SEC_WEBSOCKET_PROTOCOL, format.subprotocol())).finish().drop_body();
         Ok(AdmittedUpgrade { response, client, slot, format })
     }
 
@@ -190,8 +189,11 @@ struct AdmittedUpgrade {
     format: MessageFormat,
 }
 
-/// The first offered subprotocol that the server knows.
+/// The first offered subprotocol that the server knows. Tools for the terminal offer none.
 fn offered_format(headers: &HeaderMap) -> Option<MessageFormat> {
+    if !headers.contains_key(SEC_WEBSOCKET_PROTOCOL) {
+        return Some(MessageFormat::Json);
+    }
     // The list may be spread over several lines (RFC 6455, section 11.3.4).
     let lines = headers.get_all(SEC_WEBSOCKET_PROTOCOL).filter_map(|line| line.to_str().ok());
     let known = |one: &str| {
@@ -266,9 +268,16 @@ pub(super) fn check_request_rate(ip: IpAddr, rates: &RateLimits) -> Result<(), C
 /// The handshake for a rejected client, so that it can receive the reason.
 fn accept_for_refusal(request: &Request) -> Option<(Response<()>, MessageFormat)> {
     let format = offered_format(request.headers())?;
-    let mut response = ws::handshake(request.head()).ok()?;
-    let response = response.insert_header((SEC_WEBSOCKET_PROTOCOL, format.subprotocol())).finish().drop_body();
-    Some((response, format))
+    Some((accept(request.head(), format).ok()?, format))
+}
+
+/// A client that has offered no subprotocol fails if the answer names one.
+fn accept(request: &RequestHead, format: MessageFormat) -> Result<Response<()>, ws::HandshakeError> {
+    let mut response = ws::handshake(request)?;
+    if request.headers().contains_key(SEC_WEBSOCKET_PROTOCOL) {
+        response.insert_header((SEC_WEBSOCKET_PROTOCOL, format.subprotocol()));
+    }
+    Ok(response.finish().drop_body())
 }
 
 fn header<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
@@ -293,14 +302,14 @@ mod tests {
     }
 
     #[test]
-    fn the_subprotocol_is_required() {
+    fn an_offered_subprotocol_must_be_known() {
         let offered =
             |text| require_format(&headers(&[(SEC_WEBSOCKET_PROTOCOL, text)])).map_err(|refused| refused.code);
         assert_eq!(offered("campanile.v1.json"), Ok(MessageFormat::Json));
         assert_eq!(offered("mqtt, campanile.v1.json"), Ok(MessageFormat::Json));
         assert_eq!(offered("campanile.v1.msgpack, campanile.v1.json"), Ok(MessageFormat::MessagePack));
         assert_eq!(offered("campanile.v2.json"), Err(ErrorCode::InvalidField));
-        assert!(require_format(&HeaderMap::new()).is_err());
+        assert_eq!(offered_format(&HeaderMap::new()), Some(MessageFormat::Json));
         let lines = ["mqtt", SUBPROTOCOL_PACKED, SUBPROTOCOL].map(|line| (SEC_WEBSOCKET_PROTOCOL, line));
         assert_eq!(offered_format(&headers(&lines)), Some(MessageFormat::MessagePack));
     }

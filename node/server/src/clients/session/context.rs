@@ -114,8 +114,9 @@ impl SessionContext {
         let ip = client.ip;
         let port = client.port;
         let user_agent = client.user_agent.clone();
+        let core = SessionCore::new(id.simple().to_string(), service, now_ms());
         Self {
-            core: RefCell::new(SessionCore::new(id.simple().to_string(), service, now_ms())),
+            core: RefCell::new(core.with_login_due(now_ms() + services.login_timeout_ms)),
             id,
             rate: services.rate_limits.device(),
             services,

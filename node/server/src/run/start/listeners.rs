@@ -152,6 +152,8 @@ impl NodeListeners {
                 .context("[calls] cannot be used")?,
             notifier: parts.notifier.clone(),
             page_url: config.page_url(),
+            // A developer may type the login by hand.
+            login_timeout_ms: if config.client.local_pages { 120_000 } else { chat::limits::LOGIN_TIMEOUT_MS },
             serves_clients: Box::new(move || node.serves_clients()),
         });
         replicas.key_sync.subscribe(services.link_previews.clone());

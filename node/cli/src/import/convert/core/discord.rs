@@ -17,9 +17,13 @@ use super::omissions::Omitted;
 
 /// The numbers are the answers of bots to commands.
 const WRITTEN: [&str; 6] = ["Default", "Reply", "20", "23", "ChatInputCommand", "ContextMenuCommand"];
-const MESSAGE_FIELDS: &str = "id type timestamp timestampEdited isPinned content author attachments embeds stickers \
-    reactions mentions reference forwardedMessage inlineEmojis";
-const EMBED_FIELDS: &str = "title url description author fields footer color inlineEmojis";
+const MESSAGE_FIELDS: &str = "id type timestamp timestampEdited isPinned content author{*} attachments{id url \
+    fileName fileSizeBytes} embeds{*} stickers{id name format sourceUrl} reactions{emoji{id name code isAnimated \
+    imageUrl} count users{*}} mentions{*} reference{type messageId channelId guildId} forwardedMessage{*} \
+    inlineEmojis{*}";
+const USER_FIELDS: &str = "id name discriminator nickname color isBot roles{*} avatarUrl";
+const EMBED_FIELDS: &str = "title url description author{name} fields{name value isInline} footer{text} color \
+    inlineEmojis{*}";
 
 pub(crate) fn enters(path: &[String], bracket: u8) -> bool {
     path.len() == 1 && bracket == b'{' || matches!(path, [_, list] if list == "messages")
@@ -39,6 +43,7 @@ impl DiscordExport {
         match (keys, piece) {
             ([_, key], JsonPiece::Value(channel)) if key == "channel" => {
                 self.channel = channel.clone();
+                draft.lose_other_fields("channel", channel, "id type categoryId category name topic");
                 self.add_channel(draft);
             }
             ([_, _, _], JsonPiece::Value(record)) if self.add_message(path, record, draft).is_some() => {}
@@ -148,6 +153,7 @@ fn add_user(user: &Value, draft: &mut Draft) -> Option<String> {
     let deactivated = user["isBot"].is_true() || user["name"] == "Deleted User";
     let line = UserLine { id: id.clone(), name: name.to_owned(), deactivated, ..UserLine::default() };
     draft.people.add(line, user["name"].text());
+    draft.lose_other_fields("user", user, USER_FIELDS);
     for role in user["roles"].list() {
         draft.omissions.add_once(Omitted::ChangedRight, &format!("{name} loses the role {}", role["name"].text()));
     }

@@ -140,12 +140,18 @@ impl Draft {
         self.omissions.add(why, name, 1);
     }
 
-    /// Counts each field that has a value and is not among the words of `known`. These name what the converter keeps,
-    /// and what the source shows to nobody.
+    /// Counts each field that has a value and is not among the words of `known`, at every depth. These name what the
+    /// converter keeps, and what the source shows to nobody. `edited{user ts}` names the fields within one, and `thumb*`
+    /// all that begin so. `blocks{*}` is for parts that are counted where they are read.
     pub(super) fn lose_other_fields(&mut self, what: &str, record: &Value, known: &str) {
+        record.list().iter().for_each(|part| self.lose_other_fields(what, part, known));
         for (field, value) in record.as_object().into_iter().flatten() {
-            if has_value(value) && !known.split(' ').any(|known| known == field) {
-                self.omit(Omitted::LostPart, &format!("{what}.{field}"));
+            match known_within(known, field) {
+                None if has_value(value) => self.omit(Omitted::LostPart, &format!("{what}.{field}")),
+                Some(within) if within != "*" && (value.is_object() || value.is_array()) => {
+                    self.lose_other_fields(&format!("{what}.{field}"), value, within);
+                }
+                _ => {}
             }
         }
     }
@@ -236,6 +242,22 @@ impl Draft {
             None => key.to_owned(),
         }
     }
+}
+
+/// `None` if the field itself is not known.
+fn known_within<'k>(known: &'k str, field: &str) -> Option<&'k str> {
+    let mut depth = 0;
+    let mut words = known.split(|c| {
+        depth += i32::from(c == '{') - i32::from(c == '}');
+        c == ' ' && depth == 0
+    });
+    words.find_map(|word| {
+        let (name, within) = word.strip_suffix('}').and_then(|word| word.split_once('{')).unwrap_or((word, ""));
+        match name.strip_suffix('*') {
+            Some(start) => field.starts_with(start).then_some("*"),
+            None => (name == field).then_some(within),
+        }
+    })
 }
 
 fn has_value(value: &Value) -> bool {

@@ -17,7 +17,7 @@ use super::people::SourcePeople;
 use super::slack::{self, SlackExport, SlackFile};
 use super::stamps::DateOrder;
 use super::telegram::{self, TelegramExport};
-use super::whatsapp::WhatsappChat;
+use super::whatsapp::{WhatsappChat, WhatsappChoices};
 use super::{mrkdwn, names, readers};
 use crate::{growth, mangled};
 
@@ -43,7 +43,7 @@ fn each_export(examples: &[Vec<u8>], mut convert: impl FnMut(&[u8], &mut Draft) 
     });
 }
 
-fn each_piece(input: &[u8], enters: JsonEntering, mut each: impl FnMut(&[String], &JsonPiece)) {
+pub(super) fn each_piece(input: &[u8], enters: JsonEntering, mut each: impl FnMut(&[String], &JsonPiece)) {
     let mut pieces = JsonPieces::new(as_utf_8(input).unwrap(), enters);
     while let Ok(Some(piece)) = pieces.read() {
         each(pieces.path(), &piece);
@@ -101,11 +101,10 @@ fn a_mangled_whatsapp_chat_is_converted() {
             title: "Choir",
             path: "Choir.txt",
             time_zone: &TimeZone::UTC,
-            date_order: Some(DateOrder::Mdy),
+            choices: &WhatsappChoices { date_order: Some(DateOrder::Mdy), ..WhatsappChoices::default() },
             has_file: &|_| true,
         };
-        chat.add(&String::from_utf8_lossy(input), draft).unwrap();
-        !draft.entries.is_empty()
+        chat.add(&String::from_utf8_lossy(input), draft).is_ok() && !draft.entries.is_empty()
     });
 }
 

@@ -18,8 +18,9 @@ use super::omissions::Omitted;
 const ADMIN_LEVEL: u64 = 50;
 const POLL: &str = "org.matrix.msc3381.poll.start";
 const POLL_TEXT: &str = "org.matrix.msc1767.text";
-const CONTENT_FIELDS: &str = "msgtype body format formatted_body m.relates_to m.mentions url filename info geo_uri \
-    org.matrix.msc3381.poll.start org.matrix.msc1767.text";
+const CONTENT_FIELDS: &str = "msgtype body format formatted_body m.relates_to{rel_type event_id is_falling_back \
+    m.in_reply_to{event_id}} m.mentions{user_ids room} url filename info{mimetype w h size duration thumbnail_* \
+    xyz.amorgan.blurhash} geo_uri org.matrix.msc3381.poll.start{*} org.matrix.msc1767.text";
 
 #[derive(Debug)]
 pub(crate) struct MatrixServer {

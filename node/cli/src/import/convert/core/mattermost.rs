@@ -19,12 +19,15 @@ use super::{cards, emoji, names};
 
 /// The folder beside the lines that has the attachments.
 pub(crate) const ATTACHMENTS: &str = "data";
-const POST_FIELDS: &str =
-    "team channel channel_members user type message props create_at edit_at replies reactions attachments is_pinned";
-const PROPS_FIELDS: &str = "attachments from_webhook from_bot from_plugin override_username webhook_display_name \
+const POST_FIELDS: &str = "team channel channel_members user type message props{*} create_at edit_at replies{*} \
+    reactions{user emoji_name create_at} attachments{path} is_pinned";
+const PROPS_FIELDS: &str = "attachments{*} from_webhook from_bot from_plugin override_username webhook_display_name \
     disable_group_highlight";
 const CHANNEL_FIELDS: &str = "team name display_name type purpose header deleted_at scheme";
-const USER_FIELDS: &str = "username email first_name last_name display_name position roles teams delete_at";
+const DIRECT_FIELDS: &str = "participants{username last_viewed_at msg_count* mention_count* urgent_mention_count \
+    scheme_*} members shown_by";
+const USER_FIELDS: &str = "username email first_name last_name display_name position roles teams{name roles \
+    channels{name roles last_viewed_at msg_count* mention_count* urgent_mention_count}} delete_at";
 
 #[derive(Debug, Default)]
 pub(crate) struct MattermostExport {
@@ -53,6 +56,7 @@ impl MattermostExport {
         match kind {
             "team" => {
                 let key = record["name"].filled()?;
+                draft.lose_other_fields(kind, record, "name display_name type allow_open_invite");
                 let name = record["display_name"].filled().unwrap_or(key).to_owned();
                 self.teams
                     .insert(key.to_owned(), MattermostTeam { name, is_open: record["allow_open_invite"].is_true() });
@@ -60,7 +64,7 @@ impl MattermostExport {
             "channel" => self.add_channel(record, draft)?,
             "user" | "bot" => add_user(record, kind == "bot", draft)?,
             "direct_channel" => {
-                draft.lose_other_fields(kind, record, "participants members shown_by");
+                draft.lose_other_fields(kind, record, DIRECT_FIELDS);
                 let participants = record["participants"].list().iter().map(|member| &member["username"]);
                 direct_channel(participants.chain(record["members"].list()), draft)?;
             }

@@ -11,6 +11,8 @@
 pub(super) mod discord;
 pub(super) mod draft;
 pub(super) mod encoding;
+#[cfg(test)]
+mod fields_tests;
 pub(super) mod hosts;
 pub(super) mod json;
 pub(super) mod lines;

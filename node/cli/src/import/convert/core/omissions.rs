@@ -13,6 +13,13 @@ const NAME_CHARS: usize = 200;
 pub(crate) enum Omitted {
     NoReader,
     OwnMessagesOnly,
+    TypedLine,
+    DisorderedLine,
+    DoubtfulNotice,
+    Namesakes,
+    SharedName,
+    UnknownYou,
+    SilentMember,
     DamagedFile,
     UnreadableRecord,
     UnknownFile,
@@ -53,6 +60,13 @@ impl Omitted {
         match self {
             Self::NoReader => "Groups whose history nobody could read",
             Self::OwnMessagesOnly => "Groups in which only the exporting account writes. Export each from its own menu",
+            Self::TypedLine => "Lines that look like messages, and stay in the one above. If they are: --trust-lines",
+            Self::DisorderedLine => "Messages that go back in time. If one was pasted, put a blank before its line",
+            Self::DoubtfulNotice => "Texts that are left out as the app's own. If people wrote them: --trust-lines",
+            Self::Namesakes => "People with one name, who stay apart. If they are one: --same-person",
+            Self::SharedName => "Names that may be those of several people, who become one. Rename them in the file",
+            Self::UnknownYou => "Notices about the phone's user, whose name is not known. Give it with --me",
+            Self::SilentMember => "Members who never wrote, and are left out. --silent-members adds them",
             Self::DamagedFile => {
                 "Files of the export that are missing, damaged or cut short. Their readable part is kept"
             }

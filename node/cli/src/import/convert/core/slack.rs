@@ -27,16 +27,23 @@ const WRITTEN: [&str; 10] = [
     "thread_broadcast",
     "tombstone",
 ];
-const MESSAGE_FIELDS: &str = "type ts user text blocks thread_ts subtype client_msg_id team user_team source_team \
-    user_profile reactions edited files file x_files attachments pinned_to pinned_info parent_user_id reply_count \
-    reply_users reply_users_count replies latest_reply last_read subscribed root upload display_as_bot username \
-    bot_id bot_profile bot_link app_id comment is_intro hidden channel mrkdwn";
-const CHANNEL_FIELDS: &str = "id name name_normalized created creator members purpose topic pins is_archived is_private \
-    is_general is_channel is_group is_im is_mpim is_member is_open num_members last_read user context_team_id";
-const USER_FIELDS: &str = "id team_id name real_name profile deleted color updated is_bot is_app_user is_admin is_owner \
-    is_primary_owner is_restricted is_ultra_restricted is_email_confirmed tz_label tz_offset";
+const MESSAGE_FIELDS: &str = "type ts user text blocks{*} thread_ts subtype client_msg_id team user_team source_team \
+    user_profile{*} reactions{name users count} edited{user ts} files{*} file{*} x_files attachments{*} pinned_to \
+    pinned_info{channel pinned_by pinned_ts} parent_user_id reply_count reply_users reply_users_count replies{user \
+    ts} latest_reply last_read subscribed root{*} upload display_as_bot username bot_id bot_profile{*} bot_link \
+    app_id comment{id created timestamp user comment is_intro} is_intro hidden channel mrkdwn";
+const CHANNEL_FIELDS: &str = "id name name_normalized created creator members purpose{value creator last_set} \
+    topic{value creator last_set} pins{id type created user owner} is_archived is_private is_general is_channel \
+    is_group is_im is_mpim is_member is_open num_members last_read user context_team_id";
+const USER_FIELDS: &str = "id team_id name real_name profile{*} deleted color updated is_bot is_app_user is_admin \
+    is_owner is_primary_owner is_restricted is_ultra_restricted is_email_confirmed tz_label tz_offset";
 const PROFILE_FIELDS: &str = "real_name real_name_normalized display_name_normalized first_name last_name email title \
     team avatar_hash is_custom_image image_24 image_32 image_48 image_72 image_192 image_512 image_1024 bot_id api_app_id";
+const FILE_FIELDS: &str = "id created timestamp updated name title mimetype filetype pretty_type user user_team \
+    editable size mode subtype is_external external_* is_public public_url_shared display_as_bot username \
+    url_private* thumb_* original_* permalink* edit_link preview* lines* has_rich_preview file_access \
+    media_display_type image_exif_rotation channels groups ims shares{*} converted_pdf mp4* hls* aac duration_ms \
+    audio_wave_samples";
 const SLACKBOT: &str = "USLACKBOT";
 
 /// The kinds of files, in the order in which they must be read.
@@ -198,6 +205,7 @@ impl SlackExport {
             ..DraftMessage::default()
         };
         for file in record["files"].list().iter().chain(shared).chain(of_cards) {
+            draft.lose_other_fields("file", file, FILE_FIELDS);
             match file["external_url"].filled() {
                 Some(address) => message.content.add_line(&markup::link(file["name"].text(), address)),
                 None if file["id"].filled().is_none() => draft.omit(Omitted::MissingFile, &draft.chat_name(chat)),

@@ -31,6 +31,8 @@ pub(super) struct PhoneStamp {
     /// None if it has a word that is not known.
     time: Option<[i16; 3]>,
     has_dots: bool,
+    /// The punctuation between its numbers, and whether the year has four digits. It is the same in all lines of a file.
+    pub(super) form: String,
     /// An iPhone has brackets around it, and Android a dash behind it.
     pub(super) is_of_iphone: bool,
     pub(super) begins_with_time: bool,
@@ -70,7 +72,13 @@ impl PhoneStamp {
             Some((_, first)) => Some((first + (numbers[3] - first).rem_euclid(12)) % 24),
             None => FILLERS.contains(&word.as_str()).then_some(numbers[3]),
         };
+        let signs = stamp.trim_end_matches(|c| digit(c).is_none()).split(|c| digit(c).is_some());
+        // The word for a time of day may have its own dots.
+        let signs = signs.map(|between| between.split(char::is_alphabetic).next().unwrap_or_default());
+        let mut form: String = signs.flat_map(str::chars).filter(char::is_ascii_punctuation).collect();
+        form.extend(numbers.iter().any(|number| *number >= 100).then_some('Y'));
         let stamp = Self {
+            form,
             date: [numbers[0], numbers[1], numbers[2]],
             time: hour.map(|hour| [hour, numbers[4], numbers.get(5).copied().unwrap_or(0)]),
             has_dots: separator == '.',

@@ -25,10 +25,12 @@ const SERVICE_ACCOUNT: &str = "777000";
 /// Until 2021 authors were numbers. Their ids had 32 bits, and exports added the kind of the id above these.
 const OLD_IDS: u64 = 1 << 32;
 const UNNAMED_OWNER: &str = "Exporting account";
-const MESSAGE_FIELDS: &str = "id type date date_unixtime from from_id text text_entities edited edited_unixtime \
-    reply_to_message_id reactions forwarded_from forwarded_from_id photo photo_file_size file file_name file_size \
-    thumbnail thumbnail_file_size media_type mime_type width height duration_seconds sticker_emoji \
-    location_information place_name address contact_information poll todo_list rich_message";
+const MESSAGE_FIELDS: &str = "id type date date_unixtime from from_id text{type text href user_id} text_entities{*} \
+    edited edited_unixtime reply_to_message_id reactions{type count emoji document_id recent{from from_id date}} \
+    forwarded_from forwarded_from_id photo photo_file_size file file_name file_size thumbnail thumbnail_file_size \
+    media_type mime_type width height duration_seconds sticker_emoji location_information{latitude longitude} \
+    place_name address contact_information{first_name last_name phone_number} poll{question{type text} closed \
+    total_voters answers{text{type text} voters chosen}} todo_list{*} rich_message{*}";
 
 /// The path of a piece below its chat. An export of one chat has it at the root.
 fn within_chat(path: &[String]) -> &[String] {

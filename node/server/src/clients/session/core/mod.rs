@@ -295,6 +295,10 @@ pub(super) struct SessionCore {
 }
 
 impl SessionCore {
+    pub(super) fn with_login_due(self, login_due_ms: u64) -> Self {
+        Self { login_due_ms, ..self }
+    }
+
     pub(super) fn new(session: String, node_info: NodeInfo, now_ms: u64) -> Self {
         Self {
             session,

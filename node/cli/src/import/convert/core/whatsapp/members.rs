@@ -1,0 +1,148 @@
+//! Who is who in a chat, and who is in it at its end. The last sign of a person in the file decides.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chat::group::{GroupKind, Role};
+use node_interchange::{GroupLine, UserLine};
+
+use super::WhatsappChoices;
+use super::notices::{GroupNotice, NoticeAct, YOU};
+use super::phrases::{spelled, tidy};
+use crate::import::convert::core::draft::Draft;
+use crate::import::convert::core::lines::short_id;
+use crate::import::convert::core::omissions::Omitted;
+
+const UNNAMED: &str = "Unnamed";
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LastSign {
+    Joined,
+    TookPart,
+    Left,
+}
+
+/// Names are [`spelled`].
+pub(super) struct ChatMembers<'a> {
+    pub(super) chat: &'a str,
+    choices: &'a WhatsappChoices,
+    authors: BTreeSet<String>,
+    /// The authors, and those whom the notices so far have named.
+    known: BTreeSet<String>,
+    signs: BTreeMap<String, LastSign>,
+    creator: Option<String>,
+    has_message: bool,
+}
+
+impl<'a> ChatMembers<'a> {
+    pub(super) fn new(chat: &'a str, authors: BTreeSet<String>, choices: &'a WhatsappChoices) -> Self {
+        let known = authors.clone();
+        Self { chat, choices, authors, known, signs: BTreeMap::new(), creator: None, has_message: false }
+    }
+
+    /// One name for all spellings that the operator has joined.
+    fn joined(&self, name: &str) -> String {
+        let is_same = |same: &String| tidy(same).to_lowercase() == tidy(name).to_lowercase();
+        if self.choices.same_person.iter().any(is_same) { tidy(name) } else { name.to_owned() }
+    }
+
+    /// Returns the id at the source. Who is not in the contacts has chosen the name, so it counts only in this chat.
+    fn add_user(&self, name: &str, draft: &mut Draft) -> String {
+        let shown = Some(tidy(name)).filter(|shown| !shown.is_empty());
+        let is_stranger = name.starts_with('~') || shown.is_none();
+        let id = short_id(&if is_stranger { format!("{name} in {}", self.chat) } else { name.to_owned() });
+        let name = shown.unwrap_or_else(|| UNNAMED.to_owned());
+        let letters = name.trim_start_matches('+').to_lowercase().replace(' ', "-");
+        let wish = format!("wa{}{letters}", if is_stranger { '~' } else { '-' });
+        draft.people.add(UserLine { id: id.clone(), name, ..UserLine::default() }, &wish);
+        id
+    }
+
+    /// Returns the author's id at the source.
+    pub(super) fn take_author(&mut self, name: &str, draft: &mut Draft) -> String {
+        let name = self.joined(name);
+        let id = self.add_user(&name, draft);
+        self.signs.insert(name, LastSign::TookPart);
+        self.has_message = true;
+        id
+    }
+
+    /// False for words behind the name of the chat, before its first message, or about the person in front of them.
+    pub(super) fn may_have_typed(&self, name: &str, text: &str) -> bool {
+        self.has_message && self.authors.contains(name) && !spelled(text).contains(&tidy(name))
+    }
+
+    /// Returns false if the notice is not about members.
+    pub(super) fn take_notice(&mut self, text: &str, draft: &mut Draft) -> bool {
+        let Some(GroupNotice { act, by, people }) = GroupNotice::read(text, &self.known) else { return false };
+        let (chat, text) = (self.chat, tidy(text));
+        draft.omit(Omitted::SystemMessage, &format!("{chat}: {text}"));
+        let me = self.choices.me.as_deref().map(spelled);
+        let named = |name: String| if name == YOU { me.clone() } else { Some(name) };
+        if let Some(by) = by.and_then(named) {
+            self.signs.insert(self.joined(&by), LastSign::TookPart);
+        }
+        for name in people.into_iter().map(named) {
+            let Some(name) = name else {
+                if act != NoticeAct::Joins {
+                    draft.omit(Omitted::UnknownYou, &format!("{chat}: {text}"));
+                }
+                continue;
+            };
+            let name = self.meant(name, act, draft);
+            let sign = if act == NoticeAct::Leaves { LastSign::Left } else { LastSign::Joined };
+            if self.signs.insert(name.clone(), sign) == Some(LastSign::Joined) && act == NoticeAct::Joins {
+                draft.omit(Omitted::SharedName, &format!("{chat}: {name}"));
+            }
+            if act == NoticeAct::Creates && !self.has_message {
+                self.creator.get_or_insert(name);
+            }
+        }
+        true
+    }
+
+    /// A departure of somebody whom the chat knows only in the other spelling counts for that one: a doubt opens nothing.
+    fn meant(&mut self, name: String, act: NoticeAct, draft: &mut Draft) -> String {
+        let other = name.strip_prefix('~').map_or_else(|| format!("~{name}"), str::to_owned);
+        if act == NoticeAct::Leaves && !self.known.contains(&name) && self.known.contains(&other) {
+            draft.omit(Omitted::SharedName, &format!("{}: {other}, who has left as {name}", self.chat));
+            return self.joined(&other);
+        }
+        let joined = self.joined(&name);
+        self.known.insert(name);
+        joined
+    }
+
+    pub(super) fn add_chat(self, is_group: bool, draft: &mut Draft) {
+        let chat = self.chat;
+        let authors: BTreeSet<String> = self.authors.iter().map(|name| self.joined(name)).collect();
+        let is_of_person = !is_group && authors.iter().any(|name| tidy(name) == chat);
+        if let (true, [one, other]) = (is_of_person, &Vec::from_iter(&authors)[..]) {
+            let users = [one, other].map(|name| self.add_user(name, draft));
+            return draft.add_private_chat(chat, [&users[0], &users[1]]);
+        }
+        let mut members = BTreeMap::new();
+        for (name, _) in self.signs.iter().filter(|(_, sign)| **sign != LastSign::Left) {
+            let is_creator = self.creator.as_ref() == Some(name);
+            if is_creator || self.choices.silent_members || authors.contains(name) {
+                members.insert(self.add_user(name, draft), if is_creator { Role::Owner } else { Role::Member });
+            } else {
+                draft.omit(Omitted::SilentMember, &format!("{chat}: {name}"));
+            }
+        }
+        // No erasure changes the name of a group, so it must not be that of a person.
+        let name = if authors.iter().any(|name| tidy(name) == chat) { String::new() } else { chat.to_owned() };
+        let line = GroupLine { id: chat.to_owned(), name, kind: GroupKind::Work, ..GroupLine::default() };
+        draft.add_group(chat, line, members);
+        draft.audience(chat).at_source = Some("its members, whom the export does not list");
+        draft.omit(Omitted::EarlierHistory, chat);
+    }
+}
+
+/// Names the people of all chats who have one name, and stay apart.
+pub(crate) fn report_namesakes(draft: &mut Draft) {
+    let mut by_name: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    draft.people.lines().for_each(|line| by_name.entry(&line.name).or_default().push(&line.id));
+    for ids in by_name.values().filter(|ids| ids.len() > 1) {
+        draft.omissions.add(Omitted::Namesakes, &ids.join(", "), 1);
+    }
+}
