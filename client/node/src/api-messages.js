@@ -2,7 +2,7 @@ import { isDate } from "node:util/types";
 import { ApiBase } from "./api-base.js";
 import { withFile } from "./content.js";
 import { newId } from "./ids.js";
-import { idSpelled, refuseIgnored } from "./options.js";
+import { idSpelled, refuseIgnored, takeRestrictions } from "./options.js";
 import { allHits, fullPage } from "./search.js";
 
 /** @import * as Api from "../types/api.js" */
@@ -28,16 +28,20 @@ export class MessageApi extends ApiBase {
    * @param {number} [options.replyTo] The seq of the message that this one answers.
    * @param {number} [options.thread] The seq of a thread's first message: this one is an answer in that thread.
    * @param {Api.Mentioned} [options.mentions]
+   * @param {string[]} [options.onlyTo] In a group, only these users and the author can read it.
+   * @param {number} [options.expiresInMs] It ends after this time.
+   * @param {boolean} [options.burn] In a private chat, it ends once it is read.
    * @param {FileSource} [options.file] A path, bytes or a stream. `content` is its caption then, or more fields of its body.
    * @param {UploadOptions["name"]} [options.name] What the file is called. That of the path, if it is missing.
    * @param {UploadOptions["thumbnail"]} [options.thumbnail] Your own small picture, or `false`. If it is missing, `sharp` makes one.
    * @param {UploadOptions["onProgress"]} [options.onProgress] Of the file.
    */
-  async send(to, content, { from = "system", clientMsgId, replyTo, thread, mentions, file, ...upload } = {}) {
-    clientMsgId ??= idSpelled(upload, "client_msg_id") ?? newId();
+  async send(to, content, { from = "system", clientMsgId, replyTo, thread, mentions, file, ...rest } = {}) {
+    clientMsgId ??= idSpelled(rest, "client_msg_id") ?? newId();
+    const { restrictions, upload } = takeRestrictions(rest);
     const body = await this.#bodyOf(content, file, upload);
     const message = { from, to, client_msg_id: clientMsgId, body, reply_to: replyTo, thread, mentions };
-    return this.request("POST /messages", { body: message });
+    return this.request("POST /messages", { body: { ...message, ...restrictions } });
   }
 
   /** @param {string | Partial<Api.Content>} content @param {FileSource | undefined} file @param {UploadOptions} upload */
@@ -86,6 +90,34 @@ export class MessageApi extends ApiBase {
       seq,
       body: { by },
     });
+  }
+
+  /**
+   * Sets the reaction of the member `by`, or removes it with `on: false`.
+   * @param {string} conversation
+   * @param {number} seq
+   * @param {string} reaction
+   * @param {{ by: string, on?: boolean }} options
+   */
+  react(conversation, seq, reaction, { by, on }) {
+    const name = "POST /conversations/{conversation}/messages/{seq}/react";
+    return this.request(name, { conversation, seq, body: { by, reaction, on } });
+  }
+
+  /**
+   * As the app itself, or with the rights of the user `by`. `on: false` removes the pin.
+   * @param {string} conversation
+   * @param {number} seq
+   * @param {{ by?: string, on?: boolean }} [options]
+   */
+  pin(conversation, seq, { by, on } = {}) {
+    const name = "POST /conversations/{conversation}/messages/{seq}/pin";
+    return this.request(name, { conversation, seq, body: { by, on } });
+  }
+
+  /** The member `by` has read all up to this message. @param {string} conversation @param {number} seq @param {{ by: string }} options */
+  markRead(conversation, seq, { by }) {
+    return this.request("POST /conversations/{conversation}/messages/{seq}/read", { conversation, seq, body: { by } });
   }
 
   /**

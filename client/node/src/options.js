@@ -6,10 +6,13 @@ const UUID = /^[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$/i;
 const FIELDS_OF_EVENTS = ["conversation", "seq", "event", "time_ms"];
 const FIELDS_OF_SCHEDULED = ["state", "message", "from_backend"];
 
+/** @param {any} value */
+const isSet = (value) => value && value.length !== 0;
+
 /** @param {object} options @param {RegExp} names */
 function restrictionsIn(options, names) {
   return Object.entries(options)
-    .filter(([name, value]) => names.test(name) && value && value.length !== 0)
+    .filter(([name, value]) => names.test(name) && isSet(value))
     .map(([name]) => name);
 }
 
@@ -17,6 +20,16 @@ function restrictionsIn(options, names) {
 export function refuseIgnored(rest, names = RESTRICTION) {
   const [name] = restrictionsIn(rest, names);
   if (name) throw new TypeError(`${name}: there is no such option`);
+}
+
+/** Takes the restrictions out of options, in both spellings. An empty one is left out. @param {Record<string, any>} options */
+export function takeRestrictions({ onlyTo, only_to, expiresInMs, expires_in_ms, burn, ...upload }) {
+  const restrictions = {
+    only_to: [onlyTo, only_to].find(isSet),
+    expires_in_ms: [expiresInMs, expires_in_ms].find(isSet),
+    burn: burn || undefined,
+  };
+  return { restrictions, upload };
 }
 
 /** The service ignores fields of a frame that it does not know, such as `onlyTo`. @param {object} fields */

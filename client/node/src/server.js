@@ -38,6 +38,21 @@ export class Server extends MessageApi {
     return { ...answers[0], results: answers.flatMap(({ results }) => results) };
   }
 
+  /** Makes a `link` with which people create accounts. Each call makes another. @param {Api.NewInvitation} [invitation] */
+  createInvitation(invitation = {}) {
+    return this.request("POST /invitations", { body: invitation });
+  }
+
+  /** Those that can still be used, without their links. */
+  listInvitations() {
+    return this.request("GET /invitations");
+  }
+
+  /** Accounts that it has made stay. @param {string} invitation */
+  revokeInvitation(invitation) {
+    return this.request("DELETE /invitations/{invitation}", { invitation });
+  }
+
   /**
    * With `search`, those whose name, id or mail address fits, the best match first.
    * @param {{ search?: string, after?: string, limit?: number }} [page]
@@ -95,7 +110,7 @@ export class Server extends MessageApi {
     return this.request("PUT /users/{user}/profile", { user, body: profile });
   }
 
-  /** @param {string} user @param {"person" | "staff" | "bot"} kind */
+  /** @param {string} user @param {"person" | "staff" | "bot" | "limited"} kind */
   setKind(user, kind) {
     return this.request("PUT /users/{user}/kind", { user, body: { kind } });
   }

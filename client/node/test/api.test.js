@@ -83,6 +83,33 @@ test("the app edits what it said, users edit their own, and a pair has one id in
   await assert.rejects(server.send({ user: "system" }, "hi", { from: "alice" }), { message: /--inbox open/ });
 });
 
+test("a backend reacts, pins, marks as read and restricts a message", async () => {
+  const { group } = await server.createGroup({ owner: "alice", name: "Desk", members: ["bob"] });
+  const { conversation, seq } = await server.send({ group }, "Done");
+  const eventAt = async (sent) => (await server.history(sent.conversation, { after: sent.seq - 1 })).events[0];
+  for (const on of [undefined, false]) {
+    await server.react(conversation, seq, "👍", { by: "bob", on });
+    await server.pin(conversation, seq, { by: "alice", on });
+    const { reactions, pinned } = await eventAt({ conversation, seq });
+    assert.deepEqual([reactions?.[0].users, pinned], on === false ? [undefined, undefined] : [["bob"], true]);
+  }
+  assert.equal((await server.markRead(conversation, seq, { by: "bob" })).seq, seq);
+  const code = await eventAt(await server.send({ group }, "4711", { onlyTo: ["bob"], expiresInMs: 600_000 }));
+  assert.deepEqual([code.only_to, code.expires_ms - code.time_ms], [["bob"], 600_000]);
+  assert.equal((await eventAt(await server.send({ user: "bob" }, "4711", { from: "alice", burn: true }))).burn, true);
+});
+
+test("invitations and limited accounts", async () => {
+  const { invitation, link } = await server.createInvitation({ name: "Clients", limited: true, uses: 2 });
+  assert.ok(URL.canParse(link));
+  const [open] = (await server.listInvitations()).invitations;
+  assert.deepEqual([open.invitation, open.limited, open.uses], [invitation, true, 2]);
+  await server.revokeInvitation(invitation);
+  assert.deepEqual(await server.listInvitations(), { invitations: [] });
+  await server.importUsers([{ user: "visitor", kind: "limited" }]);
+  assert.equal((await server.getUser("visitor")).kind, "limited");
+});
+
 test("a job that runs again sends nothing twice, files included", async () => {
   const invoice = () => ({ file: Buffer.from("%PDF-1.7 invoice 4711"), name: "invoice.pdf", clientMsgId });
   const clientMsgId = randomUUID();

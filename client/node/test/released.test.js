@@ -37,6 +37,8 @@ for (const [method, options, field, value] of [
   ["send", { client_msg_id: ID }, "client_msg_id", ID],
   ["send", { clientMsgId: ID, client_msg_id: OTHER_ID }, "client_msg_id", ID],
   ["send", { client_msg_id: ID.replaceAll("-", ""), state: "shipped" }, "client_msg_id", ID.replaceAll("-", "")],
+  ["send", { onlyTo: [], only_to: ["bot"] }, "only_to", ["bot"]],
+  ["send", { expires_in_ms: 5 }, "expires_in_ms", 5],
   ["broadcast", { clientMsgId: ID }, "id", ID],
   ["schedule", { later_id: ID }, "later_id", ID],
   ["revokeLogins", { device: "phone", keep_out: true }, "keep_out", true],
@@ -44,7 +46,7 @@ for (const [method, options, field, value] of [
   ["reply", { client_msg_id: ID, clientMsgId: OTHER_ID }, "client_msg_id", ID],
 ]) {
   test(`${method} takes its ${field} from ${Object.keys(options).join(" before ")}`, async () => {
-    assert.equal((await requestOf(method, options))[field], value);
+    assert.deepEqual((await requestOf(method, options))[field], value);
   });
 }
 
@@ -80,7 +82,7 @@ const filters = Object.keys(api.components.schemas.BroadcastFilter.properties);
 const camelCase = [{ onlyTo: ["bob"] }, { OnlyTo: "bob" }, { expiresInMs: 5 }];
 const anyCase = [...camelCase, { only_to: ["bob"] }, { expires_in_ms: 5 }, { burn: true }];
 for (const [method, restrictions] of Object.entries({
-  send: [...anyCase, { ...event, only_to: ["bot"] }],
+  send: [{ OnlyTo: "bob" }, { expiresinms: 5 }],
   edit: anyCase,
   schedule: anyCase,
   broadcast: [...anyCase, ...filters.map((name) => ({ [name]: "some" }))],

@@ -220,7 +220,7 @@ test("a request with a misspelled restriction is not made without it", async (t)
   const { server, asked } = await service(t, { seq: 1 });
   const bob = { user: "bob" };
   for (const call of [
-    () => server.send(bob, "secret", { onlyTo: ["bob"] }),
+    () => server.send(bob, "secret", { onlyto: ["bob"] }),
     () => server.broadcast("for staff", { kinds: ["staff"] }),
   ]) {
     await assert.rejects(call, { name: "TypeError", message: /no such option/ });

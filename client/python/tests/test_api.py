@@ -63,6 +63,35 @@ class Api(unittest.TestCase):
         first, second = server.history(sent["conversation"], after=0, limit=2)["events"]
         self.assertEqual((first["recalled"], second["body"]), ({"by": "alice"}, place))
 
+    def test_a_backend_reacts_pins_marks_as_read_and_restricts_a_message(self) -> None:
+        server = self.server
+        to = {"group": server.create_group(owner="alice", name="Desk", members=["bob"])["group"]}
+
+        def event_at(sent: Any) -> dict[str, Any]:
+            return server.history(sent["conversation"], after=sent["seq"] - 1)["events"][0]
+
+        sent = server.send(to, "Done")
+        for on in (True, False):
+            server.react(sent["conversation"], sent["seq"], "👍", by="bob", on=on)
+            server.pin(sent["conversation"], sent["seq"], by="alice", on=on)
+            self.assertEqual(["reactions" in event_at(sent), "pinned" in event_at(sent)], [on, on])
+        self.assertEqual(server.mark_read(sent["conversation"], sent["seq"], by="bob")["seq"], sent["seq"])
+        code = event_at(server.send(to, "4711", only_to=["bob"], expires_in_ms=600_000))
+        self.assertEqual((code["only_to"], code["expires_ms"] - code["time_ms"]), (["bob"], 600_000))
+        self.assertTrue(event_at(server.send({"user": "bob"}, "4711", burn=True))["burn"])
+        with self.assertRaisesRegex(TypeError, "only_to"):
+            server.send(to, "4711", only_to="bob")
+
+    def test_invitations_and_limited_accounts(self) -> None:
+        server = self.server
+        invitation = server.create_invitation(name="Clients", limited=True, uses=2)["invitation"]
+        (one,) = server.list_invitations()["invitations"]
+        self.assertEqual((one["invitation"], one["limited"], one["uses"]), (invitation, True, 2))
+        server.revoke_invitation(invitation)
+        self.assertEqual(server.list_invitations(), {"invitations": []})
+        server.import_users([{"user": "abroad", "kind": "limited"}])
+        self.assertEqual(server.get_user("abroad")["kind"], "limited")
+
     def test_an_edited_message_has_its_new_content(self) -> None:
         server = self.server
         group = server.create_group(owner="alice", name="Builds", members=["bob"])["group"]

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, cast
 
 from . import types as t
-from .api_base import ApiBase, there
+from .api_base import ApiBase, listed, there
 from .content import body_of
 from .file_source import FileSource
 from .files import Progress, Thumbnail
@@ -32,6 +32,9 @@ class MessageApi(ApiBase):
         reply_to: int | None = None,
         thread: int | None = None,
         mentions: t.Mentioned | None = None,
+        only_to: Sequence[str] | None = None,
+        expires_in_ms: int | None = None,
+        burn: bool = False,
     ) -> t.Sent:
         """Returns once the message is on the disks of a majority: it will not be lost.
 
@@ -39,10 +42,14 @@ class MessageApi(ApiBase):
         user; ``system`` is the app itself. Give ``client_msg_id``, a UUID, if you may repeat the call: the message is
         sent once. ``thread`` is the seq of a thread's first message: this one is an answer in that thread.
 
+        In a group, ``only_to`` names its only readers besides the author. It ends after ``expires_in_ms``, and with
+        ``burn`` in a private chat once it is read.
+
         ``file`` is a path, bytes or a file object. Its caption is ``content`` then, and ``name`` what it is called if
         it has no name of its own. A picture gets a thumbnail if Pillow is installed. ``thumbnail`` is your own small
         picture instead, or ``False`` for none.
         """
+        readers = listed("only_to", only_to) if only_to else None
         uploaded = None if file is None else self.upload(file, name=name, thumbnail=thumbnail, on_progress=on_progress)
         message = {
             "from": from_,
@@ -50,6 +57,7 @@ class MessageApi(ApiBase):
             "client_msg_id": client_msg_id or new_id(),
             "body": body_of(content, uploaded),
             **there(reply_to=reply_to, thread=thread, mentions=mentions),
+            **there(only_to=readers, expires_in_ms=expires_in_ms or None, burn=burn or None),
         }
         return cast(t.Sent, self.request("POST /messages", body=message))
 
@@ -96,6 +104,22 @@ class MessageApi(ApiBase):
         """As the app itself, or with the rights of the user ``by``."""
         name = "POST /conversations/{conversation}/messages/{seq}/recall"
         return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body=there(by=by)))
+
+    def react(self, conversation: str, seq: int, reaction: str, *, by: str, on: bool = True) -> t.Done:
+        """Sets the reaction of the member ``by``, or removes it with ``on=False``."""
+        name = "POST /conversations/{conversation}/messages/{seq}/react"
+        body = {"by": by, "reaction": reaction, "on": on}
+        return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body=body))
+
+    def pin(self, conversation: str, seq: int, *, by: str | None = None, on: bool = True) -> t.Done:
+        """As the app itself, or with the rights of the user ``by``. ``on=False`` removes the pin."""
+        name = "POST /conversations/{conversation}/messages/{seq}/pin"
+        return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body=there(by=by, on=on)))
+
+    def mark_read(self, conversation: str, seq: int, *, by: str) -> t.Done:
+        """The member ``by`` has read all up to this message."""
+        name = "POST /conversations/{conversation}/messages/{seq}/read"
+        return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body={"by": by}))
 
     def search(
         self,

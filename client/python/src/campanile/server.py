@@ -44,6 +44,32 @@ class Server(MessageApi):
             results += answer["results"]
         return {"results": results}
 
+    def create_invitation(
+        self,
+        *,
+        name: str = "",
+        groups: Sequence[str] = (),
+        limited: bool = False,
+        mail_address: str | None = None,
+        uses: int | None = None,
+        lifetime_ms: int | None = None,
+    ) -> t.CreatedInvitation:
+        """Makes a ``link`` with which people create accounts: by default one, within 7 days. Each call makes another.
+
+        They join ``groups``. With ``mail_address``, the link is mailed there, and works only for that address.
+        """
+        new = there(name=name, limited=limited, mail_address=mail_address, uses=uses, lifetime_ms=lifetime_ms)
+        answer = self.request("POST /invitations", body={**new, "groups": listed("groups", groups)})
+        return cast(t.CreatedInvitation, answer)
+
+    def list_invitations(self) -> t.OpenInvitations:
+        """Those that can still be used, without their links."""
+        return cast(t.OpenInvitations, self.request("GET /invitations"))
+
+    def revoke_invitation(self, invitation: str) -> t.Done:
+        """Accounts that it has made stay."""
+        return cast(t.Done, self.request("DELETE /invitations/{invitation}", invitation=invitation))
+
     def list_users(
         self, *, search: str | None = None, after: str | None = None, limit: int | None = None
     ) -> t.UserPage:
@@ -92,7 +118,7 @@ class Server(MessageApi):
         return cast(t.Done, self.request("PUT /users/{user}/profile", user=user, body=profile))
 
     def set_kind(self, user: str, kind: str) -> t.Done:
-        """``person``, ``staff`` or ``bot``."""
+        """``person``, ``staff``, ``bot`` or ``limited``."""
         return cast(t.Done, self.request("PUT /users/{user}/kind", user=user, body={"kind": kind}))
 
     def list_devices(self, user: str) -> t.Devices:

@@ -232,6 +232,7 @@ class _ImportedUser(TypedDict):
 
 
 class ImportedUser(_ImportedUser, total=False):
+    kind: str
     mail_address: str
     name: str
     password: str
@@ -264,6 +265,26 @@ class ImportResult(_ImportResult, total=False):
 
 class Imported(TypedDict):
     results: list[ImportResult]
+
+
+class CreatedInvitation(TypedDict):
+    expires_ms: int
+    invitation: str
+    link: str
+
+
+class OpenInvitation(TypedDict):
+    by_mail: bool
+    expires_ms: int
+    groups: list[str]
+    invitation: str
+    limited: bool
+    name: str
+    uses: int
+
+
+class OpenInvitations(TypedDict):
+    invitations: list[OpenInvitation]
 
 
 class _User(TypedDict):
