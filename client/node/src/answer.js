@@ -57,6 +57,9 @@ export async function streamAnswer(parts, context) {
     }
     seq = (await draft.send(stopping.signal.aborted ? withCodeClosed(draft.text) : draft.text)) ?? seq;
     if (draft.hasReplaced) await recallFrom(ids.length, context);
+    // Some libraries end the stream of a failed model without an error.
+    if (isBlank(text) && !stopping.signal.aborted)
+      console.warn(`Campanile: the answer to message ${cause.seq} of ${cause.conversation} is empty, and is not sent`);
     return { text, seq, stopped: stopping.signal.aborted };
   } catch (error) {
     draft.withdraw();

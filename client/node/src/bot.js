@@ -1,15 +1,18 @@
 /** @import { Body, ChatClient, Connection, KeyValueStorage, RequestFrame, TellFrame, WireEvent } from "@campanile/client" */
+/** @import { MessageEvent } from "./message.js" */
 /** @import { More } from "./sender.js" */
 /** @import { Store } from "./store.js" */
 import { readFileSync } from "node:fs";
 import { createClient } from "@campanile/client";
 import { Beginnings } from "./beginnings.js";
+import { Chains } from "./chains.js";
 import { describeDevice } from "./device.js";
 import { Files } from "./files.js";
 import { Handling } from "./handling.js";
+import { currentMessage } from "./history.js";
 import { createRequest } from "./http.js";
 import { Message } from "./message.js";
-import { isPressOnQuestion } from "./question.js";
+import { isQuestion, settleQuestion } from "./question.js";
 import { restrictedBySeq } from "./restrictions.js";
 import { Saving } from "./saving.js";
 import { fullPage } from "./search.js";
@@ -67,6 +70,7 @@ export class Bot {
    * @param {string} [options.caFile] The cluster's `ca.pem`, if it has certificates of its own.
    * @param {number} [options.attempts] How often a handler that fails is tried. Without end if it is missing.
    * @param {number} [options.concurrency] How many messages are handled at once. 100 if it is missing.
+   * @param {number} [options.chainMax] After so many answers of bots to each other, the handler does not get the last. 6 if it is missing.
    */
   constructor(options) {
     const { key, getToken, store, user, app = "main" } = options;
@@ -79,7 +83,7 @@ export class Bot {
   }
 
   /**
-   * The function gets each message of somebody else, once.
+   * The function gets each message of somebody else, once. Each attempt gets it as it is then, or not at all.
    *
    * If it fails, it is tried again after 1, 2, 4 … 300 seconds, and no other conversation waits for that. What the service
    * refuses for good is not tried again.
@@ -163,7 +167,7 @@ export class Bot {
   async run() {
     const handler = this.#handler;
     if (!handler) throw new Error("onMessage: the bot has no handler");
-    const { user, attempts = Number.POSITIVE_INFINITY, concurrency = 100 } = this.#options;
+    const { user, attempts = Number.POSITIVE_INFINITY, concurrency = 100, chainMax = 6 } = this.#options;
     const state = await this.#load();
     const client = await this.#createClient(state);
     this.#client = client;
@@ -171,18 +175,10 @@ export class Bot {
     const sender = new Sender(client, this.#createFiles(ended.signal));
     this.#sender = sender;
     const handling = new Handling({
-      handle: async (event, idle) => {
-        if (await isPressOnQuestion(client, event)) return;
-        const message = new Message(event, sender, idle);
-        // The handler may replace it.
-        const { signal } = message;
-        try {
-          await handler(message);
-        } catch (error) {
-          // Another attempt would begin again what the user has stopped.
-          if (!signal.aborted) throw error;
-          if (error !== signal.reason) console.error("Campanile: the handler failed after a stop:", error);
-        }
+      async handle(event, idle, hasWaited) {
+        const current = await currentMessage(client, event, hasWaited);
+        if (!current?.body || (await settleQuestion(sender, current))) return;
+        await runHandler(handler, new Message(current, sender, idle), sender);
       },
       onDone: () => saving.changed(),
       attempts,
@@ -191,8 +187,17 @@ export class Bot {
     const beginnings = new Beginnings(user, state.positions);
     const positions = () => beginnings.settled(handling.positions(client.getPositions()));
     const saving = new Saving(this.#store, () => ({ ...state, positions: positions() }));
+    const chains = new Chains();
+    const isWanted = (/** @type {MessageEvent} */ event) => {
+      const { conversation, seq } = event;
+      const length = chains.add(event);
+      if (event.from === user) return isQuestion(event, user);
+      if (length === 0 || length < chainMax) return true;
+      console.warn(`Campanile: message ${seq} of ${conversation} is not handled: bots' answers have reached chainMax`);
+      return false;
+    };
     const take = (/** @type {WireEvent} */ event) => {
-      if (event.event === "message" && event.from !== user && event.body) handling.take(event);
+      if (event.event === "message" && isWanted(event) && event.body) handling.take(event);
       else saving.changed();
     };
     client.on("event", (event) => {
@@ -288,6 +293,21 @@ export class Bot {
       signal.addEventListener("abort", resolve, { once: true });
       if (signal.aborted) resolve(undefined);
     });
+  }
+}
+
+/** @param {(message: Message) => unknown} handler @param {Message} message @param {Sender} sender */
+async function runHandler(handler, message, { awaited }) {
+  // The handler may replace them.
+  const { signal, event } = message;
+  try {
+    await handler(message);
+  } catch (error) {
+    // Nothing acts on an answer to this run.
+    for (const [id, cause] of awaited) if (cause === event) awaited.delete(id);
+    // Another attempt would begin again what the user has stopped.
+    if (!signal.aborted) throw error;
+    if (error !== signal.reason) console.error("Campanile: the handler failed after a stop:", error);
   }
 }
 

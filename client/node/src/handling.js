@@ -5,7 +5,7 @@ import { Pending } from "./pending.js";
 
 const RETRY_MS_MAX = 300_000;
 /** Refusals that pass: docs/reference/errors.md. */
-const PASSING_CODES = new Set([1005, 1007, 1202, 1501, 1502, 1503, 1504, 1516]);
+const PASSING_CODES = new Set([1005, 1007, 1202, 1207, 1501, 1502, 1503, 1504, 1506, 1516]);
 
 /** @typedef {<Value>(wait: (signal: AbortSignal) => Promise<Value>) => Promise<Value>} Idle */
 
@@ -20,7 +20,7 @@ export class Handling {
 
   /**
    * @param {object} options
-   * @param {(event: MessageEvent, idle: Idle) => unknown} options.handle
+   * @param {(event: MessageEvent, idle: Idle, hasWaited: boolean) => unknown} options.handle
    * @param {() => void} options.onDone
    * @param {number} options.attempts
    * @param {number} options.concurrency
@@ -57,18 +57,20 @@ export class Handling {
 
   /** @param {string} conversation */
   async #work(conversation) {
+    let hasWaited = false;
     for (let event = this.#pending.first(conversation); event; event = this.#pending.first(conversation)) {
-      if (!(await this.#settle(/** @type {MessageEvent} */ (event)))) return;
+      if (!(await this.#settle(/** @type {MessageEvent} */ (event), hasWaited))) return;
+      hasWaited = true;
       this.#pending.done(conversation);
       this.onDone();
     }
   }
 
-  /** Whether it is done with: handled, or given up. @param {MessageEvent} event */
-  async #settle(event) {
+  /** Whether it is done with: handled, or given up. @param {MessageEvent} event @param {boolean} hasWaited */
+  async #settle(event, hasWaited) {
     const { signal } = this.#stopping;
     for (let attempt = 1; ; attempt += 1) {
-      const failure = await this.#attempt(event);
+      const failure = await this.#attempt(event, hasWaited || attempt > 1 || this.room <= 0);
       if (!failure) return true;
       if (signal.aborted) return false;
       const isLast = attempt === this.attempts || isRefusedForGood(failure.error);
@@ -80,13 +82,13 @@ export class Handling {
     }
   }
 
-  /** @param {MessageEvent} event @returns {Promise<{ error: any } | undefined>} */
-  async #attempt(event) {
+  /** @param {MessageEvent} event @param {boolean} hasWaited @returns {Promise<{ error: any } | undefined>} */
+  async #attempt(event, hasWaited) {
     await this.#enter();
     const running = new Promise((resolve) => {
       const abandon = () => resolve({ error: undefined });
       if (this.#stopping.signal.aborted) return abandon();
-      const handle = async () => this.handle(event, (wait) => this.#idle(wait, abandon));
+      const handle = async () => this.handle(event, (wait) => this.#idle(wait, abandon), hasWaited);
       handle().then(
         () => resolve(undefined),
         (error) => resolve({ error }),
@@ -131,9 +133,21 @@ export class Handling {
   }
 }
 
+/**
+ * The client's errors have no class. Those of databases have numbers too, but no such names.
+ * @param {any} error
+ */
+function isRefusal(error) {
+  return (
+    Number.isInteger(error?.code) && error.code > 1_000 && error.code < 2_000 && /^[a-z_]+$/.test(error.name ?? "")
+  );
+}
+
+/** @param {any} error */
+export const isPassing = (error) => PASSING_CODES.has(error.code);
+
 /** Slow mode, for example, ends soon. @param {any} error */
 export function isRefusedForGood(error) {
-  const isRefusal = Number.isInteger(error?.code) && error.code > 1_000;
   const endsSoon = error?.retryAfter > 0 && error.retryAfter <= RETRY_MS_MAX;
-  return isRefusal && !PASSING_CODES.has(error.code) && !endsSoon;
+  return isRefusal(error) && !isPassing(error) && !endsSoon;
 }

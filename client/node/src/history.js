@@ -1,10 +1,31 @@
-// Finds and corrects what an earlier run of a handler has sent.
+// Reads a message again, and finds and corrects what an earlier run of a handler has sent.
 
 /** @import { ChatClient, RequestFrame, WireEvent } from "@campanile/client" */
 /** @import { MessageEvent } from "./message.js" */
-import { isRefusedForGood } from "./handling.js";
+import { isPassing, isRefusedForGood } from "./handling.js";
 
 const PAGE = 200;
+/** An older event was held up on its way, and the news of its recall may be just behind it. */
+const FRESH_MS = 1_000;
+
+/**
+ * The message as it is now, if the bot can still read it. One that has just come is not read again, because the service
+ * takes 3,000 messages read in ten minutes for a theft (rule D01).
+ *
+ * @param {ChatClient} client @param {MessageEvent} event @param {boolean} hasWaited
+ */
+export async function currentMessage(client, event, hasWaited) {
+  if (!hasWaited && client.getServiceTime() - event.time_ms < FRESH_MS) return event;
+  for (;;) {
+    try {
+      return await messageAt(client, event.conversation, event.seq);
+    } catch (error) {
+      if (/** @type {Error} */ (error).name === "not_a_member") return undefined;
+      // An outage must not use up the handler's attempts. The client pauses between its own.
+      if (!isPassing(error)) throw error;
+    }
+  }
+}
 
 /** The bot's answer with this id. @param {ChatClient} client @param {MessageEvent} cause @param {string} id */
 export async function findAnswer(client, { conversation, seq }, id) {

@@ -12,6 +12,9 @@ export function derivedId(...parts) {
   return written(createHash("sha256").update(JSON.stringify(parts)).digest().subarray(0, 16), 0x80);
 }
 
+/** Apps give their messages version 4 or 7. @param {string} id */
+export const isDerivedId = (id) => id[14] === "8";
+
 /** Readers learn from this id which message a stream answers: docs/build/typing.md. @param {string} id @param {number} seq */
 export const answerId = (id, seq) => marked(id, "a000", seq);
 

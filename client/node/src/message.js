@@ -9,7 +9,7 @@
 import { streamAnswer } from "./answer.js";
 import { answerId, derivedId, questionId } from "./ids.js";
 import { refuseCamelCase } from "./options.js";
-import { answerTo, withdrawOtherVersions } from "./question.js";
+import { answerTo, closeEarlierQuestions } from "./question.js";
 import { refusal, restricted } from "./restrictions.js";
 
 const ASK_TIMEOUT_MS = 15 * 60_000;
@@ -110,7 +110,8 @@ export class Message {
 
   /**
    * Asks with buttons, and resolves to the id of the first one that the user presses. The result is `undefined` after the
-   * timeout, a stop or the question's expiry, and if the user of a private chat writes something else.
+   * timeout, a stop or the question's expiry, if the author edits or recalls this message, and if the user of a private
+   * chat has written something else since.
    *
    * @param {string} step Names the question among those of this handler, which finds it again after a restart.
    * @param {string} text
@@ -130,14 +131,22 @@ export class Message {
     if (this.#steps.has(step)) throw new TypeError(`ask: the step "${step}" was already asked; give each its own name`);
     this.#steps.add(step);
     if (this.#stopping.signal.aborted) return undefined;
-    const { client } = this.#sender;
-    const { conversation } = this;
+    const { client, awaited } = this.#sender;
+    const cause = this.event;
     const content = [user, text, ...buttons.flatMap((button) => [button.id, button.text])];
+    // An approval is for the message as it was then.
+    if (cause.edited_seq) content.push(String(cause.edited_seq));
     const id = questionId(this.#id("ask", step), content, this.seq);
-    await withdrawOtherVersions(client, this.event, id);
-    const seq = await this.#send(id, { kind: "buttons", text, buttons }, more);
-    if (!seq) return undefined;
-    return this.#idle((signal) => answerTo(client, { conversation, seq, buttons, user, timeoutMs }, signal));
+    awaited.set(id, cause);
+    try {
+      await closeEarlierQuestions(this.#sender, cause, id);
+      const seq = await this.#send(id, { kind: "buttons", text, buttons }, more);
+      if (!seq) return undefined;
+      const question = { cause, asker: client.user, seq, buttons, user, timeoutMs };
+      return await this.#idle((signal) => answerTo(client, question, signal));
+    } finally {
+      awaited.delete(id);
+    }
   }
 
   /** @param {More} [more] @param {string | Partial<Body>} [content] */

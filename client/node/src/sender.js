@@ -14,6 +14,8 @@ import { idSpelled, refuseCamelCase } from "./options.js";
 
 /** What a bot's messages are sent and its files fetched with. */
 export class Sender {
+  /** The ids of the questions that an `ask` waits for, each with the message whose handler asked. @type {Map<string, MessageEvent>} */
+  awaited = new Map();
   #client;
   #files;
 

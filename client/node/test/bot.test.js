@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { Bot, Server } from "@campanile/server";
 import { startNode, startWay, until } from "../../js/test/node.js";
+import { currentMessage } from "../src/history.js";
 
 let node;
 let key;
@@ -148,6 +149,14 @@ test("a handler that fails is tried again and blocks nobody else", async (t) => 
   });
   assert.deepEqual(handled, ["somebody else", "bad", "after it"]);
   assert.match(told.mock.calls[0].arguments[0], /message 1 of p:alice:failing is tried again/);
+});
+
+test("a message is read again, through an outage, unless it has just come", async () => {
+  const [told, stored] = ["told", "stored"].map((text) => ({ event: "message", seq: 1, time_ms: 0, body: { text } }));
+  const outage = [Object.assign(new Error("no leader"), { name: "unavailable", code: 1502 })];
+  const request = async () => (outage.length > 0 ? Promise.reject(outage.pop()) : { events: [stored] });
+  const at = (time, hasWaited) => currentMessage({ request, getServiceTime: () => time }, told, hasWaited);
+  assert.deepEqual([await at(5, false), await at(5, true), await at(5_000, false)], [told, stored, stored]);
 });
 
 test("nothing is lost or answered twice when the connection is", async (t) => {

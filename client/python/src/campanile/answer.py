@@ -6,6 +6,7 @@ import asyncio
 import codecs
 import contextlib
 import itertools
+import logging
 import time
 from collections.abc import AsyncGenerator, AsyncIterable, Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -17,6 +18,8 @@ from .errors import ServiceError
 from .history import find_answer
 from .ids import new_id
 from .link import Link
+
+_log = logging.getLogger("campanile")
 
 _PART_BYTES = 4_096
 # Nodes deliver no more often than this.
@@ -89,7 +92,12 @@ class Answer:
             # A second cancellation would interrupt the source's cleanup.
             if not self.stopping.is_set():
                 reading.cancel()
-        return Streamed("".join(self._parts), self.stopping.is_set(), self._seq)
+        text = "".join(self._parts)
+        # Some libraries end the stream of a failed model without an error.
+        if is_blank(text) and not self.stopping.is_set():
+            where = f"message {self.cause['seq']} of {self.cause['conversation']}"
+            _log.warning("the answer to %s is empty, and is not sent", where)
+        return Streamed(text, self.stopping.is_set(), self._seq)
 
     def _hear(self, frame: Frame) -> None:
         if frame["type"] == "resumed":

@@ -17,6 +17,7 @@ from typing import Any
 
 from . import types as t
 from .bot_files import BotFiles
+from .chains import Chains
 from .connection import Connection, Frame, client_url
 from .content import body_of
 from .device import described_device
@@ -26,11 +27,12 @@ from .file_source import FileSource
 from .files import Files, Thumbnail
 from .files import Progress as FileProgress
 from .following import Following
+from .history import current_message
 from .ids import new_id
 from .link import Link
-from .message import Message, read_message
+from .message import Awaited, Message, read_message
 from .progress import Event
-from .question import is_press_on_question
+from .question import is_question, settle_question
 from .restrictions import restricted_by_seq
 from .saving import Saving
 from .search import Search
@@ -57,6 +59,7 @@ class Bot:
 
     A handler that fails is tried again after 1, 2, 4 … 300 seconds, ``attempts`` times at most if that is given. What
     the service refuses for good is not tried again. ``concurrency`` is how many messages are handled at once.
+    After ``chain_max`` answers of bots to each other, the handler does not get the last.
     """
 
     def __init__(
@@ -72,6 +75,7 @@ class Bot:
         ca_file: str | None = None,
         attempts: int | None = None,
         concurrency: int = 100,
+        chain_max: int = 6,
     ) -> None:
         self.user = user
         self._urls = [client_url(one) for one in ([url] if isinstance(url, str) else url)]
@@ -86,12 +90,18 @@ class Bot:
             self._sign()  # A wrong key is told now.
         self._store: Store = FileStore(store) if isinstance(store, (str, os.PathLike)) else store
         self._attempts, self._concurrency = attempts, concurrency
+        self._chain_max = chain_max
+        self._chains = Chains()
+        self._awaited: Awaited = {}
         self._handler: Handler | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._state: dict[str, Any] = {}
 
     def on_message(self, handler: Handler) -> Handler:
-        """A decorator: the function gets each :class:`Message` of another user, once."""
+        """A decorator: the function gets each :class:`Message` of another user, once.
+
+        Each attempt gets the message as it is then, or not at all.
+        """
         if not inspect.iscoroutinefunction(handler):
             raise TypeError("on_message: expected an `async def`")
         self._handler = handler
@@ -221,15 +231,29 @@ class Bot:
         """Ends a poll. The bot is its author, or moderates the group."""
         await self.request({"type": "close_poll", "conversation": conversation, "seq": seq})
 
-    async def _handle(self, event: Event, idle: Idle) -> None:
-        if self._handler is None or event["from"] == self.user or not event.get("body"):
+    def _is_wanted(self, event: Event) -> bool:
+        length = self._chains.add(event)
+        if event["from"] == self.user:
+            return is_question(event, self.user)
+        if length == 0 or length < self._chain_max:
+            return True
+        where = f"message {event['seq']} of {event['conversation']}"
+        _log.warning("%s is not handled: bots' answers have reached chain_max", where)
+        return False
+
+    async def _handle(self, told: Event, idle: Idle, has_waited: bool) -> None:
+        if self._handler is None or not self._is_wanted(told) or not told.get("body"):
             return
-        if await is_press_on_question(self._link, event):
+        event = await current_message(self._link, told, has_waited)
+        if event is None or not event.get("body") or await settle_question(self._link, self._awaited, event):
             return
-        message = read_message(event, self._send, self._files.download, self._link, idle)
+        message = read_message(event, self._send, self._files.download, self._link, idle=idle, awaited=self._awaited)
         try:
             await self._handler(message)
         except Exception:
+            # Nothing acts on an answer to this run.
+            for question in [question for question, cause in self._awaited.items() if cause is event]:
+                del self._awaited[question]
             # Another attempt would begin again what the user has stopped.
             if not message.stopped:
                 raise

@@ -18,14 +18,17 @@ _RETRY_SECONDS_MAX = 300.0
 
 
 class Following:
-    """``handle`` gets each message, ``request`` asks the service, and ``on_change`` hears of progress."""
+    """``handle`` gets each message, and whether it has waited.
+
+    ``request`` asks the service, and ``on_change`` hears of progress.
+    """
 
     def __init__(
         self,
         user: str,
         positions: Mapping[str, int],
         *,
-        handle: Callable[[Event, Idle], Awaitable[None]],
+        handle: Callable[[Event, Idle, bool], Awaitable[None]],
         request: Callable[[Frame], Awaitable[Frame]],
         on_change: Callable[[], None],
         attempts: int | None,
@@ -124,6 +127,8 @@ class Following:
 
     async def _work(self, conversation: str, progress: Progress) -> None:
         is_wanted = functools.partial(self._is_followed, conversation, progress)
+        # Only an event that has just come, with none behind it, has not waited.
+        prompt = progress.next() if progress.head == progress.position + 1 else None
         try:
             while progress.is_behind() and is_wanted():
                 event = progress.next()
@@ -131,7 +136,7 @@ class Following:
                     ask = {"type": "history", "conversation": conversation, "after": progress.position, "limit": 100}
                     page = await self._request(ask)
                     progress.read(page["events"], more=page["more"])
-                elif event["event"] != "message" or await self._handle(event, is_wanted):
+                elif event["event"] != "message" or await self._handle(event, is_wanted, event is not prompt):
                     progress.done(event)
                     self._on_change()
         except ServiceError as error:
@@ -146,14 +151,15 @@ class Following:
     def _is_followed(self, conversation: str, progress: Progress) -> bool:
         return self._conversations.get(conversation) is progress and not self._is_stopping
 
-    async def _handle(self, event: Event, is_wanted: Callable[[], bool]) -> bool:
+    async def _handle(self, event: Event, is_wanted: Callable[[], bool], has_waited: bool) -> bool:
         """Whether it is done with: handled, or given up."""
         attempt = 1
         while is_wanted():
             wait = min(2.0 ** (attempt - 1), _RETRY_SECONDS_MAX)
+            has_waited = has_waited or attempt > 1 or self._slots.is_full
             try:
                 async with self._slots.take() as idle:
-                    await self._ask_handler(event, idle)
+                    await self._ask_handler(event, idle, has_waited)
                 return True
             except ServiceError as error:
                 # Slow mode, for example, ends soon.

@@ -1,14 +1,33 @@
-"""Finds what an earlier run of a handler has sent."""
+"""Reads a message again, and finds what an earlier run of a handler has sent."""
 
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Mapping
 from typing import Any
 
+from .errors import ServiceError
 from .link import Link
 from .progress import Event
 
 _PAGE = 200
+# An older event was held up on its way, and the news of its recall may be just behind it.
+_FRESH_MS = 1_000
+
+
+async def current_message(link: Link, event: Event, has_waited: bool) -> Event | None:
+    """The message as it is now, if the bot can still read it.
+
+    One that has just come is not read again, because the service takes 3,000 messages read in ten minutes for a theft
+    (rule D01).
+    """
+    if not has_waited and link.service_time_ms() - event["time_ms"] < _FRESH_MS:
+        return event
+    try:
+        return await message_at(link, event["conversation"], event["seq"])
+    except ServiceError as error:
+        if error.name == "not_a_member":
+            return None
+        raise
 
 
 async def find_answer(link: Link, cause: Mapping[str, Any], client_msg_id: str) -> Event | None:

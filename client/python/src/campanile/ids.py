@@ -22,6 +22,11 @@ def derived_id(*parts: str | int) -> str:
     return _written(hashlib.sha256(json.dumps(parts).encode()).digest()[:16], 0x80)
 
 
+def is_derived_id(client_msg_id: str) -> bool:
+    """Apps give their messages version 4 or 7."""
+    return client_msg_id[14:15] == "8"
+
+
 def answer_id(derived: str, seq: int) -> str:
     """Readers learn from this id which message a stream answers: docs/build/typing.md."""
     return f"{derived[:18]}-a000-{seq:012x}"

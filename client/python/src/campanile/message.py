@@ -18,7 +18,7 @@ from .file_target import Downloaded, Target
 from .files import Progress
 from .ids import answer_id, derived_id, question_id
 from .link import Link
-from .question import Question, answer_to, withdraw_other_versions
+from .question import Question, answer_to, close_earlier_questions
 from .restrictions import refusal, restricted
 from .slots import Idle
 
@@ -27,6 +27,8 @@ _ASK_SECONDS_MAX = 7 * 86_400
 
 Send = Callable[..., Awaitable[int]]
 Download = Callable[[Mapping[str, Any], Target, Progress], Awaitable[Downloaded]]
+# The ids of the questions that an `ask` waits for, each with the message whose handler asked.
+Awaited = dict[str, Mapping[str, Any]]
 
 
 @dataclass(frozen=True)
@@ -50,6 +52,7 @@ class Message:
     _streams: Iterator[int] = field(default_factory=itertools.count, repr=False, compare=False)
     _steps: set[str] = field(default_factory=set, repr=False, compare=False)
     _stopping: asyncio.Event | None = field(default=None, repr=False, compare=False)
+    _awaited: Awaited = field(default_factory=dict, repr=False, compare=False)
 
     @property
     def stopped(self) -> bool:
@@ -127,9 +130,9 @@ class Message:
     ) -> str | None:
         """Asks with buttons, and returns the ``id`` of the first one that ``user`` presses: by default, the author.
 
-        The result is ``None`` after the timeout, a stop or the question's expiry, and if the user of a private chat
-        writes something else. ``step`` names the question among those of this handler, which finds it again after a
-        restart. The question is restricted as in :meth:`reply`.
+        The result is ``None`` after the timeout, a stop or the question's expiry, if the author edits or recalls this
+        message, and if the user of a private chat has written something else since. ``step`` names the question among
+        those of this handler, which finds it again after a restart. The question is restricted as in :meth:`reply`.
         """
         if not buttons or not all(isinstance(one, Mapping) and one.get("id") and one.get("text") for one in buttons):
             raise TypeError("ask: expected a step, a text and buttons, each with an id and a text")
@@ -150,13 +153,21 @@ class Message:
         if self.stopped:
             return None
         content = [user, text, *offered, *(one["text"] for one in buttons)]
+        # An approval is for the message as it was then.
+        if self.event.get("edited_seq"):
+            content.append(str(self.event["edited_seq"]))
         client_msg_id = question_id(self._id("ask", step), content, self.seq)
-        await withdraw_other_versions(self._bot_link(), self.event, client_msg_id)
-        seq = await self._reply(client_msg_id, body, more)
-        if seq is None:
-            return None
-        with self._idle():
-            return await answer_to(self._bot_link(), Question(self.conversation, seq, offered, user, timeout_seconds))
+        link = self._bot_link()
+        self._awaited[client_msg_id] = self.event
+        try:
+            await close_earlier_questions(link, self._awaited, self.event, client_msg_id)
+            seq = await self._reply(client_msg_id, body, more)
+            if seq is None:
+                return None
+            with self._idle():
+                return await answer_to(link, Question(self.event, link.user, seq, offered, user, timeout_seconds))
+        finally:
+            self._awaited.pop(client_msg_id, None)
 
     def _bot_link(self) -> Link:
         if self._link is None:
@@ -216,7 +227,9 @@ def _fits_thread(message: Mapping[str, Any]) -> bool:
     return not message.get("only_to") and not message.get("burn")
 
 
-def read_message(event: Mapping[str, Any], send: Send, download: Download, link: Link, idle: Idle) -> Message:
+def read_message(
+    event: Mapping[str, Any], send: Send, download: Download, link: Link, *, idle: Idle, awaited: Awaited
+) -> Message:
     body = event["body"]
     place = (event["conversation"], event["seq"], event["from"], event["time_ms"])
     return Message(
@@ -229,4 +242,5 @@ def read_message(event: Mapping[str, Any], send: Send, download: Download, link:
         _link=link,
         _idle=idle,
         _stopping=asyncio.Event(),
+        _awaited=awaited,
     )

@@ -19,6 +19,10 @@ class Slots:
         self._freed = asyncio.Event()
         self._is_stopping = False
 
+    @property
+    def is_full(self) -> bool:
+        return len(self._busy) >= self._count
+
     @contextlib.asynccontextmanager
     async def take(self) -> AsyncIterator[Idle]:
         handler = object()
