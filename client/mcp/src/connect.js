@@ -5,7 +5,7 @@ import { createClient } from "@campanile/client";
 // @ts-expect-error It has no types of its own.
 import { WebSocket } from "ws";
 import { VERSION } from "./options.js";
-import { storageIn } from "./storage.js";
+import { storageIn, withoutDeleting } from "./storage.js";
 
 const TOKEN_COMMAND_MS = 20_000;
 /** Each address gets this many attempts before a failure is reported. */
@@ -25,7 +25,7 @@ class ReportingSocket extends WebSocket {
   }
 }
 
-/** @param {Options} options @param {Pick<ClientOptions, "password" | "factor">} [typed] */
+/** @param {Options} options @param {Pick<ClientOptions, "password" | "factor" | "secret">} [typed] */
 export function connect({ urls, user, app, tokenCommand, directory }, typed) {
   const client = createClient({
     url: urls,
@@ -34,7 +34,7 @@ export function connect({ urls, user, app, tokenCommand, directory }, typed) {
     ...(tokenCommand ? { getToken: () => tokenFrom(tokenCommand) } : { stay: true, ...typed }),
     platform: "mcp",
     deviceName: `campanile-mcp ${VERSION}`,
-    storage: storageIn(directory),
+    storage: typed ? withoutDeleting(storageIn(directory)) : storageIn(directory),
     WebSocket: ReportingSocket,
   });
   onConnection(client, ({ status }) => {

@@ -14,20 +14,28 @@ export async function logIn(options) {
     if (!value) throw new Error(`${name}: nothing was entered.`);
     return value;
   };
+  let { user } = options;
   const attempt = (/** @type {Parameters<typeof connect>[1]} */ typed) => {
-    const client = connect(options, typed);
+    const client = connect({ ...options, user }, typed);
     return online(client, options).finally(client.close);
   };
   try {
     const password = await ask("Password");
-    await attempt({ password }).catch(async (error) => {
-      if (error.name !== "factor_required") throw error;
-      await attempt({ password, factor: { code: await ask("One-time code or recovery code") } });
-    });
+    await attempt({ password })
+      .catch(async (error) => {
+        if (error.name !== "factor_required") throw error;
+        await attempt({ password, factor: { code: await ask("One-time code or recovery code") } });
+      })
+      .catch((error) => {
+        if (error.name !== "wrong_user") throw error;
+        // The service took `Bob` for `bob`, and has replaced this device's secret. A second factor is used up.
+        user = error.user;
+        return attempt({ password, secret: error.secret });
+      });
   } finally {
     reader.close();
   }
-  return `Logged in as ${options.user}.`;
+  return `Logged in as ${user}.${user === options.user ? "" : ` Give your MCP client --user ${user}.`}`;
 }
 
 /** @param {Options} options */

@@ -9,10 +9,10 @@
  * @typedef {object} Chosen
  * @property {number} [reply_to]
  * @property {number} [thread]
- * @property {string[] | null} [only_to]
- * @property {number | null} [expires_in_ms]
- * @property {boolean | null} [burn]
- * @property {boolean | null} [lift_restrictions]
+ * @property {string[]} [only_to]
+ * @property {number} [expires_in_ms]
+ * @property {boolean} [burn]
+ * @property {boolean} [lift_restrictions]
  */
 
 /** The fields of a message, with the restrictions that it inherits. @param {string} conversation @param {Chosen} chosen @param {Context} context */

@@ -1,7 +1,7 @@
 /** @import { Options } from "./options.js" */
 import { McpServer } from "@modelcontextprotocol/server";
 import { serveStdio } from "@modelcontextprotocol/server/stdio";
-import { z } from "zod";
+import { inputSchema } from "./input.js";
 import { VERSION } from "./options.js";
 import { Session } from "./session.js";
 import { READING_TOOLS, SENDING_TOOL } from "./tools.js";
@@ -23,10 +23,12 @@ function createServer({ user, writable }, session) {
   for (const tool of writable.length > 0 ? [...READING_TOOLS, SENDING_TOOL] : READING_TOOLS) {
     const readOnlyHint = tool !== SENDING_TOOL;
     const definition = {
+      title: tool.title,
       // Some clients do not show the instructions to their model.
       description: `${tool.description} ${readOnlyHint ? CAUTION : sending}`,
-      inputSchema: z.strictObject(tool.input),
-      annotations: { readOnlyHint },
+      inputSchema: inputSchema(tool.input),
+      // Without its hint, a tool that writes counts as destructive. All tools meet what other people write or read.
+      annotations: { readOnlyHint, destructiveHint: false, idempotentHint: readOnlyHint, openWorldHint: true },
     };
     server.registerTool(tool.name, definition, async (input, { mcpReq: { signal } }) => {
       const result = await tool.run(input, { session, signal, user, writable });

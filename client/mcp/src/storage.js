@@ -41,3 +41,21 @@ export function storageIn(directory) {
         .map((name) => decodeURIComponent(name.slice(0, -".json".length))),
   };
 }
+
+/**
+ * The client deletes its secret before it tries a password. Here the files stay, so a login that fails changes nothing.
+ * @param {KeyValueStorage} storage
+ * @returns {KeyValueStorage}
+ */
+export function withoutDeleting(storage) {
+  const hidden = new Set();
+  return {
+    ...storage,
+    get: async (key) => (hidden.has(key) ? undefined : storage.get(key)),
+    set(key, value) {
+      hidden.delete(key);
+      return storage.set(key, value);
+    },
+    delete: async (key) => void hidden.add(key),
+  };
+}

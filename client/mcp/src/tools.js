@@ -17,6 +17,7 @@ const RESULT_BYTES = 50_000;
  * @template {z.ZodRawShape} Shape
  * @typedef {object} Tool
  * @property {string} name
+ * @property {string} title For people.
  * @property {string} description
  * @property {Shape} input
  * @property {(input: z.infer<z.ZodObject<Shape>>, context: Context) => Promise<object>} run
@@ -28,12 +29,7 @@ const tool = (definition) => /** @type {Tool<any>} */ (definition);
 const conversation = z.string().describe("A conversation's id (g:… or p:…), or a user's id for the private chat");
 const seq = z.int().min(1);
 const limit = z.int().min(1).max(50).default(20);
-// Models often fill a field that they do not need with an empty text.
-const cursor = z
-  .string()
-  .transform((text) => text || undefined)
-  .optional()
-  .describe("The cursor of the previous result, for the next page");
+const cursor = z.string().optional().describe("The cursor of the previous result, for the next page");
 const time = z
   .string()
   .refine((text) => /^\d{4}-\d\d-\d\d/.test(text) && Date.parse(text) >= 0, "Expected a time in ISO 8601")
@@ -42,6 +38,7 @@ const time = z
 
 const listConversations = tool({
   name: "list_conversations",
+  title: "List conversations",
   description: "Lists the user's private chats and groups with their unread counts, the most recently active first.",
   input: { archived: z.boolean().optional().describe("List the archive instead"), limit, cursor },
   async run({ archived, ...place }, context) {
@@ -66,6 +63,7 @@ const listConversations = tool({
 
 const readMessages = tool({
   name: "read_messages",
+  title: "Read messages",
   description:
     "Reads the latest messages of a conversation or a thread, oldest first, and marks nothing as read. " +
     "If the result has `next`, there is more, even after an empty page: repeat the call with these arguments.",
@@ -91,6 +89,7 @@ const readMessages = tool({
 
 const searchMessages = tool({
   name: "search_messages",
+  title: "Search messages",
   description: "Finds messages in the user's conversations, newest first. A result with a cursor is not complete.",
   input: {
     text: z.string().optional().describe('Words or their beginnings, which must all occur, or an "exact phrase"'),
@@ -121,12 +120,15 @@ const searchMessages = tool({
       cursor = page.cursor ?? undefined;
       if (!cursor) break;
     }
+    // The search comes first, because it also finds authors whose accounts are deactivated.
+    if (filters.from && found.length === 0) await checkUser(filters.from, "Nothing was found", context);
     return { ...(await withNames(found, context)), cursor, partial };
   },
 });
 
 const findPeople = tool({
   name: "find_people",
+  title: "Find people",
   description: "Finds people by the beginning of their name, and returns their user ids.",
   input: { text: z.string().min(1) },
   async run({ text }, { session, signal }) {
@@ -152,6 +154,7 @@ export const READING_TOOLS = [listConversations, bounded(readMessages), bounded(
 
 export const SENDING_TOOL = tool({
   name: "send_message",
+  title: "Send a message",
   description:
     "Sends a text in the user's name. Use it only at the user's request. " +
     "An answer inherits the readers and the expiry of the message that it answers, unless you set others.",
@@ -160,24 +163,41 @@ export const SENDING_TOOL = tool({
     text: z.string().min(1),
     reply_to: seq.optional().describe("The seq of the message to quote"),
     thread: seq.optional().describe("Answer in the thread that begins at this seq"),
-    only_to: z.array(z.string()).nullish().describe("In a group, the ids of the only other users who can read it"),
-    expires_in_ms: z.int().min(0).nullish().describe("It ends after this time, from a second to a year"),
-    burn: z.boolean().nullish().describe("In a private chat, it ends once it is read"),
-    lift_restrictions: z.boolean().nullish().describe("Inherit neither readers nor expiry. Only if the user says so"),
+    mentions: z
+      .array(z.string())
+      .max(50)
+      .optional()
+      .describe("The ids of the users to notify. Also write @id in the text, which alone notifies nobody"),
+    only_to: z.array(z.string()).optional().describe("In a group, the ids of the only other users who can read it"),
+    expires_in_ms: z.int().min(0).optional().describe("It ends after this time, from a second to a year"),
+    burn: z.boolean().optional().describe("In a private chat, it ends once it is read"),
+    lift_restrictions: z.boolean().optional().describe("Inherit neither readers nor expiry. Only if the user says so"),
   },
-  async run({ conversation: id, text, ...chosen }, context) {
+  async run({ conversation: id, text, mentions: users = [], ...chosen }, context) {
     const { session, signal, user, writable } = context;
     const conversation = conversationOf(id, user);
     if (!writable.includes(conversation)) {
       throw new Error(`Nothing was sent: the user allows sending only to ${writable.join(", ")}.`);
     }
+    for (const mentioned of users) await checkUser(mentioned, "Nothing was sent", context);
+    const mentions = users.length > 0 ? { users: [...new Set(users)], all: false } : undefined;
     const peer = peerOf(conversation, user);
     const to = peer ? { user: peer } : { group: conversation.slice(2) };
-    const message = { to, client_msg_id: randomUUID(), ...(await restricted(conversation, chosen, context)) };
+    const message = { to, client_msg_id: randomUUID(), mentions, ...(await restricted(conversation, chosen, context)) };
     const { seq } = await session.request({ type: "send", body: { kind: "text", text }, ...message }, "ack", signal);
     return { conversation, seq };
   },
 });
+
+/** Models give names in the place of ids. @param {string} id @param {string} outcome @param {Context} context */
+async function checkUser(id, outcome, { session, signal, user }) {
+  if (id === user || id === "system") return;
+  const { people } = await session.request({ type: "find_people", text: id }, "people", signal);
+  const ids = people.map((person) => person.user);
+  if (ids.includes(id)) return;
+  const advice = ids.length > 0 ? `Do you mean ${ids.join(" or ")}?` : "Use find_people.";
+  throw new Error(`${outcome}: no active user with the id "${id}" is known. ${advice}`);
+}
 
 /** @param {WireEvent[]} events @param {Context} context */
 async function withNames(events, context) {

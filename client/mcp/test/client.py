@@ -10,7 +10,8 @@ from mcp import Client, StdioServerParameters
 async def main() -> None:
     mode, command, *args = sys.argv[1:]
     async with Client(StdioServerParameters(command=command, args=args), mode=mode) as client:
-        tools = [tool.name for tool in (await client.list_tools()).tools]
+        listed = await client.list_tools()
+        tools = {tool.name: tool.model_dump(by_alias=True, exclude_none=True) for tool in listed.tools}
         print(json.dumps({"version": client.protocol_version, "tools": tools}), flush=True)
         while line := await asyncio.to_thread(sys.stdin.readline):
             result = await client.call_tool(*json.loads(line))

@@ -63,7 +63,7 @@ test("Alice's assistant reads her chats, and nothing of a group that she has lef
 
   const { call, tools, version } = await startMcp(t, "2026-07-28", optionsOf("alice"));
   assert.equal(version, "2026-07-28");
-  assert.deepEqual(tools, ["list_conversations", "read_messages", "search_messages", "find_people"]);
+  assert.deepEqual(Object.keys(tools), ["list_conversations", "read_messages", "search_messages", "find_people"]);
   assert.match((await call("list_conversations")).error, /campanile-mcp login/);
 
   // She logs in while her assistant runs.
@@ -162,6 +162,61 @@ test("an answer is as private as its question", async (t) => {
     const { messages } = await mcp.call("read_messages", { conversation: group, after: note });
     assert.deepEqual(messages[0].only_to, ["helper"]);
   });
+});
+
+test("every tool takes what models send, and says what it does", async (t) => {
+  await server.importUsers([{ user: "dana" }, { user: "gone" }]);
+  const { group, conversation } = await server.createGroup({ name: "Desk", owner: "dana", members: ["bob", "gone"] });
+  for (const from of ["gone", "bob", "bob"]) await server.send({ group }, "Parcel 4712", { from });
+  await server.deactivateUser("gone");
+  const token = signToken({ key: readFileSync(node.token_key_file, "utf8"), app: "main", user: "dana" });
+  const options = [...optionsOf("dana"), "--token-command", `echo ${token}`, "--allow-send", conversation];
+  const { call, tools } = await startMcp(t, "2026-07-28", options);
+  const needed = {
+    list_conversations: {},
+    read_messages: { conversation },
+    search_messages: { text: "parcel" },
+    find_people: { text: "bob" },
+    send_message: { conversation, text: "Hello" },
+  };
+  for (const [name, { title, annotations, inputSchema }] of Object.entries(tools)) {
+    const readOnlyHint = name !== "send_message";
+    const hints = { readOnlyHint, destructiveHint: false, idempotentHint: readOnlyHint, openWorldHint: true };
+    assert.deepEqual([typeof title, annotations], ["string", hints]);
+    assert.ok((inputSchema.required ?? []).every((field) => field in needed[name]));
+    const plain = await call(name, needed[name]);
+    for (const empty of [null, ""]) {
+      const filled = Object.fromEntries(Object.keys(inputSchema.properties).map((field) => [field, empty]));
+      const result = await call(name, { ...filled, ...needed[name] });
+      assert.deepEqual([name, result.error, Object.keys(result)], [name, undefined, Object.keys(plain)]);
+    }
+  }
+  const read = (input) => call("read_messages", { conversation, ...input });
+  assert.deepEqual(texts(await read({ limit: "2", after: "0", thread: 0 })), ["Parcel 4712"]);
+  for (const input of [{ limit: "two" }, { limit: "51" }, { conversation: "" }, { count: 2 }])
+    assert.match((await read(input)).error, new RegExp(Object.keys(input)[0]));
+
+  const search = (input) => call("search_messages", { text: 4712, files: "false", ...input });
+  assert.equal((await search({ from: "gone" })).messages.length, 1);
+  assert.deepEqual(texts(await search({ from: "carol" })), []);
+  assert.match((await search({ from: "Bob" })).error, /no active user with the id "Bob".* bob\?/);
+  assert.match((await search({ from: "zoe" })).error, /find_people/);
+
+  const send = (input) => call("send_message", { conversation, text: "@bob see this", ...input });
+  for (const input of [{ mentions: ["Bob"] }, { only_to: "bob" }]) assert.ok((await send(input)).error);
+  const { seq } = await send({ mentions: ["bob"], only_to: '["bob"]', expires_in_ms: "600000" });
+  const [{ mentions, only_to, expires_ms, time_ms }] = (await server.history(conversation, { after: seq - 1 })).events;
+  assert.deepEqual([mentions.users, only_to, expires_ms - time_ms], [["bob"], ["bob"], 600_000]);
+});
+
+test("a further login leaves the user logged in, whether it is misspelled or fails", async (t) => {
+  const { password } = node.users.bob;
+  const logIn = (user, typed) => run(["login", ...optionsOf("bob"), "--user", user], `${typed}\n`);
+  await logIn("bob", password);
+  assert.match((await logIn("Bob", password)).said, /Logged in as bob.* --user bob/);
+  assert.ok((await logIn("bob", "a wrong one")).failed);
+  const { call } = await startMcp(t, "legacy", optionsOf("bob"));
+  assert.equal((await call("list_conversations")).error, undefined);
 });
 
 test("a wrong option is named", async () => {
