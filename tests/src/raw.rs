@@ -48,6 +48,11 @@ impl Raw {
         Self::connect_with(TcpSocket::new_v4()?, url, ca_pem).await
     }
 
+    /// Connects as a tool for the terminal does, which offers no subprotocol.
+    pub async fn connect_plainly(url: &str) -> Result<Self> {
+        Ok(Self::dial(TcpSocket::new_v4()?, url, Offered { headers: &[], first: &[] }, &[]).await??)
+    }
+
     /// Connects with the subprotocol whose frames are MessagePack; [`Self::text`] and [`Self::hear`] speak of them as JSON.
     pub async fn connect_packed(url: &str, ca_pem: &[u8]) -> Result<Self> {
         let offered = Offered { headers: &[PACKED], first: &[] };

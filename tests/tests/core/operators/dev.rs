@@ -1,6 +1,6 @@
 //! The node for developing an app, as a developer uses it.
 
-use std::io::Read;
+use std::io::{Read, Write};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
@@ -54,6 +54,35 @@ async fn an_app_goes_on_in_the_morning_where_it_was_in_the_evening() -> Result<(
     assert_eq!(page["events"][0]["body"]["text"], "until tomorrow", "{page}");
     let carol = done(&["dev", "--dir", &dir, "--port", "0", "--token", "carol"]).await?;
     let _carol = logged_in(Raw::connect(url, &ca).await?, carol.trim(), "laptop").await?;
+    ensure!(dev.end()?.success());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_manuals_first_conversation_is_pasted_and_a_text_is_piped() -> Result<()> {
+    let temporary = tempfile::tempdir()?;
+    let (dev, printed) = Dev::for_programs(&temporary.path().join("dev").display().to_string(), &[])?;
+    let (url, key) = (text(&printed, "/client")?, text(&printed, "/token_key_file")?);
+    let mut send = Command::new(find_binary().context("the program")?);
+    send.args(["send", "--url", url, "--user", "bob", "--app-key", key, "--to", "alice", "-"]);
+    let mut send = send.stdin(Stdio::piped()).stdout(Stdio::null()).spawn()?;
+    send.stdin.take().context("a pipe")?.write_all(b"Gr\xfc\xdfe\r\nof two lines\r\n")?;
+    ensure!(send.wait()?.success());
+
+    let mut tool = Raw::connect_plainly(url).await?;
+    let page = include_str!("../../../../docs/build/connect.md");
+    let mut answers = Vec::new();
+    for line in page.lines().skip_while(|line| *line != "```jsonl").skip(1).take_while(|line| *line != "```") {
+        tool.text(line.replace("TOKEN", text(&printed, "/users/alice/token")?)).await?;
+        answers.push(loop {
+            let frame = tool.frame().await?;
+            if frame["re"].is_number() {
+                break frame;
+            }
+        });
+    }
+    assert_eq!(Vec::from_iter(answers.iter().map(|it| &it["type"])), ["hello", "resumed", "ack", "history"]);
+    assert_eq!(answers[3]["events"][0]["body"]["text"], "Grüße\nof two lines");
     ensure!(dev.end()?.success());
     Ok(())
 }
