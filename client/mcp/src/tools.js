@@ -179,7 +179,8 @@ export const SENDING_TOOL = tool({
     if (!writable.includes(conversation)) {
       throw new Error(`Nothing was sent: the user allows sending only to ${writable.join(", ")}.`);
     }
-    for (const mentioned of users) await checkUser(mentioned, "Nothing was sent", context);
+    const named = new Set([...users, ...(chosen.only_to ?? [])]);
+    for (const one of named) await checkUser(one, "Nothing was sent", context);
     const mentions = users.length > 0 ? { users: [...new Set(users)], all: false } : undefined;
     const peer = peerOf(conversation, user);
     const to = peer ? { user: peer } : { group: conversation.slice(2) };

@@ -198,13 +198,18 @@ test("every tool takes what models send, and says what it does", async (t) => {
 
   const search = (input) => call("search_messages", { text: 4712, files: "false", ...input });
   assert.equal((await search({ from: "gone" })).messages.length, 1);
+  assert.equal((await search({ from: "@bob", cursor: "null", files: "False" })).messages.length, 2);
   assert.deepEqual(texts(await search({ from: "carol" })), []);
   assert.match((await search({ from: "Bob" })).error, /no active user with the id "Bob".* bob\?/);
   assert.match((await search({ from: "zoe" })).error, /find_people/);
 
   const send = (input) => call("send_message", { conversation, text: "@bob see this", ...input });
-  for (const input of [{ mentions: ["Bob"] }, { only_to: "bob" }]) assert.ok((await send(input)).error);
-  const { seq } = await send({ mentions: ["bob"], only_to: '["bob"]', expires_in_ms: "600000" });
+  for (const input of [{ mentions: ["Bob"] }, { only_to: ["Bob"] }, { only_to: "Bob" }])
+    assert.match((await send(input)).error, /Nothing was sent.* bob\?/);
+  for (const only_to of [[""], [null], "@", "bob, dana"]) assert.ok((await send({ only_to })).error);
+  for (const text of ["null", "@bob"])
+    assert.deepEqual(texts(await read({ after: (await send({ text })).seq - 1 })), [text]);
+  const { seq } = await send({ mentions: "@bob", only_to: '["bob"]', expires_in_ms: "600000" });
   const [{ mentions, only_to, expires_ms, time_ms }] = (await server.history(conversation, { after: seq - 1 })).events;
   assert.deepEqual([mentions.users, only_to, expires_ms - time_ms], [["bob"], ["bob"], 600_000]);
 });

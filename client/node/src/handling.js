@@ -6,6 +6,8 @@ import { Pending } from "./pending.js";
 const RETRY_MS_MAX = 300_000;
 /** Refusals that pass: docs/reference/errors.md. */
 const PASSING_CODES = new Set([1005, 1007, 1202, 1207, 1501, 1502, 1503, 1504, 1506, 1516]);
+/** Refusals that the client makes itself, without a trace. */
+const LOCAL_NAMES = ["malformed_frame", "frame_too_large", "event_not_found"];
 
 /** @typedef {<Value>(wait: (signal: AbortSignal) => Promise<Value>) => Promise<Value>} Idle */
 
@@ -134,13 +136,12 @@ export class Handling {
 }
 
 /**
- * The client's errors have no class. Those of databases have numbers too, but no such names.
+ * The client's errors have no class. Those of databases have numbers and names too, but not the service's trace.
  * @param {any} error
  */
 function isRefusal(error) {
-  return (
-    Number.isInteger(error?.code) && error.code > 1_000 && error.code < 2_000 && /^[a-z_]+$/.test(error.name ?? "")
-  );
+  const hasForm = Number.isInteger(error?.code) && error.code > 1_000 && error.code < 2_000;
+  return hasForm && /^[a-z_]+$/.test(error.name ?? "") && ("traceId" in error || LOCAL_NAMES.includes(error.name));
 }
 
 /** @param {any} error */

@@ -72,15 +72,15 @@ export class Message {
    * Answers in the same conversation, and in the same thread if there is one. Resolves to the answer's seq.
    * It inherits this message's readers and expiry. `only_to: []`, `expires_in_ms: 0` and `burn: false` lift them.
    *
-   * Its id is made of this message: if the handler runs again after a crash, no second answer is sent. The result is
-   * `undefined` if the first one had another text.
+   * Its id is made of this message: if the handler runs again after a crash, no second answer is sent, unless the
+   * message was edited in between. The result is `undefined` if the first one had another text.
    *
    * @param {string | Partial<Body>} content
    * @param {More} [more] A `file` to send, and further fields of `send`, such as `mentions`.
    * @returns {Promise<number | undefined>}
    */
   async reply(content, more) {
-    return this.#send(this.#id(this.#replies++), content, this.#restricted(more, content));
+    return this.#send(this.#versionId(this.#replies++), content, this.#restricted(more, content));
   }
 
   /**
@@ -103,14 +103,14 @@ export class Message {
       cause: this.event,
       stopping: this.#stopping,
       isShown: fitsThread(more) && (more.thread ?? this.thread) === this.thread,
-      idOf: (index) => answerId(this.#id("stream", count, index), this.seq),
+      idOf: (index) => answerId(this.#versionId("stream", count, index), this.seq),
       fields: this.#fields(more),
     });
   }
 
   /**
    * Asks with buttons, and resolves to the id of the first one that the user presses. The result is `undefined` after the
-   * timeout, a stop or the question's expiry, if the author edits or recalls this message, and if the user of a private
+   * timeout, a stop or the question's expiry, if this message is edited or recalled, and if the user of a private
    * chat has written something else since.
    *
    * @param {string} step Names the question among those of this handler, which finds it again after a restart.
@@ -134,7 +134,7 @@ export class Message {
     const { client, awaited } = this.#sender;
     const cause = this.event;
     const content = [user, text, ...buttons.flatMap((button) => [button.id, button.text])];
-    // An approval is for the message as it was then.
+    // An approval is for the message as it was then. The step's id stays, by which the earlier question is closed.
     if (cause.edited_seq) content.push(String(cause.edited_seq));
     const id = questionId(this.#id("ask", step), content, this.seq);
     awaited.set(id, cause);
@@ -161,6 +161,12 @@ export class Message {
   /** @param {(string | number)[]} parts */
   #id(...parts) {
     return derivedId(this.conversation, this.from, this.event.client_msg_id, ...parts);
+  }
+
+  /** An answer to an edited message is no duplicate of one to its earlier text. @param {(string | number)[]} parts */
+  #versionId(...parts) {
+    const { edited_seq } = this.event;
+    return this.#id(...parts, ...(edited_seq ? [edited_seq] : []));
   }
 
   /** @param {More} [more] */

@@ -32,7 +32,7 @@ function verdict({ cause, asker, seq, buttons, user }, deadline, event) {
   if (event.time_ms > deadline) return {};
   const isClosing = event.event === "edited" || event.event === "recalled" || event.event === "expired";
   if (isClosing && event.target === seq) return {};
-  const isCorrection = (event.event === "edited" || event.event === "recalled") && event.by === cause.from;
+  const isCorrection = event.event === "edited" || event.event === "recalled";
   if (isCorrection && event.target === cause.seq && event.seq > (cause.edited_seq ?? 0)) return {};
   const isDeparture = event.event === "left" || event.event === "kicked" || event.event === "banned";
   if (isDeparture && (event.user === user || event.user === ERASED)) return {};

@@ -80,6 +80,16 @@ test("a long text is cut between paragraphs, never in a character, and code stay
   }
 });
 
+test("the guide's recipe for the package ai shows only a normal stop as finished", async () => {
+  const guide = readFileSync(new URL("../../../docs/build/agents.md", import.meta.url), "utf8");
+  const recipe = new Function("streamText", "model", `return ${guide.match(/^async function\* answer.*?^}/ms)}`);
+  const end = async (finishReason) =>
+    (await recipe(() => ({ fullStream: [{ type: "finish", finishReason }] }))().next()).value;
+  assert.equal(await end("stop"), undefined);
+  for (const reason of ["length", "content-filter", "tool-calls", "other"]) assert.equal(await end(reason), " […]");
+  await assert.rejects(end("error"));
+});
+
 test("a long answer reaches a late reader, never shrinks, and becomes several messages", async (t) => {
   const model = new PassThrough({ objectMode: true });
   await startBot(t, "writer", (message) => message.stream(model));

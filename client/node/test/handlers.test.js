@@ -115,6 +115,7 @@ const isGone = ({ events }, seq) =>
 const CHANGES = {
   edit: ({ conversation, from }, seq) => server.edit(conversation, seq, "send 50", { by: from }),
   recall: ({ conversation, from }, seq) => server.recall(conversation, seq, { by: from }),
+  "moderator's recall": ({ conversation }, seq) => server.recall(conversation, seq, { by: "alice" }),
   async expiry(chat, seq) {
     // Unlike a time, reading ends a message exactly when the test wants it.
     if (!chat.group) await server.markRead(chat.conversation, seq, { by: chat.bot.user });
@@ -229,9 +230,23 @@ for (const language of Object.keys(PROGRAMS)) {
     await CHANGES.edit(chat, seq);
     bot.start();
     const second = await chat.asked(1);
-    assert.deepEqual(chat.told("answer"), []);
+    assert.deepEqual([chat.told("answer"), (await chat.asked()).body.buttons], [[], []]);
     await chat.press(second);
     assert.deepEqual([await chat.gets(), chat.told("answer")], [["send 500", "send 50"], ["yes"]]);
+  });
+
+  test(`${language}: each version of a message gets its own answers, once`, async (t) => {
+    const chat = await meet(await startBot(t, language));
+    await CHANGES.edit(chat, await chat.hand("send 500"));
+    for (const [at, order] of ["pay and fail", "pay and fail", "pay"].entries()) {
+      await until(() => chat.told("text").length > at, "the next attempt");
+      chat.order(order);
+    }
+    await chat.gets();
+    assert.deepEqual(
+      (await chat.events()).filter(({ reply_to }) => reply_to).map(({ body }) => body.text),
+      ["Paying: send 500", "Paid: send 500", "Paying: send 50", "Paid: send 50"],
+    );
   });
 
   test(`${language}: a question stays open while a task of the ended handler waits for it`, async (t) => {

@@ -23,9 +23,10 @@ bot.onMessage(async (message) => {
   if (order === "ask") await ask();
   if (order === "ask and go on") void ask();
   if (order === "echo") await message.reply(`You said: ${text}`);
+  if (order.startsWith("pay")) await message.reply(`Paying: ${text}`).then(() => message.stream([`Paid: ${text}`]));
   if (order === "stream nothing") await message.stream([]);
   if (order === "be refused") await bot.send({ user: "nobody" }, "Hello");
-  // As MongoDB says "not primary".
-  if (order === "fail") throw Object.assign(new Error("not primary"), { name: "MongoServerError", code: 10107 });
+  // The error of a database can look like a refusal.
+  if (order.endsWith("fail")) throw Object.assign(new Error("deadlock"), { name: "error", code: 1213 });
 });
 await bot.run();

@@ -50,6 +50,10 @@ for (const [method, options, field, value] of [
   });
 }
 
+test("the reply to an unedited message keeps its id", async () => {
+  assert.equal((await requestOf("reply")).client_msg_id, "cedcff89-200b-8bf7-8ebe-4ac979b745ba");
+});
+
 for (const [method, what, options] of [
   ["send", "the id of an event", event],
   ...["conversation", "seq", "event", "time_ms"].map((field) => [

@@ -17,8 +17,8 @@ orders: dict[str, asyncio.Future[str]] = {}
 questions: list[asyncio.Task[None]] = []
 
 
-class NotPrimaryError(Exception):
-    code = 10107
+class DeadlockError(Exception):
+    code = 1213
 
 
 @bot.on_message
@@ -38,12 +38,15 @@ async def play(message: Message) -> None:
         questions.append(asyncio.create_task(ask()))
     elif order == "echo":
         await message.reply(f"You said: {message.text}")
+    elif order.startswith("pay"):
+        await message.reply(f"Paying: {message.text}")
+        await message.stream([f"Paid: {message.text}"])
     elif order == "stream nothing":
         await message.stream([])
     elif order == "be refused":
         await bot.send({"user": "nobody"}, "Hello")
-    elif order == "fail":
-        raise NotPrimaryError
+    if order.endswith("fail"):
+        raise DeadlockError
 
 
 async def main() -> None:

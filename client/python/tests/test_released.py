@@ -35,6 +35,11 @@ class ReleasedPrograms(unittest.TestCase):
                 self.assertEqual(send.call_args.args, ({"user": "bob"}, "hello"))
                 self.assertFalse(built.stopped)
 
+    def test_the_reply_to_an_unedited_message_keeps_its_id(self) -> None:
+        send = AsyncMock()
+        asyncio.run(message(send, AsyncMock()).reply("hello"))
+        self.assertEqual(send.call_args.kwargs["client_msg_id"], "5c220e7f-7f5b-8e06-b22d-b76706c63789")
+
     def test_a_message_without_a_bot_says_why_it_cannot_stream(self) -> None:
         with self.assertRaisesRegex(RuntimeError, "running bot"):
             asyncio.run(message(AsyncMock(), AsyncMock()).stream(["hello"]))

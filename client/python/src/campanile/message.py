@@ -86,14 +86,14 @@ class Message:
 
         It inherits this message's readers and expiry. ``only_to=[]``, ``expires_in_ms=0`` and ``burn=False`` lift them.
 
-        Its id is made of this message: if the handler runs again after a crash, no second answer is sent. The result
-        is ``None`` if the first one had another text.
+        Its id is made of this message: if the handler runs again after a crash, no second answer is sent, unless the
+        message was edited in between. The result is ``None`` if the first one had another text.
 
         ``file`` is a path, bytes or a file object. Its caption is ``content`` then. ``more`` are further arguments of
         :meth:`Bot.send`, such as ``name``, and fields of ``send``, such as ``mentions``.
         """
         more = self._restricted({"file": file, **more}, content)
-        return await self._reply(self._id(next(self._replies)), content, more)
+        return await self._reply(self._version_id(next(self._replies)), content, more)
 
     async def stream(self, parts: Parts, **more: Any) -> Streamed:
         """Shows an answer while it is written, and then sends it as :meth:`reply` does.
@@ -111,7 +111,7 @@ class Message:
             cause=self.event,
             stopping=self._stopping or asyncio.Event(),
             is_shown=_fits_thread(more) and more.get("thread", self.thread) == self.thread,
-            id_of=lambda index: answer_id(self._id("stream", count, index), self.seq),
+            id_of=lambda index: answer_id(self._version_id("stream", count, index), self.seq),
             fields=self._fields(more),
         )
         return await answer.write(parts)
@@ -130,8 +130,8 @@ class Message:
     ) -> str | None:
         """Asks with buttons, and returns the ``id`` of the first one that ``user`` presses: by default, the author.
 
-        The result is ``None`` after the timeout, a stop or the question's expiry, if the author edits or recalls this
-        message, and if the user of a private chat has written something else since. ``step`` names the question among
+        The result is ``None`` after the timeout, a stop or the question's expiry, if this message is edited or
+        recalled, and if the user of a private chat has written something else since. ``step`` names the question among
         those of this handler, which finds it again after a restart. The question is restricted as in :meth:`reply`.
         """
         if not buttons or not all(isinstance(one, Mapping) and one.get("id") and one.get("text") for one in buttons):
@@ -153,7 +153,7 @@ class Message:
         if self.stopped:
             return None
         content = [user, text, *offered, *(one["text"] for one in buttons)]
-        # An approval is for the message as it was then.
+        # An approval is for the message as it was then. The step's id stays, by which the earlier question is closed.
         if self.event.get("edited_seq"):
             content.append(str(self.event["edited_seq"]))
         client_msg_id = question_id(self._id("ask", step), content, self.seq)
@@ -185,6 +185,11 @@ class Message:
 
     def _id(self, *parts: str | int) -> str:
         return derived_id(self.conversation, self.from_, self.event["client_msg_id"], *parts)
+
+    def _version_id(self, *parts: str | int) -> str:
+        """An answer to an edited message is no duplicate of one to its earlier text."""
+        edited_seq = self.event.get("edited_seq")
+        return self._id(*parts, edited_seq) if edited_seq else self._id(*parts)
 
     def _fields(self, more: Mapping[str, Any]) -> Mapping[str, Any]:
         if self.thread is not None and _fits_thread(more):

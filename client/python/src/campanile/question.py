@@ -51,7 +51,7 @@ class Question:
     def _is_ended_by(self, event: Event) -> bool:
         kind, cause = event["event"], self.cause
         if kind in ("edited", "recalled") and event["target"] == cause["seq"]:
-            return bool(event["by"] == cause["from"] and event["seq"] > (cause.get("edited_seq") or 0))
+            return bool(event["seq"] > (cause.get("edited_seq") or 0))
         if kind in ("edited", "recalled", "expired"):
             return bool(event["target"] == self.seq)
         if kind in ("left", "kicked", "banned"):
