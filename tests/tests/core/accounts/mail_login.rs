@@ -26,9 +26,14 @@ async fn an_address_opens_its_one_account_on_every_node() -> Result<()> {
         { "user": "copycat", "name": "j.mueller@example.org", "password": PASSWORD },
         { "user": "named", "name": "named@example.org", "password": PASSWORD },
         { "user": "leaver", "mail_address": "desk@example.org", "password": PASSWORD },
-        { "user": "successor", "mail_address": "desk@example.org", "password": PASSWORD },
     ] });
     office.done("POST", "/v1/users/import", Some(users)).await?;
+    // Two accounts have one address if its first owner returns.
+    let config = stage.config_file(1);
+    done(&["user", "deactivate", "--config", &config, "leaver"]).await?;
+    let successor = json!({ "user": "successor", "mail_address": "desk@example.org", "password": PASSWORD });
+    office.done("POST", "/v1/users/import", Some(json!({ "users": [successor] }))).await?;
+    done(&["user", "activate", "--config", &config, "leaver"]).await?;
     for node in stage.cluster.nodes() {
         assert_eq!(outcome(&stage, node, " j.MUELLER@Example.org", PASSWORD).await?, "u-1", "node {node}");
     }
@@ -40,7 +45,6 @@ async fn an_address_opens_its_one_account_on_every_node() -> Result<()> {
         assert_eq!(outcome(&stage, 1, typed, PASSWORD).await?, refusal, "{typed}");
     }
 
-    let config = stage.config_file(1);
     done(&["user", "deactivate", "--config", &config, "leaver"]).await?;
     until("the address is the successor's", async || {
         Ok(outcome(&stage, 1, "desk@example.org", PASSWORD).await? == "successor")

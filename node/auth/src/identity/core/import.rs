@@ -31,6 +31,8 @@ pub struct ImportFacts {
     pub vouched: Vec<UserId>,
     /// The same for deactivated accounts.
     pub vouched_inactive: Vec<UserId>,
+    /// Another account that has the address, by nobody's word. It never gets the person by itself.
+    pub unvouched: Option<UserId>,
     /// The domains that are named for this import.
     pub domains: Vec<String>,
     /// The administrator says that the people in doubt are those of the accounts.
@@ -60,6 +62,7 @@ const OTHER_ORIGIN: &str = "was imported for this person from another app or clu
 const OTHER_ID: &str = "was imported for this person, and its id cannot change: is this a second server?";
 const SAME_ID: &str = "has the same id, which does not show that it is the same person";
 const UNNAMED_DOMAIN: &str = "has the same mail address, in a domain that --domain does not name";
+const UNVOUCHED: &str = "has the same mail address, but its user may have chosen it";
 const INACTIVE: &str = "has the same mail address, but is deactivated";
 const SEVERAL: &str = "and others have the same mail address: give the person the id of the right one";
 
@@ -71,7 +74,10 @@ pub fn decide_import(facts: &ImportFacts) -> ImportVerdict {
         (Some(known), _) => facts.of_known(known),
         (None, Some(own)) if facts.is_namesake_own => ImportVerdict::Known(own.clone()),
         (None, Some(namesake)) => facts.by_address().unwrap_or_else(|| facts.ask(namesake, SAME_ID)),
-        (None, None) => facts.by_address().unwrap_or(ImportVerdict::Create),
+        (None, None) => facts.by_address().unwrap_or_else(|| {
+            let holder = facts.unvouched.as_ref().filter(|_| !facts.has_left && !facts.keeps_apart);
+            holder.map_or(ImportVerdict::Create, |holder| facts.ask(holder, UNVOUCHED))
+        }),
     }
 }
 
@@ -121,6 +127,17 @@ mod tests {
 
     fn user(id: &str) -> UserId {
         UserId::new(id).unwrap()
+    }
+
+    #[test]
+    fn an_address_by_nobodys_word_is_a_doubt_in_every_domain() {
+        let mut facts =
+            ImportFacts { unvouched: Some(user("a")), domains: vec!["acme.example".to_owned()], ..facts("") };
+        assert_eq!(decide_import(&facts), ImportVerdict::Doubt { account: user("a"), reason: UNVOUCHED });
+        facts.accepts_existing = true;
+        assert_eq!(decide_import(&facts), Accepted(user("a")));
+        facts.keeps_apart = true;
+        assert_eq!(decide_import(&facts), Create);
     }
 
     /// The facts about `anna`, anna@acme.example, with one for each word.

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use chat::ids::UserId;
-use node_interchange::{FileLine, FolderWriter, FormatLine, LineCounts};
+use node_interchange::{FileLine, FolderWriter, FormatLine, LineCounts, UserLine};
 
 use super::args::ConvertOutputArgs;
 use super::attachments::{self, FileSources, WantedFile};
@@ -93,6 +93,11 @@ impl Conversion {
             return Err(named
                 .fold(failure, CommandFailure::detail)
                 .next("campanile import convert --help lists the services"));
+        }
+        // A channel in which only the channel has written leaves nobody to choose.
+        if let Some(user) = self.reader.as_ref().filter(|_| self.draft.people.lines().all(|line| line.deactivated)) {
+            let line = UserLine { id: format!("reader {user}"), name: user.to_string(), ..UserLine::default() };
+            self.draft.people.add(line, user.as_str());
         }
         let reader = self.reader.as_ref().map(|user| self.source_id(user)).transpose()?;
         let readers = readers::settle(&mut self.draft, reader.as_deref());

@@ -112,7 +112,7 @@ pub(super) async fn add_invitation(
 ) -> Result<web::Json<CreatedInvitation>, ApiProblem> {
     let new = body.into_inner();
     Box::pin(check(&call, &new)).await?;
-    let address = new.mail_address.as_deref().map(mail_address::read).transpose();
+    let address = new.mail_address.as_deref().map(|text| mail_address::read(text.trim())).transpose();
     let address = address.map_err(|reason| invalid(reason.replacen("address", "mail_address", 1)))?;
     let written = address.as_ref().map(ToString::to_string);
     let holders = call.services().user_search.address_holders(&call.app, written.as_deref().into_iter()).await?;

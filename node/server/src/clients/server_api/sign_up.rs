@@ -179,7 +179,7 @@ impl SignUpRight {
     }
 
     fn allowed_address(&self, form: &SignUpForm) -> Result<Address, WireError> {
-        let address = mail_address::read(form.address.as_deref().unwrap_or_default());
+        let address = mail_address::read(form.address.as_deref().unwrap_or_default().trim());
         let address = address.map_err(|reason| WireError::new(ErrorCode::InvalidField, reason, ""))?;
         let refusal = match &self.invitation {
             Some((secret, invitation)) => (invitation.address)

@@ -331,14 +331,6 @@ impl SessionContext {
                 let answer = async move { router.retry_until(request, deadline, maybe_happened).await };
                 self.spawn_then(answer, move |core, now, answer| core.retried(now, ticket, answer));
             }
-            SessionEffect::CheckReach { group, users } => {
-                let checked = within_deadline(reader.check_reach(group, users));
-                self.spawn_then(checked, |core, now, hidden| core.reach_checked(now, hidden));
-            }
-            SessionEffect::CheckPresence(user) => {
-                let checked = within_deadline(reader.check_reach(None, vec![user.clone()]));
-                self.spawn_then(checked, move |core, _, hidden| core.presence_checked(&user, hidden == Ok(Vec::new())));
-            }
             SessionEffect::PrepareCall { re, start } => {
                 let prepared = calls::prepare(reader, start.clone());
                 self.spawn_then(prepared, move |core, now, call| core.call_prepared(now, re, start.conversation, call));
@@ -413,6 +405,20 @@ impl SessionContext {
                 let remaining =
                     waits::remaining_ms(cluster, reader.caller.into(), refused.conversation.clone(), refused.code);
                 self.spawn_then(remaining, move |core, _, left_ms| core.send_timed_refusal(&refused, left_ms));
+            }
+            effect => self.run_limited_effect(reader, effect),
+        }
+    }
+
+    fn run_limited_effect(self: &Rc<Self>, reader: SessionReader, effect: SessionEffect) {
+        match effect {
+            SessionEffect::CheckReach { group, users } => {
+                let checked = within_deadline(reader.check_reach(group, users));
+                self.spawn_then(checked, |core, now, hidden| core.reach_checked(now, hidden));
+            }
+            SessionEffect::CheckPresence(user) => {
+                let checked = within_deadline(reader.check_reach(None, vec![user.clone()]));
+                self.spawn_then(checked, move |core, _, hidden| core.presence_checked(&user, hidden == Ok(Vec::new())));
             }
             _ => {}
         }

@@ -36,6 +36,7 @@ use self::selection::{PartReader, Selection};
 use crate::messaging::conversation::{ConversationKey, message_owner};
 use crate::messaging::files::FileService;
 use crate::messaging::history::{EventEncoder, HistoryError, HistoryReader};
+use crate::people::search::UserSearch;
 
 /// While users' messages are refused for overload, an import looks this often whether that is over, and at most this
 /// long.
@@ -48,6 +49,7 @@ pub(crate) struct ImportService {
     cluster: Cluster,
     vault: Vault,
     files: FileService,
+    user_search: UserSearch,
     /// One command of all imports is in flight, so that messages of users never wait behind several.
     turn: Arc<Semaphore>,
 }
@@ -74,8 +76,8 @@ fn file_refusal(code: ErrorCode) -> OperatorRefusal {
 }
 
 impl ImportService {
-    pub(crate) fn new(cluster: Cluster, vault: Vault, files: FileService) -> Self {
-        Self { cluster, vault, files, turn: Arc::new(Semaphore::new(1)) }
+    pub(crate) fn new(cluster: Cluster, vault: Vault, files: FileService, user_search: UserSearch) -> Self {
+        Self { cluster, vault, files, user_search, turn: Arc::new(Semaphore::new(1)) }
     }
 
     /// Refuses an unknown app, and a cluster that cannot import yet.

@@ -27,6 +27,7 @@ use uuid::Uuid;
 use super::notes::PersonNote;
 use super::{ImportService, stopping, unreadable};
 use crate::people::notify::address;
+use crate::people::search::FoundUser;
 
 /// People whose accounts are created at once.
 const AT_ONCE: usize = 16;
@@ -107,7 +108,11 @@ impl ImportService {
             return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
         }
         self.await_shards((1..=self.cluster.shards()).map(ShardId).collect()).await?;
-        let plans = stream::iter(&people.users).map(|person| Box::pin(self.plan_person(app, person, people, &domains)));
+        let addresses: Vec<String> = people.users.iter().filter_map(|person| person.email.clone()).collect();
+        let holders = self.user_search.address_holders(app, addresses.iter().map(String::as_str)).await;
+        let holders = holders.map_err(address_refusal)?;
+        let plan = |person| Box::pin(self.plan_person(app, person, people, (&domains, &holders)));
+        let plans = stream::iter(&people.users).map(plan);
         plans.buffered(AT_ONCE).try_collect().await
     }
 
@@ -116,7 +121,7 @@ impl ImportService {
         app: &AppId,
         person: &CheckedUser,
         run: &ImportPeople,
-        domains: &[String],
+        (domains, holders): (&[String], &[FoundUser]),
     ) -> Result<PersonPlan, OperatorRefusal> {
         let is_own = run.origin == Some(Texts::new(self.vault.clone()).export_origin(app));
         let (spelled, exists) = self.spelling(app, &person.user).await?;
@@ -138,6 +143,12 @@ impl ImportService {
             facts.is_erased = self.is_erased(app, &spelled).await?;
             facts.is_namesake_own = is_own || self.was_created_for(app, &spelled, last.as_ref()).await?;
             Box::pin(self.find_holders(app, &run.source, &mut facts)).await?;
+            let address = person.email.as_deref().map(str::to_lowercase);
+            for holder in holders.iter().filter(|holder| !is_own && Some(&holder.name) == address.as_ref()) {
+                if self.remembered(app, self.claim_id(app, &run.source, &holder.user)).await?.is_none() {
+                    facts.unvouched = Some(holder.user.clone());
+                }
+            }
         }
         if let Some(known) = &facts.known {
             facts.is_erased = self.is_erased(app, known).await?;

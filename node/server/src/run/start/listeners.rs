@@ -67,7 +67,12 @@ impl NodeListeners {
             usage: replicas.usage.clone(),
             metrics: replicas.metrics.clone(),
             message_search: replicas.message_search.clone(),
-            imports: ImportService::new(cluster.clone(), stored.vault.clone(), replicas.files.clone()),
+            imports: ImportService::new(
+                cluster.clone(),
+                stored.vault.clone(),
+                replicas.files.clone(),
+                replicas.user_search.clone(),
+            ),
             later: parts.later.clone(),
             broadcasts: parts.backends.broadcasts.clone(),
             certificates: [

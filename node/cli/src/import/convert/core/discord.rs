@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chat::group::GroupKind;
 use node_interchange::{GroupLine, LineTime, UserLine};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::draft::{Draft, DraftContent, DraftFile, DraftMessage, DraftReaction};
 use super::json::{JsonPiece, LooseValue};
@@ -48,6 +48,10 @@ impl DiscordExport {
             }
             ([_, _, _], JsonPiece::Value(record)) if self.add_message(path, record, draft).is_some() => {}
             ([_, _, _], _) => draft.omit(Omitted::UnreadableRecord, path),
+            ([_, field], JsonPiece::Value(value)) => {
+                let known = "guild{id name iconUrl} dateRange{after before} exportedAt messageCount";
+                draft.lose_other_fields("export", &json!({ field: value }), known);
+            }
             _ => {}
         }
     }

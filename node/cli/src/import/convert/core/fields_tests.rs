@@ -64,5 +64,11 @@ fn an_unknown_field_is_counted_at_every_depth() {
             export.add("a.json", keys, piece, draft)
         });
     });
-    assert_eq!([slack, mattermost, telegram, discord].map(|objects| objects.join(" ")), ["", "", "", ""]);
+    // Notices, records of changes, a preview of a link, a folder without a channel, and a copy of a profile.
+    let of_day = ["2", "4/attachments/0", "4/user_profile", "5", "7"].map(|at| format!("/büro~12023-11-14.json/{at}"));
+    assert_eq!(slack[1..], [&of_day[..], &["/unlisted~12023-11-14.json/0".to_owned()]].concat());
+    assert_eq!(mattermost, ["/7/post"], "a notice");
+    let notices = [0, 3, 4, 5].map(|at| format!("/chats/list/2/messages/{at}"));
+    assert_eq!(telegram, [&notices[..], &["/contacts", "/contacts/list/0"].map(str::to_owned)].concat());
+    assert_eq!(discord, ["/messages/0", "/messages/1/author/roles/0", "/messages/2/components/0"], "counted whole");
 }

@@ -53,6 +53,7 @@ impl MattermostExport {
     pub(crate) fn add(&mut self, line: &Value, draft: &mut Draft) -> Option<()> {
         let kind = line["type"].filled()?;
         let record = &line[kind];
+        draft.lose_other_fields("line", line, &format!("type info{{*}} {kind}{{*}}"));
         match kind {
             "team" => {
                 let key = record["name"].filled()?;

@@ -9,7 +9,7 @@ use chat::group::{GroupKind, JoinMode, Role};
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use node_interchange::{GroupLine, LineTime, UserLine};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::draft::{Draft, DraftChange, DraftContent, DraftFile, DraftMessage, DraftReaction};
 use super::json::{JsonPiece, LooseValue, texts_below};
@@ -86,6 +86,7 @@ impl TelegramExport {
         match (&keys[..], piece) {
             ([], JsonPiece::End) => self.finish_chat(draft),
             (["personal_information"], JsonPiece::Value(person)) => {
+                draft.lose_other_fields("personal_information", person, "user_id first_name last_name");
                 let name = format!("{} {}", person["first_name"].text(), person["last_name"].text());
                 // The account that exports is not deleted, also if it has no name here.
                 let name = if name.trim().is_empty() { UNNAMED_OWNER } else { name.trim() };
@@ -108,6 +109,9 @@ impl TelegramExport {
                 }
             }
             (["messages", _], JsonPiece::Unreadable) => draft.omit(Omitted::UnreadableRecord, &self.chat.name),
+            ([.., field], JsonPiece::Value(value)) => {
+                draft.lose_other_fields("export", &json!({ *field: value }), "about");
+            }
             _ => {}
         }
         Ok(())

@@ -7,7 +7,7 @@ use node_interchange::{GroupLine, UserLine};
 
 use super::WhatsappChoices;
 use super::notices::{GroupNotice, NoticeAct, YOU};
-use super::phrases::{spelled, tidy};
+use super::phrases::{is_call, is_same_name, spelled, tidy};
 use crate::import::convert::core::draft::Draft;
 use crate::import::convert::core::lines::short_id;
 use crate::import::convert::core::omissions::Omitted;
@@ -41,8 +41,7 @@ impl<'a> ChatMembers<'a> {
 
     /// One name for all spellings that the operator has joined.
     fn joined(&self, name: &str) -> String {
-        let is_same = |same: &String| tidy(same).to_lowercase() == tidy(name).to_lowercase();
-        if self.choices.same_person.iter().any(is_same) { tidy(name) } else { name.to_owned() }
+        if self.choices.same_person.iter().any(|same| is_same_name(same, name)) { tidy(name) } else { name.to_owned() }
     }
 
     /// Returns the id at the source. Who is not in the contacts has chosen the name, so it counts only in this chat.
@@ -57,18 +56,24 @@ impl<'a> ChatMembers<'a> {
         id
     }
 
-    /// Returns the author's id at the source.
-    pub(super) fn take_author(&mut self, name: &str, draft: &mut Draft) -> String {
+    /// Returns the author's id at the source. A message that `is_late` may be a quotation, and brings back nobody who has left.
+    pub(super) fn take_author(&mut self, name: &str, is_late: bool, draft: &mut Draft) -> String {
         let name = self.joined(name);
         let id = self.add_user(&name, draft);
-        self.signs.insert(name, LastSign::TookPart);
+        if !is_late || self.signs.get(&name) != Some(&LastSign::Left) {
+            self.signs.insert(name, LastSign::TookPart);
+        }
         self.has_message = true;
         id
     }
 
-    /// False for words behind the name of the chat, before its first message, or about the person in front of them.
+    pub(super) fn is_member(&self, name: &str) -> bool {
+        self.signs.get(&self.joined(name)).is_some_and(|sign| *sign != LastSign::Left)
+    }
+
+    /// False for calls, and for words behind the name of the chat, before its first message, or about the person in front of them.
     pub(super) fn may_have_typed(&self, name: &str, text: &str) -> bool {
-        self.has_message && self.authors.contains(name) && !spelled(text).contains(&tidy(name))
+        self.has_message && self.authors.contains(name) && !is_call(text) && !spelled(text).contains(&tidy(name))
     }
 
     /// Returns false if the notice is not about members.
@@ -76,7 +81,8 @@ impl<'a> ChatMembers<'a> {
         let Some(GroupNotice { act, by, people }) = GroupNotice::read(text, &self.known) else { return false };
         let (chat, text) = (self.chat, tidy(text));
         draft.omit(Omitted::SystemMessage, &format!("{chat}: {text}"));
-        let me = self.choices.me.as_deref().map(spelled);
+        let author = |me: &str| self.authors.iter().find(|author| is_same_name(author, me)).cloned();
+        let me = self.choices.me.as_deref().map(|me| author(me).unwrap_or_else(|| spelled(me)));
         let named = |name: String| if name == YOU { me.clone() } else { Some(name) };
         if let Some(by) = by.and_then(named) {
             self.signs.insert(self.joined(&by), LastSign::TookPart);

@@ -12,23 +12,28 @@ mod records;
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap, VecDeque};
 
 use clap::Args;
-use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use jiff::{SignedDuration, Timestamp};
 
 use self::members::ChatMembers;
 pub(crate) use self::members::report_namesakes;
 use self::notices::GroupNotice;
-use self::phrases::{APP_MARK, ATTACHED, EDITED, NO_MEDIA, TITLES, is_among, is_deleted, is_timer_notice, tidy};
+use self::phrases::{
+    APP_MARK, ATTACHED, EDITED, NO_MEDIA, TITLES, is_among, is_deleted, is_same_name, is_timer_notice, tidy,
+};
 pub(crate) use self::records::DateProblem;
-use self::records::{ChatTranscript, USUAL_DISORDER, WhatsappRecord};
+use self::records::{ChatTranscript, PASTED_LINES, WhatsappRecord};
 use super::draft::{Draft, DraftFile, DraftMessage};
 use super::lines::short_id;
 use super::omissions::Omitted;
 use super::stamps::{DateOrder, is_direction};
 use super::{mrkdwn, names};
+
+/// A message that goes back less than this stays at its place in the file.
+const LATE_DELIVERY: SignedDuration = SignedDuration::from_hours(2);
 
 /// What the operator knows, and the export does not show.
 #[derive(Debug, Default, Args)]
@@ -82,22 +87,23 @@ impl WhatsappChat<'_> {
             draft.omit(Omitted::UnsupportedChat, &format!("{}: {why}", self.path));
             return Ok(Vec::new());
         }
-        let is_trusted = self.choices.trust_lines.iter().any(|chat| tidy(chat).to_lowercase() == name.to_lowercase());
+        let is_trusted = self.choices.trust_lines.iter().any(|chat| is_same_name(chat, &name));
         if !is_trusted {
             transcript.sift_by_form();
         }
         let order = transcript.date_order(self.choices.date_order)?;
         let authors = transcript.authors();
-        let mut at_top = transcript.records.iter().map_while(|record| record.written().err());
-        let is_group = at_top.any(|notice| GroupNotice::read(notice, &authors).is_some());
+        let notices =
+            transcript.records.iter().filter_map(|record| GroupNotice::read(record.written().err()?, &authors));
+        let named: BTreeSet<String> = notices.flat_map(|notice| notice.people).collect();
+        let is_group = !named.is_empty();
         if !is_trusted {
-            transcript.sift_by_time(order);
+            transcript.sift_by_time(order, self.time_zone, &named);
             if !is_group {
-                transcript.sift_by_title(&name);
+                transcript.sift_by_title(&name, self.choices.me.as_deref());
             }
         }
         transcript.typed.iter().for_each(|line| draft.omit(Omitted::TypedLine, &format!("{name}: {line}")));
-        transcript.disordered.iter().for_each(|line| draft.omit(Omitted::DisorderedLine, &format!("{name}: {line}")));
         let mut members = ChatMembers::new(&name, transcript.authors(), self.choices);
         let sent = self.add_records(&transcript.records, (order, is_trusted), &mut members, draft);
         members.add_chat(is_group, draft);
@@ -115,10 +121,9 @@ impl WhatsappChat<'_> {
         let mut sent = Vec::new();
         let mut numbers: HashMap<String, u64> = HashMap::new();
         let mut last = Timestamp::UNIX_EPOCH;
+        let mut recent = VecDeque::new();
         for record in records {
-            let local = record.stamp.local(order).or_else(|| record.stamp.local(record.stamp.order()?));
-            let times = local.map(|local| self.time_zone.to_ambiguous_timestamp(local));
-            let Some((time, later)) = times.and_then(|times| times.compatible().ok().zip(times.later().ok())) else {
+            let Some([time, later]) = record.times(order, self.time_zone) else {
                 draft.omit(Omitted::UnreadableRecord, &format!("dates in {chat}"));
                 continue;
             };
@@ -135,13 +140,20 @@ impl WhatsappChat<'_> {
                     }
                 },
             };
-            let from = members.take_author(&author, draft);
+            let behind =
+                recent.iter().max().map_or(SignedDuration::ZERO, |newest: &Timestamp| newest.duration_since(later));
+            if behind > LATE_DELIVERY || behind.is_positive() && !members.is_member(&author) {
+                draft.omit(Omitted::DisorderedLine, &format!("{chat}: {}", record.first_line()));
+            }
+            recent.push_front(time);
+            recent.truncate(PASTED_LINES);
+            let from = members.take_author(&author, behind.is_positive(), draft);
             // Android has no seconds, and the chat may have moved to another phone by the next export.
             let minute = format!("{}-{}", time.as_second() / 60, short_id(&tidy(&author)));
             let number = numbers.entry(minute.clone()).and_modify(|number| *number += 1).or_insert(1);
             // An answer stays behind its question, also in the hour that a night has twice.
             last = match last.duration_since(time) {
-                back if !back.is_positive() || back > USUAL_DISORDER => time,
+                back if !back.is_positive() || back > LATE_DELIVERY => time,
                 _ => later.max(last),
             };
             if let Some(why) = omitted(record, &tidy(&author), text) {

@@ -71,7 +71,7 @@ impl GroupNotice {
             let [by, people] = fill(sentence, text, first_name)?;
             let by = by.map(|by| person(by, known));
             let people = people.map_or_else(|| vec![YOU.to_owned()], |people| list(people, known));
-            let is_name = |name: &String| known.contains(name) || !name.contains(QUOTES);
+            let is_name = |name: &String| known.contains(name) || !name.contains(QUOTES) && !name.contains(": ");
             by.iter().chain(&people).all(is_name).then_some(Self { act, by, people })
         })
     }

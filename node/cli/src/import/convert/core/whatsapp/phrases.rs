@@ -19,6 +19,8 @@ const DELETED: &str = "this message was deleted|you deleted this message|diese n
 pub(super) const EDITED: &str = "this message was edited|diese nachricht wurde bearbeitet|se editó este mensaje|\
     ce message a été modifié|mensagem editada|questo messaggio è stato modificato|dit bericht is bewerkt|\
     сообщение изменено";
+const CALLS: &str = "voice call|video call|missed voice call|missed video call|missed group voice call|\
+    missed group video call|sprachanruf|videoanruf|verpasster sprachanruf|verpasster videoanruf";
 /// What follows a name in the notices about disappearing messages, in English.
 const TIMER: &str = "updated the message timer. New messages|turned on disappearing messages. New messages|\
     turned off disappearing messages. Tap to|use a default timer for disappearing messages in new chats.|\
@@ -27,6 +29,15 @@ const TIMER: &str = "updated the message timer. New messages|turned on disappear
 pub(super) fn is_among(phrases: &str, text: &str) -> bool {
     let text = text.trim_matches(|c: char| is_direction(c) || c == '.' || c.is_whitespace()).to_lowercase();
     phrases.split('|').any(|phrase| phrase == text)
+}
+
+/// The operator may type a name in small letters, and without its tilde.
+pub(super) fn is_same_name(one: &str, other: &str) -> bool {
+    tidy(one).to_lowercase() == tidy(other).to_lowercase()
+}
+
+pub(super) fn is_call(text: &str) -> bool {
+    is_among(CALLS, text.split([',', '.']).next().unwrap_or_default())
 }
 
 pub(super) fn is_deleted(text: &str) -> bool {

@@ -3,16 +3,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::SignedDuration;
-use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+use jiff::{SignedDuration, Timestamp};
 
-use super::phrases::{APP_MARK, QUOTES, is_deleted, is_encryption_notice, spelled};
+use super::phrases::{APP_MARK, QUOTES, is_deleted, is_encryption_notice, is_same_name, spelled};
 use crate::import::convert::core::stamps::{DateOrder, PhoneStamp};
 
-/// Late deliveries and the end of summer time put a message before the one above it.
-pub(super) const USUAL_DISORDER: SignedDuration = SignedDuration::from_hours(2);
+/// Late deliveries put a message a little before the one above it.
+const USUAL_DISORDER: SignedDuration = SignedDuration::from_mins(5);
 /// Where more lines in a row go back in time, it is the line before them that is wrong.
-const PASTED_LINES: usize = 50;
+pub(super) const PASTED_LINES: usize = 50;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum DateProblem {
@@ -35,8 +35,6 @@ pub(super) struct ChatTranscript<'t> {
     pub(super) records: Vec<WhatsappRecord<'t>>,
     /// They look like records, and stay in the message before them.
     pub(super) typed: Vec<String>,
-    /// They go back in time, and are records all the same.
-    pub(super) disordered: Vec<String>,
     /// An iPhone ends records with CR and LF, and the lines within them with LF alone.
     is_certain: bool,
 }
@@ -49,8 +47,10 @@ impl WhatsappRecord<'_> {
 
     /// The name before the text, and the text.
     pub(super) fn named(&self) -> Option<(String, &str)> {
-        // A notice may quote the name of a group that has a colon.
-        let is_name = |name: &str| !name.contains('\n') && name.matches(QUOTES).count().is_multiple_of(2);
+        // A notice may quote the name of a group that has a colon, or name a community behind one.
+        let is_name = |name: &str| {
+            !name.contains('\n') && name.matches(QUOTES).count().is_multiple_of(2) && !name.ends_with(" the community")
+        };
         let (name, text) = self.text.split_once(": ").filter(|(name, _)| is_name(name))?;
         Some((spelled(name), text.trim_end()))
     }
@@ -63,11 +63,18 @@ impl WhatsappRecord<'_> {
         if is_of_app && !has_content || is_encryption_notice(text) { Err(text) } else { Ok((author, text)) }
     }
 
+    /// The first and the last time that its stamp can mean. They differ in the hour that a night has twice.
+    pub(super) fn times(&self, order: DateOrder, zone: &TimeZone) -> Option<[Timestamp; 2]> {
+        let local = self.stamp.local(order).or_else(|| self.stamp.local(self.stamp.order()?))?;
+        let times = zone.to_ambiguous_timestamp(local);
+        Some([times.compatible().ok()?, times.later().ok()?])
+    }
+
     fn author(&self) -> Option<String> {
         self.written().ok().map(|(author, _)| author)
     }
 
-    fn first_line(&self) -> String {
+    pub(super) fn first_line(&self) -> String {
         format!("{}{}", self.start, self.text.lines().next().unwrap_or_default())
     }
 }
@@ -97,8 +104,9 @@ impl<'t> ChatTranscript<'t> {
             follows_crlf = has_crlf;
         }
         let has_both_ends = text.contains("\r\n") && text.matches('\n').count() > text.matches("\r\n").count();
-        let is_certain = has_both_ends && !has_text_after_crlf && records.iter().any(|record| record.follows_crlf);
-        Self { records, typed: Vec::new(), disordered: Vec::new(), is_certain }
+        let after_crlf = records.iter().filter(|record| record.stamp.is_of_iphone && record.follows_crlf).count();
+        let is_certain = has_both_ends && !has_text_after_crlf && after_crlf > 0 && 2 * after_crlf + 1 >= records.len();
+        Self { records, typed: Vec::new(), is_certain }
     }
 
     /// Puts the records that were typed back into their messages. The first one is never typed.
@@ -114,13 +122,17 @@ impl<'t> ChatTranscript<'t> {
         }
     }
 
-    /// By line ends and punctuation. No notice begins with a digit, but a line of a timetable does.
+    /// By line ends and punctuation. A line of a timetable goes on with a time, where a record has a name.
     pub(super) fn sift_by_form(&mut self) {
         let Some(form) = self.records.first().map(|first| first.stamp.form.clone()) else { return };
         let is_certain = self.is_certain;
+        let is_time = |text: &str| !text.split(' ').next().unwrap_or_default().contains(char::is_alphabetic);
         self.keep_as_text(|_, record| match is_certain {
             true => !record.follows_crlf,
-            false => record.stamp.form != form || record.named().is_none() && record.text.starts_with(char::is_numeric),
+            false => {
+                record.stamp.form != form
+                    || record.named().is_none() && record.text.starts_with(char::is_numeric) && is_time(&record.text)
+            }
         });
     }
 
@@ -139,53 +151,50 @@ impl<'t> ChatTranscript<'t> {
         }
     }
 
-    /// Where time runs backwards, either those lines were typed or the ones that are ahead of them. It is the side with a
-    /// writer whom the rest of the chat does not know.
-    pub(super) fn sift_by_time(&mut self, order: DateOrder) {
-        if self.is_certain {
+    /// Where time runs backwards, either those messages were typed or the ones that are ahead of them. It is the side with
+    /// a writer whom neither the rest of the chat nor its notices (`named`) know. Notices themselves are in no order.
+    pub(super) fn sift_by_time(&mut self, order: DateOrder, zone: &TimeZone, named: &BTreeSet<String>) {
+        let message =
+            |(at, record): (usize, &WhatsappRecord<'t>)| Some((at, record.author()?, record.times(order, zone)?));
+        let messages: Vec<_> = self.records.iter().enumerate().filter_map(message).collect();
+        if self.is_certain || messages.is_empty() {
             return;
         }
-        let authors: Vec<Option<String>> = self.records.iter().map(WhatsappRecord::author).collect();
-        // Notices at the top are in no order.
-        let Some(first) = authors.iter().position(Option::is_some) else { return };
-        let mut time = DateTime::MIN;
-        let local = |record: &WhatsappRecord<'t>| record.stamp.local(order).inspect(|own| time = *own).unwrap_or(time);
-        let times: Vec<DateTime> = self.records.iter().map(local).collect();
-        let is_before = |one: usize, other: usize| times[other].duration_since(times[one]) > USUAL_DISORDER;
-        let mut lines: BTreeMap<&Option<String>, usize> = BTreeMap::new();
-        authors.iter().for_each(|author| *lines.entry(author).or_default() += 1);
-        let mut in_order = BTreeSet::new();
-        let mut newest = first;
-        for (at, author) in authors.iter().enumerate().skip(first) {
-            in_order.extend(author.as_ref().filter(|_| !is_before(at, newest)));
-            newest = if times[at] > times[newest] { at } else { newest };
+        let author = |at: usize| &messages[at].1;
+        let is_before =
+            |one: usize, other: usize| messages[other].2[0].duration_since(messages[one].2[1]) > USUAL_DISORDER;
+        let mut lines: BTreeMap<&String, usize> = BTreeMap::new();
+        let mut in_order: BTreeSet<&String> = named.iter().collect();
+        let mut newest = 0;
+        for (at, (_, author, times)) in messages.iter().enumerate() {
+            *lines.entry(author).or_default() += 1;
+            in_order.extend((!is_before(at, newest)).then_some(author));
+            newest = if times[0] > messages[newest].2[0] { at } else { newest };
         }
-        let is_stranger = |at: &usize| authors[*at].as_ref().is_none_or(|author| !in_order.contains(author));
         let has_own_author = |side: &[usize]| {
-            let within = |at: usize| side.iter().filter(|other| authors[**other] == authors[at]).count();
-            side.iter().any(|at| authors[*at].is_none() || within(*at) == lines[&authors[*at]])
+            let within = |at: usize| side.iter().filter(|other| author(**other) == author(at)).count();
+            side.iter().any(|at| within(*at) == lines[author(*at)] && !named.contains(author(*at)))
         };
         let mut typed = BTreeSet::new();
-        let mut ordered = vec![first];
-        let mut at = first + 1;
-        while at < times.len() {
+        let mut ordered = vec![0];
+        let mut at = 1;
+        while at < messages.len() {
             let newest = ordered[ordered.len() - 1];
             let behind: Vec<usize> =
-                (at..times.len()).take_while(|it| is_before(*it, newest)).take(PASTED_LINES + 1).collect();
-            let is_ahead = |it: &usize| *it != first && is_before(at, *it);
+                (at..messages.len()).take_while(|it| is_before(*it, newest)).take(PASTED_LINES + 1).collect();
+            let is_ahead = |it: &usize| *it > 0 && is_before(at, *it);
             let ahead: Vec<usize> = ordered.iter().rev().copied().take_while(is_ahead).take(PASTED_LINES).collect();
-            let may_be_pasted = behind.len() <= PASTED_LINES && authors[at - 1].is_some();
-            if behind.is_empty() {
-                ordered.push(at);
-                at += 1;
-            } else if may_be_pasted && behind.iter().any(is_stranger) {
+            let follows_message = messages[at - 1].0 + 1 == messages[at].0;
+            if follows_message
+                && behind.len() <= PASTED_LINES
+                && behind.iter().any(|it| !in_order.contains(author(*it)))
+            {
                 at += behind.len();
-                typed.extend(behind);
+                typed.extend(behind.iter().map(|it| messages[*it].0));
             } else if ahead.len() <= behind.len() && has_own_author(&ahead) {
                 ordered.truncate(ordered.len() - ahead.len());
-                typed.extend(ahead);
+                typed.extend(ahead.iter().map(|it| messages[*it].0));
             } else {
-                self.disordered.push(self.records[at].first_line());
                 ordered.push(at);
                 at += 1;
             }
@@ -193,14 +202,13 @@ impl<'t> ChatTranscript<'t> {
         self.keep_as_text(|at, _| typed.contains(&at));
     }
 
-    /// A chat that is named after one of its authors is that of two people: this one, and the one who writes most.
-    pub(super) fn sift_by_title(&mut self, title: &str) {
+    /// A chat that is named after one of its authors is that of two people: this one, and `me` or the first other one.
+    pub(super) fn sift_by_title(&mut self, title: &str, me: Option<&str>) {
         let authors: Vec<String> = self.records.iter().filter_map(WhatsappRecord::author).collect();
         let is_named = |author: &str| author.trim_start_matches('~') == title;
-        let mut lines: BTreeMap<&str, usize> = BTreeMap::new();
-        authors.iter().for_each(|author| *lines.entry(author).or_default() += 1);
-        let other = authors.iter().rev().filter(|it| !is_named(it)).max_by_key(|it| lines[it.as_str()]);
-        if !self.is_certain && authors.iter().any(|author| is_named(author)) {
+        let other =
+            authors.iter().filter(|it| !is_named(it)).min_by_key(|it| me.is_none_or(|me| !is_same_name(it, me)));
+        if authors.iter().any(|author| is_named(author)) {
             self.keep_as_text(|_, record| record.author().is_some_and(|it| !is_named(&it) && Some(&it) != other));
         }
     }

@@ -187,6 +187,25 @@ fn a_date_ahead_of_its_chat_swallows_nothing() {
 }
 
 #[test]
+fn what_is_quoted_adds_no_reader_and_a_late_notice_counts() {
+    for (title, lines, members) in [
+        ("Ben", "09:00 - Ben: a|09:10 - Zoe: look|09:09 - Kim: b|09:09 - Kim: c|09:11 - Ben: d", "Ben Zoe"),
+        ("Team", "09:00 - Ben: a|10:30 - Zoe: look|09:01 - Kim: b|10:31 - Ben: c", "Ben Zoe"),
+        ("Team", "09:00 - Ben: a|09:02 - Zoe removed Ben|10:01 - Zoe: he wrote|09:00 - Ben: a|09:01 - Ben: b", "Zoe"),
+        ("Team", "09:00 - Zoe: a|09:00 - Cem: b|15:00 - Zoe: c|11:00 - Cem left", "Zoe"),
+        ("Team", "09:00 - 3P3 Sam: a|09:01 - Zoe: b|09:02 - 3P3 Sam left", "Zoe"),
+        ("Team", "09:00 - Zoe: a|09:01 - Zoe added this group to the community: Foo", "Zoe"),
+        ("Team", "09:00 - Zoe: a|09:01 - Ben: b\r|09:02 - Cem: c|09:03 - Zoe: d", "Ben Cem Zoe"),
+        ("Oma", "09:00 - Oma: a|09:01 - Ben: b|09:03 - Ben added Dan|09:04 - Dan: c", "Ben Dan Oma"),
+    ] {
+        let text: String = lines.split('|').map(|line| format!("13/03/2024, {line}\n")).collect();
+        let choices = WhatsappChoices { silent_members: true, ..WhatsappChoices::default() };
+        let chat = chat_in(&convert(&[(title, &text)], &choices).unwrap(), title);
+        assert_eq!(Vec::from_iter(chat.members).join(" "), members, "{lines}");
+    }
+}
+
+#[test]
 fn an_equal_name_and_a_silent_member_wait_for_the_operator() {
     let board = "13/03/2024, 08:00 - You created group \"Board\"\n13/03/2024, 08:01 - You added Anna, Cy and Di\n\
                  13/03/2024, 09:00 - Anna: hello\n13/03/2024, 09:01 - Zoe: hello\n13/03/2024, 09:02 - Di left";
