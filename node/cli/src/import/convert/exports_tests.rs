@@ -251,7 +251,7 @@ user1+user2 2 user2: "Look **here** [now](https://example.org/)"
   👍 user1"#;
     assert_eq!(shown(&to), expected);
     let omissions = "UnsupportedChat 1, UnsupportedMessage 1, SystemMessage 1, Simplified 1, MissingFile 1, \
-         AnonymousReaction 1, OtherReaders 1, AppointedOwner 1";
+         AnonymousReaction 1, LostPart 1, OtherReaders 1, AppointedOwner 1";
     assert_eq!(left_out(&report), omissions);
 }
 

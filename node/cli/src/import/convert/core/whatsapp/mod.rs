@@ -95,7 +95,7 @@ impl WhatsappChat<'_> {
         let authors = transcript.authors();
         let notices =
             transcript.records.iter().filter_map(|record| GroupNotice::read(record.written().err()?, &authors));
-        let named: BTreeSet<String> = notices.flat_map(|notice| notice.people).collect();
+        let named: BTreeSet<String> = notices.flat_map(|notice| notice.people.into_iter().chain(notice.by)).collect();
         let is_group = !named.is_empty();
         if !is_trusted {
             transcript.sift_by_time(order, self.time_zone, &named);

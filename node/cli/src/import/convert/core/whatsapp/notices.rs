@@ -67,13 +67,16 @@ impl GroupNotice {
         let text = text.strip_suffix('.').unwrap_or(&text);
         let first_name = known_start(text, known, |rest| rest.starts_with(' ')).unwrap_or(0);
         let sentences = SENTENCES.iter().flat_map(|(act, all)| all.split('|').map(move |sentence| (*act, sentence)));
-        sentences.into_iter().find_map(|(act, sentence)| {
+        let readings = sentences.filter_map(|(act, sentence)| {
             let [by, people] = fill(sentence, text, first_name)?;
+            let first_verb = by.or(people).filter(|_| sentence.starts_with(SLOTS)).map_or(0, str::len);
             let by = by.map(|by| person(by, known));
             let people = people.map_or_else(|| vec![YOU.to_owned()], |people| list(people, known));
             let is_name = |name: &String| known.contains(name) || !name.contains(QUOTES) && !name.contains(": ");
-            by.iter().chain(&people).all(is_name).then_some(Self { act, by, people })
-        })
+            by.iter().chain(&people).all(is_name).then_some((first_verb, Self { act, by, people }))
+        });
+        // Later verbs are parts of names.
+        readings.min_by_key(|(first_verb, _)| *first_verb).map(|(_, notice)| notice)
     }
 }
 
