@@ -1,5 +1,5 @@
 // @ts-check
-// Colleagues and open groups, in the list of a user who has no conversation yet.
+// Colleagues and open groups, below the list of a user who has few conversations yet.
 
 import { groupRows } from "../dialogs/findable.js";
 import { make, set } from "../dom.js";
@@ -10,6 +10,8 @@ import { face, isolated } from "../people.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 
+const FIRST_GROUPS = 3;
+
 /** @param {string} title @param {HTMLElement[]} rows */
 const section = (title, rows) =>
   rows.length ? [make("h2", {}, title), make("ul", { "aria-label": title }, rows)] : [];
@@ -18,7 +20,8 @@ const section = (title, rows) =>
 export function makeAround(client, { at, open, list, signal }) {
   const node = make("div", { id: "around", hidden: true });
   at("asks").before(node);
-  let isAsked = false;
+  /** The length of the list when they were asked for. @type {number | undefined} */
+  let askedAt;
 
   /** @param {{ user: string, name: string, avatar?: string, about: string }} person */
   function personRow({ user, name, avatar, about }) {
@@ -34,11 +37,12 @@ export function makeAround(client, { at, open, list, signal }) {
 
   function draw() {
     const { items, loading } = client.getConversations();
-    const isEmpty = !items.length && !loading;
-    set(node, "hidden", !isEmpty || at("search").value.trim() !== "" || Boolean(list.isFiltered()));
-    const wasAsked = isAsked;
-    isAsked = isEmpty && isOnline(client);
-    if (isAsked && !wasAsked) fill();
+    // A newcomer may have been put into a few groups.
+    const isNew = !loading && items.length <= FIRST_GROUPS && items.every(({ kind }) => kind === "group");
+    set(node, "hidden", !isNew || at("search").value.trim() !== "" || Boolean(list.isFiltered()));
+    const before = askedAt;
+    askedAt = isNew && isOnline(client) ? items.length : undefined;
+    if (askedAt !== undefined && askedAt !== before) fill();
   }
 
   // Typing there draws only the list.

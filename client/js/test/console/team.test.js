@@ -90,6 +90,8 @@ test("one link brings in five colleagues, two call, an alert arrives, and a clie
   await look(desk, "an incoming webhook");
   await inspect(desk, "an incoming webhook");
   await row(ann, "Operations").click();
+  await ann.locator("#around").getByRole("button", { name: "Eli Novak" }).waitFor();
+  await look(ann, "a newcomer with a group");
   await ann.locator('#messages a[href="https://alerts.example/1"]', { hasText: "Disk full" }).waitFor();
 
   await makeGroup(desk, "Case 17", ["Ann Berg"]);

@@ -39,7 +39,7 @@ test("a newcomer sees colleagues and open groups without typing", async () => {
   await page.locator("#title", { hasText: "Bell choir" }).waitFor();
   await page.locator("#back").click();
   await row(page, "Bell choir").waitFor();
-  assert.equal(await around.isVisible(), false);
+  await around.getByRole("button", { name: "Jürgen Müller u-7f3a91" }).waitFor();
 
   await page.locator("#new").click();
   const dialog = page.locator("#dialog");

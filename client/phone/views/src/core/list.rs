@@ -148,6 +148,7 @@ impl Views {
             }
             row.take_counts(item, item.number("head"));
             row.last = Message::of(&item["last_message"], &self.user);
+            row.answered = if item.has("shelf") { 0 } else { item.number("head") };
             row.active_ms = item.number("active_ms");
         } else {
             // An event has overtaken the item.
@@ -300,6 +301,9 @@ impl Views {
         }
         self.update(slot).row.head = seq;
         if is_aside {
+            if kind == "message" {
+                self.places[slot].row.answered = seq;
+            }
             return;
         }
         let place = &mut self.places[slot];
@@ -346,7 +350,12 @@ impl Views {
                 "profile" => self.take_profile(&self.user.clone(), Profile::of(&item["profile"])),
                 "arrangement" => {
                     let slot = self.slot(item.text("conversation"));
-                    self.update(slot).row.arrangement = item.present("arrangement").cloned().unwrap_or(json!({}));
+                    let row = &mut self.update(slot).row;
+                    row.arrangement = item.present("arrangement").cloned().unwrap_or(json!({}));
+                    // Only the service knows whether those later events are answers.
+                    if row.shelf(row.answered) != row.shelf(0) {
+                        self.refresh_row(slot);
+                    }
                 }
                 "marks" => {
                     let slot = self.slot(item.text("conversation"));

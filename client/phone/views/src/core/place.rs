@@ -35,6 +35,9 @@ pub(super) struct Row {
     pub(super) muted_until_ms: u64,
     /// As the service has it, or null until it has told.
     pub(super) arrangement: Value,
+    /// An answer in a thread, which `last` does not show, may be as late as this seq.
+    #[serde(default)]
+    pub(super) answered: u64,
 }
 
 #[derive(Default)]

@@ -12,8 +12,8 @@ use crate::output::ViewKey;
 
 impl Row {
     /// The service does not rewrite an arrangement when a message brings the conversation back.
-    fn shelf(&self) -> &str {
-        let last = self.last.as_ref().map_or(0, |last| last.seq);
+    pub(super) fn shelf(&self, answered: u64) -> &str {
+        let last = self.last.as_ref().map_or(0, |last| last.seq).max(answered);
         let is_back = self.arrangement["returns_after"].as_u64().is_some_and(|seq| last > seq);
         self.arrangement["shelf"].as_str().filter(|_| !is_back).unwrap_or("main")
     }
@@ -93,7 +93,7 @@ impl Views {
             "peerRead": row.peer_read,
             "head": row.head,
             "pinned": row.pinned,
-            "shelf": row.shelf(),
+            "shelf": row.shelf(row.answered),
             "typing": place.typing,
         });
         let Some(thread) = place.thread else { return self.preview_row(place, compact(view)) };

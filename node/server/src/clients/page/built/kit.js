@@ -1,4 +1,4 @@
-import "./page/kit-UWAXJIVY.js";
-import "./page/chunk-PTT6UVX3.js";
-import "./page/chunk-WSSOASOX.js";
+import "./page/kit-5QFRRB3O.js";
+import "./page/chunk-GGNGIMBS.js";
+import "./page/chunk-2YOI7JCC.js";
 import "./page/chunk-IMDCOXNH.js";
