@@ -1366,7 +1366,8 @@ fn teams() {
         TeamChange::SignUpDomains(vec!["d".to_owned()]),
         TeamChange::WelcomeGroups(vec![group]),
     ];
-    let (name, last4) = ("e".to_owned(), "f".to_owned());
+    let name = "e".to_owned();
+    let last4 = "f".to_owned();
     let of_team = [
         TeamCommand::AddInvitation { id: id(), invitation: Box::new(invitation) },
         TeamCommand::RevokeInvitation { id: id() },

@@ -1,5 +1,5 @@
 // @ts-check
-// What the service says of the user's own account, and the drafts of one that several people share.
+// Keeps the answer to `get_account`, and stores the drafts of staff accounts on the device.
 
 import { userMemory } from "./memory.js";
 

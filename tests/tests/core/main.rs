@@ -4,7 +4,7 @@ mod accounts {
     mod directory;
     mod find_people;
     mod impostors;
-    mod invitations;
+    pub(crate) mod invitations;
     mod logins;
     mod lost_phone;
     mod mail_login;

@@ -1,5 +1,5 @@
 // @ts-check
-// A chat with calls off cannot ring. The caller is told, instead of waiting for an answer that cannot come.
+// Tells a caller at once that this chat has calls switched off, so that the call does not ring until its timeout.
 
 import { tell } from "../dom.js";
 import { t } from "../language.js";

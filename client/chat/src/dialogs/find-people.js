@@ -94,7 +94,7 @@ export function peopleField(client, { label, choose, isChosen = () => false, atF
     (all[next] ?? field).focus();
   });
 
-  /** If the service lists nobody, the user can still type. */
+  /** An empty list is no error: the search by name still works. */
   async function browse() {
     colleagues = await findPeople(client, "").catch(() => []);
     if (field.value.trim() || !colleagues.length) return;

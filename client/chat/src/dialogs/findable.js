@@ -27,7 +27,7 @@ export async function groupRows(client, text, open) {
   const answer = await ask(client, { type: "find_groups", ...searchFor(text) }).catch(() => undefined);
   /** @type {Found[]} */
   const groups = answer?.groups ?? [];
-  // Who looks around has their own groups in the list already.
+  // Without a search text, the user's own groups are left out: the conversation list has them.
   return groups.filter(({ member }) => text || !member).map((group) => groupRow(client, group, open));
 }
 

@@ -1,5 +1,5 @@
 // @ts-check
-// Who has written waits for an answer, so that is the moment to offer notifications.
+// Offers notifications after the first message, when the user is waiting for an answer.
 
 import { tell } from "../dom.js";
 import { t } from "../language.js";

@@ -20,7 +20,7 @@ use super::second_factor::text;
 const PASSWORD: &str = "correct horse";
 const SIGN_UP: &str = "/v1/account/sign-up";
 
-async fn staff(stage: &TestStage, command: &str) -> Result<Value> {
+pub(crate) async fn staff(stage: &TestStage, command: &str) -> Result<Value> {
     let config = stage.config_file(1);
     Ok(serde_json::from_str(
         &done(&command.split(' ').chain(["--json", "--config", &config]).collect::<Vec<_>>()).await?,

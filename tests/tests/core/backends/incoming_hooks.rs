@@ -3,22 +3,15 @@
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tests::attachments::ask;
-use tests::cli::done;
 use tests::http::HttpBackend;
 use tests::outside::HookReceiver;
 use tests::{TestStage, until};
 use uuid::Uuid;
 
+use crate::accounts::invitations::staff;
 use crate::accounts::second_factor::text;
 
 const LOOPBACK: &str = "\n[notify]\nprivate = [\"127.0.0.0/8\"]\n";
-
-async fn staff(stage: &TestStage, command: &str) -> Result<Value> {
-    let config = stage.config_file(1);
-    Ok(serde_json::from_str(
-        &done(&command.split(' ').chain(["--json", "--config", &config]).collect::<Vec<_>>()).await?,
-    )?)
-}
 
 async fn group_of_three(backend: &HttpBackend, kind: &str) -> Result<Uuid> {
     let users = ["ann", "ben", "cy"].map(|user| json!({"user": user}));

@@ -62,7 +62,8 @@ async fn an_app_goes_on_in_the_morning_where_it_was_in_the_evening() -> Result<(
 async fn the_manuals_first_conversation_is_pasted_and_a_text_is_piped() -> Result<()> {
     let temporary = tempfile::tempdir()?;
     let (dev, printed) = Dev::for_programs(&temporary.path().join("dev").display().to_string(), &[])?;
-    let (url, key) = (text(&printed, "/client")?, text(&printed, "/token_key_file")?);
+    let url = text(&printed, "/client")?;
+    let key = text(&printed, "/token_key_file")?;
     let mut send = Command::new(find_binary().context("the program")?);
     send.args(["send", "--url", url, "--user", "bob", "--app-key", key, "--to", "alice", "-"]);
     let mut send = send.stdin(Stdio::piped()).stdout(Stdio::null()).spawn()?;

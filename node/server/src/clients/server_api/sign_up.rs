@@ -154,12 +154,14 @@ async fn admit(
 
 /// True unless the invitation has ended, or an incident has disabled its maker.
 fn works(meta: &ShardView, app: &AppId, invitation: &Invitation) -> Result<bool, StorageError> {
-    let is_resting = match invitation.by.clone() {
+    let is_suspended = match invitation.by.clone() {
         InvitationMaker::ApiKey(key) => is_contained(meta, &Contained::ApiKeyDisabled { app: app.clone(), key })?,
         InvitationMaker::Staff(name) => is_contained(meta, &Contained::StaffSuspended { name })?,
-        _ => false,
+        InvitationMaker::Root => false,
+        // The type is not exhaustive. A further kind of maker lets nobody in until it has an arm here.
+        _ => true,
     };
-    Ok(!is_resting && team::is_valid(meta, invitation, unix_ms())?)
+    Ok(!is_suspended && team::is_valid(meta, invitation, unix_ms())?)
 }
 
 fn is_contained(meta: &ShardView, what: &Contained) -> Result<bool, StorageError> {

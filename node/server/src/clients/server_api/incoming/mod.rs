@@ -94,7 +94,8 @@ impl StaffApi {
         let id = secret.id.clone();
         let author = UserId::new(format!("hook-{id}")).expect("it is a valid id");
         let profile = seal_profile(&call, &author, Profile { name: name.clone(), ..Profile::default() })?;
-        let (hash, last4) = (secret.hash(), secret.last4());
+        let hash = secret.hash();
+        let last4 = secret.last4();
         let add = TeamCommand::AddIncomingHook { id: id.clone(), name, hash, last4, group, author: author.clone() };
         call.change_team(add).await.map_err(|code| match code {
             ErrorCode::LimitReached => {

@@ -25,6 +25,8 @@ enum LastSign {
 pub(super) struct ChatMembers<'a> {
     pub(super) chat: &'a str,
     choices: &'a WhatsappChoices,
+    /// The phone's user, as the chat spells the name.
+    me: Option<String>,
     authors: BTreeSet<String>,
     /// The authors, and those whom the notices so far have named.
     known: BTreeSet<String>,
@@ -35,8 +37,10 @@ pub(super) struct ChatMembers<'a> {
 
 impl<'a> ChatMembers<'a> {
     pub(super) fn new(chat: &'a str, authors: BTreeSet<String>, choices: &'a WhatsappChoices) -> Self {
+        let author = |me: &str| authors.iter().find(|author| is_same_name(author, me)).cloned();
+        let me = choices.me.as_deref().map(|me| author(me).unwrap_or_else(|| spelled(me)));
         let known = authors.clone();
-        Self { chat, choices, authors, known, signs: BTreeMap::new(), creator: None, has_message: false }
+        Self { chat, choices, me, authors, known, signs: BTreeMap::new(), creator: None, has_message: false }
     }
 
     /// One name for all spellings that the operator has joined.
@@ -44,7 +48,7 @@ impl<'a> ChatMembers<'a> {
         if self.choices.same_person.iter().any(|same| is_same_name(same, name)) { tidy(name) } else { name.to_owned() }
     }
 
-    /// Returns the id at the source. Who is not in the contacts has chosen the name, so it counts only in this chat.
+    /// Returns the id at the source. A person who is no contact has chosen the name, so it counts only in this chat.
     fn add_user(&self, name: &str, draft: &mut Draft) -> String {
         let shown = Some(tidy(name)).filter(|shown| !shown.is_empty());
         let is_stranger = name.starts_with('~') || shown.is_none();
@@ -79,10 +83,10 @@ impl<'a> ChatMembers<'a> {
     /// Returns false if the notice is not about members.
     pub(super) fn take_notice(&mut self, text: &str, draft: &mut Draft) -> bool {
         let Some(GroupNotice { act, by, people }) = GroupNotice::read(text, &self.known) else { return false };
-        let (chat, text) = (self.chat, tidy(text));
+        let chat = self.chat;
+        let text = tidy(text);
         draft.omit(Omitted::SystemMessage, &format!("{chat}: {text}"));
-        let author = |me: &str| self.authors.iter().find(|author| is_same_name(author, me)).cloned();
-        let me = self.choices.me.as_deref().map(|me| author(me).unwrap_or_else(|| spelled(me)));
+        let me = self.me.clone();
         let named = |name: String| if name == YOU { me.clone() } else { Some(name) };
         if let Some(by) = by.and_then(named) {
             self.signs.insert(self.joined(&by), LastSign::TookPart);

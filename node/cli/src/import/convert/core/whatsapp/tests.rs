@@ -217,7 +217,8 @@ fn an_equal_name_and_a_silent_member_wait_for_the_operator() {
     let ids: Vec<_> = draft.people.lines().filter_map(|line| line.user.as_deref()).collect();
     assert_eq!((ids, doubts(&draft)), (vec!["wa-anna", "wa-zoe", "wa~anna"], [1, 1, 1]));
 
-    let (me, same_person) = (Some("Zoe".to_owned()), vec!["anna".to_owned()]);
+    let me = Some("Zoe".to_owned());
+    let same_person = vec!["anna".to_owned()];
     let choices = WhatsappChoices { me, same_person, silent_members: true, ..WhatsappChoices::default() };
     let draft = convert(&chats, &choices).unwrap();
     let board = chat_in(&draft, "Board");
