@@ -1,10 +1,8 @@
 //! Finds the name that was probably meant.
 
-use security::data::nearest::distance;
-
 /// The one of `names` with the fewest changes from `word`.
 pub fn nearest(word: &str, names: impl IntoIterator<Item = String>) -> Option<String> {
-    names.into_iter().min_by_key(|name| distance(word, name))
+    names.into_iter().min_by_key(|name| strsim::levenshtein(word, name))
 }
 
 #[cfg(test)]
