@@ -16,6 +16,10 @@ use crate::webhook::WebhookCommand;
 /// member, but it has the owner's permissions.
 pub const SYSTEM: &str = "system";
 
+pub fn system_user() -> UserId {
+    UserId::new(SYSTEM).expect("it is a valid id")
+}
+
 pub fn is_system(user: &UserId) -> bool {
     user.as_str() == SYSTEM
 }

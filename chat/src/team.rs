@@ -72,7 +72,7 @@ impl TeamChange {
     }
 }
 
-/// Who has made an invitation. It works only while its maker exists.
+/// The maker of an invitation. An invitation works only while its maker exists.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum InvitationMaker {
@@ -135,12 +135,12 @@ pub enum TeamCommand {
     },
 }
 
-/// What an invitation keeps of an account that it has made.
+/// Returns the hash by which an invitation recognises an account that it created.
 pub fn newcomer_mark(user: &UserId) -> [u8; 16] {
     *blake3::hash(user.as_str().as_bytes()).as_bytes().first_chunk().expect("BLAKE3 has 32 bytes")
 }
 
-/// What an account has from its first moment.
+/// The details that are stored together with a new account.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct AccountDetails {

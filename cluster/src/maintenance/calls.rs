@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::app::SYSTEM;
+use chat::app::system_user;
 use chat::call::CallCommand;
 use chat::command::{Command, ConversationCommand};
-use chat::ids::{ShardId, UserId};
+use chat::ids::ShardId;
 use chat::limits;
 use chat::state::query;
 use chat::state::record::CallDue;
@@ -65,7 +65,7 @@ async fn sweep(inner: &ClusterInner, replica: &Replica) -> Result<Duration, Stor
 }
 
 fn command(CallDue { app, conversation, seq, .. }: CallDue) -> Command {
-    let actor = UserId::new(SYSTEM).expect("it is a valid id");
+    let actor = system_user();
     let command = ConversationCommand::Call { command: CallCommand::Due { seq } };
     Command::Conversation { app, conversation, actor, command }
 }

@@ -1,8 +1,7 @@
 //! Closes polls whose time is over, and deletes the votes of polls that were removed.
 
-use chat::app::SYSTEM;
+use chat::app::system_user;
 use chat::command::{Command, ConversationCommand, Outcome};
-use chat::ids::UserId;
 use chat::limits;
 use chat::poll::PollCommand;
 use chat::state::query;
@@ -34,7 +33,7 @@ pub(super) async fn sweep(inner: &ClusterInner, replica: &Replica) -> Result<(),
 }
 
 fn command(PollDue { at_ms, app, conversation, seq }: PollDue) -> Command {
-    let actor = UserId::new(SYSTEM).expect("it is a valid id");
+    let actor = system_user();
     let command = ConversationCommand::Poll { command: PollCommand::Due { seq, at_ms } };
     Command::Conversation { app, conversation, actor, command }
 }

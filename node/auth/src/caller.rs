@@ -3,7 +3,7 @@
 
 use std::ops::Deref;
 
-use chat::app::SYSTEM;
+use chat::app::system_user;
 use chat::ids::{AppId, UserId};
 use chat::state::apps;
 use chat::state::record::ApiKey;
@@ -55,7 +55,7 @@ impl Caller {
 
     /// The service itself, as the sender of notices to users of an app.
     pub fn service(app: AppId) -> Self {
-        Self(Identity { app, user: UserId::new(SYSTEM).expect("a valid id") })
+        Self(Identity { app, user: system_user() })
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::DirectoryScope;
-use crate::app::SYSTEM;
+use crate::app::system_user;
 use crate::command::{ConversationCommand, Outcome};
 use crate::errors::ErrorCode;
 use crate::event::Event;
@@ -21,10 +21,6 @@ pub(super) struct GroupUpdate<'a> {
     pub(super) joining: &'a [UserId],
     pub(super) leaving: &'a [UserId],
     pub(super) members_max: u64,
-}
-
-fn system() -> UserId {
-    UserId::new(SYSTEM).expect("it is a valid id")
 }
 
 fn is_owned_by<V: View>(
@@ -64,7 +60,7 @@ pub(super) fn update<V: View>(
     update: &GroupUpdate<'_>,
 ) -> ApplyResult<Outcome, V> {
     let id = ConversationId::from(group);
-    let actor = system();
+    let actor = system_user();
     let scope = &CommandScope { app: directory.app, conversation: &id, actor: &actor };
     require(text::check_name(update.name).is_ok(), ErrorCode::InvalidField)?;
     require(update.joining.len() + update.leaving.len() <= limits::INVITE_USERS, ErrorCode::LimitReached)?;
@@ -83,14 +79,14 @@ pub(super) fn update<V: View>(
     for user in leaving {
         let mut stored = conversation(overlay, scope)?;
         members::remove_member(overlay, scope, &mut stored, &user)?;
-        sequence::append(overlay, scope, stored, Event::Kicked { user, by: system() })?;
+        sequence::append(overlay, scope, stored, Event::Kicked { user, by: system_user() })?;
     }
     if !joining.is_empty() {
         let mut stored = conversation(overlay, scope)?;
         for user in &joining {
             members::add_member(overlay, scope, &mut stored, user, 0)?;
         }
-        sequence::append(overlay, scope, stored, Event::Joined { users: joining, by: system() })?;
+        sequence::append(overlay, scope, stored, Event::Joined { users: joining, by: system_user() })?;
     }
     let settings = group::settings(overlay, scope)?;
     if members_after > settings.kind.members_max() {
@@ -117,14 +113,14 @@ fn create<V: View>(
     group::store_settings(overlay, scope, &settings);
     let conversation = Conversation {
         name: Some(name.to_owned()),
-        created_by: system(),
+        created_by: system_user(),
         created_ms: overlay.time_ms,
         head: 0,
         members: 0,
         digest: [0; 32],
         guarded: settings.restricts_messages(),
     };
-    let event = Event::GroupCreated { by: system(), name: name.to_owned(), members: Vec::new() };
+    let event = Event::GroupCreated { by: system_user(), name: name.to_owned(), members: Vec::new() };
     sequence::append(overlay, scope, conversation, event).map(drop)
 }
 
@@ -137,7 +133,8 @@ pub(super) fn dissolve<V: View>(
     if !is_owned_by(overlay, directory, &id)? {
         return Ok(done(true));
     }
-    let outcome = group::dissolve(overlay, &CommandScope { app: directory.app, conversation: &id, actor: &system() })?;
+    let outcome =
+        group::dissolve(overlay, &CommandScope { app: directory.app, conversation: &id, actor: &system_user() })?;
     overlay.remove(key::directory::linked_group(directory.app, &id));
     Ok(outcome)
 }

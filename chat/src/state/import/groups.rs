@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::progress::{ImportProgress, system_user};
-use crate::app::{is_reserved, is_system};
+use super::progress::ImportProgress;
+use crate::app::{is_reserved, is_system, system_user};
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
 use crate::group::{GroupChange, GroupSettings};

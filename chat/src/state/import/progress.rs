@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::app::{SYSTEM, is_reserved};
+use crate::app::{is_reserved, system_user};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Committed, Event};
@@ -29,10 +29,6 @@ pub(super) struct ImportProgress<'a> {
     head_before: u64,
     /// The number of the entry's events before the command.
     events_before: usize,
-}
-
-pub(super) fn system_user() -> UserId {
-    UserId::new(SYSTEM).expect("it is a valid id")
 }
 
 impl<'a> ImportProgress<'a> {

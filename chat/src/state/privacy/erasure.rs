@@ -5,7 +5,7 @@ use bytes::Bytes;
 
 use super::erasing::{is_own, request_erasure};
 use super::{declared, requests};
-use crate::app::SYSTEM;
+use crate::app::system_user;
 use crate::command::Outcome;
 use crate::erasure::{ErasedCounts, ErasureStep};
 use crate::errors::ErrorCode;
@@ -241,7 +241,7 @@ fn transfer_ownership<V: View>(
     if let Some(member) = sequence::member(work, scope, heir)? {
         sequence::store_member(work, scope, heir, &Member { role: Role::Owner, ..member });
     }
-    let by = UserId::new(SYSTEM).expect("it is a valid id");
+    let by = system_user();
     sequence::append(work, scope, conversation, Event::RoleChanged { user: heir.clone(), role: Role::Owner, by })?;
     // The event has changed the stored conversation.
     sequence::conversation(work, scope)?.ok_or(ApplyError::Rejected(ErrorCode::NotAMember))

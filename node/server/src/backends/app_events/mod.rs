@@ -13,7 +13,7 @@ pub(crate) mod kind;
 mod pages;
 mod reports;
 
-use chat::app::is_system;
+use chat::app::{is_system, system_user};
 use chat::event::SequencedEvent;
 use chat::feed::{FeedItem, account_at};
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
@@ -196,7 +196,7 @@ impl AppEvents {
         }
         let epoch = self.epoch()?;
         let span = self.0.events(app, &item.conversation, item.first, limit, limits::HISTORY_PAGE_BYTES)?;
-        let reader = UserId::new(chat::app::SYSTEM).expect("it is a valid id");
+        let reader = system_user();
         let viewer = Viewer::backend(&reader, unix_ms());
         let shown = span.events.iter().filter(|shown| shown.seq() <= item.last);
         let events = shown.map(|shown| {

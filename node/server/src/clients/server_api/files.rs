@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actix_web::http::header::USER_AGENT;
 use actix_web::{HttpRequest, HttpResponse, ResponseError, get, post, web};
-use chat::app::Scope;
+use chat::app::{Scope, system_user};
 use chat::errors::ErrorCode;
 use chat::ids::DeviceId;
 use chat::wire::{Credentials, WireError};
@@ -19,7 +19,6 @@ use super::call::{Api, ApiCall};
 use super::forms::ConversationName;
 use super::input::{ConversationParameter, JsonBody};
 use super::problem::{ApiProblem, Refusals, status_of};
-use super::system;
 use crate::clients::credentials::{self, AttemptRefusal, LoginRefusal};
 use crate::clients::file_holders;
 use crate::messaging::files::{AddressHolder, FileAddress, HolderToken};
@@ -51,7 +50,7 @@ impl From<FileAddress> for FilePlace {
 #[utoipa::path(tag = "files", request_body = NewFile, responses((status = 200, description = "The address for the upload", body = FilePlace), Refusals), security(("api_key" = ["messages:send"])))]
 #[post("/uploads")]
 pub(super) async fn begin_upload(call: ApiCall, new: JsonBody<NewFile>) -> Result<web::Json<FilePlace>, ApiProblem> {
-    let user = call.app.user(system());
+    let user = call.app.user(system_user());
     let holder = AddressHolder::ApiKey(call.key.clone());
     let address = call.services().files.begin_upload(&user, &holder, new.size).await?;
     Ok(web::Json(address.into()))
@@ -66,7 +65,7 @@ pub(super) async fn locate_file(
 ) -> Result<web::Json<FilePlace>, ApiProblem> {
     let (ConversationParameter(conversation), seq, file) = at.into_inner();
     call.fresh_conversation_view(&conversation).await?;
-    let user = call.app.user(system());
+    let user = call.app.user(system_user());
     let services = call.services();
     let holder = AddressHolder::ApiKey(call.key.clone());
     let address = services.files.address_of(&services.history, &user, &holder, (conversation, seq), file).await?;
@@ -86,7 +85,7 @@ pub(crate) async fn authenticate_upload(
         if !call.scopes().contains(&Scope::MessagesSend) {
             return Err(refused(ErrorCode::MissingScope.into()));
         }
-        return Ok((call.app.user(system()).into(), AddressHolder::ApiKey(call.key.clone())));
+        return Ok((call.app.user(system_user()).into(), AddressHolder::ApiKey(call.key.clone())));
     }
     let auth = Credentials::Token(token.to_owned());
     let error_response =

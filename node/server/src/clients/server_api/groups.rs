@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use actix_web::{delete, get, patch, post, put, web};
+use chat::app::system_user;
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::event::Role;
@@ -22,12 +23,12 @@ use storage::StorageError;
 use utoipa::{IntoParams, ToSchema};
 use uuid::Uuid;
 
+use super::Done;
 use super::call::{ApiCall, read_all, view};
 use super::forms::{Change, ConversationName, Join, Kind, May, Permitted, Rank, Seen, UserName};
 use super::input::{JsonBody, Parameters, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use super::users::existing_accounts;
-use super::{Done, system};
 use crate::messaging::history::{ErasedUsers, nickname};
 
 /// Number of groups that a search reads at once.
@@ -332,7 +333,7 @@ pub(super) async fn run_as_app(
     group: GroupId,
     action: ConversationAction,
 ) -> Result<web::Json<Done>, ApiProblem> {
-    match call.run_action(group.into(), system(), action).await {
+    match call.run_action(group.into(), system_user(), action).await {
         Ok(done) => Ok(web::Json(done.into())),
         // The app has the rights of an owner, and an owner cannot be moderated.
         Err(problem) if problem.is(ErrorCode::Forbidden) => {

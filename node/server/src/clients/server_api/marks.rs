@@ -1,6 +1,7 @@
 //! Reacts to messages, pins them and marks them as read, for an app's backend.
 
 use actix_web::{post, web};
+use chat::app::system_user;
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, UserId};
@@ -72,7 +73,7 @@ pub(super) async fn pin_message(
 ) -> Result<web::Json<Done>, ApiProblem> {
     let (ConversationParameter(conversation), seq) = at.into_inner();
     let NewPin { by, on } = body.into_inner();
-    run(&call, conversation, by.unwrap_or_else(super::system), ConversationAction::Pin { seq, on: on.unwrap_or(true) })
+    run(&call, conversation, by.unwrap_or_else(system_user), ConversationAction::Pin { seq, on: on.unwrap_or(true) })
         .await
 }
 

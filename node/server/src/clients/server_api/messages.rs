@@ -1,7 +1,7 @@
 //! Sends and reads messages for an app's backend.
 
 use actix_web::{get, post, web};
-use chat::app::{SYSTEM, is_system};
+use chat::app::{is_system, system_user};
 use chat::body::{check_body, tidy_body};
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
@@ -137,7 +137,7 @@ async fn find_same_file(
         let Some(seq) = seq else { return Ok(None) };
         let reader = &call.services().history;
         let span = reader.events(&call.app, &conversation, seq, 1, usize::MAX).map_err(history_problem)?;
-        let system = super::system();
+        let system = system_user();
         let viewer = Viewer::backend(&system, unix_ms());
         let Some(event) = span.events.first() else { return Ok(None) };
         let event = reader.encoder().show(event, &viewer).map_err(history_problem)?;
@@ -231,7 +231,7 @@ pub(super) async fn history(
             Some(_) => events.first().map_or(from, ShownEvent::seq) > oldest_seq.max(after + 1),
             None => events.last().map_or(from.max(oldest_seq) - 1, ShownEvent::seq) < head,
         };
-        let reader = UserId::new(SYSTEM).expect("it is a valid id");
+        let reader = system_user();
         let viewer = Viewer::backend(&reader, unix_ms());
         let events = history.show_with_answers(&call.app, &conversation, &viewer, &events).map_err(history_problem)?;
         call.count_rows(events.len());
@@ -276,7 +276,7 @@ pub(super) async fn edit_message(
     let (ConversationParameter(conversation), original) = at.into_inner();
     let Edit { by, client_msg_id, body, mentions } = body.into_inner();
     let body = tidied(body)?;
-    let by = by.unwrap_or_else(super::system);
+    let by = by.unwrap_or_else(system_user);
     call.check_actor(&by).await?;
     if is_system(&by)
         && matches!(conversation, ConversationId::Group(_))
@@ -328,7 +328,7 @@ pub(super) async fn recall_message(
     body: JsonBody<Recall>,
 ) -> Result<web::Json<Done>, ApiProblem> {
     let (ConversationParameter(conversation), seq) = at.into_inner();
-    let by = body.into_inner().by.unwrap_or_else(super::system);
+    let by = body.into_inner().by.unwrap_or_else(system_user);
     call.check_actor(&by).await?;
     let done = call.run_action(conversation, by, ConversationAction::Recall { original: seq }).await?;
     Ok(web::Json(done.into()))

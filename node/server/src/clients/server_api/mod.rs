@@ -59,9 +59,7 @@ use std::sync::{Arc, LazyLock};
 
 use actix_web::error::JsonPayloadError;
 use actix_web::{HttpRequest, HttpResponse, middleware, web};
-use chat::app::SYSTEM;
 use chat::errors::ErrorCode;
-use chat::ids::UserId;
 use chat::limits;
 use serde::Serialize;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
@@ -96,11 +94,6 @@ impl From<ActionDone> for Done {
     fn from(done: ActionDone) -> Self {
         Self { seq: Some(done.seq).filter(|seq| *seq > 0), duplicate: done.duplicate }
     }
-}
-
-/// The user id that stands for the app itself.
-fn system() -> UserId {
-    UserId::new(SYSTEM).expect("it is a valid id")
 }
 
 /// Limits a page to `max` entries, which is also the default. Zero is an error.

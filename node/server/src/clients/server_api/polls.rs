@@ -1,6 +1,7 @@
 //! Reads and closes polls. A backend sends a poll like any message, and never votes.
 
 use actix_web::{get, post, web};
+use chat::app::system_user;
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::ids::UserId;
@@ -12,12 +13,12 @@ use node_base::clock::unix_ms;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::Done;
 use super::call::{ApiCall, blocking, storage_problem};
 use super::forms::{ConversationName, UserName};
 use super::input::{ConversationParameter, JsonBody, Parameters};
 use super::messages::history_problem;
 use super::problem::{ApiProblem, Refusals};
-use super::{Done, system};
 use crate::messaging::history::{PollPage, PollQuery, Viewer};
 
 /// A poll with its counts.
@@ -90,7 +91,7 @@ pub(super) async fn get_poll(
         if seq > record.ok_or(ErrorCode::NotAMember)?.head {
             return Err(ErrorCode::EventNotFound.into());
         }
-        let reader = system();
+        let reader = system_user();
         let page = call.services().history.poll(&call.app, &wanted, &Viewer::backend(&reader, unix_ms()));
         let PollPage { poll, votes, more } = page.map_err(history_problem)??;
         call.count_rows(1 + votes.len());
@@ -116,7 +117,7 @@ pub(super) async fn close_poll(
     body: JsonBody<ClosePoll>,
 ) -> Result<web::Json<Done>, ApiProblem> {
     let (ConversationParameter(conversation), seq) = at.into_inner();
-    let by = body.into_inner().by.unwrap_or_else(system);
+    let by = body.into_inner().by.unwrap_or_else(system_user);
     call.check_actor(&by).await?;
     let action = ConversationAction::Poll { command: PollCommand::Close { seq } };
     Ok(web::Json(call.run_action(conversation, by, action).await?.into()))

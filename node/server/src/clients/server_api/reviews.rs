@@ -3,6 +3,7 @@
 use actix_web::{delete, get, post, web};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use chat::app::system_user;
 use chat::command::{Command, ConversationCommand, Outcome};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
@@ -205,7 +206,7 @@ fn to_review(
         }
         StoredReview::Reported((conversation, by, seq), report) => {
             let span = history.events(app, &conversation, seq, 1, usize::MAX).map_err(history_problem)?;
-            let reader = super::system();
+            let reader = system_user();
             let now_ms = unix_ms();
             let event = span.events.first().filter(|event| event.seq() == seq);
             let event = event.map(|event| history.encoder().show(event, &Viewer::backend(&reader, now_ms)));

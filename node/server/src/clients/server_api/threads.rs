@@ -1,6 +1,7 @@
 //! Reads threads and the main stream for an app's backend, and sets who follows a thread.
 
 use actix_web::{delete, get, put, web};
+use chat::app::system_user;
 use chat::command::{ConversationAction, ThreadChange};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, UserId};
@@ -43,7 +44,7 @@ async fn read_conversation<T: Send + 'static>(
         let view = view(cluster, shard)?;
         let oldest_seq = query::oldest_seq(&view, &call.app, &conversation);
         let Some(record) = query::conversation(&view, &call.app, &conversation)? else { return Ok(None) };
-        let system = super::system();
+        let system = system_user();
         let backend = BackendView {
             history: call.services().history.with_cluster(cluster),
             app: &call.app,

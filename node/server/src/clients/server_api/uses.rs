@@ -2,6 +2,7 @@
 //! for that if the user's id is in its response or in its path, or if its path names a message of the user.
 
 use actix_web::HttpRequest;
+use chat::app::system_user;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, UserId};
 use chat::wire::EventContent;
@@ -64,7 +65,7 @@ impl ApiCall {
         let history = &self.services().history;
         let span = history.events(&self.app, conversation, seq, 1, usize::MAX).map_err(history_problem)?;
         let Some(event) = span.events.iter().find(|event| event.seq() == seq) else { return Ok(None) };
-        let system = super::system();
+        let system = system_user();
         let event = history.encoder().show(event, &Viewer::backend(&system, unix_ms())).map_err(history_problem)?;
         Ok(if let EventContent::Message { from, .. } = event.content { Some(from) } else { None })
     }

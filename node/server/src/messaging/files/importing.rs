@@ -1,6 +1,6 @@
 //! Files of imported messages. They belong to the app, so that years of them do not fill the quota of their authors.
 
-use chat::app::is_system;
+use chat::app::{is_system, system_user};
 use chat::body::FileKey;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId};
@@ -10,7 +10,6 @@ use node_auth::Identity;
 use storage::files::counted_bytes;
 
 use super::address::{Grant, UploadGrant};
-use super::limits::system_user;
 use super::{FileService, RESPONSE_TIMEOUT};
 
 impl FileService {

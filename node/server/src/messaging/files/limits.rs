@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use chat::app::system_user;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::level;
@@ -162,8 +163,4 @@ impl FileService {
         let copies = self.members().map_or(1, |members| members.copies()) as u64;
         (UsedSpace { owner: sum.owner / copies, app: sum.app / copies }, complete >= self.reached_nodes().len())
     }
-}
-
-pub(super) fn system_user() -> UserId {
-    UserId::new(chat::app::SYSTEM).expect("it is a valid id")
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use chat::app::SYSTEM;
+use chat::app::system_user;
 use chat::ids::{AppId, ConversationId, UserId};
 use chat::limits;
 use chat::state::query;
@@ -54,7 +54,7 @@ impl<'a> ReplicaSource<'a> {
         files: &'a SignatureFiles,
         request: &'a ScanRequest,
     ) -> Self {
-        Self { history, vault, files, request, system: UserId::new(SYSTEM).expect("it is a valid id") }
+        Self { history, vault, files, request, system: system_user() }
     }
 
     /// The readable events of those conversations that exist, and that the user is a member of.

@@ -4,7 +4,7 @@
 mod payload;
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use chat::app::AppCommand;
+use chat::app::{AppCommand, system_user};
 use chat::command::{ConversationAction, UserCommand};
 use chat::errors::ErrorCode;
 use chat::event::{Mentions, Relations, Role};
@@ -25,7 +25,6 @@ use super::call::{Api, ApiCall, blocking};
 use super::for_staff::StaffApi;
 use super::problem::ApiProblem;
 use super::profiles::seal_profile;
-use super::system;
 use crate::people::access::StaffActor;
 
 pub(super) const PATH: &str = "/hooks/";
@@ -107,10 +106,10 @@ impl StaffApi {
             let details = Box::new(AccountDetails::new(AccountKind::Webhook, None, Some(profile)));
             call.change_user(author.clone(), UserCommand::CreateAccountWith { password: None, details }).await?;
             let invite = ConversationAction::Invite { users: vec![author.clone()] };
-            call.run_action(conversation.clone(), system(), invite).await?;
+            call.run_action(conversation.clone(), system_user(), invite).await?;
             if settings.rights.send > Role::Member {
                 let promote = ConversationAction::SetRole { user: author.clone(), role: Role::Admin };
-                call.run_action(conversation.clone(), system(), promote).await?;
+                call.run_action(conversation.clone(), system_user(), promote).await?;
             }
             Ok::<_, ApiProblem>(())
         };
@@ -139,7 +138,7 @@ impl StaffApi {
         let IncomingHook { group, author, .. } = call.read(ShardId::META, read).await?.ok_or_else(missing)?;
         call.change_app(AppCommand::RevokeApiKey { id }).await?;
         // Nobody can write as the account any more, so it may as well stay where this fails.
-        let _ = call.run_action(group.into(), system(), ConversationAction::Kick { user: author }).await;
+        let _ = call.run_action(group.into(), system_user(), ConversationAction::Kick { user: author }).await;
         Ok(())
     }
 }

@@ -3,10 +3,10 @@
 use std::collections::{HashMap, HashSet};
 use std::convert::Infallible;
 
-use chat::app::SYSTEM;
+use chat::app::system_user;
 use chat::body::{FileKey, for_each_file};
 use chat::event::Event;
-use chat::ids::{ClientMsgId, ConversationId, UserId};
+use chat::ids::{ClientMsgId, ConversationId};
 use chat::limits;
 use chat::poll::Poll;
 use chat::state::query;
@@ -69,7 +69,7 @@ impl AppWalk {
     pub(super) fn messages(&mut self, conversation: &ConversationId, head: u64) -> Result<(), ExportStop> {
         let history = self.reader.archives.history.clone();
         let app = self.reader.app.clone();
-        let system = UserId::new(SYSTEM).expect("it is a valid id");
+        let system = system_user();
         let is_notes = matches!(conversation, ConversationId::Private(one, other) if one == other);
         let mut ids = ExportedIds::default();
         let mut next = 1;

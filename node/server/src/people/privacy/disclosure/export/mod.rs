@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chat::app::SYSTEM;
+use chat::app::system_user;
 use chat::disclosure::DisclosureCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
@@ -155,7 +155,7 @@ async fn write_export(
     let archives: Arc<Archives> = reader.archives.clone();
     let origin = Some(archives.texts.export_origin(&reader.app));
     let privacy = archives.privacy.clone();
-    let whole_app = Identity { app: reader.app.clone(), user: UserId::new(SYSTEM).expect("it is a valid id") };
+    let whole_app = Identity { app: reader.app.clone(), user: system_user() };
     let mut archive = ArchiveWriter::new(ArchiveFormat::Tar, to, move || privacy.is_paused(&whole_app));
     let (sender, mut pieces) = mpsc::channel(PIECES_AHEAD);
     let walk = spawn_blocking(move || AppWalk::new(reader, sender).run(users));

@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use chat::app::{SYSTEM, is_reserved, is_system};
+use chat::app::{SYSTEM, is_reserved, is_system, system_user};
 use chat::body::FileKey;
 use chat::group::{GroupSettings, Role};
 use chat::ids::{AppId, ConversationId, GroupId, ShardId, UserId};
@@ -197,7 +197,7 @@ impl AppWalk {
                 self.left_out.users_being_erased += 1;
             }
         }
-        let app_itself = UserId::new(SYSTEM).expect("it is a valid id");
+        let app_itself = system_user();
         self.left_out.scheduled_messages_and_reminders += self.reader.later_count(&app_itself)?;
         for conversation in self.reader.conversations()? {
             self.conversation(&conversation)?;
