@@ -9,7 +9,7 @@ use chat::app::{AppChange, FileLimit};
 use chat::ids::{ConversationId, GroupId, KeyId, NodeId, ShardId};
 use chat::wire::{SignalBody, Target};
 use futures_util::FutureExt;
-use futures_util::future::{try_join, try_join_all, try_join3};
+use futures_util::future::{join_all, try_join, try_join_all, try_join3};
 use node_control::push_credentials::PushCredentials;
 use node_control::status::NewUser;
 use node_control::webhooks::AddWebhook;
@@ -107,6 +107,20 @@ async fn uploads_ask_few_nodes_and_their_limits_stay_exact() -> Result<()> {
         granted.push(place(&mut stage.logged_in("bob", "phone", node).await?, SIZE).await.is_ok());
     }
     assert_eq!(granted, [true, true, true, true, false]);
+
+    for (name, nodes) in [("carol", [2; 8]), ("dave", [1, 2, 3, 4, 5, 1, 2, 3])] {
+        let mut devices = Vec::new();
+        for (number, node) in nodes.into_iter().enumerate() {
+            devices.push(stage.logged_in(name, &format!("desk{number}"), node).await?);
+        }
+        let at_once = join_all(devices.iter_mut().map(|device| place(device, SIZE))).await;
+        let mut granted = at_once.into_iter().flatten().count();
+        assert!(name == "dave" || granted == 4, "one node grants all that fit, not {granted}");
+        for device in &mut devices {
+            granted += usize::from(place(device, SIZE).await.is_ok());
+        }
+        assert_eq!(granted, 4, "{name} gets no more than the limit, and refused uploads take nothing of it");
+    }
     Ok(())
 }
 

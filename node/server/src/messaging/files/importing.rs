@@ -25,7 +25,7 @@ impl FileService {
         if !self.fits_app(app, counted_bytes(size), limits.app_bytes, RESPONSE_TIMEOUT).await {
             return Err(ErrorCode::FilesFull);
         }
-        Ok(self.upload_address(self.create_upload(&identity, size).await?))
+        Ok(self.upload_address(self.create_upload(&identity, size, None).await?))
     }
 
     /// Writes bytes from `offset` on, if the file ends there. Returns the number of bytes that have arrived. With the

@@ -37,21 +37,30 @@ impl FileService {
             return Err(ErrorCode::FileTooLarge);
         }
         let counted = counted_bytes(size);
-        if limits.app_bytes == 0 {
-            self.outdate_sum(quota_of(&identity.app, None)).await;
-        }
         if !self.fits_app(&identity.app, counted, limits.app_bytes, RESPONSE_TIMEOUT).await {
             return Err(ErrorCode::FilesFull);
         }
         // Files of an app's backend only count for the app. It may upload thousands before it sends the first one.
-        if !chat::app::is_system(&identity.user) && !self.fits_user(identity, counted, limits.user_bytes).await {
+        let user_limit = (!chat::app::is_system(&identity.user)).then_some(limits.user_bytes);
+        if user_limit.is_some_and(|limit| counted > limit) {
             return Err(ErrorCode::FilesFull);
         }
-        Ok(self.address(&Grant::Upload(self.create_upload(identity, size).await?), holder))
+        // Otherwise each of several files would count the others, and all could be refused although some fit.
+        let _turn = match user_limit {
+            Some(_) => Some(self.0.quota_turns.wait(quota_of(&identity.app, Some(&identity.user))).await),
+            None => None,
+        };
+        Ok(self.address(&Grant::Upload(self.create_upload(identity, size, user_limit).await?), holder))
     }
 
-    /// Creates an upload whose limits are checked.
-    pub(super) async fn create_upload(&self, identity: &Identity, size: u64) -> Result<UploadGrant, ErrorCode> {
+    /// Creates an upload that fits into the app's limit. The user's limit is checked once the file exists, so that of two
+    /// uploads that begin on different nodes at least one counts the other.
+    pub(super) async fn create_upload(
+        &self,
+        identity: &Identity,
+        size: u64,
+        user_limit: Option<u64>,
+    ) -> Result<UploadGrant, ErrorCode> {
         // A time-ordered id would reveal the time of the message on the disk.
         let file = Uuid::new_v4();
         let key = FileSealer::random_key();
@@ -75,6 +84,12 @@ impl FileService {
         }
         if holders.is_empty() {
             return Err(if is_full { ErrorCode::StorageFull } else { ErrorCode::Unavailable });
+        }
+        if let Some(limit) = user_limit
+            && !self.fits_user(identity, counted_bytes(size), limit).await
+        {
+            self.request_each(holders, FileRequest::Remove(file), RESPONSE_TIMEOUT).await;
+            return Err(ErrorCode::FilesFull);
         }
         if holders == members.homes(file) {
             self.take_turn(&holders, file, true).await;
@@ -110,11 +125,13 @@ impl FileService {
         limit.bytes == 0 || self.fits_quota(quota_of(app, None), more, limit, within, count).await
     }
 
+    /// Returns true if a file of `bytes`, which exists already, fits into the user's limits.
     async fn fits_user(&self, identity: &Identity, bytes: u64, limit: u64) -> bool {
         let count = async {
             let (used, is_complete) = self.used_space(&identity.app, &identity.user, RESPONSE_TIMEOUT).await;
             let unnamed = self.unnamed_files(identity).await as u64;
-            QuotaCount { used: QuotaUse { bytes: used.owner, unnamed }, is_complete }
+            let others = QuotaUse { bytes: used.owner.saturating_sub(bytes), unnamed: unnamed.saturating_sub(1) };
+            QuotaCount { used: others, is_complete }
         };
         let more = QuotaUse { bytes, unnamed: 1 };
         let limit = QuotaUse { bytes: limit, unnamed: USER_UNNAMED_FILES as u64 };

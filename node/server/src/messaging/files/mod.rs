@@ -78,7 +78,7 @@ use offload::OffloadQueue;
 pub(crate) use peers::FilesMessage;
 use peers::{FileRequest, FileResponse, RequestContext};
 use recent_barriers::RecentBarriers;
-use reservations::Reservations;
+use reservations::{QuotaTurns, Reservations};
 pub(crate) use rights::{MessageFile, file_for, may_use};
 pub(crate) use scanning::VirusScan;
 use spreading::PendingBatches;
@@ -134,6 +134,7 @@ struct ServiceInner {
     active_uploads: ActiveUploads,
     writers: UploadWriters,
     reservations: Reservations,
+    quota_turns: QuotaTurns,
     requests_to_all: AtomicU64,
     bucket: Option<Bucket>,
     scan: Option<VirusScan>,
@@ -168,6 +169,7 @@ impl FileService {
             active_uploads: ActiveUploads::default(),
             writers: UploadWriters::default(),
             reservations: Reservations::default(),
+            quota_turns: QuotaTurns::default(),
             requests_to_all: AtomicU64::default(),
             bucket,
             scan,
@@ -252,10 +254,11 @@ impl FileService {
                 return FileResponse::Writer(self.0.writers.replace(file, from, is_new));
             }
             FileRequest::Reserve { quota, more, limit } => {
-                return FileResponse::Done(self.0.reservations.reserve(quota, more, limit));
+                let due_count = self.0.reservations.reserve(quota, more, limit);
+                return due_count.map_or(FileResponse::Done(true), FileResponse::CountDue);
             }
-            FileRequest::Counted { quota, used } => {
-                self.0.reservations.add_count(quota, used);
+            FileRequest::Counted { quota, count, used } => {
+                self.0.reservations.add_count(quota, count, used);
                 return FileResponse::Done(true);
             }
             FileRequest::AcceptLoss(node) => {

@@ -91,6 +91,7 @@ pub(crate) enum FileRequest {
     /// Tells that node what all nodes have counted.
     Counted {
         quota: Uuid,
+        count: Uuid,
         used: QuotaUse,
     },
     /// Makes the caller the writer of an upload, and returns the one before.
@@ -122,6 +123,8 @@ pub(crate) enum FileResponse {
     Writer(Option<NodeId>),
     /// Replaces `Used` while the node has not read all directories, from [`chat::level::UPLOADS_ASK_FEW`] on.
     UsedSoFar(UsedSpace),
+    /// The sum cannot tell whether more fits, and waits for the count of this name.
+    CountDue(Uuid),
 }
 
 /// The state of a file on a node.
@@ -213,7 +216,8 @@ pub(super) fn handle(store: &FileStore, context: RequestContext, request: FileRe
             if is_partial { FileResponse::UsedSoFar(used) } else { FileResponse::Used(used) }
         }
         FileRequest::Unnamed { app, owner, since_ms } => {
-            FileResponse::Listed(store.unnamed(&app, &owner, since_ms, USER_UNNAMED_FILES))
+            // One more than a user may have, because the new upload is among them.
+            FileResponse::Listed(store.unnamed(&app, &owner, since_ms, USER_UNNAMED_FILES + 1))
         }
         FileRequest::List(batch) => FileResponse::Listed(store.batch(batch)?),
         FileRequest::Offloaded(file) => FileResponse::Done(store.offloaded(file)?),

@@ -2,12 +2,14 @@
 //! adds up what was asked for since the last count. Files only take less than that, because removals are not reported.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::{AppId, NodeId, UserId};
 use chat::level;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use tokio::sync::OwnedMutexGuard;
 use uuid::Uuid;
 
 use super::FileService;
@@ -43,11 +45,17 @@ pub(super) struct QuotaCount {
     pub(super) is_complete: bool,
 }
 
-#[derive(Default)]
 struct QuotaSum {
     used: QuotaUse,
-    /// Otherwise `used` has only what was asked for since a count was due.
-    has_count: bool,
+    /// Names the count that is due. Until it is added, `used` has only what was asked for since. A count that began
+    /// earlier can lack files.
+    due_count: Option<Uuid>,
+}
+
+impl QuotaSum {
+    fn uncounted(used: QuotaUse) -> Self {
+        Self { used, due_count: Some(Uuid::new_v4()) }
+    }
 }
 
 /// The sums that this node keeps.
@@ -55,29 +63,41 @@ struct QuotaSum {
 pub(super) struct Reservations(Mutex<HashMap<Uuid, QuotaSum>>);
 
 impl Reservations {
-    /// Adds `more`, and returns true if it surely fits. Otherwise the caller has to count.
-    pub(super) fn reserve(&self, quota: Uuid, more: QuotaUse, limit: QuotaUse) -> bool {
+    /// Adds `more`. Unless it surely fits, returns the name of the count that the caller has to make.
+    pub(super) fn reserve(&self, quota: Uuid, more: QuotaUse, limit: QuotaUse) -> Option<Uuid> {
         let mut sums = self.0.lock();
         if sums.len() >= SUMS_MAX {
             sums.clear();
         }
-        let sum = sums.entry(quota).or_default();
+        let sum = sums.entry(quota).or_insert_with(|| QuotaSum::uncounted(QuotaUse::default()));
         sum.used = sum.used.plus(more);
-        if sum.has_count && !sum.used.fits(limit) {
-            *sum = QuotaSum { used: more, has_count: false };
+        if sum.due_count.is_none() && !sum.used.fits(limit) {
+            *sum = QuotaSum::uncounted(more);
         }
-        sum.has_count
+        sum.due_count
     }
 
-    /// Adds the result of a count, if one is due.
-    pub(super) fn add_count(&self, quota: Uuid, counted: QuotaUse) {
-        if let Some(sum) = self.0.lock().get_mut(&quota).filter(|sum| !sum.has_count) {
-            *sum = QuotaSum { used: sum.used.plus(counted), has_count: true };
+    /// Adds the result of a count, if it is still due.
+    pub(super) fn add_count(&self, quota: Uuid, count: Uuid, counted: QuotaUse) {
+        if let Some(sum) = self.0.lock().get_mut(&quota).filter(|sum| sum.due_count == Some(count)) {
+            *sum = QuotaSum { used: sum.used.plus(counted), due_count: None };
         }
     }
 
     pub(super) fn clear(&self) {
         self.0.lock().clear();
+    }
+}
+
+/// Lets the uploads of one user on this node begin one after the other.
+#[derive(Default)]
+pub(super) struct QuotaTurns(Mutex<HashMap<Uuid, Arc<tokio::sync::Mutex<()>>>>);
+
+impl QuotaTurns {
+    pub(super) fn wait(&self, quota: Uuid) -> impl Future<Output = OwnedMutexGuard<()>> {
+        let mut turns = self.0.lock();
+        turns.retain(|_, turn| Arc::strong_count(turn) > 1);
+        turns.entry(quota).or_default().clone().lock_owned()
     }
 }
 
@@ -93,8 +113,9 @@ impl FileService {
         members.ranked(quota).into_iter().find(|node| members.is_reached(*node))
     }
 
-    /// Ends a sum while its limit is off, so that none is too low when the limit returns.
-    pub(super) async fn outdate_sum(&self, quota: Uuid) {
+    /// Ends the sum of an app before its limit changes: uploads are not added while it has none.
+    pub(crate) async fn outdate_sum(&self, app: &AppId) {
+        let quota = quota_of(app, None);
         let more = QuotaUse { bytes: 1, unnamed: 0 };
         if let Some(keeper) = self.keeper_of(quota) {
             self.request_within(keeper, FileRequest::Reserve { quota, more, limit: QuotaUse::default() }, SUM_TIMEOUT)
@@ -118,8 +139,8 @@ impl FileService {
             return true;
         }
         let QuotaCount { used, is_complete } = count.await;
-        if is_complete && reserved.is_some() {
-            ask(FileRequest::Counted { quota, used }).await;
+        if is_complete && let Some(FileResponse::CountDue(count)) = reserved {
+            ask(FileRequest::Counted { quota, count, used }).await;
         }
         used.plus(more).fits(limit)
     }
@@ -134,12 +155,17 @@ mod tests {
         let sums = Reservations::default();
         let bytes = |bytes| QuotaUse { bytes, unnamed: 0 };
         let reserve = |more| sums.reserve(Uuid::nil(), bytes(more), bytes(100));
-        assert_eq!([10, 20].map(reserve), [false, false], "nothing is counted yet");
-        sums.add_count(Uuid::nil(), bytes(40));
-        sums.add_count(Uuid::nil(), bytes(50));
-        assert_eq!([30, 1, 1].map(reserve), [true, false, false]);
+        let add = |count, counted| sums.add_count(Uuid::nil(), count, bytes(counted));
+        let first = reserve(10).expect("nothing is counted yet");
+        assert_eq!(reserve(20), Some(first));
+        add(first, 40);
+        add(first, 50);
+        assert_eq!(reserve(30), None);
+        let second = reserve(1).expect("the limit is reached");
+        add(first, 0);
+        assert_eq!(reserve(1), Some(second), "a late result of the first count lacks files");
         // Files were removed.
-        sums.add_count(Uuid::nil(), bytes(0));
-        assert_eq!([98, 1].map(reserve), [true, false]);
+        add(second, 0);
+        assert_eq!([98, 1].map(|more| reserve(more).is_none()), [true, false]);
     }
 }

@@ -175,6 +175,9 @@ pub(super) async fn set(
         ));
     }
     // An operator could add a user, and search the directory as that user.
+    if changes.iter().any(|change| matches!(change, AppChange::Files(_))) {
+        node.files.outdate_sum(&app).await;
+    }
     if changes.iter().any(|change| matches!(change, AppChange::Directory(true)))
         && let Err(refused) = require_app_admin(&caller, &app, "the directory shows the names of users")
     {
