@@ -9,8 +9,7 @@ const PAGE = 200;
 const FRESH_MS = 1_000;
 
 /**
- * The message as it is now, if the bot can still read it. One that has just come is not read again, because the service
- * takes 3,000 messages read in ten minutes for a theft (rule D01).
+ * The message as it is now, if the bot can still read it. One that has just come is not read again.
  *
  * @param {ChatClient} client @param {MessageEvent} event @param {boolean} hasWaited
  */

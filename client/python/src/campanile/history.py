@@ -17,8 +17,7 @@ _FRESH_MS = 1_000
 async def current_message(link: Link, event: Event, has_waited: bool) -> Event | None:
     """The message as it is now, if the bot can still read it.
 
-    One that has just come is not read again, because the service takes 3,000 messages read in ten minutes for a theft
-    (rule D01).
+    One that has just come is not read again.
     """
     if not has_waited and link.service_time_ms() - event["time_ms"] < _FRESH_MS:
         return event

@@ -269,3 +269,24 @@ async fn each_shipped_rule_is_fired_by_its_real_event() -> Result<()> {
     ensure!(untried.is_empty(), "no test makes the event of {untried:?}");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn single_messages_count_as_history_only_if_they_are_older_than_the_session() -> Result<()> {
+    let mut scene = RuleScene::open().await?;
+    let mut first = scene.stage.logged_in("eve", "machine", 1).await?;
+    let group = new_group(&mut first).await?;
+    say(&mut first, group, "Hello").await?;
+    let one = json!({"type": "history", "conversation": format!("g:{group}"), "after": 1, "limit": 1});
+    let read = async |session: &mut Raw| {
+        for _ in 0..MANY {
+            ask(session, one.clone()).await?;
+        }
+        anyhow::Ok(())
+    };
+    read(&mut first).await?;
+    read(&mut scene.stage.logged_in("eve", "machine", 1).await?).await?;
+    // The first session's device was new, so its reads would have fired the other rule before this one.
+    scene.fires(&["D01.user"]).await?;
+    assert!(!fired(&scene.stage, 1).await?.contains("D01.first_sync"));
+    Ok(())
+}

@@ -523,7 +523,7 @@ impl SessionContext {
 
     fn reader(&self) -> Option<SessionReader> {
         let user = self.user.borrow();
-        let LoggedInUser { identity, is_new_device, device, token, .. } = user.as_ref()?;
+        let LoggedInUser { identity, is_new_device, device, token, since_ms, .. } = user.as_ref()?;
         let services = self.services.clone();
         Some(SessionReader {
             cluster: services.cluster.clone(),
@@ -534,6 +534,7 @@ impl SessionContext {
             device: device.clone(),
             token: token.get(),
             is_new_device: *is_new_device,
+            since_ms: *since_ms,
             with_items: self.with_items.get(),
             knows_threads: self.core.borrow().knows_threads,
         })

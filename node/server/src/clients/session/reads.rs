@@ -14,7 +14,7 @@ use chat::{level, limits};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::future::try_join_all;
 use node_auth::{Caller, Identity};
-use node_base::clock::unix_ms;
+use node_base::clock::{now_ms, unix_ms};
 use node_base::net::frames::encode;
 use security::detect::{Flag, Flags, Kind, Signal, SignalFacts};
 use security::watch::signals;
@@ -51,6 +51,8 @@ pub(super) struct SessionReader {
     pub(super) token: Option<HolderToken>,
     /// The user has not used this device before, so it fetches what another device has.
     pub(super) is_new_device: bool,
+    /// The time of the login, by the monotonic clock.
+    pub(super) since_ms: u64,
     /// The status of a conversation is read with its chat list item.
     pub(super) with_items: bool,
     /// Answers in threads are no activity of their conversation, and not among its unread messages.
@@ -283,7 +285,11 @@ impl SessionReader {
         });
         let viewer = self.viewer(conversation)?;
         let events = history.show_with_answers(&self.caller.app, conversation, &viewer, &events).map_err(internal)?;
-        self.report_reads(events.len());
+        // Bots read each message again that had to wait. The session has got it live, so this discloses nothing more.
+        let login_ms = unix_ms().saturating_sub(now_ms().saturating_sub(self.since_ms));
+        if !matches!(&events[..], [only] if only.time_ms > login_ms) {
+            self.report_reads(events.len());
+        }
         let conversation = conversation.clone();
         let page = ServerFrame::History { re, conversation, events, head, more, oldest_seq, read, as_of_seq: head };
         Ok(resync.iter().chain([&page]).map(encode).collect())
