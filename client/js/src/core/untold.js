@@ -15,12 +15,17 @@ const ORDER_MS = 3_000;
 /** @param {Store} store @param {Conversation} conversation @param {any} change */
 export function askUntold(store, conversation, change) {
   const { list, threads, timelines } = store;
-  if (change.event === "edited" && mayMention(store, conversation, change))
-    rereadMentions(store, conversation, change.target);
+  askMentions(store, conversation, change);
   // A message that is not held here was taken for an answer in a thread, which moves nothing.
   const isAnswer = [...conversation.threads.values()].some((thread) => timelines.line(thread, change.target));
   const isOnTop = list.order.find(({ view }) => view.pinned === conversation.view.pinned) === conversation;
   if (threads.isAside(conversation, change) && !isAnswer && !isOnTop) store.after("order", ORDER_MS, () => list.look());
+}
+
+/** @param {Store} store @param {Conversation} conversation @param {any} change */
+export function askMentions(store, conversation, change) {
+  if (change.event === "edited" && mayMention(store, conversation, change))
+    rereadMentions(store, conversation, change.target);
 }
 
 /** @param {Conversation} conversation @returns {Conversation[]} */
@@ -32,7 +37,7 @@ const isLoading = ({ timeline }) => timeline?.loading;
 /** Most edits concern no mention, and all members would ask about each. @param {Store} store @param {Conversation} conversation @param {any} change */
 function mayMention(store, conversation, { target, body }) {
   /** @param {Conversation} place @returns {any[]} */
-  const copies = (place) => [store.timelines.line(place, target)?.view, place.last, place.view.first];
+  const copies = (place) => [store.quotes.get(place, target), place.last, place.view.first];
   /** @param {Conversation} place */
   const did = (place) => isLoading(place) || copies(place).some((copy) => copy?.seq === target && copy.mentions);
   return /[@＠]/.test(body?.text ?? "") || placesIn(conversation).some(did);

@@ -48,7 +48,7 @@ pub(crate) struct Message {
     reply_to: Option<u64>,
     pub(crate) thread: Option<u64>,
     answers: Option<Answers>,
-    mentions: Option<Value>,
+    pub(crate) mentions: Option<Value>,
     forwarded_from: Option<String>,
     /// By the service's clock.
     pub(crate) expires_at: Option<u64>,

@@ -253,6 +253,7 @@ impl Views {
         self.page_event(slot, event);
         self.own_message_seen(event);
         self.drop_delivered(slot);
+        self.ask_mentions(slot, event);
         if removes_text(event) {
             self.save_at_once();
         }

@@ -5,6 +5,7 @@ mod commands;
 mod copy;
 mod events;
 mod list;
+mod mentions;
 mod outbox;
 mod pace;
 mod pages;

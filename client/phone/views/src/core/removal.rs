@@ -19,15 +19,19 @@ impl Place {
         self.timeline.iter().flat_map(|timeline| timeline.quotes.values()).filter_map(|quote| quote.message.as_ref())
     }
 
+    /// Its messages, wherever they are held.
+    pub(super) fn messages(&self) -> impl Iterator<Item = &Message> {
+        let lines = self.lines().iter().chain(self.page.iter().flat_map(|page| &page.lines));
+        lines.filter_map(Line::message).chain(self.quoted()).chain(&self.row.last).chain(&self.first)
+    }
+
     /// The earliest expiry of its messages, by the service's clock.
     fn next_expiry_ms(&self) -> Option<u64> {
-        let lines = self.lines().iter().chain(self.page.iter().flat_map(|page| &page.lines));
-        let messages = lines.filter_map(Line::message).chain(self.quoted()).chain(&self.row.last).chain(&self.first);
-        messages.filter_map(|message| message.expires_at).min()
+        self.messages().filter_map(|message| message.expires_at).min()
     }
 
     /// Removes the messages for which `stays` is false, wherever they are held.
-    fn retain_messages(&mut self, stays: impl Fn(&mut Message) -> bool) {
+    pub(super) fn retain_messages(&mut self, stays: impl Fn(&mut Message) -> bool) {
         let mut singles = vec![&mut self.row.last, &mut self.first];
         let mut lists = Vec::from_iter(self.page.as_mut().map(|page| &mut page.lines));
         if let Some(timeline) = &mut self.timeline {

@@ -38,6 +38,7 @@ pub(super) enum Timer {
     RetryAct(String),
     LateAct(String),
     Reread(Slot),
+    Mentions(Slot, u64),
     Expiry,
     Save,
     RetryWrite,

@@ -3,6 +3,7 @@
 
 mod comparison;
 mod marks;
+mod mentions;
 mod offline;
 mod outbox;
 mod phone;

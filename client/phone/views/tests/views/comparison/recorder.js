@@ -4,6 +4,7 @@ import * as erased from "../../../../../js/src/core/erased.js";
 import * as reading from "../../../../../js/src/core/reading.js";
 import { Store } from "../../../../../js/src/core/store.js";
 import { ThreadViews } from "../../../../../js/src/core/thread-views.js";
+import { askMentions } from "../../../../../js/src/core/untold.js";
 import * as writing from "../../../../../js/src/core/writing.js";
 
 export const USER = "alice";
@@ -92,6 +93,7 @@ export class Recorder {
     };
     this.store.threads.loaded(ThreadViews);
     this.store.erasure = erased;
+    this.store.askUntold = askMentions;
     this.record({ type: "start", threads, seed: this.#starts }, (store) =>
       store.acts.take(structuredClone([...this.#acts.values()])),
     );

@@ -1,4 +1,4 @@
-import "./page/kit-5QFRRB3O.js";
-import "./page/chunk-GGNGIMBS.js";
-import "./page/chunk-2YOI7JCC.js";
+import "./page/kit-C6JFPZG3.js";
+import "./page/chunk-MEQZ7WTO.js";
+import "./page/chunk-QRQGIG7Z.js";
 import "./page/chunk-IMDCOXNH.js";
