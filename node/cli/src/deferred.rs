@@ -12,12 +12,11 @@ use node_control::deferred::{
 use tokio::time::timeout;
 use uuid::Uuid;
 
-use super::CommandFailure;
-use super::api_key_id::parse_api_key_id;
-use super::at::AdminTarget;
-use super::copies::pluralize;
-use super::output::table;
-use super::when::time;
+use crate::CommandFailure;
+use crate::shared::api_key_id::parse_api_key_id;
+use crate::shared::at::AdminTarget;
+use crate::shared::output::{pluralize, table};
+use crate::shared::when::time;
 
 /// A remark on deferred work must not hold up a revocation or a status.
 const REMARK_TIMEOUT: Duration = Duration::from_secs(3);

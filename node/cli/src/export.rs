@@ -14,11 +14,12 @@ use node_control::disclosures::{ErasedQuery, ExportRequest, NewExport};
 use node_interchange::{CheckedLine, ERASED_FILE};
 use serde_json::json;
 
-use super::args::duration_ms;
-use super::at::AdminTarget;
-use super::download::{download, file_sha256};
-use super::import::check::{open_folder, unreadable_folder};
-use super::{CommandFailure, read_text_file};
+use crate::CommandFailure;
+use crate::import::check::{open_folder, unreadable_folder};
+use crate::shared::arguments::duration_ms;
+use crate::shared::at::AdminTarget;
+use crate::shared::download::{download, file_sha256};
+use crate::shared::files::read_text_file;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ExportSubcommand {

@@ -1,40 +1,14 @@
 //! Shell completions and manual pages, generated from the command line's definitions.
 
 use std::io;
-use std::path::PathBuf;
 
-use clap::{Args, Command, CommandFactory};
-use clap_complete::Shell;
+use clap::{Command, CommandFactory};
 use clap_mangen::Man;
-
-use super::args::Cli;
-use super::output::{print, print_raw};
-use super::{Code, CommandFailure, Exit};
 use node_base::quoting::shell_quoted;
 
-#[derive(Debug, Args)]
-#[command(after_help = "\
-You can also add this to ~/.bashrc: source <(campanile completions bash). zsh reads the directories in its fpath.
-
-Examples:
-  campanile completions bash > ~/.local/share/bash-completion/completions/campanile
-  campanile completions zsh > ~/.zfunc/_campanile
-  campanile completions fish > ~/.config/fish/completions/campanile.fish")]
-pub(crate) struct CompletionsArgs {
-    /// Shell to complete for
-    shell: Shell,
-}
-
-#[derive(Debug, Args)]
-#[command(after_help = "\
-Writes a page for the program and one for each command: man campanile, man campanile-node-start.
-
-Example:
-  campanile manual ~/.local/share/man/man1")]
-pub(crate) struct ManualArgs {
-    /// Directory for the pages. It is created if it does not exist
-    dir: PathBuf,
-}
+use crate::command_line::tree::{Cli, CompletionsArgs, ManualArgs};
+use crate::shared::output::{print, print_raw};
+use crate::{Code, CommandFailure, Exit};
 
 pub(crate) fn completions(args: &CompletionsArgs) -> Result<(), CommandFailure> {
     let mut script = Vec::new();
@@ -134,6 +108,7 @@ fn escape_troff(line: &str) -> String {
 #[cfg(test)]
 mod tests {
     use clap::ValueEnum;
+    use clap_complete::Shell;
 
     use super::*;
 

@@ -55,7 +55,7 @@ test("the sentences that the console recognizes are still those of the nodes", a
     "server/src/people/",
     "server/src/operators/admin/",
     "security/src/",
-    "cli/src/user_import/",
+    "cli/src/user/import/",
     "control/src/",
   ]) {
     for (const name of await readdir(new URL(folder, root), { recursive: true }))

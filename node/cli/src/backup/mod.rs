@@ -6,6 +6,7 @@
 pub(crate) mod audit_logs;
 mod catalog;
 mod check;
+pub(crate) mod commands;
 mod create;
 mod cut;
 mod drill;

@@ -6,7 +6,7 @@ use crossterm::event::{Event, KeyCode, KeyEventKind, KeyModifiers};
 use crossterm::terminal::{disable_raw_mode, enable_raw_mode};
 use tokio::sync::mpsc;
 
-use crate::keyboard;
+use crate::shared::keyboard;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum DemoKey {
@@ -43,7 +43,7 @@ impl TerminalKeys {
 impl Drop for TerminalKeys {
     fn drop(&mut self) {
         if let Err(error) = disable_raw_mode() {
-            crate::output::eprint(format_args!("the terminal is not as before ({error}); run: reset"));
+            crate::shared::output::eprint(format_args!("the terminal is not as before ({error}); run: reset"));
         }
     }
 }

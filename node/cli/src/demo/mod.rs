@@ -4,6 +4,7 @@
 //! - `probe`, `ledger`: writers that measure pauses. `intruder`: a client that guesses passwords.
 //! - `stage`: the actions of the keys. `report`: their results as text. `keys`: the terminal.
 
+pub(crate) mod args;
 mod gateway;
 mod intruder;
 mod keys;
@@ -21,8 +22,9 @@ use chat::limits;
 use tempfile::TempDir;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::output::print;
-use crate::{Code, CommandFailure, DemoArgs, Exit};
+use crate::demo::args::DemoArgs;
+use crate::shared::output::print;
+use crate::{Code, CommandFailure, Exit};
 use gateway::Gateways;
 use keys::{DemoKey, TerminalKeys};
 use node_base::quoting::shell_quoted;

@@ -9,7 +9,8 @@ use chat::limits;
 use chat::wire::Credentials;
 use zeroize::Zeroizing;
 
-use crate::{Code, CommandFailure, Exit, read_secret};
+use crate::shared::files::read_secret;
+use crate::{Code, CommandFailure, Exit};
 use node_auth::signer::{SignError, TokenSigner};
 use node_control::apps::{AddApiKey, AppInfo};
 use node_control::client::{AdminClient, AdminError};

@@ -11,7 +11,7 @@ use super::NODE;
 use super::access::{DevAccess, DevUser};
 use super::home::DevHome;
 use super::network::is_in_container;
-use crate::output::table;
+use crate::shared::output::table;
 use node_base::quoting::shell_quoted;
 use node_control::init::MAIN_APP;
 

@@ -15,7 +15,8 @@ use zeroize::Zeroizing;
 
 use super::network::{DevAddresses, Unavailable, network_address};
 use super::{NODE, PORT, failure};
-use crate::{Code, CommandFailure, Exit, read_secret};
+use crate::shared::files::read_secret;
+use crate::{Code, CommandFailure, Exit};
 use node_base::config::NodeConfig;
 use node_base::quoting::shell_quoted;
 use node_control::init::{self, ClusterLayout, InitOptions, MAIN_APP};

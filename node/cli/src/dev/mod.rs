@@ -21,8 +21,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
 use zeroize::Zeroizing;
 
-use super::output::{print, print_json_line};
 use super::{Code, CommandFailure, Exit};
+use crate::shared::output::{print, print_json_line};
 use access::DevAccess;
 use card::DevCard;
 use home::{DevHome, DevNode};
@@ -154,7 +154,7 @@ pub(super) fn connection(dir: Option<&Path>) -> Result<DevConnection, CommandFai
     let port = published.map_or(config.client.listen.port(), |clients| clients.port());
     Ok(DevConnection {
         url: format!("{scheme}://{}", SocketAddr::new(config.client.listen.ip(), port)),
-        api_key: super::read_secret(&home.api_key())?,
+        api_key: crate::shared::files::read_secret(&home.api_key())?,
         ca: config.client.tls.then(|| home.layout().ca()),
     })
 }

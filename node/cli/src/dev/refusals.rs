@@ -12,7 +12,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::NODE;
 use super::home::DevHome;
-use crate::output::eprint;
+use crate::shared::output::eprint;
 use node_base::quoting::shell_quoted;
 use node_control::init::MAIN_APP;
 use node_control::local::{LoggedRefusal, RefusalLog};

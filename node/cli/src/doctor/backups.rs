@@ -1,8 +1,8 @@
 //! Checks the age of the backups, like the alerts for Prometheus.
 
 use super::finding::Finding;
+use crate::shared::when::span;
 use crate::top::metrics_page::MetricsPage;
-use crate::when::span;
 
 const BACKUPS: &str = "backups";
 /// Older backups cause a warning.

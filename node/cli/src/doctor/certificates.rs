@@ -19,7 +19,7 @@ use security::text_files::read_pem;
 
 use super::finding::Finding;
 use super::network::host_of;
-use crate::when::{day, span};
+use crate::shared::when::{day, span};
 
 const CHECK: &str = "certificates";
 const DAY_MS: i64 = 24 * 3_600 * 1_000;

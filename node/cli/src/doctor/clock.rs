@@ -8,7 +8,7 @@ use tokio::process::Command;
 
 use super::finding::Finding;
 use super::machine;
-use crate::when::span;
+use crate::shared::when::span;
 
 const CHECK: &str = "clock";
 /// Time limit for `timedatectl`, which asks a service of this machine.

@@ -4,7 +4,7 @@ use cluster::PeerStatus;
 use node_control::files::ClusterFiles;
 
 use super::finding::Finding;
-use crate::copies::files_missing;
+use crate::shared::copies::files_missing;
 
 const COPIES: &str = "copies";
 const PEERS: &str = "other nodes";

@@ -31,10 +31,11 @@ use node_control::files::ClusterFiles;
 use node_control::volume::free_bytes;
 use serde_json::json;
 
-use super::cluster_status::{TOKEN_ADVICE, client_from_config};
-use super::output::{print, print_json};
 use super::top::answers::NodeAnswers;
-use super::{Code, CommandFailure, Exit, load_config};
+use crate::shared::admin::{TOKEN_ADVICE, client_from_config};
+use crate::shared::files::load_config;
+use crate::shared::output::{print, print_json};
+use crate::{Code, CommandFailure, Exit};
 use disk::SpaceFacts;
 
 pub(super) use finding::{Finding, Severity};

@@ -7,9 +7,10 @@ use node_base::config::NodeConfig;
 use node_base::quoting::shell_quoted;
 use node_control::status::TriedService;
 
-use super::super::cluster_status::client_from_config;
-use super::super::{Code, CommandFailure, Exit, Server, load_config};
 use super::finding::Finding;
+use crate::shared::admin::client_from_config;
+use crate::shared::files::load_config;
+use crate::{Code, CommandFailure, Exit, Server};
 
 const OUTBOUND: &str = "outbound";
 

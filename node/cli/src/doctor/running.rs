@@ -6,8 +6,8 @@ use node_control::status::{NodeStatus, Readiness};
 
 use super::backups;
 use super::finding::Finding;
+use crate::shared::when::span;
 use crate::top::answers::NodeAnswers;
-use crate::when::span;
 
 const NODE: &str = "node";
 const PEERS: &str = "other nodes";

@@ -8,8 +8,8 @@ use node_base::clock::unix_ms;
 use node_interchange::{FolderError, FolderReader};
 
 use super::readable::FolderReach;
-use crate::output::print_result;
-use crate::progress::Progress;
+use crate::shared::output::print_result;
+use crate::shared::progress::Progress;
 use crate::{Code, CommandFailure, Exit};
 
 /// The progress is shown after this time, and then after this many lines.

@@ -27,7 +27,7 @@ pub(crate) enum ImportSubcommand {
 pub(super) fn run(command: ImportSubcommand) -> Result<(), CommandFailure> {
     match command {
         ImportSubcommand::Check(args) => check::run(&args),
-        ImportSubcommand::Convert(command) => super::block_on(convert::run(*command)),
-        ImportSubcommand::Run(args) => super::block_on(run::import(args)),
+        ImportSubcommand::Convert(command) => crate::shared::runtime::block_on(convert::run(*command)),
+        ImportSubcommand::Run(args) => crate::shared::runtime::block_on(run::import(args)),
     }
 }

@@ -16,9 +16,9 @@ use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
 use super::doctor::{Examination, examine};
-use super::output::{confirm, eprint, print, table};
-use super::when::{clock, day};
 use super::{Code, CommandFailure, Exit};
+use crate::shared::output::{confirm, eprint, print, table};
+use crate::shared::when::{clock, day};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SupportCommand {

@@ -14,10 +14,10 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
 
-use super::args::NodesArgs;
-use super::cluster_status::{admin_failure, targets};
-use super::output::print;
 use super::{Code, CommandFailure, Exit};
+use crate::shared::admin::NodesArgs;
+use crate::shared::admin::{admin_failure, targets};
+use crate::shared::output::print;
 use look::{NodeWatch, TopSnapshot};
 use terminal::{LiveTerminal, TopKey};
 use view::{Change, ScreenLine};

@@ -13,8 +13,8 @@ use crossterm::{execute, queue};
 use tokio::sync::mpsc;
 
 use super::view::{ScreenLine, Tone};
-use crate::keyboard;
-use crate::output::{eprint, is_terminal_control};
+use crate::shared::keyboard;
+use crate::shared::output::{eprint, is_terminal_control};
 
 /// Used if the size of the terminal is unknown.
 const SIZE: (u16, u16) = (80, 24);

@@ -9,7 +9,7 @@ use cluster::DiskSpace;
 use super::answers::NodeAnswers;
 use super::look::TopSnapshot;
 use super::metrics_page::MetricsPage;
-use crate::when::clock;
+use crate::shared::when::clock;
 
 const ACKS: &str = "campanile_acknowledgement_seconds";
 /// Windows of at least this width get more columns.

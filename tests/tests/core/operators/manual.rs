@@ -1,5 +1,5 @@
 //! The manual's commands work as they are written. Each block of them runs in a test, or says why it cannot, in a
-//! comment on the line before it. `node/cli/src/manual_tests.rs` parses the `campanile` lines of all blocks.
+//! comment on the line before it. `node/cli/src/command_line/manual_tests.rs` parses the `campanile` lines of all blocks.
 
 use std::fs;
 

@@ -14,7 +14,7 @@ use super::core::draft::{Draft, DraftFile};
 use super::core::omissions::Omitted;
 use super::export_files::ExportFiles;
 use super::source_client::{FetchError, SourceClient};
-use crate::progress::Progress;
+use crate::shared::progress::Progress;
 
 /// So many files are copied too quickly for a line of progress.
 const QUIET_COPIES: usize = 100;

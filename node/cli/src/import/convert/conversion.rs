@@ -18,8 +18,9 @@ use super::core::people::SourcePeople;
 use super::core::readers;
 use super::report::{self, ConversionReport, READERS_FILE, REPORT_FILE, USER_IDS_FILE};
 use super::spool::Spool;
-use crate::progress::Progress;
-use crate::{Code, CommandFailure, Exit, read_text_file};
+use crate::shared::files::read_text_file;
+use crate::shared::progress::Progress;
+use crate::{Code, CommandFailure, Exit};
 
 /// The progress is shown each time that so many further messages are read.
 const PROGRESS_MESSAGES: usize = 10_000;

@@ -20,7 +20,7 @@ mod synapse;
 use self::core::omissions::Omitted;
 pub(crate) use args::{ConvertSubcommand, explain_unknown_service};
 
-use crate::output::print_result;
+use crate::shared::output::print_result;
 use crate::{Code, CommandFailure, Exit};
 
 pub(super) async fn run(command: ConvertSubcommand) -> Result<(), CommandFailure> {

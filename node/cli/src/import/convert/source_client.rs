@@ -17,7 +17,8 @@ use zeroize::Zeroizing;
 use super::args::ConvertDownloadArgs;
 use super::core::hosts::{HostAccess, SourceHosts};
 use super::core::json::{self, LooseValue};
-use crate::{Code, CommandFailure, Exit, read_file, read_secret};
+use crate::shared::files::{read_file, read_secret};
+use crate::{Code, CommandFailure, Exit};
 
 const TOKEN_VARIABLE: &str = "CAMPANILE_SOURCE_TOKEN";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);

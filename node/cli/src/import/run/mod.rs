@@ -33,8 +33,8 @@ use self::report::RunReport;
 use self::requests::ImportTarget;
 use self::sending::PartSender;
 use super::check::{open_folder, unreadable_folder};
-use crate::at::AdminTarget;
-use crate::progress::Progress;
+use crate::shared::at::AdminTarget;
+use crate::shared::progress::Progress;
 use crate::{Code, CommandFailure, Exit};
 
 /// The reader hands over this many lines at once, and is at most this many times ahead.

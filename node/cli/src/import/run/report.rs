@@ -10,8 +10,8 @@ use node_interchange::{CheckReport, LineFate};
 use serde::Serialize;
 
 use super::ImportRunArgs;
-use crate::output::table;
-use crate::when::span;
+use crate::shared::output::table;
+use crate::shared::when::span;
 
 #[derive(Serialize)]
 pub(super) struct RunReport {

@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::sleep;
 
-use crate::retryable::{is_refused_for_now, is_temporary};
+use crate::shared::retryable::{is_refused_for_now, is_temporary};
 use crate::{Code, CommandFailure, Exit};
 
 /// A request is given up after this time. It is enough for a node to restart.

@@ -4,7 +4,7 @@ use std::io::{self, BufRead, BufReader, Cursor, Read};
 
 use encoding_rs::{Decoder, Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
-use crate::user_import::decode;
+use crate::user::import::decode;
 
 /// The encoding is recognized by this much of the text.
 const SAMPLE_BYTES: u64 = 64 * 1024;

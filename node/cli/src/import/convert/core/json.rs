@@ -6,7 +6,7 @@ pub(crate) use node_interchange::texts::LooseValue;
 use node_interchange::texts::mend;
 use serde_json::Value;
 
-use crate::user_import::decode;
+use crate::user::import::decode;
 
 /// The largest record. Mattermost has the same limit for a post with its replies.
 const RECORD_BYTES: usize = 16 << 20;

@@ -2,7 +2,7 @@
 
 use unicode_normalization::UnicodeNormalization;
 
-use crate::user_import::decode;
+use crate::user::import::decode;
 
 /// The upper half of code page 437. Programs assume it for the names in a ZIP file that is not marked as UTF-8, and
 /// Slack's are not.

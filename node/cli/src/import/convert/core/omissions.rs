@@ -151,6 +151,6 @@ impl Omissions {
 
 /// A text of the export for a line of a file that the operator reads in a terminal.
 pub(crate) fn one_line(text: &str) -> String {
-    let shown = |c: char| if crate::output::is_terminal_control(c) { ' ' } else { c };
+    let shown = |c: char| if crate::shared::output::is_terminal_control(c) { ' ' } else { c };
     text.chars().take(NAME_CHARS).map(shown).collect()
 }

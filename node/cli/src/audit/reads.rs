@@ -1,0 +1,40 @@
+//! `campanile audit read` and `agree`, and the report that a user was searched for. Each is recorded with the caller's
+//! name.
+
+use serde_json::json;
+
+use super::args::{AgreeArgs, ReadArgs, SearchArgs};
+use crate::CommandFailure;
+use crate::shared::admin::client_from_config;
+use crate::shared::output::{eprint, print_json_line};
+use node_control::audit::{Agree, PersonSearch};
+
+pub(super) async fn read(ReadArgs { at, reason, limit }: ReadArgs) -> Result<(), CommandFailure> {
+    let entries = at.client()?.security_log(&json!({ "limit": limit, "reason": reason })).await?;
+    entries.iter().for_each(print_json_line);
+    Ok(())
+}
+
+pub(super) async fn agree(AgreeArgs { at, reader, reason }: AgreeArgs) -> Result<(), CommandFailure> {
+    let agreed = at.client()?.call(&Agree { reader: reader.clone(), reason }).await?;
+    at.print(&agreed, || format!("for an hour {reader} may open records of any number of people on this node"))
+}
+
+/// Has the node record a search for a person. If the node does not run, its files can be searched without a record.
+pub(super) async fn record_search(args: &SearchArgs) -> Result<(), CommandFailure> {
+    let criteria = [
+        args.user.as_ref().map(|user| format!("user={user} app={}", args.app)),
+        args.ip.map(|ip| format!("ip={ip}")),
+        args.net.map(|net| format!("net={net}")),
+        args.session.as_ref().map(|_| "session".to_owned()),
+    ];
+    let what = criteria.into_iter().flatten().collect::<Vec<_>>().join(" ");
+    if what.is_empty() {
+        return Ok(());
+    }
+    let (_, admin) = client_from_config(&args.config, args.token_file.as_deref())?;
+    if let Err(error) = admin.call(&PersonSearch { what, reason: args.reason.clone() }).await {
+        eprint(format_args!("this search was not recorded: {error}"));
+    }
+    Ok(())
+}

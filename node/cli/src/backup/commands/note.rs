@@ -1,0 +1,20 @@
+//! Tells the nodes which parts of a backup are complete, so that monitoring knows their age.
+
+use node_control::backups::{BackupDone, BackupPart};
+use node_control::client::AdminClient;
+
+/// Tells every node that is reached. The backup is complete anyway, so errors are ignored: an earlier release, for example,
+/// does not know this request.
+pub(crate) async fn note_backup(admin: &AdminClient, parts: impl IntoIterator<Item = BackupPart>) {
+    let done = BackupDone { parts: parts.into_iter().collect() };
+    drop(admin.call(&done).await);
+    let Ok(status) = admin.status().await else { return };
+    let own = status.cluster.node;
+    let others =
+        status.cluster.peers.iter().filter(|peer| peer.node != own && peer.connected && !peer.admin.is_empty());
+    for peer in others {
+        if let Ok(admin) = admin.for_node(&format!("https://{}", peer.admin)) {
+            drop(admin.call(&done).await);
+        }
+    }
+}

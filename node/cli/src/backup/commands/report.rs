@@ -1,0 +1,55 @@
+//! Describes a backup, as text and as JSON.
+
+use std::path::Path;
+
+use serde_json::json;
+use storage::backup::BackupManifest;
+
+use crate::shared::output::{eprint, mebibytes, table};
+
+/// Says so if the shards of a backup were cut at different moments.
+pub(super) fn warn_of_moments(manifest: &BackupManifest) {
+    if !manifest.one_moment {
+        eprint(format_args!(
+            "warning: this backup is not of one moment, so it may lack scheduled messages and other work that was under way. \
+             One moment needs feature level {} (campanile cluster upgrade), and nodes that answer within a second",
+            chat::level::PROMISES
+        ));
+    }
+}
+
+pub(super) fn summary(manifest: &BackupManifest, dir: &Path) -> serde_json::Value {
+    let cuts = manifest.cuts.iter().map(|cut| {
+        json!({
+            "shard": cut.shard, "index": cut.index, "term": cut.term, "digest": cut.digest, "records": cut.records,
+            "log_records": cut.log_records, "bytes": cut.bytes,
+        })
+    });
+    let cuts = cuts.collect::<Vec<_>>();
+    json!({
+        "backup": manifest.backup, "cluster": manifest.cluster, "created": manifest.created, "dir": dir,
+        "bytes": manifest.bytes(), "shards": cuts, "one_moment": manifest.one_moment,
+        "new_bytes": manifest.new_bytes(), "reused_bytes": manifest.reused_bytes(),
+    })
+}
+
+pub(super) fn cuts(manifest: &BackupManifest) -> String {
+    let mut rows =
+        vec![["shard", "index", "term", "records", "log records", "MiB", "digest"].map(str::to_owned).to_vec()];
+    for cut in &manifest.cuts {
+        rows.push(vec![
+            chat::ids::ShardId(cut.shard).to_string(),
+            cut.index.to_string(),
+            cut.term.to_string(),
+            if cut.digest.is_empty() { "-".to_owned() } else { cut.records.to_string() },
+            cut.log_records.to_string(),
+            format!("{:.1}", mebibytes(cut.bytes)),
+            cut.digest.get(..16).unwrap_or("-").to_owned(),
+        ]);
+    }
+    table(&rows)
+}
+
+pub(super) fn sizes(manifest: &BackupManifest) -> String {
+    format!("{:.1} MiB new, {:.1} MiB reused", mebibytes(manifest.new_bytes()), mebibytes(manifest.reused_bytes()))
+}

@@ -1,0 +1,75 @@
+//! Parses the command line. `tree` names all commands, and each command declares its own arguments.
+
+pub(crate) mod help;
+#[cfg(test)]
+mod manual_tests;
+#[cfg(test)]
+mod reference_tests;
+pub(crate) mod tree;
+
+use std::ffi::OsString;
+use std::path::Path;
+
+use clap::FromArgMatches;
+use clap::error::ErrorKind;
+
+use tree::Cli;
+
+/// Parses the command line. If only `--config` is missing, it is set to that of the installed node.
+pub(super) fn parse(arguments: Vec<OsString>, installed: Option<&Path>) -> Result<Cli, clap::Error> {
+    let error = match parse_exactly(&arguments) {
+        Ok(cli) => return Ok(cli),
+        Err(error) => error,
+    };
+    let (ErrorKind::MissingRequiredArgument, Some(config)) = (error.kind(), installed) else { return Err(error) };
+    // Arguments after `--` are not options.
+    let end = arguments.iter().position(|argument| argument == "--").unwrap_or(arguments.len());
+    let mut completed = arguments;
+    completed.splice(end..end, [OsString::from("--config"), config.into()]);
+    parse_exactly(&completed).map_err(|second| match second.kind() {
+        ErrorKind::MissingRequiredArgument => second,
+        _ => error,
+    })
+}
+
+fn parse_exactly(arguments: &[OsString]) -> Result<Cli, clap::Error> {
+    Cli::from_arg_matches_mut(&mut help::command_line().try_get_matches_from(arguments)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::PathBuf;
+
+    use super::*;
+    use crate::command_line::tree::CliCommand;
+    use crate::user::args::UserSubcommand;
+
+    fn parsed(line: &str, installed: Option<&str>) -> Result<Cli, String> {
+        let arguments = line.split(' ').map(OsString::from).collect();
+        parse(arguments, installed.map(Path::new)).map_err(|error| error.to_string())
+    }
+
+    fn added(line: &str) -> (PathBuf, String) {
+        match parsed(line, Some("/etc/c.toml")).unwrap().command {
+            CliCommand::User(UserSubcommand::Add { at, user, .. }) => (at.config.unwrap(), user.to_string()),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    #[test]
+    fn the_installed_node_is_meant_where_none_is_named() {
+        assert_eq!(added("campanile user add alice"), ("/etc/c.toml".into(), "alice".into()));
+        assert_eq!(added("campanile user add -- alice"), ("/etc/c.toml".into(), "alice".into()));
+        assert_eq!(added("campanile user add --config own.toml alice"), ("own.toml".into(), "alice".into()));
+        assert!(parsed("campanile cluster status", Some("/etc/c.toml")).is_ok());
+        assert!(parsed("campanile cluster status --dir chat", Some("/etc/c.toml")).is_ok());
+    }
+
+    #[test]
+    fn what_else_is_missing_is_said() {
+        let error = parsed("campanile user add", Some("/etc/c.toml")).unwrap_err();
+        assert!(error.contains("<USER>") && !error.contains("--config <FILE>\n"), "{error}");
+        assert!(parsed("campanile user add alice", None).unwrap_err().contains("--config <FILE>"));
+        assert!(parsed("campanile cluster init", Some("/etc/c.toml")).unwrap_err().contains("--dir <DIR>"));
+    }
+}

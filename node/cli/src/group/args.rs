@@ -1,0 +1,133 @@
+//! Arguments of `campanile group`.
+
+use chat::ids::{AppId, UserId};
+use clap::{Args, Subcommand};
+use uuid::Uuid;
+
+use crate::shared::at::AdminTarget;
+
+#[derive(Debug, Args)]
+pub(crate) struct GroupTarget {
+    #[command(flatten)]
+    pub(crate) at: AdminTarget,
+    /// Id of the app
+    #[arg(long, default_value = "main")]
+    pub(crate) app: AppId,
+    /// Name or id of the group
+    pub(crate) group: String,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct GroupCreateArgs {
+    #[command(flatten)]
+    pub(crate) at: AdminTarget,
+    /// Id of the app
+    #[arg(long, default_value = "main")]
+    pub(crate) app: AppId,
+    /// Name of the group
+    pub(crate) name: String,
+    /// Id of the user who owns the group
+    #[arg(long, value_name = "USER")]
+    pub(crate) owner: UserId,
+    /// Ids of the other members
+    #[arg(value_delimiter = ',')]
+    pub(crate) members: Vec<UserId>,
+    /// Let every user who knows the group's id join it, and read its messages
+    #[arg(long)]
+    pub(crate) open: bool,
+    /// Like --open, and users find it by name and in the list of groups
+    #[arg(long)]
+    pub(crate) listed: bool,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum GroupSubcommand {
+    /// Create a group. Users join it by invitation
+    #[command(
+        after_help = "Example:\n  campanile group create --config chat/node-1/campanile.toml Sales --owner alice bob carol"
+    )]
+    Create(GroupCreateArgs),
+    /// List groups, or find them by name
+    List {
+        #[command(flatten)]
+        at: AdminTarget,
+        /// Id of the app
+        #[arg(long, default_value = "main")]
+        app: AppId,
+        /// Part of a name
+        #[arg(long, value_name = "TEXT")]
+        search: Option<String>,
+        /// Begin after the group with this id
+        #[arg(long, value_name = "GROUP")]
+        after: Option<Uuid>,
+    },
+    /// List a group's members with their roles
+    Members {
+        #[command(flatten)]
+        target: GroupTarget,
+        /// Begin after this user
+        #[arg(long, value_name = "USER")]
+        after: Option<UserId>,
+    },
+    /// Add members. They can read earlier messages, unless the group hides them
+    #[command(after_help = "Example:\n  campanile group add --config chat/node-1/campanile.toml Sales dora erik")]
+    Add {
+        #[command(flatten)]
+        target: GroupTarget,
+        /// Ids of the users
+        #[arg(required = true, value_delimiter = ',')]
+        users: Vec<UserId>,
+    },
+    /// Remove a member
+    Remove {
+        #[command(flatten)]
+        target: GroupTarget,
+        /// Id of the user
+        user: UserId,
+    },
+    /// Give a member a role
+    Role {
+        #[command(flatten)]
+        target: GroupTarget,
+        /// Id of the user
+        user: UserId,
+        /// With `owner`, the previous owner becomes an admin
+        #[arg(value_parser = ["member", "admin", "owner"])]
+        role: String,
+    },
+    /// List a group's invitation links
+    Invites {
+        #[command(flatten)]
+        target: GroupTarget,
+    },
+    /// Revoke an invitation link. Those who have joined by it stay
+    Revoke {
+        #[command(flatten)]
+        target: GroupTarget,
+        /// Its id in `group invites`
+        invite: String,
+    },
+    /// Give a group another name
+    Rename {
+        #[command(flatten)]
+        target: GroupTarget,
+        /// The new name
+        name: String,
+    },
+    /// Set who may join a group
+    Access {
+        #[command(flatten)]
+        target: GroupTarget,
+        /// Invited users, also those whom an admin of the group approves, all who know its id, or all, who then see it
+        #[arg(value_parser = ["invite", "approval", "open", "listed"])]
+        join: String,
+    },
+    /// End a group for good. Its members can still read its messages
+    Dissolve {
+        #[command(flatten)]
+        target: GroupTarget,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+}

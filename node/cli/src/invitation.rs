@@ -1,0 +1,112 @@
+//! `campanile invitation`.
+
+use chat::ids::{AppId, KeyId};
+use clap::{Args, Subcommand};
+use node_base::clock::display_utc;
+use serde_json::{Value, json};
+
+use crate::CommandFailure;
+use crate::group::{group_ids, text, wrong_argument};
+use crate::shared::arguments::duration_ms;
+use crate::shared::at::AdminTarget;
+use crate::shared::output::table;
+
+#[derive(Debug, Args)]
+pub(crate) struct InvitingApp {
+    #[command(flatten)]
+    at: AdminTarget,
+    /// Id of the app
+    #[arg(long, default_value = "main")]
+    app: AppId,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum InvitationSubcommand {
+    /// Make a link with which people create their accounts
+    #[command(after_help = "\
+Examples:
+  campanile invitation add --config chat/node-1/campanile.toml --uses 20 --name 'The office'
+  campanile invitation add --config chat/node-1/campanile.toml --limited --group 'Case 17' --mail carol@example.org")]
+    Add {
+        #[command(flatten)]
+        to: InvitingApp,
+        /// Mail the link to this address, and let only it in
+        #[arg(long, value_name = "ADDRESS", conflicts_with = "uses")]
+        mail: Option<String>,
+        /// Number of accounts, up to 1000 [default: 1]
+        #[arg(long)]
+        uses: Option<u32>,
+        /// For clients: the accounts reach only the members of their groups, and staff and bots
+        #[arg(long)]
+        limited: bool,
+        /// Name or id of a group that the newcomers join; may be given several times
+        #[arg(long = "group", value_name = "GROUP")]
+        groups: Vec<String>,
+        /// Time in which the link works, up to 90d [default: 7d]
+        #[arg(long, value_name = "TIME", value_parser = duration_ms)]
+        valid: Option<u64>,
+        /// A note for the list of invitations
+        #[arg(long)]
+        name: Option<String>,
+    },
+    /// List the invitations that can still be used
+    List(InvitingApp),
+    /// End an invitation. The accounts that it has made stay
+    Revoke {
+        #[command(flatten)]
+        to: InvitingApp,
+        /// Its id, as `invitation list` shows it
+        invitation: KeyId,
+    },
+}
+
+pub(super) async fn run(command: InvitationSubcommand) -> Result<(), CommandFailure> {
+    match command {
+        InvitationSubcommand::Add { to: InvitingApp { at, app }, mail, uses, limited, groups, valid, name } => {
+            let groups = group_ids(&at, &app, &groups).await?;
+            let new = json!({
+                "name": name, "mail_address": mail, "limited": limited, "groups": groups, "uses": uses, "lifetime_ms": valid,
+            });
+            let made = at.client()?.patient().add_invitation(&app, &new).await?;
+            at.print(&made, || {
+                let fate = mail.map_or_else(|| "is shown only once".to_owned(), |mail| format!("was mailed to {mail}"));
+                format!(
+                    "{}\nthis link {fate}, and works until {}\nnext: campanile invitation revoke{} --app {app} {} ends it",
+                    text(&made["link"]),
+                    until(&made),
+                    at.options(),
+                    text(&made["invitation"])
+                )
+            })
+        }
+        InvitationSubcommand::List(InvitingApp { at, app }) => {
+            let list = at.client()?.list_invitations(&app).await?;
+            at.print(&list, || rows(list["invitations"].as_array().map(Vec::as_slice).unwrap_or_default()))
+        }
+        InvitationSubcommand::Revoke { to: InvitingApp { at, app }, invitation } => {
+            if at.client()?.revoke_invitation(&app, &invitation).await?["duplicate"] == true {
+                let list = format!("campanile invitation list{} --app {app}", at.options());
+                return Err(wrong_argument(format!("app {app} has no invitation {invitation}")).next(list));
+            }
+            at.print(&json!({ "done": true }), || format!("invitation {invitation} lets nobody in"))
+        }
+    }
+}
+
+fn until(invitation: &Value) -> String {
+    display_utc(invitation["expires_ms"].as_u64().unwrap_or_default())
+}
+
+fn rows(invitations: &[Value]) -> String {
+    if invitations.is_empty() {
+        return "no invitation is open\nnext: campanile invitation add --help".to_owned();
+    }
+    let mut rows =
+        vec![["INVITATION", "NAME", "USES LEFT", "BY MAIL", "LIMITED", "GROUPS", "UNTIL"].map(str::to_owned).to_vec()];
+    for invitation in invitations {
+        let groups = invitation["groups"].as_array().map_or(0, Vec::len).to_string();
+        let fields = ["invitation", "name", "uses", "by_mail", "limited"].map(|field| text(&invitation[field]));
+        rows.push(fields.into_iter().chain([groups, until(invitation)]).collect());
+    }
+    table(&rows)
+}

@@ -1,0 +1,162 @@
+//! `campanile privacy requests`, `answer` and `correct`: privacy requests of users. `readers`: who looked at a user's
+//! data. `instructions`: what an app's administrators did.
+
+use chat::ids::NodeId;
+use chat::privacy::{RequestState, Right};
+use chat::wire::privacy::RightItem;
+use storage::audit::Day;
+use storage::audit::copies::LogGap;
+
+use super::args::{AnswerArgs, CorrectArgs, InstructionsArgs, ReadersArgs, RequestsArgs};
+use crate::shared::output::table;
+use crate::shared::when;
+use crate::{Code, CommandFailure, Exit};
+use node_base::clock::unix_ms;
+use node_base::quoting::shell_quoted;
+use node_control::privacy::Correction;
+use node_control::privacy::{DataRead, DataReads, read_phrase};
+use node_control::privacy::{Instruction, Instructions};
+use node_control::privacy::{OpenRequest, RequestUpdate};
+use serde_json::json;
+
+pub(super) async fn list(RequestsArgs { at, app }: RequestsArgs) -> Result<(), CommandFailure> {
+    let open = at.client()?.open_requests(&json!({ "app": app })).await?;
+    at.print(&open, || overview(&open, &at.options()))
+}
+
+fn overview(open: &[OpenRequest], options: &str) -> String {
+    let Some(first) = open.first() else { return "no request waits for an answer".to_owned() };
+    let now_ms = unix_ms();
+    let mut rows = vec![["APP", "USER", "WANTS", "STATE", "DUE", "REQUEST"].map(str::to_owned).to_vec()];
+    rows.extend(open.iter().map(|OpenRequest { app, user, item }| {
+        let due = match item.due_ms.checked_sub(now_ms) {
+            Some(left) => format!("in {}", when::span(left)),
+            None => format!("LATE by {}", when::span(now_ms - item.due_ms)),
+        };
+        let id = item.request.to_string();
+        vec![app.to_string(), user.to_string(), describe_right(&item.right), state(item), due, id]
+    }));
+    format!("{}\nnext: {}", table(&rows), next_command(first, options))
+}
+
+/// Returns the command that answers a request.
+fn next_command(OpenRequest { app, user, item }: &OpenRequest, options: &str) -> String {
+    let user = shell_quoted(user);
+    let id = item.request;
+    match item.right {
+        _ if item.state == RequestState::Received => {
+            format!("once you know who asked, campanile privacy answer{options} --app {app} {user} {id} verified")
+        }
+        Right::Deletion => format!("campanile user erased{options} --app {app} {user}"),
+        // Copies are only among these requests while an incident holds them back.
+        Right::Access => format!("campanile security unblock{options} --app {app} --user {user} --how no-copies"),
+        Right::Correction(_) => format!("campanile privacy correct{options} --app {app} {user} {id} --name 'NEW NAME'"),
+        _ => format!("campanile privacy answer{options} --app {app} {user} {id} delivered --reason 'WHAT WAS DONE'"),
+    }
+}
+
+pub(super) async fn answer(args: AnswerArgs) -> Result<(), CommandFailure> {
+    let AnswerArgs { at, app, user, request, state: new_state, reason } = args;
+    let answered = RequestUpdate { state: new_state, reason };
+    let item = at.client()?.answer_request(&app, &user, &request, &answered).await?;
+    at.print(&item, || format!("the request of {user} is {}", state(&item)))
+}
+
+pub(super) async fn correct(args: CorrectArgs) -> Result<(), CommandFailure> {
+    let CorrectArgs { at, app, user, request, name, mail_address, reason } = args;
+    let item = at.client()?.correct_data(&app, &user, &request, &Correction { name, mail_address, reason }).await?;
+    let answer = item.steps.last().map_or("", |step| &step.reason);
+    at.print(&item, || format!("{answer}\nthe user reads this as the answer"))
+}
+
+pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -> Result<(), CommandFailure> {
+    let first = |text: String| match Day::named(&text) {
+        Some(day) => Ok(day.start_ms()),
+        None => {
+            let message = format!("{text:?} is not a day such as 2026-05-01");
+            Err(CommandFailure::new(Code::Argument, Exit::Usage, message))
+        }
+    };
+    let since_ms = since.map(first).transpose()?.unwrap_or(0);
+    let admin = at.client()?;
+    let mut all = DataReads { reads: Vec::new(), missing: Vec::new(), gaps: Vec::new(), more_until_ms: Some(u64::MAX) };
+    while let Some(until_ms) = all.more_until_ms {
+        let page = admin.readers(&app, &user, &json!({ "since_ms": since_ms, "until_ms": until_ms })).await?;
+        all.reads.extend(page.reads);
+        all.missing.extend(page.missing);
+        all.gaps.extend(page.gaps);
+        all.more_until_ms = page.more_until_ms;
+    }
+    all.missing.sort_unstable();
+    all.missing.dedup();
+    all.gaps.sort_unstable();
+    all.gaps.dedup();
+    at.print(&all, || {
+        let lacking = lacking(&all.missing, &all.gaps);
+        match all.reads.is_empty() {
+            true if lacking.is_empty() => {
+                format!("the records show no staff member and no backend that read the data of {user}")
+            }
+            true => format!("the records that could be read show no look at the data of {user}{lacking}"),
+            false => read_table(&all.reads) + &lacking,
+        }
+    })
+}
+
+/// Says what an answer lacks. A node of an earlier release names only the nodes that did not answer.
+fn lacking(missing: &[NodeId], gaps: &[LogGap]) -> String {
+    match (missing, gaps) {
+        ([], []) => String::new(),
+        (_, []) => format!("\n\nno answer from {}", numbers(missing)),
+        _ => gaps.iter().fold("\n".to_owned(), |text, gap| format!("{text}\nmay be missing: {gap}")),
+    }
+}
+
+fn read_table(reads: &[DataRead]) -> String {
+    let mut rows = vec![["TIME", "BY", "WHAT", "REASON"].map(str::to_owned).to_vec()];
+    rows.extend(reads.iter().map(|DataRead { time_ms, by, verb, reason, .. }| {
+        vec![when::time(*time_ms), by.clone(), read_phrase(verb).to_owned(), reason.clone()]
+    }));
+    table(&rows)
+}
+
+pub(super) async fn instructions(InstructionsArgs { at, app }: InstructionsArgs) -> Result<(), CommandFailure> {
+    let response = at.client()?.instructions(&app).await?;
+    at.print(&response, || {
+        let Instructions { instructions, missing, gaps } = &response;
+        let lacking = lacking(missing, gaps);
+        match instructions.is_empty() {
+            true if lacking.is_empty() => format!("there are no instructions for app {app}"),
+            true => format!("the records that could be read show no instructions for app {app}{lacking}"),
+            false => instruction_table(instructions) + &lacking,
+        }
+    })
+}
+
+fn instruction_table(instructions: &[Instruction]) -> String {
+    let mut rows = vec![["TIME", "BY", "FROM", "ACT", "ABOUT", "IN THE LOG OF"].map(str::to_owned).to_vec()];
+    rows.extend(instructions.iter().map(|Instruction { time_ms, node, sequence, by, ip, verb, subject }| {
+        let record = format!("node {node}, record {sequence}");
+        vec![when::time(*time_ms), by.clone(), ip.to_string(), verb.clone(), subject.clone(), record]
+    }));
+    table(&rows)
+}
+
+fn numbers(nodes: &[NodeId]) -> String {
+    nodes.iter().map(|node| format!("node {node}")).collect::<Vec<_>>().join(", ")
+}
+
+fn state(item: &RightItem) -> String {
+    format!("{:?}", item.state).to_lowercase()
+}
+
+fn describe_right(right: &Right) -> String {
+    match right {
+        Right::Access => "a copy of all data".to_owned(),
+        Right::Correction(words) => format!("correction: {words}"),
+        Right::Scope(_) => "less collected".to_owned(),
+        Right::Restriction(_) => "nothing optional collected".to_owned(),
+        Right::Review(words) => format!("a person's look: {words}"),
+        Right::Deletion => "to be erased".to_owned(),
+    }
+}

@@ -1,0 +1,196 @@
+//! `campanile security block`, `unblock` and `blocks`.
+
+pub(crate) mod args;
+mod rules;
+
+use std::io::{self, IsTerminal};
+
+use chat::containment::{Contained, LoginScope};
+use chat::{level, limits};
+use serde_json::json;
+
+use crate::deferred::work_of_key;
+use crate::shared::at::AdminTarget;
+use crate::shared::output::{confirm, table};
+use crate::{Code, CommandFailure, Exit};
+use args::{BlockArgs, SecuritySubcommand};
+use node_base::clock::unix_ms;
+use node_control::containments::{ActiveContainment, NewContainment, Release};
+
+const PARTIAL_HOLD: &str =
+    "\nrecalled and replaced texts are only kept from feature level 7 on: run campanile cluster upgrade";
+const HOLD_END: &str = "the end of a hold deletes the recalled and replaced texts and files that only it has kept, \
+                        and lets erasures and retention go on";
+
+pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailure> {
+    match command {
+        SecuritySubcommand::Block(BlockArgs { at, target, time, reason }) => {
+            let admin = at.client()?;
+            let what = Contained::try_from(target)
+                .map_err(|message| CommandFailure::new(Code::Argument, Exit::Usage, message))?;
+            let for_ms = match (time, what.ends_by_itself()) {
+                (Some(for_ms), _) => for_ms,
+                // Only a person ends this block. The time is when it should be reviewed.
+                (None, false) => limits::CONTAINMENT_MS_MAX,
+                (None, true) => {
+                    return Err(CommandFailure::new(
+                        Code::Argument,
+                        Exit::Usage,
+                        "a duration is needed: --for 1h".to_owned(),
+                    ));
+                }
+            };
+            let new = NewContainment { what, for_ms, reason };
+            let done = admin.call(&new).await?;
+            let is_partial = new.what.is_legal_hold()
+                && admin.status().await.is_ok_and(|status| status.cluster.level < level::PROMISES);
+            let remark = match &new.what {
+                Contained::ApiKeyDisabled { app, key } => format!(
+                    "\nstopped until the block ends, or for good if you revoke the key: {}",
+                    work_of_key(&admin, app, key).await
+                ),
+                _ if is_partial => PARTIAL_HOLD.to_owned(),
+                _ => String::new(),
+            };
+            at.print(&done, || {
+                let what = describe(&new.what);
+                if !done.changed {
+                    return format!("{what} already, for at least as long{remark}");
+                }
+                let end = match new.what.ends_by_itself() {
+                    true => format!(" for {} s", new.what.duration_ms(for_ms) / 1_000),
+                    false => ", until an operator ends it".to_owned(),
+                };
+                format!("{what}{end}{remark}\nnext: campanile security unblock --help")
+            })
+        }
+        SecuritySubcommand::Unblock { at, target, yes } => {
+            let what = Contained::try_from(target)
+                .map_err(|message| CommandFailure::new(Code::Argument, Exit::Usage, message))?;
+            Box::pin(unblock(&at, what, yes)).await
+        }
+        SecuritySubcommand::Blocks { at } => {
+            let admin = at.client()?;
+            let containments = admin.list_containments().await?;
+            at.print(&containments, || match containments.is_empty() {
+                true => "nothing is held back".to_owned(),
+                false => overview(&containments),
+            })
+        }
+        SecuritySubcommand::Rules { at } => rules::list(&at).await,
+        SecuritySubcommand::Mute(args) => rules::mute(args).await,
+        SecuritySubcommand::Trial(args) => rules::trial(args).await,
+        SecuritySubcommand::Unmute { at, rule, value } => rules::unmute(&at, rule, value).await,
+    }
+}
+
+async fn unblock(at: &AdminTarget, what: Contained, yes: bool) -> Result<(), CommandFailure> {
+    let admin = at.client()?;
+    let asks = what.is_legal_hold() && !yes && !at.json && io::stdin().is_terminal() && io::stdout().is_terminal();
+    if asks {
+        let mut holds = admin.list_containments().await?;
+        holds.retain(|active| active.what == what);
+        let question = format!("{}\n{HOLD_END}\nif no case needs them any more, type yes: ", overview(&holds));
+        if !holds.is_empty() && !confirm(&question, "yes") {
+            return Err(CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed")
+                .next("--yes confirms without a question"));
+        }
+    }
+    let done = admin.call(&Release { what: what.clone() }).await?;
+    let text = match done.changed {
+        true if what.is_legal_hold() => format!("ended: {}\n{HOLD_END}", describe(&what)),
+        true => format!("ended: {}", describe(&what)),
+        false => nothing_ended(&what, admin.list_containments().await.unwrap_or_default()),
+    };
+    at.print(&done, || text)
+}
+
+/// Names the other blocks of the same user or group, since `--how` is easily forgotten.
+fn nothing_ended(what: &Contained, mut others: Vec<ActiveContainment>) -> String {
+    others.retain(|other| {
+        other.what.app() == what.app() && subject(what).is_some() && subject(&other.what) == subject(what)
+    });
+    if others.is_empty() {
+        return "nothing to end: there is no such block\nnext: campanile security blocks".to_owned();
+    }
+    format!(
+        "nothing to end: there is no block of this kind, but these are in force:\n{}\n\
+         next: name the kind with --how; a legal hold is --how kept",
+        overview(&others)
+    )
+}
+
+fn subject(what: &Contained) -> Option<String> {
+    match what {
+        Contained::GroupQuarantined { conversation, .. }
+        | Contained::GroupSlowed { conversation, .. }
+        | Contained::ConversationKept { conversation, .. } => Some(conversation.to_string()),
+        Contained::LoginsEnded { whose: LoginScope::User(user), .. } => Some(user.to_string()),
+        _ => what.user().map(ToString::to_string),
+    }
+}
+
+fn overview(containments: &[ActiveContainment]) -> String {
+    let now_ms = unix_ms();
+    let mut rows = vec![["WHAT", "ENDS IN", "WHY", "BY"].map(str::to_owned).to_vec()];
+    rows.extend(containments.iter().map(|ActiveContainment { what, containment }| {
+        let remaining = match what.ends_by_itself() {
+            true => format!("{} s", containment.until_ms.saturating_sub(now_ms) / 1_000),
+            false => "-".to_owned(),
+        };
+        vec![describe(what), remaining, containment.reason.clone(), containment.by.clone()]
+    }));
+    table(&rows)
+}
+
+/// Long because every kind has a text.
+fn describe(what: &Contained) -> String {
+    match what {
+        Contained::AccountLocked { app, user } => format!("user {user} of {app} is locked"),
+        Contained::AccountMuted { app, user } => format!("user {user} of {app} is muted"),
+        Contained::AccountReadOnly { app, user } => format!("user {user} of {app} changes nothing"),
+        Contained::PasswordReset { app, user } => format!("user {user} of {app} has to set its password anew"),
+        Contained::AccountChallenged { app, user } => format!("user {user} of {app} logs in with a proof of work"),
+        Contained::AccountThrottled { app, user } => format!("user {user} of {app} is slowed down"),
+        Contained::NetBlocked { net } => format!("{net} is blocked"),
+        Contained::NetChallenged { net } => format!("logins from {net} need a proof of work"),
+        Contained::NetThrottled { net } => format!("{net} is slowed down"),
+        Contained::GroupQuarantined { app, conversation } => format!("group {conversation} of {app} is quarantined"),
+        Contained::GroupSlowed { app, conversation, interval_ms } => {
+            format!("members of group {conversation} of {app} say something each {} s", interval_ms.div_ceil(1_000))
+        }
+        Contained::ClientDenied { package, signature: None } => format!("client {package} is not let in"),
+        Contained::ClientDenied { package, signature: Some(signature) } => {
+            format!("client {package} signed by {signature} is not let in")
+        }
+        Contained::ApiKeyDisabled { app, key } => format!("API key {key} of {app} is good for nothing"),
+        Contained::LoginsEnded { app, whose } => format!("{} of {app} from before are over", describe_logins(whose)),
+        Contained::AppFrozen { app } => format!("app {app} is frozen"),
+        Contained::AppReadOnly { app } => format!("no user of app {app} changes anything"),
+        Contained::AppClosed { app } => format!("app {app} lets no user in"),
+        Contained::NodeIsolated { node } => format!("node {node} leads nothing, votes nowhere, serves no client"),
+        Contained::NodeResting { node } => format!("node {node} leads nothing"),
+        Contained::LogRaised { part } => format!("nodes log more about {}", json!(part).as_str().unwrap_or_default()),
+        Contained::UserKept { app, user } => format!("user {user} of {app} is on legal hold"),
+        Contained::ConversationKept { app, conversation } => {
+            format!("conversation {conversation} of {app} is on legal hold")
+        }
+        Contained::LinkBlocked { app, host } => format!("no user of app {app} names {host}"),
+        Contained::ExportsPaused { app, user: None } => format!("no user of app {app} gets a copy of any data"),
+        Contained::ExportsPaused { app, user: Some(user) } => {
+            format!("no copy is made of the data of {user} of {app}")
+        }
+        Contained::StaffSuspended { name } => format!("the account {name} of staff cannot log in"),
+    }
+}
+
+fn describe_logins(whose: &LoginScope) -> String {
+    match whose {
+        LoginScope::Everybody => "all logins".to_owned(),
+        LoginScope::User(user) => format!("logins of user {user}"),
+        LoginScope::Device(user, device) => format!("logins of user {user} with device {device}"),
+        LoginScope::Session(name) => format!("session {name}"),
+        LoginScope::Tokens { key: None, .. } => "tokens".to_owned(),
+        LoginScope::Tokens { key: Some(key), .. } => format!("tokens signed with key {key}"),
+    }
+}

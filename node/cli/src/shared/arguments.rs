@@ -1,0 +1,40 @@
+//! Types and parsers of arguments that several commands take.
+
+use chat::ids::{ConversationId, GroupId};
+use clap::ValueEnum;
+use security::data::Millis;
+use serde::Deserialize;
+use serde::de::IntoDeserializer;
+use serde::de::value::{Error, StrDeserializer};
+
+/// Parses `90s`, `15m`, `12h` or `30d` into milliseconds.
+pub(crate) fn duration_ms(text: &str) -> Result<u64, String> {
+    let duration = Millis::parse(text).ok().map(|duration| duration.0);
+    let duration = duration.filter(|ms| *ms >= chat::limits::RETENTION_AGE_MS_MIN);
+    duration.ok_or_else(|| format!("{text:?} is not a time such as 90s, 15m, 12h or 30d"))
+}
+
+pub(crate) fn replicas(text: &str) -> Result<u8, String> {
+    match text.parse() {
+        Ok(number @ (1 | 3 | 5 | 7)) => Ok(number),
+        _ => Err("1, 3, 5 or 7".to_owned()),
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum OnOff {
+    On,
+    Off,
+}
+
+/// Also takes a group's id as `group list` prints it.
+pub(crate) fn parse_conversation(text: &str) -> Result<ConversationId, String> {
+    let group = text.parse().map(|id| ConversationId::Group(GroupId(id)));
+    group.or_else(|_| text.parse::<ConversationId>().map_err(|error| error.to_string()))
+}
+
+/// Parses the name of an enum variant, as JSON has it.
+pub(crate) fn parse_variant<T: for<'de> Deserialize<'de>>(text: &str) -> Result<T, String> {
+    let words: StrDeserializer<'_, Error> = text.into_deserializer();
+    T::deserialize(words).map_err(|error| error.to_string())
+}

@@ -1,0 +1,21 @@
+//! Parts that several commands use. They import no command.
+
+pub(crate) mod admin;
+pub(crate) mod api_key_id;
+pub(crate) mod arguments;
+pub(crate) mod at;
+pub(crate) mod cluster_nodes;
+pub(crate) mod copies;
+pub(crate) mod download;
+mod failure;
+pub(crate) mod files;
+pub(crate) mod installed;
+pub(crate) mod keyboard;
+pub(crate) mod output;
+pub(crate) mod password;
+pub(crate) mod progress;
+pub(crate) mod read_progress;
+pub(crate) mod retryable;
+pub(crate) mod runtime;
+pub(crate) mod set_aside;
+pub(crate) mod when;
