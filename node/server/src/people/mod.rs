@@ -10,9 +10,11 @@
 
 pub(crate) mod access;
 pub mod actions;
+pub(crate) mod address;
 pub mod containment;
 pub(crate) mod deferred;
 pub mod html;
+pub(crate) mod language;
 pub(crate) mod later;
 pub mod notify;
 pub mod privacy;

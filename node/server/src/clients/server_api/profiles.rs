@@ -23,7 +23,7 @@ use super::forms::UserName;
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use crate::people::access::Takeover;
-use crate::people::notify::address;
+use crate::people::address;
 
 pub(super) fn seal_profile(call: &ApiCall, user: &UserId, profile: Profile) -> Result<Profile<SealedText>, ApiProblem> {
     check_profile(&profile).map_err(|error| ApiProblem::new(ErrorCode::InvalidField, error.to_string()))?;

@@ -13,8 +13,9 @@ use super::names::{user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::{AdminShared, refusal_response, respond};
 use super::staff::AdminCaller;
+use crate::people::language::Language;
 use crate::people::privacy::DisclosureService;
-use crate::people::privacy::archive::{Language, requested_format};
+use crate::people::privacy::archive::requested_format;
 use crate::people::privacy::disclosure::DisclosureKind;
 use crate::people::privacy::readers::PeopleRead;
 

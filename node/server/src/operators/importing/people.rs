@@ -26,7 +26,7 @@ use uuid::Uuid;
 
 use super::notes::PersonNote;
 use super::{ImportService, stopping, unreadable};
-use crate::people::notify::address;
+use crate::people::address;
 use crate::people::search::FoundUser;
 
 /// People whose accounts are created at once.

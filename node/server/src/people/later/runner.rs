@@ -35,7 +35,7 @@ use super::{LaterContent, LaterService, LaterTask};
 use crate::messaging::conversation::{RequestOrder, new_backend_session};
 use crate::messaging::router::ConversationRequest;
 use crate::people::deferred::{WorkClock, WorkCredential, WorkOrder, WorkVerdict, work_clock};
-use crate::people::privacy::archive::Language;
+use crate::people::language::Language;
 
 /// Interval of the search for due items, and the pause after a failure.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

@@ -12,7 +12,6 @@
 //! **This module never sends anything to an authority.**
 
 mod account;
-pub mod address;
 mod app;
 pub mod approval;
 mod audience;

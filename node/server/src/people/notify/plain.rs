@@ -26,6 +26,7 @@ use super::mail::OutgoingMail;
 use super::once::NoticeMark;
 use super::tell::Reader;
 use super::{Notifier, NotifierInner, SendError, SendOutcome};
+use crate::people::address;
 
 /// The time for which a caller waits for a mail server.
 const MAIL_PATIENCE: Duration = Duration::from_secs(20);
@@ -77,7 +78,7 @@ impl Notifier {
     async fn mail_away(&self, address: &SealedText, missed: MissedMessages<'_>) -> bool {
         let inner = &self.0;
         let texts = Texts::new(inner.vault.clone());
-        let address = super::address::open(&texts, missed.app, missed.user, address);
+        let address = address::open(&texts, missed.app, missed.user, address);
         let (Some(mail), Some(address)) = (&inner.mail, address) else { return true };
         let unsubscribe = inner.unsubscribe_address(missed.app, missed.user);
         let texts = [

@@ -25,6 +25,7 @@ use super::content::NoticeContent;
 use super::mail::OutgoingMail;
 use super::once::NoticeMark;
 use super::{NotifierInner, SendError, SendOutcome};
+use crate::people::address;
 
 const DEADLINE: Duration = Duration::from_millis(limits::NOTIFY_DEADLINE_MS);
 /// The time for which a notice is retried after its step has ended, and the first and the longest pause between
@@ -212,7 +213,7 @@ impl NotifierInner {
             return Ok(None);
         }
         let texts = Texts::new(self.vault.clone());
-        let address = sealed.and_then(|sealed| super::address::open(&texts, app, user, &sealed));
+        let address = sealed.and_then(|sealed| address::open(&texts, app, user, &sealed));
         Ok(Some(Reader { address, language }))
     }
 
@@ -413,7 +414,7 @@ fn readers(
     let read = page.items.into_iter().map(|(user, _)| {
         let language = language_of(view, app, &user);
         let sealed = query::mail_address(view, app, &user)?;
-        let address = sealed.and_then(|sealed| super::address::open(texts, app, &user, &sealed));
+        let address = sealed.and_then(|sealed| address::open(texts, app, &user, &sealed));
         Ok((user, Reader { address, language: language? }))
     });
     // Reads all users before an error is returned, so that missing records are requested together.

@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 use storage::TextKind;
 use uuid::Uuid;
 
-use super::archive::Language;
 use super::service::{FiledRequest, PrivacyService};
-use crate::people::notify::address;
+use crate::people::address;
+use crate::people::language::Language;
 
 /// What staff can correct.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -29,8 +29,9 @@ use uuid::Uuid;
 use zeroize::Zeroizing;
 
 use super::RecordsService;
-use super::archive::{self, Language};
+use super::archive;
 use crate::people::containment::Containments;
+use crate::people::language::Language;
 
 /// A user's consent to a policy.
 #[derive(Debug, Clone, PartialEq, Eq)]

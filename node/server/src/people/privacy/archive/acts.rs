@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use super::steps::to_json_lines;
 use super::tables::{TableEntry, TablePages};
-use super::words::Language;
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
 use crate::messaging::history::{EventEncoder, HistoryError, ShownEvent, Viewer};
+use crate::people::language::Language;
 
 /// The lines that one event adds.
 pub(super) fn in_event(

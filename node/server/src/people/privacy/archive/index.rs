@@ -7,10 +7,10 @@ use storage::audit::copies::LogGap;
 
 use super::reading::Chapter;
 use super::tables::{TableEntry, facts};
-use super::words::Language;
 use super::writer::ArchivedFile;
 use super::{CopyOrder, Recipient};
 use crate::people::html::escaped;
+use crate::people::language::Language;
 
 const STYLE: &str = ":root{color-scheme:light dark}*{box-sizing:border-box}\
 body{font:1rem/1.5 system-ui,sans-serif;max-width:48rem;margin:0 auto;padding:1rem;overflow-wrap:anywhere}\

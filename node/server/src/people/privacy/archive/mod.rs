@@ -56,10 +56,10 @@ use super::records::RecordsService;
 use super::service::{OpenedLink, PrivacyService};
 use crate::messaging::files::FileService;
 use crate::messaging::history::HistoryReader;
+use crate::people::language::Language;
 use index::Contents;
 pub use kept::ArchiveCopies;
 use parts::ArchiveSummary;
-pub(crate) use words::Language;
 use writer::ArchivedFile;
 pub(crate) use writer::{ArchiveAborted, ArchiveFormat, ArchiveWriter};
 

@@ -8,9 +8,9 @@ use node_base::clock::display_utc;
 use serde_json::Value;
 
 use super::index::{address, begin};
-use super::words::Language;
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
 use crate::people::html::escaped;
+use crate::people::language::Language;
 
 /// A conversation with messages of the user, and its pages.
 pub(super) struct Chapter {

@@ -5,9 +5,9 @@ use node_control::privacy::read_phrase;
 use serde_json::{Value, json};
 
 use super::index::begin;
-use super::words::Language;
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
 use crate::people::html::escaped;
+use crate::people::language::Language;
 
 /// Names of fields in words, in the order in which tables have them. Other fields come last, named as in the JSON. A path
 /// comes before its last part.

@@ -25,7 +25,8 @@ use node_control::disclosures::{
 use storage::{ClusterKey, WordSealer};
 use uuid::Uuid;
 
-use super::archive::{self, ArchiveFormat, Archives, CopyOrder, Language, Recipient};
+use super::archive::{self, ArchiveFormat, Archives, CopyOrder, Recipient};
+use crate::people::language::Language;
 
 const PURPOSE: &str = "disclosure";
 
