@@ -9,7 +9,10 @@ use super::report;
 /// Names that mean the same kind of thing wherever they are.
 const COMMON: &[&str] = &["Core", "Effect", "Args"];
 
-/// Modules of one crate, each with those that it imports.
+/// Crates that group their modules in folders. Imports go one way within each of these folders, too.
+const TWO_LEVELS: &[&str] = &["node/server", "node/cli"];
+
+/// Modules of one folder, each with those that it imports.
 type Imports = BTreeMap<String, BTreeSet<String>>;
 
 /// The folder of a source file's crate, and the file's path below its `src`.
@@ -26,51 +29,43 @@ fn module(file: &str) -> Vec<String> {
     parts
 }
 
-/// Where the code of a module leads from the crate's root: the first name behind each `crate::`, and behind `super::` at the root.
-fn leads_to(own: &[String], code: &str) -> BTreeSet<String> {
-    let mut found = BTreeSet::new();
-    for (start, ups) in [("crate::", own.len()), ("super::", 1)] {
-        for (at, _) in code.match_indices(start) {
-            let joined = code[..at].ends_with(|c: char| c.is_alphanumeric() || c == '_' || c == ':');
-            let mut rest = &code[at + start.len()..];
-            let mut up = ups;
-            while let Some(further) = rest.strip_prefix("super::") {
-                rest = further;
-                up += 1;
-            }
-            if !joined && up >= own.len() {
-                found.extend(first_names(rest));
-            }
-        }
-    }
-    found
+/// Where the code of a module leads: each path that begins with `crate::` or `super::`, from the crate's root.
+fn leads_to(own: &[String], code: &str) -> BTreeSet<Vec<String>> {
+    let starts = code.match_indices("crate::").chain(code.match_indices("super::"));
+    let starts = starts.filter(|(at, _)| !code[..*at].ends_with(|c| is_in_name(c) || c == ':'));
+    starts.flat_map(|(at, _)| read_paths(own.to_vec(), &mut &code[at..])).collect()
 }
 
-/// `a::b` names `a`; `{a::b, c}` names `a` and `c`.
-fn first_names(path: &str) -> Vec<String> {
-    let name = |text: &str| text.trim_start().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
-    let Some(group) = path.strip_prefix('{') else { return vec![name(path)] };
-    let mut names = vec![name(group)];
-    let mut depth = 0;
-    let mut begins = false;
-    for (at, c) in group.char_indices() {
-        match c {
-            '{' => depth += 1,
-            '}' if depth == 0 => break,
-            '}' => depth -= 1,
-            ',' if depth == 0 => begins = true,
-            _ => {}
-        }
-        if begins {
-            names.push(name(&group[at + 1..]));
-            begins = false;
-        }
-    }
-    names
+fn is_in_name(c: char) -> bool {
+    c.is_alphanumeric() || c == '_'
 }
 
+/// Continues `path` with the start of `rest`: `a::{b::c, d}` leads to `a::b::c` and `a::d`.
+fn read_paths(mut path: Vec<String>, rest: &mut &str) -> Vec<Vec<String>> {
+    if rest.starts_with('{') {
+        let mut paths = Vec::new();
+        while let Some(item) = rest.strip_prefix(['{', ',']) {
+            *rest = item.trim_start();
+            paths.extend(read_paths(path.clone(), rest));
+            *rest = rest.trim_start_matches(|c| c != ',' && c != '}');
+        }
+        *rest = rest.strip_prefix('}').unwrap_or(rest);
+        return paths;
+    }
+    let (name, after) = rest.split_at(rest.find(|c| !is_in_name(c)).unwrap_or(rest.len()));
+    match name {
+        "crate" => path.clear(),
+        "super" => drop(path.pop()),
+        "self" | "" => {}
+        _ => path.push(name.to_owned()),
+    }
+    *rest = after.trim_start_matches("::");
+    if after.starts_with("::") { read_paths(path, rest) } else { vec![path] }
+}
+
+/// The imports among the modules of each folder that the rule looks into.
 fn imports() -> BTreeMap<String, Imports> {
-    let mut crates: BTreeMap<String, Imports> = BTreeMap::new();
+    let mut folders: BTreeMap<String, Imports> = BTreeMap::new();
     for source in sources() {
         let Some((folder, file)) = place(source) else { continue };
         let own = module(file);
@@ -79,14 +74,20 @@ fn imports() -> BTreeMap<String, Imports> {
         }
         let code = source.code.iter().zip(&source.test).filter(|(_, test)| !**test);
         let code: String = code.flat_map(|(line, _)| [line.trim(), " "]).collect();
-        let all = crates.entry(folder.to_owned()).or_default().entry(own[0].clone()).or_default();
-        all.extend(leads_to(&own, &code));
+        let paths = leads_to(&own, &code);
+        let levels = if TWO_LEVELS.contains(&folder) { 2 } else { 1 };
+        for (level, name) in own.iter().enumerate().take(levels) {
+            let parent = &own[..level];
+            let siblings = paths.iter().filter_map(|path| path.strip_prefix(parent)?.first().cloned());
+            let modules = folders.entry(format!("{folder}/src/{}", parent.join("/"))).or_default();
+            modules.entry(name.clone()).or_default().extend(siblings);
+        }
     }
-    for modules in crates.values_mut() {
+    for modules in folders.values_mut() {
         let known: BTreeSet<String> = modules.keys().cloned().collect();
         modules.iter_mut().for_each(|(own, found)| found.retain(|name| name != own && known.contains(name)));
     }
-    crates
+    folders
 }
 
 /// The shortest way from a module back to itself.
@@ -110,8 +111,7 @@ fn circle(modules: &Imports, from: &str) -> Option<Vec<String>> {
 #[test]
 fn modules_import_each_other_one_way() {
     let mut findings = BTreeSet::new();
-    // The command line is one room: its tree of commands names each command, and commands share its arguments.
-    for (folder, modules) in imports().iter().filter(|(folder, _)| *folder != "node/cli") {
+    for (folder, modules) in &imports() {
         let circles = modules.keys().filter_map(|module| circle(modules, module));
         findings.extend(circles.map(|way| format!("{folder}: {}", way.join(" → "))));
     }
@@ -173,9 +173,11 @@ fn a_name_is_one_type_of_its_crate() {
 #[test]
 fn the_walls_are_seen() {
     let own = ["a".to_owned(), "b".to_owned()];
-    let code = "use crate::c::D; use super::e::F; use super::super::{g::{H, i}, j::K}; crate::l::m(); supercrate::n";
-    let found: Vec<String> = leads_to(&own, code).into_iter().collect();
-    assert_eq!(found, ["c", "g", "j", "l"]);
+    let code =
+        "use crate::c::D; use super::e::F; use super::super::{g::{H as X, self}, j::K}; crate::l::m(); supercrate::n";
+    let found: Vec<String> = leads_to(&own, code).iter().map(|path| path.join("::")).collect();
+    assert_eq!(found, ["a::e::F", "c::D", "g", "g::H", "j::K", "l::m"]);
+    assert!(imports()["node/server/src/people"]["notify"].contains("privacy"));
     let modules: Imports = [("a", "b"), ("b", "c"), ("c", "a"), ("d", "a")]
         .map(|(from, to)| (from.to_owned(), [to.to_owned()].into()))
         .into();
