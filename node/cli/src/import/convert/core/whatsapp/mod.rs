@@ -93,6 +93,7 @@ impl WhatsappChat<'_> {
         }
         let order = transcript.date_order(self.choices.date_order)?;
         let authors = transcript.authors();
+        // Sifting needs these names, and changes who is known. So `ChatMembers` reads the remaining notices again.
         let notices =
             transcript.records.iter().filter_map(|record| GroupNotice::read(record.written().err()?, &authors));
         let named: BTreeSet<String> = notices.flat_map(|notice| notice.people.into_iter().chain(notice.by)).collect();

@@ -56,14 +56,18 @@ pub(super) fn is_timer_notice(author: &str, text: &str) -> bool {
     acts.any(|act| TIMER.split('|').any(|phrase| act.starts_with(phrase))) && !text.contains('\n')
 }
 
+/// A text without direction marks, and with plain hyphens and single spaces.
+fn plain(text: &str) -> String {
+    let text = text.replace(is_direction, "").replace('\u{2011}', "-");
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 /// One spelling of a text with names. A tilde stands directly before the name of somebody who is not in the contacts.
 pub(super) fn spelled(text: &str) -> String {
-    let text = text.replace(is_direction, "").replace('\u{2011}', "-");
-    text.split_whitespace().collect::<Vec<_>>().join(" ").replace("~ ", "~")
+    plain(text).replace("~ ", "~")
 }
 
 /// A name without its tilde.
 pub(super) fn tidy(name: &str) -> String {
-    let name = name.replace(is_direction, "").replace('\u{2011}', "-");
-    name.trim_start_matches('~').split_whitespace().collect::<Vec<_>>().join(" ")
+    plain(name).trim_start_matches('~').trim_start().to_owned()
 }
