@@ -75,7 +75,7 @@ pub(crate) struct InitArgs {
     /// Directory to create. It must be empty or not exist
     #[arg(long)]
     pub(crate) dir: PathBuf,
-    /// Number of nodes, 1 to 64. Start all of them: up to nine can begin with a majority, more may need every node
+    /// Number of nodes, 1 to 64. Start all of them: it takes a majority to begin, and above nine also two of each shard's three first nodes
     #[arg(long, default_value_t = 3)]
     pub(crate) nodes: u16,
     /// Number of shards for users and conversations. It cannot be changed later. By default four for each node, and at least 16
