@@ -88,9 +88,9 @@ export const ofTitles = {
   "What was not known with the first report: trend, cause, clues, measures":
     "首次报告时未知的情况：趋势、原因、线索、措施",
   // Promises
-  "A deleted account is closed at once, and then none of the person's data can be read anywhere":
-    "注销后立即无法登录，随后其数据在任何地方都无法读取",
-  "All personal data travels over TLS": "所有个人数据通过 TLS 传输",
+  "A deleted account is closed at once, and then its messages and logs are unreadable":
+    "注销后立即无法登录，随后其消息和日志无法读取",
+  "Connections to nodes use TLS": "到节点的连接使用 TLS",
   "Consent is withdrawn with one call, and what was collected under it is gone":
     "一次操作即可撤回同意，据此收集的数据随之删除",
   "Data is classified and graded over its whole life": "数据全生命周期分类分级",
@@ -99,10 +99,10 @@ export const ofTitles = {
     "登录和使用情况记入网络日志，任何改动都会被发现",
   "Network logs are kept for as long as they have to be, and no longer": "网络日志按规定期限保留，不超期",
   "No app can reach the data of another one": "各应用的数据相互隔离",
-  "Only clients that the app is made for are let in": "只允许应用指定的客户端登录",
+  "An app can refuse unlisted clients": "应用可拒绝未列出的客户端",
   "Only the listed equipment and log information is collected": "只收集列明的设备和日志信息",
-  "Outsiders get personal data only where the law requires it, and every copy is on record":
-    "除依法提供外不向外部提供个人数据，每份副本均有记录",
+  "Every copy of personal data that staff disclose is on record":
+    "工作人员披露的每份个人数据副本均有记录",
   "People get a copy of their data, have it corrected, and have its use limited, in time":
     "用户可按时获得数据副本、要求更正和限制使用",
   "People who are affected by an incident are notified": "事件涉及的人会得到通知",
