@@ -19,7 +19,7 @@ use tests::{TestStage, app, sized};
 
 /// Of what the cluster can take, this much is asked of it.
 const TIMES: f64 = 4.0;
-/// What must be left is far from the nine tenths of a machine of its own, which are measured (docs/internals/benchmarks.md) and not tested:
+/// What must be left is far from the nine tenths of a machine of its own, which are not tested:
 /// here the load generator runs on the same cores and makes four times as many requests in the second run. A cluster whose
 /// queues grow until everything in them is too late leaves next to nothing.
 const GOODPUT: f64 = 0.05;
