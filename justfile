@@ -55,6 +55,11 @@ fuzz MINUTES="10":
         python3 client/python/tests/test_mangled.py
     done
 
+# The manual with a sidebar and a search, in target/site. Needs Node and micromamba.
+site:
+    tests/setup site
+    node/deploy/site/build.js
+
 # Three real nodes on loopback and a chat page.
 demo:
     cargo run -- demo

@@ -1,11 +1,12 @@
 #!/bin/sh
-# Makes all that a release consists of: a Debian package, a container image, an archive for other systems, and a signed list of their
-# SHA-256 sums. The same commit and profile, built on the same system, give the same files in any directory.
+# Makes all that a release consists of: a Debian package, a container image, an archive for other systems, the manual as a site, and a
+# signed list of their SHA-256 sums. The same commit and profile, built on the same system, give the same files in any directory.
 #
 #   release.sh [--sign KEY] [--to DIR] [--no-image] [--profile FILE | PROGRAM]
 #
 # KEY is a private SSH key: `ssh-keygen -t ed25519 -f release.key` makes one. DIR is target/release-files. Without PROGRAM it builds one
 # with pgo.sh, and adds the profile to the files. --profile builds with the profile of a release, to reproduce that release.
+# The site needs `tests/setup site`.
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -39,6 +40,20 @@ SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$root" log -1 --format=%ct)}
 export SOURCE_DATE_EPOCH DPKG_DEB_THREADS_MAX=1 LC_ALL=C TZ=UTC
 umask 022
 
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+files=$work/files
+mkdir "$files"
+
+# Makes the archive of a folder in $work.
+pack() {
+    tar -C "$work" --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --format=gnu -cf "$work/archive.tar" "$1"
+    gzip -9nc "$work/archive.tar" >"$files/$1.tar.gz"
+}
+
+# The site comes first, so that a broken link shows before hours of compiling.
+"$here/site/build.js" "$work/site" >/dev/null
+
 if [ $# -eq 0 ]; then
     "$here/pgo.sh" ${profile:+"$profile"} >&2
     profile=${profile:-$target/pgo/campanile.profdata}
@@ -47,11 +62,6 @@ fi
 program=$(realpath "$1")
 version=$("$program" --version | cut -d' ' -f2)
 machine=$(uname -m)
-
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
-files=$work/files
-mkdir "$files"
 
 "$here/debian/build.sh" "$program" "$files" >/dev/null
 deb=$(echo "$files"/*.deb)
@@ -63,8 +73,10 @@ mv "$work/package/usr" "$work/$name"
 rm -r "$work/$name/share/doc/campanile/changelog.Debian.gz"
 cp "$root/LICENSE" "$work/$name/share/doc/campanile/"
 find "$work/$name/lib/systemd" -type f -exec sed -i 's|/usr/bin/campanile|/usr/local/bin/campanile|' {} +
-tar -C "$work" --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --format=gnu -cf "$work/archive.tar" "$name"
-gzip -9nc "$work/archive.tar" >"$files/$name.tar.gz"
+pack "$name"
+
+mv "$work/site" "$work/campanile-$version-manual"
+pack "campanile-$version-manual"
 
 if [ -n "$image" ]; then
     tag=localhost/campanile:$version

@@ -1,4 +1,4 @@
-//! The files of a release can be made again, byte for byte. Needs root and `buildah`.
+//! The files of a release can be made again, byte for byte. Needs root, `buildah` and `tests/setup site`.
 
 use std::process::Command;
 
@@ -22,8 +22,9 @@ fn a_release_is_made_twice_with_the_same_bytes() -> Result<()> {
     shell("diff --recursive first second")?;
     let check = manual_block("internals/release.md", "-Y verify")?;
     let checked = shell(&format!("cp release.key.pub first; cd first; {check}"))?;
-    ensure!(checked.matches(": OK").count() == 3, "{checked}");
+    ensure!(checked.matches(": OK").count() == 4, "{checked}");
     let version = shell("tar -xf first/*-linux-*.tar.gz; campanile-*/bin/campanile --version")?;
     ensure!(version.contains(env!("CARGO_PKG_VERSION")), "{version}");
+    shell("tar -xf first/*-manual.tar.gz; test -s campanile-*-manual/docs/start.html")?;
     Ok(())
 }

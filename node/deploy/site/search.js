@@ -1,0 +1,104 @@
+// @ts-check
+// Lets MiniSearch rank the hits of mdBook's search box. mdBook's own ranking does badly with whole questions.
+
+elasticlunr.Index.load = ({ sections, synonyms }) => {
+  const STOP_WORDS = new Set(
+    `a about after an and any are as at be by campanile can could did do does for from get happen happens has have how i if
+    in into is it its know let like me my need of on or our please possible s should so some that the their them
+    there they this to under up us use using via want was way we what when where which who why will with would you your`.split(
+      /\s+/,
+    ),
+  );
+  /** Guides come before the pages that mention everything. The first match counts. @type {[RegExp, number][]} */
+  const WEIGHTS = [
+    [/^(CHANGELOG|tests|docs\/(adr|README|operate\/feature-levels))/, 0.3],
+    [/^(CONTRIBUTING|bench|docs\/reference\/(commands|access|admin-api|rule|playbook))/, 0.5],
+    [/^(client|docs\/internals)/, 0.7],
+  ];
+  /** Each further hit in a page counts less, so that one page does not fill the first places. */
+  const SAME_PAGE = 0.7;
+  /** A page begins with its answer. */
+  const FIRST_SECTION = 1.15;
+  const SYNONYM = 0.7;
+
+  /** Splits a text into words. A name such as `rate_limited` also counts as a whole. @param {string} text */
+  function tokenize(text) {
+    const plain = text
+      .toLowerCase()
+      .replace(/\bcannot\b|\b\w+n['’]t\b/g, "not")
+      .replace(/\b(?:log|sign)(?:s|g?ed|g?ing)?[ -](in|out)\b/g, "log$1")
+      .replace(/\b(back|sign)(?:s|ed|ing)?[ -]up\b/g, "$1up")
+      .replace(/\bend.to.end\b/g, "e2ee")
+      .replace(/\blet.?s encrypt\b/g, "letsencrypt")
+      .replace(/\bset(?:ting)? ?up\b/g, "")
+      .replace(/is(e[ds]?|ing|ations?)\b/g, "iz$1");
+    const words = plain.match(/[\p{L}\p{N}_]+/gu) ?? [];
+    const parts = words.filter((word) => word.includes("_")).flatMap((word) => word.split("_"));
+    return [...words, ...parts].filter((word) => word && !STOP_WORDS.has(word));
+  }
+
+  /** @type {Map<string, string>} */
+  const stems = new Map();
+  /** @param {string} text */
+  const termsOf = (text) =>
+    tokenize(text).map((word) => {
+      // The stem of HTTPS would be HTTP.
+      const stem = stems.get(word) ?? (word === "https" ? word : elasticlunr.stemmer(word));
+      stems.set(word, stem);
+      return stem;
+    });
+
+  const index = new MiniSearch({
+    fields: ["text"],
+    tokenize: termsOf,
+    searchOptions: { tokenize: (term) => [term], bm25: { k: 3, b: 0.3, d: 0 } },
+  });
+  /** @type {Map<string, string>} */
+  const pageTitles = new Map();
+  const entries = sections.map((section) => {
+    const [path] = section.url.split("#");
+    const page = pageTitles.get(path);
+    if (!page) pageTitles.set(path, section.title);
+    // Headings weigh more by repetition. In a field of their own, a common word would count as rare.
+    const headings = `${section.title}. ${section.keywords ?? ""}. `.repeat(6) + `${page ?? section.title}. `.repeat(2);
+    index.add({ id: section.id, text: headings + section.body });
+    const doc = { ...section, breadcrumbs: page ? `${page} » ${section.title}` : section.title };
+    const weight = (WEIGHTS.find(([pattern]) => pattern.test(path))?.[1] ?? 1) * (page ? 1 : FIRST_SECTION);
+    return { ref: section.id, doc, path, weight };
+  });
+
+  /** Returns the score of each section for a term, or for its best synonym. @param {string} term */
+  function scoresOf(term) {
+    const others = synonyms.flatMap(([word, typed]) => (termsOf(typed).includes(term) ? termsOf(word) : []));
+    let hits = [term, ...others].flatMap((one) => index.search(one, { boostTerm: () => (one === term ? 1 : SYNONYM) }));
+    // A word that the manual lacks may be unfinished or misspelt.
+    if (hits.length === 0) hits = index.search(term, { prefix: true, fuzzy: term.length > 4 && 0.2 });
+    return new Map(hits.sort((a, b) => a.score - b.score).map(({ id, score }) => [id, score]));
+  }
+
+  return {
+    search(question) {
+      const terms = [...new Set(termsOf(question))];
+      // "What is Campanile?" has only stop words.
+      const byTerm = (terms.length > 0 ? terms : ["overview"]).map(scoresOf);
+      const scored = entries.map((entry) => {
+        const scores = byTerm.flatMap((byId) => byId.get(entry.ref) ?? []);
+        return { ...entry, score: scores.reduce((a, b) => a + b, 0) * Math.sqrt(scores.length) * entry.weight };
+      });
+      const hits = scored.filter(({ score }) => score > 0).sort((a, b) => b.score - a.score);
+      /** @type {Map<string, number>} */
+      const factors = new Map();
+      for (const hit of hits) {
+        const factor = factors.get(hit.path) ?? 1;
+        hit.score *= factor;
+        factors.set(hit.path, factor * SAME_PAGE);
+      }
+      return hits.sort((a, b) => b.score - a.score);
+    },
+  };
+};
+
+// mdBook listens only to keys, and so misses text that is pasted or dictated.
+document.getElementById("mdbook-searchbar")?.addEventListener("input", ({ target }) => {
+  target?.dispatchEvent(new Event("keyup"));
+});
