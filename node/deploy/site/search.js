@@ -18,7 +18,7 @@ elasticlunr.Index.load = ({ sections, synonyms }) => {
   /** Each further hit in a page counts less, so that one page does not fill the first places. */
   const SAME_PAGE = 0.7;
   /** A page begins with its answer. */
-  const FIRST_SECTION = 1.15;
+  const FIRST_SECTION = 1.05;
   const SYNONYM = 0.7;
 
   /** Splits a text into words. A name such as `rate_limited` also counts as a whole. @param {string} text */
