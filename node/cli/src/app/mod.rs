@@ -15,7 +15,6 @@ use crate::shared::files::read_text_file;
 use crate::shared::output::{bytes, eprint, table, warn_nothing_removed, word};
 use crate::{Code, CommandFailure, Exit};
 use args::{ApiKeyCommand, AppClientCommand, AppKeyCommand, AppSubcommand};
-use team_args::describe;
 
 pub(super) async fn run(command: AppSubcommand) -> Result<(), CommandFailure> {
     match command {
@@ -165,7 +164,7 @@ fn describe(app: &AppInfo) -> String {
         vec!["users erased after".into(), format!("{} s", settings.cooling_off_ms / 1_000)],
         vec!["their messages in groups".into(), word(&settings.group_messages)],
     ];
-    let settings = table(&[rows.to_vec(), describe(&settings.team)].concat());
+    let settings = table(&[rows.to_vec(), team_args::describe(&settings.team)].concat());
     let mut lines = vec![format!("app {} ({}){frozen}", app.app, app.name), settings];
     lines.extend(app.clients.iter().map(|client| format!("client {client}")));
     lines.extend(app.token_keys.iter().map(|key| {

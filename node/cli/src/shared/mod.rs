@@ -7,7 +7,7 @@ pub(crate) mod at;
 pub(crate) mod cluster_nodes;
 pub(crate) mod copies;
 pub(crate) mod download;
-mod failure;
+pub(crate) mod failure;
 pub(crate) mod files;
 pub(crate) mod installed;
 pub(crate) mod keyboard;
