@@ -30,7 +30,7 @@ fn find<'a>(
     findings
 }
 
-/// A main package may be named under its home only.
+/// A core package may be named under its home only.
 const HOMES: &[(&str, &str)] = &[
     ("sled", "storage/"),
     ("chacha20poly1305", "storage/"),
@@ -61,13 +61,13 @@ const ARROWS: &[(&str, &[&str])] = &[
 
 /// These are `storage` and `cluster` once more, on simulated ground: what simulates a node has to see all of it.
 const SIMULATION: &str = "bench/simulation/";
-/// It measures the main packages without Campanile.
+/// It measures the core packages without Campanile.
 const FLOOR: &str = "bench/floor/";
 /// It is no part of the server, and seals its own records.
 const PHONE_STORE: &str = "client/phone/store/";
 
 #[test]
-fn each_main_package_has_one_home() {
+fn each_core_package_has_one_home() {
     let sources = sources();
     let mut findings = Vec::new();
     for (package, home) in HOMES {
@@ -79,7 +79,7 @@ fn each_main_package_has_one_home() {
         let used = |line: &str, _| names(line, &path) || names(line, &import);
         findings.extend(find(outside, used, &format!("{home} has its own types for what {package} does")));
     }
-    report("main packages stay in their one home (docs/internals/dependencies.md)", findings);
+    report("core packages stay in their one home (docs/internals/dependencies.md)", findings);
 }
 
 #[test]
