@@ -4,6 +4,7 @@
 mod generated;
 mod rooms;
 mod tiers;
+mod typed;
 
 use std::collections::BTreeMap;
 use std::path::Path;
