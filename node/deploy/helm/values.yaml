@@ -20,7 +20,7 @@ cpu: 500m
 # It decides the limit of connections: a node plans 576 MiB for itself, and 64 KiB for each connection.
 memory: 2Gi
 
-# Per second, on each node. 0 is no limit.
+# Per second, on each node. 0 is no limit. Put a million or more in quotes, or Helm writes it as 1e+06.
 rates:
   # Raise it if many of your users share one address.
   loginsPerAddress: 20

@@ -7,6 +7,8 @@ kind: PersistentVolumeClaim
 metadata:
   name: campanile-backups
   labels: { app.kubernetes.io/name: campanile-backup, app.kubernetes.io/part-of: campanile }
+  # Helm would otherwise delete the backups with the release, or when `backup.enabled` is turned off.
+  annotations: { helm.sh/resource-policy: keep }
 spec:
   # Choose a storage class that does not lose its volumes together with those of the nodes.
   accessModes: [ReadWriteOnce]

@@ -8,6 +8,8 @@ kind: PersistentVolumeClaim
 metadata:
   name: campanile-backups
   labels: { app.kubernetes.io/name: campanile-backup, app.kubernetes.io/part-of: campanile }
+  # Helm would otherwise delete the backups with the release, or when `backup.enabled` is turned off.
+  annotations: { helm.sh/resource-policy: keep }
 spec:
   # Choose a storage class that does not lose its volumes together with those of the nodes.
   accessModes: [ReadWriteOnce]
@@ -39,6 +41,9 @@ spec:
           restartPolicy: Never
           automountServiceAccountToken: false
           enableServiceLinks: false
+          {{- with .Values.tolerations }}
+          tolerations: {{- toYaml . | nindent 12 }}
+          {{- end }}
           # A node gives its data to a holder of the cluster's keys. They are on the volume of campanile-1, and only its machine has that.
           affinity:
             podAffinity:

@@ -193,7 +193,7 @@ spec:
             - { name: CAMPANILE_RATES__LOGINS_PER_IP, value: "{{ .Values.rates.loginsPerAddress }}" }
             - { name: CAMPANILE_RATES__REQUESTS_PER_USER, value: "{{ .Values.rates.requestsPerUser }}" }
             {{- range $name, $value := .Values.settings }}
-            - { name: {{ $name }}, value: {{ $value | quote }} }
+            - { name: {{ $name }}, value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }} }
             {{- end }}
           resources: *little
           securityContext: *locked
