@@ -27,6 +27,7 @@ rates:
   requestsPerUser: 50
 
 # More settings, as environment variables: { CAMPANILE_LOG__LEVEL: debug } is `[log] level`.
+# To replace one that the chart sets, such as the addresses of pods with IPv6, Helm 4 needs `--server-side=false`.
 settings: {}
 
 # A backup every night, and a test of the newest one every week. It needs the secret `campanile-backup-key`: docs/operate/backup.md, "On
