@@ -20,13 +20,14 @@ cpu: 500m
 # It decides the limit of connections: a node plans 576 MiB for itself, and 64 KiB for each connection.
 memory: 2Gi
 
-# Per second, on each node. 0 is no limit.
+# Per second, on each node. 0 is no limit. Put a million or more in quotes, or Helm writes it as 1e+06.
 rates:
   # Raise it if many of your users share one address.
   loginsPerAddress: 20
   requestsPerUser: 50
 
 # More settings, as environment variables: { CAMPANILE_LOG__LEVEL: debug } is `[log] level`.
+# To replace one that the chart sets, such as the addresses of pods with IPv6, Helm 4 needs `--server-side=false`.
 settings: {}
 
 # A backup every night, and a test of the newest one every week. It needs the secret `campanile-backup-key`: docs/operate/backup.md, "On
