@@ -41,25 +41,33 @@ impl FileService {
             return Err(ErrorCode::FilesFull);
         }
         // Files of an app's backend only count for the app. It may upload thousands before it sends the first one.
-        let user_limit = (!chat::app::is_system(&identity.user)).then_some(limits.user_bytes);
-        if user_limit.is_some_and(|limit| counted > limit) {
-            return Err(ErrorCode::FilesFull);
-        }
-        // Otherwise each of several files would count the others, and all could be refused although some fit.
-        let _turn = match user_limit {
-            Some(_) => Some(self.0.quota_turns.wait(quota_of(&identity.app, Some(&identity.user))).await),
-            None => None,
+        let grant = match chat::app::is_system(&identity.user) {
+            true => self.create_upload(identity, size, None).await?,
+            false => self.create_user_upload(identity, size, limits.user_bytes).await?,
         };
-        Ok(self.address(&Grant::Upload(self.create_upload(identity, size, user_limit).await?), holder))
+        Ok(self.address(&Grant::Upload(grant), holder))
     }
 
-    /// Creates an upload that fits into the app's limit. The user's limit is checked once the file exists, so that of two
+    async fn create_user_upload(&self, identity: &Identity, size: u64, limit: u64) -> Result<UploadGrant, ErrorCode> {
+        let limit = QuotaUse { bytes: limit, unnamed: USER_UNNAMED_FILES as u64 };
+        let bytes = limit.bytes.checked_sub(counted_bytes(size)).ok_or(ErrorCode::FilesFull)?;
+        let for_others = QuotaUse { bytes, unnamed: limit.unnamed - 1 };
+        // Otherwise each of several files would count the others, and all could be refused although some fit.
+        let _turn = self.0.quota_turns.wait(quota_of(&identity.app, Some(&identity.user))).await;
+        // An ordinary refusal must create no file: a node that hangs would keep it.
+        if !self.fits_user(identity, QuotaUse::default(), for_others).await {
+            return Err(ErrorCode::FilesFull);
+        }
+        self.create_upload(identity, size, Some(limit)).await
+    }
+
+    /// Creates an upload that fits into the app's limit. The user's limit is checked again once the file exists, so that of two
     /// uploads that begin on different nodes at least one counts the other.
     pub(super) async fn create_upload(
         &self,
         identity: &Identity,
         size: u64,
-        user_limit: Option<u64>,
+        user_limit: Option<QuotaUse>,
     ) -> Result<UploadGrant, ErrorCode> {
         // A time-ordered id would reveal the time of the message on the disk.
         let file = Uuid::new_v4();
@@ -86,7 +94,7 @@ impl FileService {
             return Err(if is_full { ErrorCode::StorageFull } else { ErrorCode::Unavailable });
         }
         if let Some(limit) = user_limit
-            && !self.fits_user(identity, counted_bytes(size), limit).await
+            && !self.fits_user(identity, QuotaUse { bytes: counted_bytes(size), unnamed: 1 }, limit).await
         {
             self.request_each(holders, FileRequest::Remove(file), RESPONSE_TIMEOUT).await;
             return Err(ErrorCode::FilesFull);
@@ -125,17 +133,18 @@ impl FileService {
         limit.bytes == 0 || self.fits_quota(quota_of(app, None), more, limit, within, count).await
     }
 
-    /// Returns true if a file of `bytes`, which exists already, fits into the user's limits.
-    async fn fits_user(&self, identity: &Identity, bytes: u64, limit: u64) -> bool {
+    /// Returns true if the user's files fit into `limit`. `created` is among them, but not yet in their sum.
+    async fn fits_user(&self, identity: &Identity, created: QuotaUse, limit: QuotaUse) -> bool {
         let count = async {
             let (used, is_complete) = self.used_space(&identity.app, &identity.user, RESPONSE_TIMEOUT).await;
             let unnamed = self.unnamed_files(identity).await as u64;
-            let others = QuotaUse { bytes: used.owner.saturating_sub(bytes), unnamed: unnamed.saturating_sub(1) };
+            let others = QuotaUse {
+                bytes: used.owner.saturating_sub(created.bytes),
+                unnamed: unnamed.saturating_sub(created.unnamed),
+            };
             QuotaCount { used: others, is_complete }
         };
-        let more = QuotaUse { bytes, unnamed: 1 };
-        let limit = QuotaUse { bytes: limit, unnamed: USER_UNNAMED_FILES as u64 };
-        self.fits_quota(quota_of(&identity.app, Some(&identity.user)), more, limit, RESPONSE_TIMEOUT, count).await
+        self.fits_quota(quota_of(&identity.app, Some(&identity.user)), created, limit, RESPONSE_TIMEOUT, count).await
     }
 
     /// Returns the number of the user's uploads that a message may still use, and that none has.

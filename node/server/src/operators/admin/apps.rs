@@ -174,10 +174,10 @@ pub(super) async fn set(
             "only an operator may change the quotas of an app",
         ));
     }
-    // An operator could add a user, and search the directory as that user.
     if changes.iter().any(|change| matches!(change, AppChange::Files(_))) {
         node.files.outdate_sum(&app).await;
     }
+    // An operator could add a user, and search the directory as that user.
     if changes.iter().any(|change| matches!(change, AppChange::Directory(true)))
         && let Err(refused) = require_app_admin(&caller, &app, "the directory shows the names of users")
     {
