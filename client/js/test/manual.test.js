@@ -9,9 +9,15 @@ import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { launch } from "./chromium.js";
 
-/** Each needs another part of the search: stop words, keywords, synonyms, names, spelling and prefixes. */
+/** The page or section for each question. They need stop words, word forms, keywords, synonyms, spelling and prefixes. */
 const ANSWERS = {
-  "How do I make a backup?": "operate/backup",
+  "How do I make a backup?": "operate/backup#back-up",
+  "how do I log in users who already have accounts in our app": "build/tokens#log-users-in-sign-a-token",
+  "How do I create a group and add people to it?": "build/groups#groups",
+  "Will someone get messages sent while they were offline?": "build/receive#receive-messages-and-read-the-history",
+  "Where does the server actually keep all of its data on disk?": "operate/node-files",
+  "GDPR export user data": "operate/privacy-requests#a-user-asks-by-letter",
+  "Is there a tool that simulates thousands of clients?": "operate/capacity#run-a-load-test",
   "hardware requirements": "operate/capacity",
   k8s: "operate/install-kubernetes",
   disk_tight: "operate/disk",
@@ -38,7 +44,9 @@ test("a reader searches the manual and follows a link into the source, without a
   for (const [question, answer] of Object.entries(ANSWERS)) {
     await page.getByRole("searchbox").fill(question);
     await page.getByText(`for '${question}'`).waitFor();
-    const hits = page.locator(`#mdbook-searchresults li:nth-child(-n+3) a[href*="/${answer}.html"]`);
+    const [path, section] = answer.split("#");
+    const link = `a[href*="/${path}.html"]${section ? `[href$="#${section}"]` : ""}`;
+    const hits = page.locator(`#mdbook-searchresults li:nth-child(-n+3) ${link}`);
     assert.notEqual(await hits.count(), 0, question);
   }
 

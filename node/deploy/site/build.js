@@ -90,8 +90,10 @@ function stage(src) {
 /** Replaces mdBook's index by what search.js needs: the sections, and the words of search-words.txt. @param {string} site */
 function rewriteIndex(site) {
   const search = runInNewContext(read(site, "searchindex.js"), { window: { search: {} } });
+  const links = read(ROOT, "docs/README.md").matchAll(/\]\(([^)]+)\.md\)/g);
+  const mainPages = [...links].map(([, name]) => join("docs", `${name}.html`));
   /** @type {import("./types.d.ts").Index} */
-  const index = { sections: Object.values(search.index.documentStore.docs), synonyms: [] };
+  const index = { sections: Object.values(search.index.documentStore.docs), synonyms: [], mainPages };
   for (const section of index.sections) section.url = search.doc_urls[section.id];
   for (const line of linesOf("search-words.txt")) {
     const [name, words] = line.split(": ");

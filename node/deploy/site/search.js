@@ -1,24 +1,54 @@
 // @ts-check
 // Lets MiniSearch rank the hits of mdBook's search box. mdBook's own ranking does badly with whole questions.
 
-elasticlunr.Index.load = ({ sections, synonyms }) => {
+elasticlunr.Index.load = ({ sections, synonyms, mainPages }) => {
   const STOP_WORDS = new Set(
-    `a about after an and any are as at be by campanile can could did do does for from get happen happens has have how i if
-    in into is it its know let like me my need of on or our please possible s should so some that the their them
-    there they this to under up us use using via want was way we what when where which who why will with would you your`.split(
-      /\s+/,
-    ),
+    `a able about actually after almost along already also always am an and any anybody anyone anything anywhere are
+    as at be because been being best but by came campanile can come comes could currently d did do does doing each
+    either else even ever everything exactly expect for from get getting give go goes going good got had happen
+    happens has have having he her here him his how i if in into is it its just know let like ll lot lots m may me
+    might must my need now of ok okay on ones or our please possible put quite re really s she should simple simply
+    so some something somewhere still such sure take takes than that the their them then there these they thing
+    things think this those through to under up us use using ve very via want wants was way we went were what when
+    whenever where whether which while who whose why will with would yet you your`.split(/\s+/),
   );
+  /** Stems, and their forms that the stemmer misses or gets wrong. @type {[string, string][]} */
+  const IRREGULAR = Object.entries({
+    add: "added adding",
+    break: "broke broken",
+    customer: "customer customers",
+    fast: "faster fastest",
+    forget: "forgot forgotten",
+    https: "https",
+    keep: "kept",
+    larg: "larger largest big bigger biggest",
+    lose: "lost loss",
+    make: "made",
+    old: "older oldest",
+    quick: "quickly quickest",
+    see: "saw seen",
+    send: "sent",
+    show: "shown",
+    slow: "slower slowly",
+    steal: "stole stolen",
+    tell: "told",
+    typing: "typing",
+    write: "wrote written",
+  }).flatMap(([stem, forms]) => forms.split(" ").map((form) => [form, stem]));
   /** Guides come before the pages that mention everything. The first match counts. @type {[RegExp, number][]} */
   const WEIGHTS = [
     [/^(CHANGELOG|tests|docs\/(adr|README|operate\/feature-levels))/, 0.3],
-    [/^(CONTRIBUTING|bench|docs\/reference\/(commands|access|admin-api|rule|playbook))/, 0.5],
-    [/^(client|docs\/internals)/, 0.7],
+    [/^(CONTRIBUTING|bench\/systems|docs\/reference\/(commands|access|admin-api|rule|playbook))/, 0.5],
+    [/^(client\/(?!js)|docs\/internals\/(?!benchmarks.html))/, 0.7],
   ];
   /** Each further hit in a page counts less, so that one page does not fill the first places. */
-  const SAME_PAGE = 0.7;
+  const SAME_PAGE = 0.8;
   /** A page begins with its answer. */
   const FIRST_SECTION = 1.05;
+  /** The index links to the pages that most readers need. */
+  const IN_INDEX = 1.15;
+  /** The sections about common tasks have keywords. */
+  const WITH_KEYWORDS = 1.15;
   const SYNONYM = 0.7;
 
   /** Splits a text into words. A name such as `rate_limited` also counts as a whole. @param {string} text */
@@ -29,21 +59,22 @@ elasticlunr.Index.load = ({ sections, synonyms }) => {
       .replace(/\b(?:log|sign)(?:s|g?ed|g?ing)?[ -](in|out)\b/g, "log$1")
       .replace(/\b(back|sign)(?:s|ed|ing)?[ -]up\b/g, "$1up")
       .replace(/\bend.to.end\b/g, "e2ee")
+      .replace(/\b(?:one|1)(?:.(?:to|on).|:)(?:one|1)\b/g, "direct")
+      .replace(/\bkeeps? (?=\w+ing\b)/g, "")
+      .replace(/\bsome(?:one|body)\b/g, "user")
       .replace(/\blet.?s encrypt\b/g, "letsencrypt")
-      .replace(/\bset(?:ting)? ?up\b/g, "")
+      .replace(/\b(?:set(?:ting)? ?up|(?:find|figure) out|where (?:can|do) \w+ find|make sure)\b/g, "")
       .replace(/is(e[ds]?|ing|ations?)\b/g, "iz$1");
     const words = plain.match(/[\p{L}\p{N}_]+/gu) ?? [];
     const parts = words.filter((word) => word.includes("_")).flatMap((word) => word.split("_"));
     return [...words, ...parts].filter((word) => word && !STOP_WORDS.has(word));
   }
 
-  /** @type {Map<string, string>} */
-  const stems = new Map();
+  const stems = new Map(IRREGULAR);
   /** @param {string} text */
   const termsOf = (text) =>
     tokenize(text).map((word) => {
-      // The stem of HTTPS would be HTTP.
-      const stem = stems.get(word) ?? (word === "https" ? word : elasticlunr.stemmer(word));
+      const stem = stems.get(word) ?? elasticlunr.stemmer(word);
       stems.set(word, stem);
       return stem;
     });
@@ -51,7 +82,7 @@ elasticlunr.Index.load = ({ sections, synonyms }) => {
   const index = new MiniSearch({
     fields: ["text"],
     tokenize: termsOf,
-    searchOptions: { tokenize: (term) => [term], bm25: { k: 3, b: 0.3, d: 0 } },
+    searchOptions: { tokenize: (term) => [term], bm25: { k: 4, b: 0.5, d: 0 } },
   });
   /** @type {Map<string, string>} */
   const pageTitles = new Map();
@@ -63,7 +94,10 @@ elasticlunr.Index.load = ({ sections, synonyms }) => {
     const headings = `${section.title}. ${section.keywords ?? ""}. `.repeat(6) + `${page ?? section.title}. `.repeat(2);
     index.add({ id: section.id, text: headings + section.body });
     const doc = { ...section, breadcrumbs: page ? `${page} » ${section.title}` : section.title };
-    const weight = (WEIGHTS.find(([pattern]) => pattern.test(path))?.[1] ?? 1) * (page ? 1 : FIRST_SECTION);
+    let weight = WEIGHTS.find(([pattern]) => pattern.test(path))?.[1] ?? 1;
+    if (!page) weight *= FIRST_SECTION;
+    if (mainPages.includes(path)) weight *= IN_INDEX;
+    if (section.keywords) weight *= WITH_KEYWORDS;
     return { ref: section.id, doc, path, weight };
   });
 

@@ -14,6 +14,8 @@ export interface Index {
   sections: Section[];
   /** A word of the manual, and the words that readers type for it. */
   synonyms: [string, string][];
+  /** The pages that docs/README.md links to. */
+  mainPages: string[];
 }
 
 declare global {
