@@ -101,8 +101,7 @@ export const ofTitles = {
   "No app can reach the data of another one": "各应用的数据相互隔离",
   "An app can refuse unlisted clients": "应用可拒绝未列出的客户端",
   "Only the listed equipment and log information is collected": "只收集列明的设备和日志信息",
-  "Every copy of personal data that staff disclose is on record":
-    "工作人员披露的每份个人数据副本均有记录",
+  "Every copy of personal data that staff disclose is on record": "工作人员披露的每份个人数据副本均有记录",
   "People get a copy of their data, have it corrected, and have its use limited, in time":
     "用户可按时获得数据副本、要求更正和限制使用",
   "People who are affected by an incident are notified": "事件涉及的人会得到通知",
