@@ -126,4 +126,10 @@ mod tests {
             assert_eq!(verdict(other), None);
         }
     }
+
+    #[test]
+    fn a_mangled_answer_is_judged_without_a_panic() {
+        let answers = ["stream: OK", "stream: Eicar FOUND", "INSTREAM size limit exceeded. ERROR"];
+        crate::mangled::each_text(&answers, |answer| verdict(answer).is_some());
+    }
 }

@@ -47,7 +47,9 @@ fn webp(image: &[u8]) -> Vec<u8> {
     let mut kept = keep_chunks(image[..12].to_vec(), &image[12..], &needed, measure);
     let bytes = kept.len() as u32 - 8;
     kept[4..8].copy_from_slice(&bytes.to_le_bytes());
-    kept[20] &= !HAS_EXIF_OR_XMP;
+    if let Some(flags) = kept.get_mut(20) {
+        *flags &= !HAS_EXIF_OR_XMP;
+    }
     kept
 }
 
@@ -133,5 +135,11 @@ mod tests {
     #[test]
     fn a_mangled_picture_is_cleaned_without_a_panic() {
         crate::mangled::each(&samples().map(|(image, _)| image), |image| without_metadata(image).len() < image.len());
+    }
+
+    #[test]
+    fn a_webp_with_an_empty_header_loses_its_place_too() {
+        let image = [&b"RIFF\x26\0\0\0WEBPVP8X\0\0\0\0EXIF\x12\0\0\0"[..], PLACE].concat();
+        assert_eq!(without_metadata(&image), b"RIFF\x0c\0\0\0WEBPVP8X\0\0\0\0");
     }
 }

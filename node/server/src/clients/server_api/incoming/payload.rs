@@ -149,4 +149,17 @@ mod tests {
         let text = text_of(json!({ "text": format!("```{}```", "ü log\n".repeat(9_000)) }).to_string());
         assert!(text.len() <= limits::TEXT_BYTES && text.ends_with(&format!("```{CUT}")));
     }
+
+    #[test]
+    fn a_mangled_payload_is_refused_or_fits_into_a_message() {
+        let bodies = [
+            r#"{"text": "\u001b[1mGrüße &amp; *a* `b` <http://a.example|c> <@anna> <!channel> :bell:"}"#,
+            r#"{"blocks": [{"type": "section", "text": {"type": "mrkdwn", "text": "> _ü_\n```d```"}}]}"#,
+            r#"{"attachments": [{"title": "ü", "title_link": "http://a.example", "fields": [{"value": 9.5}]}]}"#,
+            "x=1&payload=%7B%22text%22%3A%22Gr%C3%BC%C3%9Fe%22%7D",
+        ];
+        crate::mangled::each(&bodies.map(Vec::from), |body| {
+            read(body).inspect(|(text, _)| assert!(text.len() <= limits::TEXT_BYTES)).is_ok()
+        });
+    }
 }
