@@ -290,3 +290,20 @@ async fn single_messages_count_as_history_only_if_they_are_older_than_the_sessio
     assert!(!fired(&scene.stage, 1).await?.contains("D01.first_sync"));
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn single_messages_from_before_a_membership_count_as_history() -> Result<()> {
+    let mut scene = RuleScene::open().await?;
+    let mut eve = scene.first_login("eve", "machine").await?;
+    let mut ann = scene.stage.logged_in("ann", "machine", 1).await?;
+    let group = new_group(&mut ann).await?;
+    say(&mut ann, group, "Hello").await?;
+    ask(&mut ann, json!({"type": "invite", "group": group, "users": ["eve"]})).await?;
+    let one = json!({"type": "history", "conversation": format!("g:{group}"), "after": 1, "limit": 1});
+    let page = ask(&mut eve, one.clone()).await?;
+    assert_eq!(page["events"][0]["body"]["text"], "Hello", "{page}");
+    for _ in 0..MANY {
+        ask(&mut eve, one.clone()).await?;
+    }
+    scene.fires(&["D01.first_sync"]).await
+}

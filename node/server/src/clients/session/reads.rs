@@ -9,7 +9,7 @@ use bytestring::ByteString;
 use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, DeviceId, ShardId};
 use chat::state::{query, record};
-use chat::wire::{ConversationItem, ReadMode, ResyncReason, ServerFrame};
+use chat::wire::{ConversationItem, ReadMode, ResyncReason, ServerFrame, WireEvent};
 use chat::{level, limits};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::future::try_join_all;
@@ -241,6 +241,13 @@ impl SessionReader {
         Signal { facts: SignalFacts { device, flags, ..read.facts }, ..read }
     }
 
+    /// True if the event happened while this session was open and its user was a member.
+    fn was_live(&self, conversation: &ConversationId, event: &WireEvent) -> Result<bool, ErrorCode> {
+        let login_ms = unix_ms().saturating_sub(now_ms().saturating_sub(self.since_ms));
+        let membership = self.membership(&self.view(self.shard(conversation))?, conversation)?;
+        Ok(event.time_ms > login_ms && membership.is_some_and(|(member, _)| event.seq >= member.joined))
+    }
+
     fn history(
         &self,
         re: u64,
@@ -285,9 +292,8 @@ impl SessionReader {
         });
         let viewer = self.viewer(conversation)?;
         let events = history.show_with_answers(&self.caller.app, conversation, &viewer, &events).map_err(internal)?;
-        // Bots read each message again that had to wait. The session has got it live, so this discloses nothing more.
-        let login_ms = unix_ms().saturating_sub(now_ms().saturating_sub(self.since_ms));
-        if !matches!(&events[..], [only] if only.time_ms > login_ms) {
+        // Bots read each message again that had to wait, which discloses nothing more.
+        if !matches!(&events[..], [only] if self.was_live(conversation, only)?) {
             self.report_reads(events.len());
         }
         let conversation = conversation.clone();
