@@ -113,24 +113,23 @@ impl FileService {
         members.ranked(quota).into_iter().find(|node| members.is_reached(*node))
     }
 
-    /// Ends the sum of an app before its limit changes: uploads are not added while it has none.
-    pub(crate) async fn outdate_sum(&self, app: &AppId) {
+    /// Ends the sum of an app before it gets a limit: uploads are not added while it has none.
+    /// Returns false if its keeper does not respond.
+    pub(crate) async fn outdate_sum(&self, app: &AppId) -> bool {
         let quota = quota_of(app, None);
+        let Some(keeper) = self.keeper_of(quota) else { return true };
         let more = QuotaUse { bytes: 1, unnamed: 0 };
-        if let Some(keeper) = self.keeper_of(quota) {
-            self.request_within(keeper, FileRequest::Reserve { quota, more, limit: QuotaUse::default() }, SUM_TIMEOUT)
-                .await;
-        }
+        self.request(keeper, FileRequest::Reserve { quota, more, limit: QuotaUse::default() }).await.is_some()
     }
 
-    /// Returns true if `more` fits into the limit. Awaits `count` only if the sum cannot tell.
+    /// Returns true if `more` fits into the limit. Awaits `counting` only if the sum cannot tell.
     pub(super) async fn fits_quota(
         &self,
         quota: Uuid,
         more: QuotaUse,
         limit: QuotaUse,
         within: Duration,
-        count: impl Future<Output = QuotaCount>,
+        counting: impl Future<Output = QuotaCount>,
     ) -> bool {
         let keeper = self.keeper_of(quota);
         let ask = async |request| self.request_within(keeper?, request, within.min(SUM_TIMEOUT)).await;
@@ -138,7 +137,7 @@ impl FileService {
         if matches!(reserved, Some(FileResponse::Done(true))) {
             return true;
         }
-        let QuotaCount { used, is_complete } = count.await;
+        let QuotaCount { used, is_complete } = counting.await;
         if is_complete && let Some(FileResponse::CountDue(count)) = reserved {
             ask(FileRequest::Counted { quota, count, used }).await;
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
-use chat::app::{AppChange, AppCommand, NewApiKey, Scope};
+use chat::app::{AppChange, AppCommand, FileLimit, NewApiKey, Scope};
 use chat::command::Command;
 use chat::containment::{Contained, LoginScope, SecurityCommand};
 use chat::errors::ErrorCode;
@@ -174,8 +174,11 @@ pub(super) async fn set(
             "only an operator may change the quotas of an app",
         ));
     }
-    if changes.iter().any(|change| matches!(change, AppChange::Files(_))) {
-        node.files.outdate_sum(&app).await;
+    if changes.iter().any(|change| matches!(change, AppChange::Files(FileLimit::AppBytes(1..))))
+        && !node.files.outdate_sum(&app).await
+    {
+        let message = "the node that counts the app's files does not respond, so nothing was changed: try again";
+        return refusal_response(&OperatorRefusal::new(ErrorCode::Unavailable, message));
     }
     // An operator could add a user, and search the directory as that user.
     if changes.iter().any(|change| matches!(change, AppChange::Directory(true)))
