@@ -1,6 +1,6 @@
 //! Reads the mentions of an edited message, which the event of the edit does not have.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::Views;
 use super::place::Slot;
@@ -35,7 +35,7 @@ impl Views {
         if !self.may_hold(slot, |message| message.seq == seq) {
             return;
         }
-        let frame = self.request("history", slot, json!({"after": seq - 1, "before": seq + 1, "limit": 1}));
+        let frame = self.message_request(slot, seq);
         self.ask(frame, move |views, answer| {
             if let Some(current) = answer.ok().and_then(|answer| Message::of(&answer["events"][0], &views.user)) {
                 views.take_mentions(slot, &current);

@@ -87,6 +87,32 @@ impl Place {
     pub(super) fn lines(&self) -> &[Line] {
         self.timeline.as_ref().map_or(&[], |timeline| &timeline.window.lines)
     }
+
+    pub(super) fn quoted(&self) -> impl Iterator<Item = &Message> {
+        self.timeline.iter().flat_map(|timeline| timeline.quotes.values()).filter_map(|quote| quote.message.as_ref())
+    }
+
+    /// Its messages, wherever they are held.
+    pub(super) fn messages(&self) -> impl Iterator<Item = &Message> {
+        let lines = self.lines().iter().chain(self.page.iter().flat_map(|page| &page.lines));
+        lines.filter_map(Line::message).chain(self.quoted()).chain(&self.row.last).chain(&self.first)
+    }
+
+    /// Removes the messages for which `stays` is false, wherever they are held.
+    pub(super) fn retain_messages(&mut self, stays: impl Fn(&mut Message) -> bool) {
+        let mut singles = vec![&mut self.row.last, &mut self.first];
+        let mut lists = Vec::from_iter(self.page.as_mut().map(|page| &mut page.lines));
+        if let Some(timeline) = &mut self.timeline {
+            singles.extend(timeline.quotes.values_mut().map(|quote| &mut quote.message));
+            lists.push(&mut timeline.window.lines);
+        }
+        for single in singles {
+            single.take_if(|message| !stays(message));
+        }
+        for lines in lists {
+            lines.retain_mut(|line| line.message_mut().is_none_or(&stays));
+        }
+    }
 }
 
 /// Splits the id of a place into its conversation and its thread.
@@ -191,6 +217,11 @@ impl Views {
     /// A request about a place.
     pub(super) fn request(&self, kind: &str, slot: Slot, fields: Value) -> Value {
         merged(json!({"type": kind, "conversation": self.parent(slot).id, "thread": self.places[slot].thread}), fields)
+    }
+
+    /// The request for one message of the place's conversation.
+    pub(super) fn message_request(&self, slot: Slot, seq: u64) -> Value {
+        self.request("history", self.places[slot].parent, json!({"after": seq - 1, "before": seq + 1, "limit": 1}))
     }
 
     /// Returns the place for a change of what lists show of it.

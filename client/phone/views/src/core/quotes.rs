@@ -1,6 +1,6 @@
 //! Single messages outside a timeline's window, such as quoted ones. They follow changes while the timeline lasts.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::Views;
 use super::place::Slot;
@@ -66,8 +66,7 @@ impl Views {
             quotes.insert(seq, Quote { number, ..Quote::default() });
         }
         self.quote_calls.insert(number, vec![call]);
-        let frame =
-            self.request("history", self.places[slot].parent, json!({"after": seq - 1, "before": seq + 1, "limit": 1}));
+        let frame = self.message_request(slot, seq);
         self.ask(frame, move |views, answer| views.quote_loaded(slot, seq, number, answer));
     }
 

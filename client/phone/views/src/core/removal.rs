@@ -15,35 +15,9 @@ use crate::message::{DELETED_USER, Line, Message, index_of};
 const DESTRUCTION_MS: u64 = 5_000;
 
 impl Place {
-    pub(super) fn quoted(&self) -> impl Iterator<Item = &Message> {
-        self.timeline.iter().flat_map(|timeline| timeline.quotes.values()).filter_map(|quote| quote.message.as_ref())
-    }
-
-    /// Its messages, wherever they are held.
-    pub(super) fn messages(&self) -> impl Iterator<Item = &Message> {
-        let lines = self.lines().iter().chain(self.page.iter().flat_map(|page| &page.lines));
-        lines.filter_map(Line::message).chain(self.quoted()).chain(&self.row.last).chain(&self.first)
-    }
-
     /// The earliest expiry of its messages, by the service's clock.
     fn next_expiry_ms(&self) -> Option<u64> {
         self.messages().filter_map(|message| message.expires_at).min()
-    }
-
-    /// Removes the messages for which `stays` is false, wherever they are held.
-    pub(super) fn retain_messages(&mut self, stays: impl Fn(&mut Message) -> bool) {
-        let mut singles = vec![&mut self.row.last, &mut self.first];
-        let mut lists = Vec::from_iter(self.page.as_mut().map(|page| &mut page.lines));
-        if let Some(timeline) = &mut self.timeline {
-            singles.extend(timeline.quotes.values_mut().map(|quote| &mut quote.message));
-            lists.push(&mut timeline.window.lines);
-        }
-        for single in singles {
-            single.take_if(|message| !stays(message));
-        }
-        for lines in lists {
-            lines.retain_mut(|line| line.message_mut().is_none_or(&stays));
-        }
     }
 }
 
