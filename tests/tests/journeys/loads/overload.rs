@@ -19,9 +19,8 @@ use tests::{TestStage, app, sized};
 
 /// Of what the cluster can take, this much is asked of it.
 const TIMES: f64 = 4.0;
-/// What must be left is far from the nine tenths of a machine of its own, which are not tested:
-/// here the load generator runs on the same cores and makes four times as many requests in the second run. A cluster whose
-/// queues grow until everything in them is too late leaves next to nothing.
+/// The share of its usual rate that an overloaded cluster must keep. It is low, because the load generator shares the
+/// cores and makes four times as many requests. If queues grow until all requests are too late, almost none succeed.
 const GOODPUT: f64 = 0.05;
 /// A status, a connection, a login and `resume`: each has the deadline of a request, on a slow machine too.
 const CONTROL: Duration = Duration::from_millis(4 * chat::limits::REQUEST_TIMEOUT_MS);
