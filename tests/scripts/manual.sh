@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A reader follows the manual with one node. tests/tests/core/operators/manual.rs starts this in an empty directory, with these variables:
+# A reader follows the manual with one node. tests/tests/outside/services/reader.rs starts this in an empty directory, with these variables:
 #
 #   PROGRAM    the program under test
 #   BLOCKS     a directory with the blocks to run, as PAGE/NUMBER.sh. Each is deleted once it has run
