@@ -49,6 +49,8 @@ export async function releaseInThread(she, world) {
 
   // She begins the thread.
   await she.open(`${dev.page}#${new URLSearchParams({ ...her, chat: conversation })}`);
+  // The author's name draws the message again, and a tap at that moment would miss its button.
+  await she.see(".message", "Customer");
   await she.press(she.isPhone ? ".message .more" : ".message", she.isPhone ? "" : "Shall we release");
   await she.press("[role=menuitem]", "Answer in a thread");
   await she.see("#thread .note", "No answers yet");

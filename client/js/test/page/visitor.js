@@ -20,9 +20,12 @@ function find(selector, text = "") {
 
 /** Runs in the page. */
 function visibleText() {
-  const roots = [...document.querySelectorAll("*")].flatMap((node) => [...(node.shadowRoot?.children ?? [])]);
+  const shadowed = (root) =>
+    [...root.querySelectorAll("*")].flatMap(({ shadowRoot }) =>
+      shadowRoot ? [...shadowRoot.children, ...shadowed(shadowRoot)] : [],
+    );
   // biome-ignore lint/performance/useDomNodeTextContent: hidden text would mislead
-  const texts = [document.body, ...roots].map((node) => node.innerText);
+  const texts = [document.body, ...shadowed(document)].map((node) => node.innerText);
   return texts.join(" ").replace(/\s+/g, " ").slice(-2_000);
 }
 

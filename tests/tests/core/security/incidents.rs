@@ -224,6 +224,8 @@ async fn an_attack_over_three_nodes_is_found_and_blocked_on_each() -> Result<()>
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_node_finds_an_attack_alone_and_the_block_ends_by_time() -> Result<()> {
     let town = town(&BLOCK.replace("10m", "3s")).await?;
+    // Rule A05 would end the session of a device that first comes after the attack.
+    let (_ann, _events) = town.stage.connect("ann", &[2]).await?;
     let last_ms = town.stuff(&[2]).await?;
     until("the rule has found it", async || Ok(town.found("A03.ip").await?.is_some())).await?;
     let found_ms = town.found("A03.ip").await?.context("it was there")?;
