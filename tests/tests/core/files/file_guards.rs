@@ -124,3 +124,35 @@ async fn addresses_end(stage: &TestStage, backend: &HttpBackend, seq: u64) -> Re
     ensure!(status(&of_desk).await? == 404 && status(&of_backend).await? == 404);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_stood_still_counts_the_uploads_that_it_missed() -> Result<()> {
+    let stage = TestStage::start(3, 1).await?;
+    stage.settled().await?;
+    let shards = stage.cluster.admin(1)?.status().await?.cluster.shards;
+    let leads = |node| shards.iter().any(|shard| shard.leader == Some(node));
+    let frozen = (1..=3).find(|node| !leads(*node)).context("a node that leads nothing")?;
+    let node = shards[0].leader.context("a leader")?;
+    let admin = stage.cluster.admin(node)?;
+    admin.set_app(&app(), vec![AppChange::Files(FileLimit::UserBytes(4 * MIB as u64))]).await?;
+    let reaches_all = async || anyhow::Ok(admin.status().await?.cluster.peers.iter().all(|peer| peer.connected));
+    // So many that each node keeps the sum of some.
+    let mut users = Vec::new();
+    for number in 0..12 {
+        let mut raw = stage.logged_in(&format!("user{number}"), "phone", node).await?;
+        place(&mut raw, MIB).await?;
+        users.push(raw);
+    }
+    stage.cluster.freeze(frozen)?;
+    until("the node is missed", async || Ok(!reaches_all().await?)).await?;
+    for raw in &mut users {
+        place(raw, 2 * MIB).await?;
+    }
+    stage.cluster.resume(frozen)?;
+    until("the node is back", reaches_all).await?;
+    for raw in &mut users {
+        let refused = ask(raw, 1, json!({ "type": "upload", "size": 3 * MIB })).await?;
+        ensure!(refused["name"] == "files_full", "{refused}");
+    }
+    Ok(())
+}

@@ -134,6 +134,8 @@ struct ServiceInner {
     active_uploads: ActiveUploads,
     writers: UploadWriters,
     reservations: Reservations,
+    /// Nodes whose connection was lost, and that were not told yet. One that stood still has noticed nothing.
+    bypassed: Mutex<BTreeSet<NodeId>>,
     quota_turns: QuotaTurns,
     requests_to_all: AtomicU64,
     bucket: Option<Bucket>,
@@ -169,6 +171,7 @@ impl FileService {
             active_uploads: ActiveUploads::default(),
             writers: UploadWriters::default(),
             reservations: Reservations::default(),
+            bypassed: Mutex::default(),
             quota_turns: QuotaTurns::default(),
             requests_to_all: AtomicU64::default(),
             bucket,
@@ -207,9 +210,26 @@ impl FileService {
         if node == cluster.node() {
             return Some(self.handle_request(node, request).await);
         }
-        let send =
-            |number| cluster.send_message(node, Topic::Files.encode(&FilesMessage::Ask { number, question: request }));
-        self.0.pending_calls.ask(node, within, send).await.ok()
+        let ask = |question| {
+            let send =
+                move |number| cluster.send_message(node, Topic::Files.encode(&FilesMessage::Ask { number, question }));
+            self.0.pending_calls.ask(node, within, send)
+        };
+        if self.has_level(level::UPLOADS_ASK_FEW) && self.0.bypassed.lock().contains(&node) {
+            ask(FileRequest::Bypassed).await.ok()?;
+            self.0.bypassed.lock().remove(&node);
+        }
+        ask(request).await.ok()
+    }
+
+    pub(crate) fn on_lost(&self, node: NodeId) {
+        self.0.bypassed.lock().insert(node);
+    }
+
+    /// Both hold only while every node sends its requests to the same nodes.
+    fn forget_writers_and_sums(&self) {
+        self.0.writers.clear();
+        self.0.reservations.clear();
     }
 
     /// Sends a request to all reachable nodes, including this one. Returns the responses that arrived.
@@ -259,6 +279,10 @@ impl FileService {
             }
             FileRequest::Counted { quota, count, used } => {
                 self.0.reservations.add_count(quota, count, used);
+                return FileResponse::Done(true);
+            }
+            FileRequest::Bypassed => {
+                self.forget_writers_and_sums();
                 return FileResponse::Done(true);
             }
             FileRequest::AcceptLoss(node) => {

@@ -99,6 +99,8 @@ pub(crate) enum FileRequest {
         file: Uuid,
         is_new: bool,
     },
+    /// Tells a node that the caller has asked others in its place.
+    Bypassed,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -237,6 +239,7 @@ pub(super) fn handle(store: &FileStore, context: RequestContext, request: FileRe
         | FileRequest::AcceptLoss(_)
         | FileRequest::Reserve { .. }
         | FileRequest::Counted { .. }
+        | FileRequest::Bypassed
         | FileRequest::TakeTurn { .. } => FileResponse::Failed,
     })
 }

@@ -81,9 +81,7 @@ impl FileService {
             if members != before {
                 schedule.schedule_all(begun.elapsed());
                 before = members;
-                // Both hold only while every node sends its requests to the same nodes.
-                self.0.writers.clear();
-                self.0.reservations.clear();
+                self.forget_writers_and_sums();
             }
             for batch in std::mem::take(&mut *self.0.pending.compare.lock()) {
                 schedule.schedule_now(batch, begun.elapsed());

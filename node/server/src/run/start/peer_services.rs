@@ -74,6 +74,8 @@ impl PeerServices {
         peers.on(Topic::CopyRecords, move |from, (source, message)| copies.on_message(from, Some(source), message));
         peers.on(Topic::Records, move |from, message| records.on_message(from, None, message));
         peers.on(Topic::Vault, move |from, message| key_sync.on_message(from, message));
+        let lost_files = files.clone();
+        peers.on_lost(move |peer| lost_files.on_lost(peer));
         let stored_files = files.clone();
         peers.check_removal(move |node| stored_files.can_remove_node(node));
         let kept_logs = log_keeper.clone();
