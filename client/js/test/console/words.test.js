@@ -11,6 +11,23 @@ const sources = new URL("server/src/operators/admin/console/", root);
 const found = async (file, pattern) =>
   [...(await readFile(file, "utf8")).matchAll(pattern)].flatMap((match) => match.slice(1));
 
+async function codeOfNodes() {
+  let code = "";
+  for (const folder of [
+    "server/src/people/",
+    "server/src/operators/admin/",
+    "server/src/clients/server_api/",
+    "security/src/",
+    "cli/src/user/import/",
+    "control/src/",
+  ]) {
+    for (const name of await readdir(new URL(folder, root), { recursive: true }))
+      if (name.endsWith(".rs")) code += await readFile(new URL(folder + name, root), "utf8");
+  }
+  // Rust continues a string after a backslash.
+  return code.replace(/\\\n\s*/g, "");
+}
+
 test("nothing is left in English", async () => {
   const { chinese } = await import(new URL("chinese.js", sources).href);
   const files = (await readdir(sources, { recursive: true })).filter(
@@ -50,17 +67,7 @@ test("the sentences that the console recognizes are still those of the nodes", a
   const { ofResults } = await import(new URL("chinese/results.js", sources).href);
   const { ofEvidence } = await import(new URL("chinese/evidence.js", sources).href);
   const { ofLists } = await import(new URL("chinese/lists.js", sources).href);
-  let code = "";
-  for (const folder of [
-    "server/src/people/",
-    "server/src/operators/admin/",
-    "security/src/",
-    "cli/src/user/import/",
-    "control/src/",
-  ]) {
-    for (const name of await readdir(new URL(folder, root), { recursive: true }))
-      if (name.endsWith(".rs")) code += await readFile(new URL(folder + name, root), "utf8");
-  }
+  const code = await codeOfNodes();
   // Nodes put these together from single words.
   const composed = /lets in all|in force on|released on|days of at most/;
   const parts = Object.keys({ ...ofResults, ...ofEvidence, ...ofLists })
@@ -87,5 +94,12 @@ test("sentences of nodes are translated with all their parts, and other texts st
     said("main lets in all pages, shop lets in all installed apps, and 2 more: campanile app client add"),
     "main 允许所有页面，shop 允许所有已安装应用，另有 2 项。请在“应用”页面指定允许的客户端",
   );
+  const code = await codeOfNodes();
+  const reasons = [...code.matchAll(/require_app_admin\([^"{]*"(.*?)"/g)].map(([, reason]) => reason);
+  const refusals = code.match(/(?<=")[^"\n]*role app_admin for app[^"]*/g);
+  assert.ok(reasons.length > 5 && refusals.length > 3);
+  for (const refusal of refusals)
+    for (const reason of reasons)
+      assert.doesNotMatch(said(refusal.replace("{reason}", reason).replace(/\{\w*\}/g, "x")), /[a-z] [a-z]/);
   for (const text of ["constructor", "a file {name} was stolen"]) assert.deepEqual([said(text), t(text)], [text, text]);
 });

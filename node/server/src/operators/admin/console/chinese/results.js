@@ -115,4 +115,19 @@ export const ofResults = {
   "the user logged this device out": "用户已登出此设备",
   "the first password must be replaced": "必须更换初始密码",
   "the first password has expired": "初始密码已过期",
+
+  // What only an app's admin may do.
+  "your role may only send {name} the link by mail. Without mail, {rest}":
+    "你的角色只能通过邮件向 {name} 发送链接。如无邮件，{rest}",
+  "the mail address of {name} was changed in the last seven days, or that cannot be checked now, so it may be a stranger's: {rest}":
+    "{name} 的邮件地址在最近七天内被更改过，或目前无法核实，因此可能属于他人：{rest}",
+  "a link to a mail address opens the account: {rest}": "关联邮件地址会开放对该账号的访问：{rest}",
+  "ask somebody with the role app_admin for app {name}": "请联系应用 {name} 的应用管理员（app_admin）",
+  "{first}: it needs the role app_admin for app {name}": "{first}：需要应用 {name} 的应用管理员（app_admin）角色",
+  "the directory shows the names of users": "目录会显示用户的姓名",
+  "a link by mail is a way into accounts": "邮件中的链接可用于进入账号",
+  "the settings of a team decide who gets into its groups": "团队设置决定谁能进入其群组",
+  "a hook receives the messages of users": "钩子会收到用户的消息",
+  "this server would receive the notifications of users": "该服务器将收到用户的通知",
+  "notifications would have the texts of messages": "通知中将包含消息内容",
 };
