@@ -14,6 +14,15 @@ pub struct Subject {
     pub user: Option<u64>,
 }
 
+impl Subject {
+    /// The `app` of all subjects that stand for the key of a withdrawn consent, and not for a user.
+    pub const WITHDRAWALS: u64 = 0;
+
+    pub fn is_withdrawal(&self) -> bool {
+        self.app == Self::WITHDRAWALS
+    }
+}
+
 /// Commands for user keys (metadata shard).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KeysCommand {

@@ -26,6 +26,7 @@ mod messages;
 mod outbox;
 mod overlay;
 pub mod pictures;
+pub mod preview;
 mod privacy;
 pub mod query;
 pub mod record;

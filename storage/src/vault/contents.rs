@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use chat::ledger::Subject;
+use chat::state::record::GroupKey;
 use zeroize::Zeroizing;
 
 use super::page::{self, ENTRY_BYTES};
@@ -50,6 +51,19 @@ impl VaultContents {
             u64::from_be_bytes(*hasher.finalize().as_bytes().first_chunk().expect("BLAKE3 has 32 bytes"))
         };
         Subject { app: hash(None), user: user.map(|user| hash(Some(user))) }
+    }
+
+    /// Returns the ledger's id of a key of the user's consent. It seals nothing: its destruction tells a restore that
+    /// the consent was withdrawn after the backup.
+    ///
+    /// A user has only 4,096 of them for each group, side by side in the tree, so that repeated withdrawals cannot fill
+    /// the vault. If two keys share one, a restore withdraws a consent that was given again.
+    pub fn withdrawal(&self, app: &str, user: &str, key: &GroupKey) -> Subject {
+        let owner = self.subject(app, Some(user)).user.unwrap_or_default();
+        let hash = blake3::keyed_hash(&self.names, &key.key);
+        let [high, low, ..] = *hash.as_bytes();
+        let place = (key.group as u64) << 12 | u64::from(u16::from_be_bytes([high, low]) >> 4);
+        Subject { app: Subject::WITHDRAWALS, user: Some(owner << 16 | place) }
     }
 
     /// Adds a generation. Returns false if it exists or there are too many.
@@ -219,6 +233,23 @@ mod tests {
             assert_eq!(contents.part(len, 100).as_slice(), &bytes[len..bytes.len().min(len + 100)]);
         }
         assert!(VaultContents::from_bytes(&[&bytes[..], &[0]].concat()).is_err());
+    }
+
+    #[test]
+    fn a_withdrawal_destroys_nothing_else_and_many_of_them_stay_small() {
+        use chat::privacy::FieldGroup::{C2, C3};
+        let mut contents = VaultContents { names: Zeroizing::new([7; 32]), ..VaultContents::generate() };
+        let of = |contents: &VaultContents, user, group, number: u32| {
+            contents.withdrawal("main", user, &GroupKey { group, key: *blake3::hash(&number.to_be_bytes()).as_bytes() })
+        };
+        assert!(contents.destroy(of(&contents, "alice", C2, 0)));
+        let alice = contents.subject("main", Some("alice"));
+        let others = [of(&contents, "alice", C2, 1), of(&contents, "alice", C3, 0), of(&contents, "bob", C2, 0), alice];
+        assert!(others.iter().all(|subject| contents.has_any(&[*subject])));
+        for number in 0..10_000 {
+            contents.destroy(of(&contents, "alice", C2, number));
+        }
+        assert!(contents.encoded_len() < 100_000, "{}", contents.encoded_len());
     }
 
     #[test]

@@ -25,6 +25,7 @@ use std::sync::Arc;
 
 use chat::ids::{AppId, UserId};
 pub use chat::ledger::Subject;
+use chat::state::record::GroupKey;
 use parking_lot::{Mutex, RwLock};
 
 use crate::error::SealError;
@@ -163,6 +164,11 @@ impl Vault {
     /// Returns the ledger's id of a user, or of a whole app.
     pub fn name(&self, app: &str, user: Option<&str>) -> Subject {
         self.0.held.read().contents.subject(app, user)
+    }
+
+    /// Returns the ledger's id of a key of the user's consent.
+    pub fn withdrawal(&self, app: &AppId, user: &UserId, key: &GroupKey) -> Subject {
+        self.0.held.read().contents.withdrawal(app.as_str(), user.as_str(), key)
     }
 
     /// True if the user's key is destroyed, alone or with the app. It derives no key, so it suits long lists of users.

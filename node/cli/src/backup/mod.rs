@@ -10,6 +10,7 @@ pub(crate) mod commands;
 mod create;
 mod cut;
 mod drill;
+mod erasures;
 mod error;
 mod files;
 mod keep;

@@ -8,9 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use chat::app::AppCommand;
-use chat::command::{ClusterCommand, Command, EntryBatch, ListChange, UserCommand};
-use chat::erasure::ErasureStep;
-use chat::ids::{AppId, KeyId, NodeId, ShardId, UserId};
+use chat::command::{ClusterCommand, Command, EntryBatch, ListChange};
+use chat::ids::{AppId, KeyId, NodeId, ShardId};
 use chat::limits::{APPS, RESTORED_LIST_ENTRIES};
 use chat::state::memory::MemoryState;
 use chat::state::outside::{self, OutsideKind, OutsideLink};
@@ -29,6 +28,7 @@ use node_control::push_credentials::switched_off;
 use node_control::saved_settings::SavedSettings;
 
 use super::audit_logs::restore_logs;
+use super::erasures::repeat_erasures;
 use super::settings::{RestoredSettings, restore_settings};
 use super::stored_files::FileDirectory;
 
@@ -65,9 +65,6 @@ pub(crate) enum BackupRestoreError {
     #[error("interrupted")]
     Interrupted,
 }
-
-/// Number of accounts that are read at once.
-const ACCOUNTS_PER_READ: usize = 1_000;
 
 /// Options of a restore.
 #[derive(Clone)]
@@ -230,8 +227,8 @@ pub(super) fn current_keys(backup: &Backup, vault: VaultContents) -> Result<Vaul
     Ok(destroy_erased_keys(&metadata(backup)?, vault)?.0)
 }
 
-/// Removes the keys that the backup's ledger lists as destroyed, and returns their number. Erased data stays unreadable
-/// with any copy of the keys.
+/// Removes the keys that the backup's ledger lists as destroyed, and returns how many were of users and apps. Erased
+/// data stays unreadable with any copy of the keys.
 fn destroy_erased_keys(
     meta: &MemoryState,
     mut vault: VaultContents,
@@ -243,8 +240,8 @@ fn destroy_erased_keys(
         return Err(BackupRestoreError::OldKeys { found, needed });
     }
     let subjects = query::ledger(meta, 0, usize::MAX).unwrap_or_else(|never| match never {});
-    subjects.into_iter().for_each(|subject| _ = vault.destroy(subject));
-    Ok((vault, ledger.length))
+    subjects.iter().for_each(|subject| _ = vault.destroy(*subject));
+    Ok((vault, subjects.iter().filter(|subject| !subject.is_withdrawal()).count() as u64))
 }
 
 fn apps(meta: &MemoryState, new_keys: bool) -> Result<Vec<AppOrigin>, InitError> {
@@ -313,34 +310,6 @@ fn follow_up(
         batches.entry(home).or_default().push(batch(command));
     }
     Ok(FollowUp { batches, stream_epoch, repaired_list_entries })
-}
-
-/// Users who were erased after the backup was made have an account in it, but no key. They are erased again before a
-/// login as them is possible.
-fn repeat_erasures(
-    views: &[RestoredView],
-    meta: &MemoryState,
-    vault: &VaultContents,
-) -> Result<Vec<(ShardId, Command)>, BackupRestoreError> {
-    let mut erasures = Vec::new();
-    for (app, _) in query::apps(meta, APPS).unwrap_or_else(|never| match never {}) {
-        for (home, view) in (0..).map(ShardId).zip(views) {
-            let mut after: Option<UserId> = None;
-            loop {
-                let page = chat::state::apps::accounts(view, &app, after.as_ref(), ACCOUNTS_PER_READ)?;
-                after = page.items.last().map(|(user, _)| user.clone());
-                let users = page.items.into_iter().map(|(user, _)| user);
-                let lost = users.filter(|user| !vault.has_any(&[vault.subject(app.as_str(), Some(user.as_str()))]));
-                let command = UserCommand::Erase { step: ErasureStep::Again };
-                let erase = |user| Command::User { app: app.clone(), user, command: command.clone() };
-                erasures.extend(lost.map(|user| (home, erase(user))));
-                if !page.more {
-                    break;
-                }
-            }
-        }
-    }
-    Ok(erasures)
 }
 
 /// Returns an epoch that no client has seen, not even from an earlier restore of the same backup.

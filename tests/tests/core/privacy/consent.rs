@@ -1,16 +1,20 @@
 //! Consent on three real nodes: what was not agreed to is not kept, a withdrawal counts everywhere at once, a policy that asks for
 //! more waits for a new yes, and no user is sent away for saying no.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use campanile_client::RequestError;
 use chat::errors::ErrorCode;
 use chat::ids::NodeId;
 use chat::privacy::FieldGroup::{self, C2, C3, C5, C8};
+use chat::privacy::Right;
 use chat::wire::Target;
+use node_control::local::LocalCluster;
 use serde_json::{Value, json};
+use tests::cli::done;
 use tests::http::HttpBackend;
 use tests::person::{comes, publish, signed};
 use tests::{TestStage, until, user};
+use uuid::Uuid;
 
 /// The names of what was kept of the device at the newest login of `name` on a node, and all of it as text.
 async fn kept(stage: &TestStage, name: &str, node: NodeId) -> Result<(Vec<String>, String)> {
@@ -122,5 +126,50 @@ async fn a_policy_that_asks_for_more_waits_for_a_new_yes_and_children_are_left_a
     ensure!(consent["collected"] == json!(["C0", "C1", "C8"]), "{consent}");
     app.refused("PUT", "/v1/users/nobody/consent", Some(given), 404, "user_not_found").await?;
     app.refused("GET", "/v1/users/nobody/consent", None, 404, "user_not_found").await?;
+    Ok(())
+}
+
+/// Each user ends consent in another way after the backup. The restore gets the newer copy of the keys.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_restore_brings_back_a_consent_that_ended_after_the_backup() -> Result<()> {
+    let stage = TestStage::start(1, 2).await?;
+    let app = HttpBackend::of(&stage, 1).await?;
+    publish(&app, 1, true).await?;
+    let names = ["stays", "withdraws", "backend", "agrees-to-less", "child", "asks"];
+    let mut clients = Vec::new();
+    for name in names {
+        let client = comes(&stage, name, "phone", 1).await?;
+        client.agree(&client.consent().await?.policy.context("a policy")?, vec![C2, C5], "en").await?;
+        clients.push(comes(&stage, name, "laptop", 1).await?);
+        ensure!(kept(&stage, name, 1).await?.1.contains("wifi"));
+    }
+    let temp = tempfile::tempdir()?;
+    let [key, people, backup, to] =
+        ["backup.key", "people.keys", "backup", "restored"].map(|name| temp.path().join(name).display().to_string());
+    let config = stage.config_file(1);
+    done(&["backup", "key", "new", &key]).await?;
+    done(&["backup", "create", "--config", &config, "--key", &key, "--to", &backup]).await?;
+
+    let [_, withdraws, _, agrees, _, asks] = &clients[..] else { bail!("six users") };
+    withdraws.withdraw_consent(vec![C5]).await?;
+    app.done("POST", "/v1/users/backend/consent/withdraw", Some(json!({ "groups": ["C5"] }))).await?;
+    agrees.agree(&agrees.consent().await?.policy.context("a policy")?, vec![C2], "en").await?;
+    app.done("PUT", "/v1/users/child/child", Some(json!({ "child": true }))).await?;
+    asks.ask_right(Uuid::now_v7(), Right::Scope(vec![C5]), stage.credentials("asks")?).await?;
+    until("the node has destroyed five keys", async || {
+        Ok(stage.cluster.admin(1)?.get::<Value>("/v1/keys").await?["nodes"][0]["purged"] == 5)
+    })
+    .await?;
+    done(&["keys", "copy", "--config", &config, "--key", &key, &people]).await?;
+    let port = LocalCluster::free_port(1)?.to_string();
+    let restore = ["backup", "restore", &backup, "--key", &key, "--people", &people, "--to", &to, "--nodes", "1"];
+    done(&[&restore[..], &["--port", &port]].concat()).await?;
+
+    std::fs::write(temp.path().join("restored/apps/main.key"), stage.cluster.app_key_pem())?;
+    let restored = TestStage::of(LocalCluster::open(&temp.path().join("restored"))?, temp).await?;
+    for name in names {
+        let collected = comes(&restored, name, "tablet", 1).await?.consent().await?.collected;
+        ensure!(collected.contains(&C2) && collected.contains(&C5) == (name == "stays"), "{name}: {collected:?}");
+    }
     Ok(())
 }

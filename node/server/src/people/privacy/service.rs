@@ -6,16 +6,17 @@ use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::digest::{SHA256, digest};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use chat::command::UserCommand;
+use chat::command::{ClusterCommand, Command, UserCommand};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
+use chat::ledger::KeysCommand;
 use chat::privacy::{ConsentChange, FieldGroups, RequestState, Right, RightCommand};
 use chat::sealed::SealedText;
 use chat::state::record::{Policies, RequestDue, RightRequest};
-use chat::state::{apps, query};
+use chat::state::{apps, preview, query};
 use chat::wire::privacy::{ConsentState, RightItem};
 use chat::{level, limits};
-use cluster::outcome::{code_of, propose_for};
+use cluster::outcome::{code_of, propose, propose_for};
 use cluster::{Cluster, ShardView};
 use futures_util::future::join_all;
 use node_auth::Identity;
@@ -137,7 +138,22 @@ impl PrivacyService {
     }
 
     pub(super) async fn change(&self, identity: &Identity, command: UserCommand) -> Result<bool, ErrorCode> {
+        self.record_withdrawal(identity, &command).await?;
         propose_for(&self.cluster, &identity.app, &identity.user, command).await
+    }
+
+    /// Adds the keys of consent that `command` will remove to the ledger, so that no restore brings them back. It comes
+    /// first, because a repeated command would not find them any more.
+    async fn record_withdrawal(&self, identity: &Identity, command: &UserCommand) -> Result<(), ErrorCode> {
+        let Identity { app, user } = identity;
+        let removed = |home: &ShardView| preview::consent_keys_removed_by(home, app, user, command, unix_ms());
+        let keys = self.read_home(identity, removed).await?;
+        if keys.is_empty() {
+            return Ok(());
+        }
+        let subjects = keys.iter().map(|key| self.texts.vault().withdrawal(app, user, key)).collect();
+        let destroy = ClusterCommand::Keys { command: KeysCommand::Destroy { subjects } };
+        propose(&self.cluster, ShardId::META, Command::Cluster(destroy)).await.map(drop)
     }
 
     pub(crate) async fn policies(&self, app: &AppId) -> Result<Policies, ErrorCode> {

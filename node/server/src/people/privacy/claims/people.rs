@@ -164,7 +164,8 @@ impl ProbeParts {
             return Ok(evidence(false, "the ledger cannot be read"));
         };
         let last = query::ledger_head(&meta)?.length;
-        let newest = query::ledger(&meta, last.saturating_sub(SAMPLE as u64), SAMPLE)?;
+        let mut newest = query::ledger(&meta, last.saturating_sub(SAMPLE as u64), SAMPLE)?;
+        newest.retain(|subject| !subject.is_withdrawal());
         for subject in &newest {
             let certified = query::certificate(&meta, *subject)?;
             let is_old =

@@ -1,0 +1,29 @@
+//! Finds the effect of a command before it is proposed, by the rules that will apply it.
+
+use crate::command::{Command, EntryBatch, UserCommand};
+use crate::ids::{AppId, UserId};
+use crate::state::apply::apply;
+use crate::state::record::{Consent, GroupKey, Record};
+use crate::state::view::View;
+use crate::state::{key, query};
+
+/// The keys of the user's consent that `command` would remove if it were applied at `time_ms`.
+pub fn consent_keys_removed_by<V: View>(
+    view: &V,
+    app: &AppId,
+    user: &UserId,
+    command: &UserCommand,
+    time_ms: u64,
+) -> Result<Vec<GroupKey>, V::Error> {
+    let mut keys = query::consent(view, app, user)?.keys;
+    if keys.is_empty() {
+        return Ok(keys);
+    }
+    let command = Command::User { app: app.clone(), user: user.clone(), command: command.clone() };
+    let writes = apply(view, 0, &EntryBatch { time_ms, commands: vec![command] })?.writes;
+    let place = key::consent(app, user);
+    let Some((_, written)) = writes.into_iter().rfind(|(key, _)| *key == place) else { return Ok(Vec::new()) };
+    let kept = written.map(|bytes| Consent::from_bytes(&bytes).keys).unwrap_or_default();
+    keys.retain(|key| !kept.contains(key));
+    Ok(keys)
+}
