@@ -99,7 +99,10 @@ pub const CONSENTS: Lifecycle = Lifecycle {
     erasure: ByUserPrefix,
     copy: Part("consents"),
     export: Lacks("consents and data protection requests"),
-    restore: Repeat("repeat the withdrawals of consent since the backup, and the erasures that had not ended"),
+    restore: Repeat(
+        "mark children and restrict processing again, and repeat the withdrawals of consent since the last backup \
+         run, and the erasures that had not ended",
+    ),
     ..BOOKKEEPING
 };
 pub const REQUESTS: Lifecycle = Lifecycle { copy: Part("requests"), ..CONSENTS };

@@ -168,6 +168,8 @@ async fn no_restore_brings_back_a_consent_that_ended_after_the_backup() -> Resul
     std::fs::write(temp.path().join("restored/apps/main.key"), stage.cluster.app_key_pem())?;
     let restored = TestStage::of(LocalCluster::open(&temp.path().join("restored"))?, temp).await?;
     for name in names {
+        let (_, login) = kept(&restored, name, 1).await?;
+        ensure!(login.contains("Pixel") && login.contains("wifi") == (name == "stays"), "{name}: {login}");
         let collected = comes(&restored, name, "tablet", 1).await?.consent().await?.collected;
         ensure!(collected.contains(&C2) && collected.contains(&C5) == (name == "stays"), "{name}: {collected:?}");
     }

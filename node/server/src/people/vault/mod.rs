@@ -171,9 +171,12 @@ impl KeySync {
         let subscribers = self.0.subscribers.lock().clone();
         // Opened data goes after the keys, so that nothing opens it again, and before the node reports.
         let destroy = move |vault: &Vault| {
-            let gone = KeysGone { vault, subjects: &subjects };
+            // The key of a withdrawal has opened nothing, and subscribers drop much at every notice.
+            let used: Vec<_> = subjects.iter().copied().filter(|subject| !subject.is_withdrawal()).collect();
             vault.destroy(&subjects).inspect(|_| {
-                subscribers.iter().for_each(|part| part.on_keys_gone(&gone));
+                if !used.is_empty() {
+                    subscribers.iter().for_each(|part| part.on_keys_gone(&KeysGone { vault, subjects: &used }));
+                }
                 vault.set_purged(through);
             })
         };
