@@ -168,8 +168,9 @@ async fn no_restore_brings_back_a_consent_that_ended_after_the_backup() -> Resul
     std::fs::write(temp.path().join("restored/apps/main.key"), stage.cluster.app_key_pem())?;
     let restored = TestStage::of(LocalCluster::open(&temp.path().join("restored"))?, temp).await?;
     for name in names {
-        let (_, login) = kept(&restored, name, 1).await?;
-        ensure!(login.contains("Pixel") && login.contains("wifi") == (name == "stays"), "{name}: {login}");
+        let path = format!("/v1/security/records?app=main&user={name}&reason=tests");
+        let records = restored.cluster.admin(1)?.get::<Value>(&path).await?.to_string();
+        ensure!(records.contains("Pixel") && records.contains("wifi") == (name == "stays"), "{name}: {records}");
         let collected = comes(&restored, name, "tablet", 1).await?.consent().await?.collected;
         ensure!(collected.contains(&C2) && collected.contains(&C5) == (name == "stays"), "{name}: {collected:?}");
     }
