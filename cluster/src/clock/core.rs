@@ -48,6 +48,8 @@ pub(super) struct ClockVerdict {
     pub(super) now_ms: u64,
     /// A time that has certainly passed. `None` while the clock is off.
     pub(super) sure_ms: Option<u64>,
+    /// `now_ms` is the time from before a long gap, because no other node has told its own yet.
+    pub(super) waits_for_peers: bool,
     pub(super) status: ClockStatus,
 }
 
@@ -140,14 +142,17 @@ impl ClockCore {
         let current = ClockReading { unix_ms: now.unix_ms.saturating_add_signed(ahead_ms), ..now };
         self.update_sure_time(current, confirmed);
         let sure_ms = self.sure_ms(now.running_ms).unwrap_or(current.unix_ms);
-        let now_ms = if self.is_credible(current, !others.is_empty()) { current.unix_ms } else { sure_ms };
+        let waits_for_peers = !others.is_empty() && self.waits_for_peers(now.running_ms);
+        let is_credible = self.gap.is_none() || self.is_possible(current.unix_ms) && !waits_for_peers;
+        let now_ms = if is_credible { current.unix_ms } else { sure_ms };
         // Of contradicting clocks, the one that is furthest behind deletes least.
         let earliest_ms = match poll {
             ClockMajority::Split { .. } => self.peer_clocks.values().map(|said| said.clock.at(now.running_ms)).min(),
             ClockMajority::Agreed { .. } => None,
         };
         let sure_ms = sure_ms.min(now_ms).min(earliest_ms.unwrap_or(u64::MAX));
-        ClockVerdict { now_ms, sure_ms: (!self.is_off).then_some(sure_ms), status: self.status(now, ahead_ms, poll) }
+        let status = self.status(now, ahead_ms, poll);
+        ClockVerdict { now_ms, sure_ms: (!self.is_off).then_some(sure_ms), waits_for_peers, status }
     }
 
     /// The clock is off beyond this difference. The limit is lower for a clock that is already off, so that the state
@@ -203,13 +208,10 @@ impl ClockCore {
         unix_ms.saturating_add(CLOCK_GAP_MS) >= self.founded_ms
     }
 
-    /// Returns whether the node uses this time for everything that can be undone. After a long gap it waits for the
-    /// other nodes first.
-    fn is_credible(&self, current: ClockReading, has_others: bool) -> bool {
-        let Some(gap) = self.gap else { return true };
-        let waits_for_peers =
-            has_others && self.peer_clocks.is_empty() && current.running_ms - gap.since_ms < CLOCK_HEAR_MS;
-        self.is_possible(current.unix_ms) && !(waits_for_peers && gap.is_long())
+    /// After a long gap, the node waits a moment for the clocks of the others before it uses its own.
+    fn waits_for_peers(&self, running_ms: u64) -> bool {
+        let is_new = |gap: ClockGap| gap.is_long() && running_ms - gap.since_ms < CLOCK_HEAR_MS;
+        self.peer_clocks.is_empty() && self.gap.is_some_and(is_new)
     }
 
     fn status(&self, now: ClockReading, off_ms: i64, poll: ClockMajority) -> ClockStatus {

@@ -199,8 +199,20 @@ fn a_cluster_that_was_off_for_long_is_sure_once_one_of_its_nodes_is() {
 #[test]
 fn a_node_that_reaches_no_peer_though_there_are_others_goes_by_its_clock_after_a_moment() {
     let mut node = Node::new(Some(BEGAN - 30 * DAY), 0, &[2, 3]);
-    assert_eq!(node.after(0).now_ms, node.truth() - 30 * DAY);
-    assert_eq!(node.after(CLOCK_HEAR_MS).now_ms, node.truth());
+    let first = node.after(0);
+    assert_eq!((first.now_ms, first.waits_for_peers), (node.truth() - 30 * DAY, true));
+    let later = node.after(CLOCK_HEAR_MS);
+    assert_eq!((later.now_ms, later.waits_for_peers), (node.truth(), false));
+}
+
+#[test]
+fn nodes_that_were_all_off_for_days_have_the_time_once_they_hear_each_other() {
+    let mut node = Node::new(Some(BEGAN - 2 * DAY), 0, &[2, 3]);
+    assert!(node.after(0).waits_for_peers);
+    node.hears(2, 0, false);
+    let verdict = node.after(0);
+    assert_eq!((verdict.now_ms, verdict.waits_for_peers), (node.truth(), false));
+    assert!(!Node::new(Some(BEGAN - 2 * DAY), 0, &[]).after(0).waits_for_peers, "a single node has no peer");
 }
 
 #[test]

@@ -58,6 +58,7 @@ struct ClockEvaluation {
     sure: Option<ClockReading>,
     /// The running time since which the clock has not jumped.
     steady_since_ms: u64,
+    waits_for_peers: bool,
     status: ClockStatus,
 }
 
@@ -140,6 +141,12 @@ impl Clock {
         self.0.evaluation.lock().status.judges()
     }
 
+    /// True for some seconds after a long pause or jump. Until another node has told its time, this one goes by the
+    /// time from before.
+    pub fn waits_for_peers(&self) -> bool {
+        self.0.evaluation.lock().waits_for_peers
+    }
+
     pub fn status(&self) -> ClockStatus {
         self.0.evaluation.lock().status.clone()
     }
@@ -191,6 +198,7 @@ impl Clock {
             evaluation.steady_since_ms = now.running_ms;
         }
         evaluation.sure = verdict.sure_ms.map(|unix_ms| ClockReading { unix_ms, ..now });
+        evaluation.waits_for_peers = verdict.waits_for_peers;
         evaluation.status = verdict.status.clone();
         verdict.status
     }

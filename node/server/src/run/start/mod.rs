@@ -29,7 +29,7 @@ use ::storage::FailureHook;
 use actix::Arbiter;
 use actix_web::web;
 use anyhow::Context;
-use cluster::{Cluster, StartError};
+use cluster::{Clock, Cluster, StartError};
 use node_base::config::NodeConfig;
 use node_base::drill::is_drill_node;
 use node_base::log_level;
@@ -52,6 +52,7 @@ use supervisor::Supervisor;
 const RECONNECT_SPREAD: Duration = Duration::from_secs(2);
 /// Time that the last sessions have to record their usage and their end.
 const SESSIONS_END_TIMEOUT: Duration = Duration::from_secs(5);
+const CLOCK_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs a node until it has to stop. `disk_failed` ends the process after a failed write, and tells the operator what
 /// to do.
@@ -97,7 +98,7 @@ async fn serve(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<N
     let mut signals = StopSignals::listen();
     let cluster = node.replicas.cluster.clone();
     let epoch = tokio::select! {
-        founded = wait_founded(&cluster, &config, &node.replicas.key_sync) => founded?,
+        founded = wait_founded(&cluster, &config, &node.replicas.key_sync, &node.stored.clock) => founded?,
         () = cluster.expelled() => return removed(node, &config.node.data_dir).await,
         level = cluster.outgrown() => return outgrown(node, level).await,
         () = signals.await_stop() => return stop(node).await,
@@ -165,10 +166,14 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     tokio::spawn(files::sweep(replicas.files.clone(), parts.history.clone(), every, config.cluster.replace_after));
 }
 
-/// Returns once the cluster is founded and this node has applied the ledger of keys.
-async fn wait_founded(cluster: &Cluster, config: &NodeConfig, keeper: &KeySync) -> anyhow::Result<u32> {
+/// Returns once the cluster is founded, and this node has applied the ledger of keys and knows the time.
+async fn wait_founded(cluster: &Cluster, config: &NodeConfig, keeper: &KeySync, clock: &Clock) -> anyhow::Result<u32> {
     let epoch = founding::found_cluster(cluster, config).await?;
     keeper.catch_up(cluster).await;
+    // By the time from before a long pause, it would refuse valid tokens and accept expired ones.
+    while clock.waits_for_peers() {
+        tokio::time::sleep(CLOCK_POLL_INTERVAL).await;
+    }
     Ok(epoch)
 }
 
