@@ -117,7 +117,6 @@ pub(super) async fn attack(cluster: &LocalCluster, node: NodeId, number: u8) -> 
     let is_refused = intruder.log_in(name, &victim.password).await.is_err();
     lines.push(format!("its next try, with {name}'s password, is {}", if is_refused { "refused" } else { "accepted" }));
     lines.push(format!("console: {}/#/incidents/{id}", cluster.admin_url(node)?));
-    lines.push("next: k kills a node · q quits".to_owned());
     Ok(lines.join("\n").replace('\n', "\n  "))
 }
 

@@ -86,6 +86,8 @@ impl RunningDemo {
         self.attacks = self.attacks % 250 + 1;
         let node = self.cluster.nodes().into_iter().find(|node| Some(*node) != self.dead).ok_or("no node runs")?;
         let report = intruder::attack(&self.cluster, node, self.attacks).await;
+        let next = if self.dead.is_some() { "r restarts the dead node" } else { "k kills a node" };
+        let report = report.map(|report| format!("{report}\n  next: {next} · q quits"));
         // The chat goes on in any case.
         Ok(report.unwrap_or_else(|error| format!("the attack has no result: {error}\nnext: a tries again · q quits")))
     }
