@@ -15,6 +15,22 @@ use storage::vault::VaultContents;
 /// Number of accounts that are read at once.
 const ACCOUNTS_PER_READ: usize = 1_000;
 
+/// The numbers of users who are erased again, and whose consent is withdrawn again.
+#[derive(Debug, Default)]
+pub(crate) struct RepeatedErasures {
+    pub(crate) erasures: usize,
+    pub(crate) withdrawals: usize,
+}
+
+impl RepeatedErasures {
+    pub(super) fn count(commands: &[(ShardId, Command)]) -> Self {
+        let is_erasure =
+            |command: &Command| matches!(command, Command::User { command: UserCommand::Erase { .. }, .. });
+        let erasures = commands.iter().filter(|(_, command)| is_erasure(command)).count();
+        Self { erasures, withdrawals: commands.len() - erasures }
+    }
+}
+
 /// Returns the commands, each with its shard. They are applied before a login is possible.
 pub(super) fn repeat_erasures(
     views: &[RestoredView],

@@ -28,7 +28,7 @@ use node_control::push_credentials::switched_off;
 use node_control::saved_settings::SavedSettings;
 
 use super::audit_logs::restore_logs;
-use super::erasures::repeat_erasures;
+use super::erasures::{RepeatedErasures, repeat_erasures};
 use super::settings::{RestoredSettings, restore_settings};
 use super::stored_files::FileDirectory;
 
@@ -98,6 +98,8 @@ pub(crate) struct RestoredCluster {
     pub(crate) lost_events: BTreeMap<ShardId, Vec<LostEvents>>,
     /// Number of destroyed keys in the backup's ledger. They are removed even if the copy of user keys still has them.
     pub(crate) destroyed_keys: u64,
+    /// Erasures and withdrawals from after the backup, which the copy of user keys showed.
+    pub(crate) repeated: RepeatedErasures,
     /// Apps whose signing keys are not in the new cluster's directory.
     pub(crate) apps_without_key: Vec<String>,
     /// Disabled links to people and systems outside.
@@ -155,8 +157,10 @@ pub(crate) fn restore(
     for link in &disabled_links {
         changes.extend(link.commands.iter().map(|command| app_command(&link.app, command.clone())));
     }
+    let mut repeated = RepeatedErasures::default();
     let follow_up = work.restore_first_node(|views| {
         let erasures = repeat_erasures(views, &meta, &origin.vault)?;
+        repeated = RepeatedErasures::count(&erasures);
         follow_up(views, &settings, &created, changes, erasures)
     })?;
     on_node_done(1, options.init.nodes);
@@ -193,6 +197,7 @@ pub(crate) fn restore(
         missing_messages,
         lost_events,
         destroyed_keys,
+        repeated,
         apps_without_key,
         disabled_links,
         settings,

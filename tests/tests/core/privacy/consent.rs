@@ -163,7 +163,8 @@ async fn no_restore_brings_back_a_consent_that_ended_after_the_backup() -> Resul
     done(&["keys", "copy", "--config", &config, "--key", &key, &people]).await?;
     let port = LocalCluster::free_port(1)?.to_string();
     let restore = ["backup", "restore", &backup, "--key", &key, "--people", &people, "--to", &to, "--nodes", "1"];
-    done(&[&restore[..], &["--port", &port]].concat()).await?;
+    let said = done(&[&restore[..], &["--port", &port]].concat()).await?;
+    ensure!(said.contains("0 erasure(s), and the withdrawals of consent of 5 user(s)"), "{said}");
 
     std::fs::write(temp.path().join("restored/apps/main.key"), stage.cluster.app_key_pem())?;
     let restored = TestStage::of(LocalCluster::open(&temp.path().join("restored"))?, temp).await?;

@@ -44,11 +44,15 @@ pub(super) fn left_to_do(restored: &RestoredCluster, args: &RestoreArgs, without
     left.push("back this cluster up, too: campanile backup run --help".to_owned());
     left.push(
         "then delete the old cluster's backups, within [retention] keep_copies: no command removes them, and they keep the \
-         keys of users who are erased from now on"
+         keys of users who are erased or withdraw consent from now on"
             .to_owned(),
     );
     left
 }
+
+/// The restore cannot tell how old its copy of the user keys is.
+const OLD_COPY: &str = "if this backup was copied, or is of an earlier cluster or backup key, its user keys know of no later run: \
+                        repeat all erasures and withdrawals since they were written";
 
 /// A backup knows nothing of later acts. They are repeated before clients come back and before waiting work goes on.
 fn undone_acts(restored: &RestoredCluster, needs_sudo: bool) -> Vec<String> {
@@ -56,7 +60,9 @@ fn undone_acts(restored: &RestoredCluster, needs_sudo: bool) -> Vec<String> {
     let sudo = if needs_sudo { "sudo " } else { "" };
     let config = shell_quoted(restored.created.layout.config(1).display()).to_string();
     let mut left = vec![
-        format!("the restore has undone what was done after the backup. Before people use this cluster:\n{acts}"),
+        format!(
+            "the restore has undone what was done after the backup. Before people use this cluster:\n{acts}\n{OLD_COPY}"
+        ),
         format!(
             "look at the overdue scheduled messages, reminders and open broadcasts: they may have been sent or withdrawn since. \
              They wait if the backup has feature level 7. End those with campanile deferred stop, and let the others go on:\n\
@@ -183,6 +189,7 @@ mod tests {
             lost_events: Default::default(),
             missing_messages: 0,
             destroyed_keys: 0,
+            repeated: Default::default(),
             apps_without_key: Vec::new(),
             disabled_links: links,
             settings,

@@ -242,6 +242,7 @@ fn restored_json(restored: &RestoredCluster, manifest: &BackupManifest) -> Value
     json!({
         "cluster": restored.created.cluster, "dir": restored.created.layout.dir(), "epoch": restored.stream_epoch,
         "nodes": restored.created.addresses.len(), "lists_put_right": restored.repaired_list_entries, "keys_destroyed": restored.destroyed_keys,
+        "erasures_repeated": restored.repeated.erasures, "withdrawals_repeated": restored.repeated.withdrawals,
         "messages_missing": restored.missing_messages, "apps_without_signing_key": restored.apps_without_key,
         "backup": summary(manifest, restored.created.layout.dir()),
         "switched_off": restored.disabled_links.iter().map(outside_json).collect::<Vec<_>>(),
@@ -266,7 +267,8 @@ fn report(restored: &RestoredCluster, manifest: &BackupManifest, started: Instan
     format!(
         "{}\n\ncluster {} with {} node(s) is in {}: every shard of every node matches the backup ({:.1} s)\n\
          its epoch is {}: clients of the old cluster read everything again. {} list entries were corrected; {apps}\n\
-         the destroyed keys of {} users and apps stay destroyed{filled}\n\n\
+         the destroyed keys of {} users and apps stay destroyed\n\
+         repeated from after the backup: {} erasure(s), and the withdrawals of consent of {} user(s){filled}\n\n\
          next:\n{}\nthen:\n  campanile cluster verify --dir {}",
         cuts(manifest),
         restored.created.cluster,
@@ -276,6 +278,8 @@ fn report(restored: &RestoredCluster, manifest: &BackupManifest, started: Instan
         restored.stream_epoch,
         restored.repaired_list_entries,
         restored.destroyed_keys,
+        restored.repeated.erasures,
+        restored.repeated.withdrawals,
         starts.join("\n"),
         shell_quoted(layout.dir().display()),
     )
