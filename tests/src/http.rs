@@ -1,6 +1,7 @@
 //! A backend of an app: asks a node's server API over HTTP.
 
 use std::net::Ipv4Addr;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use chat::app::Scope;
@@ -68,6 +69,14 @@ impl HalfSent {
         // However it ends.
         let _ = self.0.read_to_end(&mut answer).await;
         String::from_utf8_lossy(&answer).into_owned()
+    }
+
+    /// Waits for the first byte of the answer, and returns the whole answer with the time until that byte.
+    pub async fn timed_answer(mut self) -> Result<(String, Duration)> {
+        let begun = Instant::now();
+        let first = char::from(self.0.read_u8().await?);
+        let waited = begun.elapsed();
+        Ok((format!("{first}{}", self.answer().await), waited))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Every way in has the guards of the first one, and no unknown client takes what others need.
 
 use std::net::Ipv4Addr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use chat::app::Scope;
@@ -107,10 +107,9 @@ async fn what_is_sent_for_nothing_costs_little_and_keeps_no_client_out() -> Resu
 
     let large = anonymous.half_send("/v1/account/keep", 2_097_000).await?.answer().await;
     ensure!(large.starts_with("HTTP/1.1 413"), "at once: {large}");
-    let begun = Instant::now();
-    let slow = anonymous.half_send("/v1/account/keep", 1_000).await?.answer().await;
+    let (slow, waited) = anonymous.half_send("/v1/account/keep", 1_000).await?.timed_answer().await?;
     ensure!(slow.starts_with("HTTP/1.1 400"), "{slow}");
-    bound("until half a body is refused", begun.elapsed(), ..Duration::from_millis(limits::BODY_TIMEOUT_MS + 1_000))?;
+    bound("until half a body is refused", waited, ..Duration::from_millis(limits::BODY_TIMEOUT_MS + 1_000))?;
 
     // Operators have their own listener, and it has places for them.
     let url = admin_url(&stage)?;
