@@ -20,7 +20,7 @@ pub const OLDEST: u16 = 1;
 pub const NEWEST: u16 = 8;
 /// The highest level that a release has. A new log command, and any change in what `apply` decides or writes, needs the
 /// next one.
-pub const CLOSED: u16 = 7;
+pub const CLOSED: u16 = 8;
 
 /// From this level on, nodes hide names in their database keys. Older releases would not find these keys.
 pub const HIDDEN_KEYS: u16 = 5;
@@ -560,7 +560,7 @@ mod tests {
             include_str!("level.rs").lines().filter(|line| line.contains("const ") && !line.contains("EST:"));
         let levels = declared.filter_map(|line| line.split_once(": u16 = ")?.1.strip_suffix(';')?.parse::<u16>().ok());
         let closed = levels.filter(|level| *level <= CLOSED).count();
-        assert_eq!(closed, 52, "what is new needs level {}", CLOSED + 1);
+        assert_eq!(closed, 63, "what is new needs level {}", CLOSED + 1);
     }
 
     #[test]
