@@ -24,7 +24,6 @@ use uuid::Uuid;
 use super::answers::Answers;
 use super::core::{NodeInfo, SentError, SessionCore, SessionEffect};
 use super::held_reads::HeldReads;
-use super::message::SessionState;
 use super::proofs::LoginChallenge;
 use super::reads::{SessionReader, within_deadline};
 use super::watching::SessionRooms;
@@ -162,10 +161,6 @@ impl SessionContext {
 
     pub(super) fn is_stopping(&self) -> bool {
         self.is_stopping.get()
-    }
-
-    pub(super) fn state(&self) -> SessionState {
-        self.core.borrow().state()
     }
 
     /// Checks the rate limits of the connection and of the user.

@@ -5,8 +5,7 @@
 //! - `requests`: finds the handler of a request. `work`: the pages and tasks that topics make of requests.
 //! - `context`: the state that the actor, its tasks and the delivery of its thread share. `roster`: the sessions of a
 //!   thread, and their timer. `held_reads` sends requests to conversation actors, and `answers` receives their answers.
-//! - [`message`]: messages to the actor. `ephemeral`: messages that no log stores. `seats`: those for one side of
-//!   a call.
+//! - `ephemeral`: messages that no log stores. `seats`: those for one side of a call.
 //! - `login`, `resume`, `reads`: work that takes time. `watching`: the live rooms of a session.
 //! - Most other modules are topics, such as `groups`, `polls` and `account`. Each checks and runs its own requests.
 
@@ -26,7 +25,6 @@ mod later;
 mod limited;
 mod login;
 mod logins;
-pub(crate) mod message;
 #[cfg(test)]
 mod order_tests;
 mod passwords;
@@ -65,7 +63,6 @@ use crate::messaging::history::HistoryReader;
 use answers::Answers;
 use context::SessionContext;
 use held_reads::HeldReads;
-use message::{ObserveSession, SessionState};
 use roster::SessionRoster;
 
 /// State that the sessions of one worker thread share.
@@ -133,13 +130,5 @@ impl Handler<Inbound> for SessionActor {
         if self.0.is_stopping() {
             context.stop();
         }
-    }
-}
-
-impl Handler<ObserveSession> for SessionActor {
-    type Result = SessionState;
-
-    fn handle(&mut self, _: ObserveSession, _: &mut Self::Context) -> SessionState {
-        self.0.state()
     }
 }

@@ -127,8 +127,6 @@ pub(crate) struct ConversationCore<R> {
     messages: HashMap<(UserId, ClientMsgId), RequestTicket>,
     orders: RequestOrders,
     last_ticket: RequestTicket,
-    pub(crate) proposed: u64,
-    pub(crate) joined_in_flight: u64,
 }
 
 impl<R> ConversationCore<R> {
@@ -142,8 +140,6 @@ impl<R> ConversationCore<R> {
             messages: HashMap::new(),
             orders: RequestOrders::default(),
             last_ticket: 0,
-            proposed: 0,
-            joined_in_flight: 0,
         }
     }
 
@@ -214,7 +210,6 @@ impl<R> ConversationCore<R> {
             Some(first) if first.digest == digest => {
                 first.replies.push(reply);
                 self.orders.joined(order, first.fence);
-                self.joined_in_flight += 1;
                 Err(Vec::new())
             }
             Some(_) => {
@@ -286,7 +281,6 @@ impl<R> ConversationCore<R> {
     fn emit_proposal(&mut self, ticket: RequestTicket) -> Vec<ConversationEffect<R>> {
         let Some(pending) = self.pending.get_mut(&ticket) else { return Vec::new() };
         let Some(action) = pending.action.take() else { return Vec::new() };
-        self.proposed += 1;
         let original = pending.original.take();
         let actor = pending.actor.clone();
         let PendingProposal { digest, fence, session, .. } = *pending;

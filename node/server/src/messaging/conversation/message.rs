@@ -1,7 +1,7 @@
 //! Messages to a conversation actor. [`crate::messaging::router`] sends requests on the leader node of the conversation's shard.
 //! The answer comes through the request's own channel. A full mailbox is answered with [`ActionFailure::Overloaded`].
 
-use actix::{Message, MessageResponse};
+use actix::Message;
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::ids::{NodeId, UserId};
@@ -164,18 +164,3 @@ pub(super) struct Decided {
 #[derive(Debug, Message)]
 #[rtype(result = "()")]
 pub(crate) struct Retire;
-
-/// For tests and the admin API. Try again if the mailbox is full.
-#[derive(Debug, Message)]
-#[rtype(result = "ConversationActorState")]
-pub(crate) struct ObserveConversation;
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, MessageResponse)]
-pub struct ConversationActorState {
-    pub conversation: String,
-    pub in_flight: usize,
-    /// Commands that were proposed since the actor started.
-    pub proposed: u64,
-    /// Repetitions that waited for the outcome of a first copy.
-    pub joined_in_flight: u64,
-}

@@ -47,11 +47,10 @@ use crate::messaging::usage::MessageCounter;
 use crate::poll_eagerly::poll_eagerly;
 pub(crate) use attach::FileResolver;
 pub(crate) use checks::first_unknown_user;
-pub use message::ConversationActorState;
 pub(crate) use message::{
     ActionAnswer, ActionDone, ActionFailure, ActorRequest, AnswerSender, RequestOrder, new_backend_session,
 };
-use message::{Decided, ObserveConversation, Retire};
+use message::{Decided, Retire};
 use preparing::{MessagePreparer, MessageRate, PreparedRequest, PreparingRequests};
 pub(crate) use receipts::limit_viewers_here;
 
@@ -453,19 +452,6 @@ impl Handler<Retire> for ConversationActor {
     fn handle(&mut self, _: Retire, context: &mut Self::Context) {
         self.retiring = true;
         self.run_effects(Vec::new(), context);
-    }
-}
-
-impl Handler<ObserveConversation> for ConversationActor {
-    type Result = ConversationActorState;
-
-    fn handle(&mut self, _: ObserveConversation, _: &mut Self::Context) -> ConversationActorState {
-        ConversationActorState {
-            conversation: self.key.conversation.to_string(),
-            in_flight: self.core.in_flight(),
-            proposed: self.core.proposed,
-            joined_in_flight: self.core.joined_in_flight,
-        }
     }
 }
 

@@ -15,10 +15,8 @@ use parking_lot::Mutex;
 use serde::Serialize;
 use storage::BodySealer;
 
-use crate::messaging::conversation::message::{ObserveConversation, Retire};
-use crate::messaging::conversation::{
-    ActionFailure, ActorRequest, ConversationActor, ConversationActorState, ConversationKey, Registry,
-};
+use crate::messaging::conversation::message::Retire;
+use crate::messaging::conversation::{ActionFailure, ActorRequest, ConversationActor, ConversationKey, Registry};
 use crate::messaging::files::FileService;
 use crate::messaging::filters::MessageFilters;
 use crate::messaging::rates::RateLimits;
@@ -151,14 +149,6 @@ impl ConversationRegistry {
             // If the mailbox is full, the actor's idle check finds that it was removed.
             let _ = registered.actor.try_send(Retire);
         }
-    }
-
-    /// The states of up to `limit` conversation actors, in any order.
-    pub async fn conversation_states(&self, limit: usize) -> Vec<ConversationActorState> {
-        let actors: Vec<_> =
-            self.conversations.lock().values().take(limit).map(|registered| registered.actor.clone()).collect();
-        let states = actors.iter().map(|actor| actor.send(ObserveConversation));
-        futures_util::future::join_all(states).await.into_iter().flatten().collect()
     }
 
     pub fn observable_state(&self) -> DirectoryState {

@@ -3,7 +3,6 @@
 mod conversations;
 mod sessions;
 
-pub use crate::messaging::conversation::ConversationActorState;
 pub use conversations::{ConversationRegistry, DirectoryState};
 pub use sessions::SessionRegistry;
 pub(crate) use sessions::{ConnectionSlot, GuestSlot, SessionInfo, UserSlot};

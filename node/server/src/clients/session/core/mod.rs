@@ -42,7 +42,6 @@ pub(super) use self::refused::{SentError, TimedRefusal};
 use self::tasks::QueuedTask;
 use super::calls::CallStart;
 use super::cursors::Cursors;
-use super::message::SessionState;
 use super::requests::{self, Route};
 use super::seats::HeldSeats;
 use super::watching::RoomRequest;
@@ -645,17 +644,6 @@ impl SessionCore {
 
     pub(super) fn counters(&self) -> Counters {
         self.counters
-    }
-
-    pub(super) fn state(&self) -> SessionState {
-        SessionState {
-            session: self.session.clone(),
-            phase: self.phase.name(),
-            conversations: self.cursors.len(),
-            lagging: self.cursors.lagging(),
-            in_flight: self.in_flight(),
-            waiting_bytes: self.queued_bytes,
-        }
     }
 }
 

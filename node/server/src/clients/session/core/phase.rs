@@ -17,16 +17,3 @@ pub(super) enum SessionPhase {
         since_ms: u64,
     },
 }
-
-impl SessionPhase {
-    pub(super) fn name(&self) -> &'static str {
-        match self {
-            Self::Connected => "connected",
-            Self::LoggingIn => "logging in",
-            Self::Ready => "ready",
-            Self::Resuming { .. } => "resuming",
-            Self::Live => "live",
-            Self::Closing { .. } => "closing",
-        }
-    }
-}

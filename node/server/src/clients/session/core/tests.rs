@@ -508,7 +508,7 @@ fn ones_own_event_is_the_ack_and_the_later_answer_is_not_said_again() {
     core.on_answer(0, 2, done(3));
     deliver(&mut core, 1, &[by("alice", 11, 3)]);
     assert_eq!(take_effects(&mut core).0, ["ack:3", "event:3"]);
-    assert_eq!(core.state().in_flight, 0);
+    assert_eq!(core.in_flight(), 0);
 }
 
 #[test]
