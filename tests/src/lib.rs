@@ -23,6 +23,7 @@ pub mod raw;
 pub mod rules;
 pub mod scheduled;
 pub mod scim;
+pub mod search;
 pub mod sentences;
 pub mod slack;
 pub mod slapd;

@@ -6,6 +6,7 @@ use anyhow::Result;
 use futures_util::future::try_join_all;
 use serde_json::{Value, json};
 use tests::attachments::fetched;
+use tests::search::search_all;
 
 use super::scene::{Scene, SceneUser, items};
 use super::talk::{CROWD, HELD, MEMBER, OWNER, WITNESS};
@@ -93,15 +94,9 @@ pub(super) async fn read_as_user(scene: &Scene, name: &str) -> Result<Answers> {
     for request in requests {
         answers.insert(request.to_string(), user.does(request).await?);
     }
-    let mut search = json!({"type": "search", "text": PREFIX, "limit": 50});
-    let mut hits = Vec::new();
-    loop {
-        let page = user.does(search.clone()).await?;
-        hits.extend(items(&page["hits"]).cloned());
-        let Some(cursor) = page["cursor"].as_str() else { break };
-        search["cursor"] = cursor.into();
-    }
-    answers.insert("search".to_owned(), hits.into());
+    let search = json!({"type": "search", "text": PREFIX, "limit": 50});
+    let mut found = search_all(search, async |page| user.does(page).await).await?;
+    answers.insert("search".to_owned(), found["hits"].take());
     let list = user.does(json!({"type": "conversations"})).await?;
     for entry in items(&list["items"]) {
         read_conversation(scene, &mut user, text(&entry["conversation"])?, &mut answers).await?;

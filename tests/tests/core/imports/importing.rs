@@ -22,6 +22,7 @@ use tests::cli::{Operator, done, refused};
 use tests::figures::{bound, figure};
 use tests::http::HttpBackend;
 use tests::raw::Raw;
+use tests::search::search_all;
 use tests::{DEADLINE, TestStage, app, breath, sized, until, user};
 use uuid::Uuid;
 
@@ -218,7 +219,8 @@ async fn history_moves_in_once_and_quietly_and_what_was_removed_stays_away() -> 
     ensure!(items[0]["active_ms"].as_u64() >= Some(team.now_ms), "{items}");
     ensure!(items[1]["unread"] == 0 && items[1]["active_ms"] == team.time_of(team.messages - 1), "{items}");
     ensure!(texts(&messages(&mut bob, TALK).await?) == ["live word", "ancient word", "recent word"]);
-    let found = ask(&mut bob, 3, json!({ "type": "search", "text": "word", "conversation": TALK })).await?;
+    let search = json!({ "type": "search", "text": "word", "conversation": TALK });
+    let found = search_all(search, async |page| ask(&mut bob, 3, page).await).await?;
     let hits: Vec<Value> = found["hits"].as_array().context("hits")?.iter().map(|hit| hit["message"].clone()).collect();
     ensure!(texts(&hits) == ["live word", "recent word", "ancient word"], "{found}");
     let feed = backend.get(&format!("/v1/events?wait=0&after={cursor}")).await?;

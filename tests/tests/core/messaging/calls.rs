@@ -14,6 +14,7 @@ use node_control::filters::FilterConfig;
 use serde_json::{Value, json};
 use tests::outside::HookReceiver;
 use tests::raw::Raw;
+use tests::search::search_all;
 use tests::{DEADLINE, TestStage, app, secret, until, user};
 use tokio::time::timeout;
 use uuid::Uuid;
@@ -238,7 +239,8 @@ async fn the_rules_for_messages_decide_who_may_call() -> Result<()> {
     backend.answer_with(|_| ("200 OK", r#"{"action": "change", "body": {"kind": "text", "text": "no"}}"#))?;
     let seq = alice.starts().await?;
     bob.sees(seq, "ringing").await?;
-    ensure!(bob.ask(json!({"type": "search", "text": "video"})).await?["hits"] == json!([]));
+    let found = search_all(json!({"type": "search", "text": "video"}), async |page| bob.ask(page).await).await?;
+    ensure!(found["hits"] == json!([]), "{found}");
 
     // New calls have a limit, but repetitions have none.
     until("alice has called too often", async || {

@@ -18,6 +18,7 @@ use tests::attachments::ask;
 use tests::cli::done;
 use tests::http::HttpBackend;
 use tests::raw::Raw;
+use tests::search::search_all;
 use tests::{DEADLINE, TestStage, app, until, user};
 use tokio::time::timeout;
 use uuid::Uuid;
@@ -126,7 +127,8 @@ async fn make_poll(lunch: &mut LunchGroup) -> Result<u64> {
     ensure!(event["body"] == json!({ "kind": "text", "text": "📊 Lunch?\n1. Pizza\n2. Sushi\n3. ****" }), "{event}");
     ensure!(event["poll"]["counts"] == json!([0, 0, 0]), "{event}");
 
-    let found = ask(&mut lunch.olga, 5, json!({ "type": "search", "text": "lunch sushi" })).await?;
+    let search = json!({ "type": "search", "text": "lunch sushi" });
+    let found = search_all(search, async |page| ask(&mut lunch.olga, 5, page).await).await?;
     ensure!(found.to_string().contains(r#""question":"Lunch?""#), "{found}");
 
     // Alice follows the group once she has an event of it.

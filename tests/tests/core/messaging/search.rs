@@ -16,6 +16,7 @@ use storage::thief::Thief;
 use tests::cli::done;
 use tests::figures::{figure, search_cache_bytes};
 use tests::http::HttpBackend;
+use tests::search::search_all;
 use tests::{DEADLINE, TestStage, app, attachments, sample, sized, until, user};
 use uuid::Uuid;
 
@@ -71,14 +72,21 @@ async fn the_answers_are_those_of_a_plain_scan_of_the_history() -> Result<()> {
 }
 
 /// The seqs of all hits of a backend's search.
-async fn backend_finds(backend: &HttpBackend, mut search: Value) -> Result<Vec<u64>> {
-    let mut seqs = Vec::new();
-    loop {
-        let page = backend.done("POST", PATH, Some(search.clone())).await?;
-        seqs.extend(page["hits"].as_array().context("hits")?.iter().filter_map(|hit| hit["message"]["seq"].as_u64()));
-        let Some(cursor) = page.get("cursor") else { return Ok(seqs) };
-        search["cursor"] = cursor.clone();
-    }
+async fn backend_finds(backend: &HttpBackend, search: Value) -> Result<Vec<u64>> {
+    let found = search_all(search, async |page| backend.done("POST", PATH, Some(page)).await).await?;
+    Ok(found["hits"].as_array().context("hits")?.iter().filter_map(|hit| hit["message"]["seq"].as_u64()).collect())
+}
+
+/// One page of a backend's search. At full size, the key's rate is reached.
+async fn within_the_rate(backend: &HttpBackend, search: Value) -> Result<Value> {
+    let mut page = Value::Null;
+    until("the search is answered", async || {
+        let answer = backend.ask("POST", PATH, Some(search.clone())).await?;
+        page = answer.body;
+        Ok(answer.status != 429)
+    })
+    .await?;
+    Ok(page)
 }
 
 async fn finds(client: &Client, text: &str) -> Result<Vec<u64>> {
@@ -197,13 +205,8 @@ async fn a_support_desk_finds_an_order_until_the_customer_is_erased() -> Result<
         assert_eq!(finds(&desk, "order").await?, [answer.seq]);
         for word in sample(words(HER_WORDS).into_iter().chain(words(UNUSED_WORDS)), 200) {
             let search = json!({ "conversation": "p:desk:c-17", "text": word });
-            // At full size, the key's rate is reached.
-            until("the search is answered", async || {
-                let answer = backend.ask("POST", PATH, Some(search.clone())).await?;
-                ensure!(answer.status == 429 || answer.body["hits"] == json!([]), "{word}: {answer:?}");
-                Ok(answer.status == 200)
-            })
-            .await?;
+            let found = search_all(search, async |page| within_the_rate(backend, page).await).await?;
+            ensure!(found["hits"] == json!([]), "{word}: {found}");
         }
     }
     drop(desk);

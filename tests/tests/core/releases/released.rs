@@ -20,6 +20,7 @@ use tempfile::TempDir;
 use tests::attachments::{address, ask, fetched};
 use tests::cli::{Operator, done};
 use tests::raw::Raw;
+use tests::search::search_all;
 use tests::{DEADLINE, TestStage, until};
 
 /// As people log in with it.
@@ -126,7 +127,12 @@ async fn all_is_there(stage: &TestStage, release: &Release) -> Result<()> {
     for of_user in answers.chunk_by(|one, next| one["user"] == next["user"]) {
         let mut user = connected(stage, of_user[0]["user"].as_str().context("a user")?).await?;
         for asked in of_user {
-            let now = ask(&mut user, 2, asked["request"].clone()).await?;
+            let request = asked["request"].clone();
+            let now = if request["type"] == "search" {
+                search_all(request, async |page| ask(&mut user, 2, page).await).await?
+            } else {
+                ask(&mut user, 2, request).await?
+            };
             ensure!(is_kept(&asked["answer"], &now), "{asked} is not in {now}");
         }
     }

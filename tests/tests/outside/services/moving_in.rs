@@ -12,6 +12,7 @@ use tests::attachments::{self, ask};
 use tests::cli::{Operator, done, refused};
 use tests::figures::figure;
 use tests::raw::Raw;
+use tests::search::search_all;
 use tests::slack::{self, SlackPlan, SlackWorkspace};
 use tests::{TestStage, sample, sized};
 use uuid::Uuid;
@@ -64,11 +65,9 @@ async fn finds_the_past(stage: &TestStage, team: &SlackWorkspace, name: &str) ->
         items.iter().find(|item| item["name"] == slack::CHANNEL).with_context(|| format!("{name}: {list}"))?;
     let channel = channel["conversation"].as_str().context("an id")?;
 
-    let mut found = json!({ "hits": [], "cursor": null });
-    while found["hits"][0].is_null() {
-        found = granted(&mut raw, json!({ "type": "search", "text": "stopcock", "cursor": found["cursor"] })).await?;
-        ensure!(!found["hits"][0].is_null() || found["cursor"].is_string(), "{name} finds nothing: {found}");
-    }
+    let search = json!({ "type": "search", "text": "stopcock" });
+    let found = search_all(search, async |page| granted(&mut raw, page).await).await?;
+    ensure!(found["hits"] != json!([]), "{name} finds nothing");
     let answer = &found["hits"][0]["message"];
     ensure!(answer["conversation"] == channel && answer["from"] == team.users[0].as_str(), "{answer}");
     ensure!(answer["time_ms"] == slack::ANSWER_MS && answer["body"]["text"] == slack::ANSWER, "{answer}");
