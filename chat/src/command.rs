@@ -399,6 +399,12 @@ pub enum Outcome {
     Rejected(ErrorCode),
 }
 
+impl From<KeysCommand> for Command {
+    fn from(command: KeysCommand) -> Self {
+        Self::Cluster(ClusterCommand::Keys { command })
+    }
+}
+
 impl Command {
     /// An upper bound of the command's encoded bytes, which a proposer counts against `ENTRY_BYTES`. Long because it
     /// has an arm for each command with a text.

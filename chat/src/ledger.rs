@@ -17,10 +17,6 @@ pub struct Subject {
 impl Subject {
     /// The `app` of all subjects that stand for the key of a withdrawn consent, and not for a user.
     pub const WITHDRAWALS: u64 = 0;
-
-    pub fn is_withdrawal(&self) -> bool {
-        self.app == Self::WITHDRAWALS
-    }
 }
 
 /// Commands for user keys (metadata shard).

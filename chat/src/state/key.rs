@@ -60,7 +60,9 @@ pub(crate) use incident::{
     incident, incident_head, incident_line, incident_lines, incident_lowering, incident_open, incident_run,
     incident_runs, incidents,
 };
-pub(crate) use ledger::{ledger_entries, ledger_entry, ledger_head, ledger_place, node_vault, node_vaults};
+pub(crate) use ledger::{
+    ledger_entries, ledger_entry, ledger_head, ledger_place, ledger_places, node_vault, node_vaults,
+};
 pub(crate) use list::{crowded_list, crowded_lists, unlisted};
 pub(crate) use login::{
     app_directory, app_ids, app_logins, app_mail_addresses, app_receipts, app_spellings, asked_login, asked_logins,

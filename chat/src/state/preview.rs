@@ -2,10 +2,25 @@
 
 use crate::command::{Command, EntryBatch, UserCommand};
 use crate::ids::{AppId, UserId};
+use crate::privacy::{RequestState, Right, RightCommand};
 use crate::state::apply::apply;
 use crate::state::record::{Consent, GroupKey, Record};
 use crate::state::view::View;
 use crate::state::{key, query};
+
+/// False if `command` removes no key of consent in any state, so that it needs no preview.
+pub fn may_end_consent(command: &UserCommand) -> bool {
+    match command {
+        UserCommand::Consent { .. } => true,
+        // A request is carried out when it is verified.
+        UserCommand::Right { command } => matches!(
+            command,
+            RightCommand::Ask { right: Right::Scope(_), verified: true, .. }
+                | RightCommand::Move { to: RequestState::Verified, .. }
+        ),
+        _ => false,
+    }
+}
 
 /// The keys of the user's consent that `command` would remove if it were applied at `time_ms`.
 pub fn consent_keys_removed_by<V: View>(

@@ -61,7 +61,7 @@ pub use later::{
     api_key_marks, broadcast, broadcast_content, broadcasts, is_work_revoked, later_due, later_due_after, later_item,
     later_items, open_broadcasts, restore_pause,
 };
-pub use ledger::{ledger, ledger_head, vaults};
+pub use ledger::{LedgerPage, last_erased, ledger, ledger_head, vaults};
 pub use list::{
     conversations, crowded_lists, has_left_list, joined_conversations, joining_conversations, listed, page_of_list,
     shown_list, unlisted,

@@ -96,11 +96,6 @@ impl Texts {
         Self(vault)
     }
 
-    /// The vault that has the keys.
-    pub fn vault(&self) -> &Vault {
-        &self.0
-    }
-
     /// True if the user was erased. Then no text can be sealed or opened.
     pub fn is_erased(&self, app: &AppId, user: &UserId) -> bool {
         self.0.is_destroyed(app, user)

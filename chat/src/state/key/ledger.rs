@@ -18,6 +18,10 @@ pub(crate) fn ledger_entry(number: u64) -> Bytes {
     of_cluster(Space::LedgerEntry, &number.to_be_bytes())
 }
 
+pub(crate) fn ledger_places() -> Bytes {
+    of_cluster(Space::LedgerPlace, b"")
+}
+
 pub(crate) fn ledger_place(Subject { app, user }: Subject) -> Bytes {
     let user = user.map(u64::to_be_bytes);
     let user = user.as_ref().map_or(&[][..], |user| user);

@@ -131,7 +131,7 @@ mod tests {
         }
         let first = certificate(&meta, 5);
         assert_eq!((first.pending, first.left), (vec![], vec![(3, 9_000)]));
-        assert_eq!(query::ledger(&meta.state, 0, 9).unwrap().len(), 2);
+        assert_eq!(query::ledger(&meta.state, 0, 9).unwrap().erased.len(), 2);
         let Command::Cluster(ClusterCommand::Erased { mut erased }) = gone(8) else { unreachable!() };
         erased.generations = vec![1; limits::CERTIFIED_GENERATIONS + 1];
         assert_eq!(meta.one(Command::Cluster(ClusterCommand::Erased { erased })), rejected(ErrorCode::InvalidField));

@@ -158,10 +158,25 @@ mod tests {
         assert_eq!(destroy(&mut meta, &[6]), duplicate(2));
         assert_eq!(act(&mut meta, KeysCommand::Destroy { subjects: vec![Subject { app: 7, user: None }] }), ok(3));
         assert_eq!(destroy(&mut meta, &[6, 4]), ok(4));
-        let all = query::ledger(&meta.state, 0, 10).unwrap();
+        let all = query::ledger(&meta.state, 0, 10).unwrap().erased;
         assert_eq!(all, [subject(5), subject(6), Subject { app: 7, user: None }, subject(4)]);
-        assert_eq!(query::ledger(&meta.state, 2, 1).unwrap(), all[2..3]);
+        assert_eq!(query::ledger(&meta.state, 2, 1).unwrap().erased, all[2..3]);
         assert_eq!(query::ledger_head(&meta.state).unwrap(), LedgerHead { length: 4, ..LedgerHead::default() });
+    }
+
+    #[test]
+    fn the_last_erasures_are_found_among_withdrawals() {
+        let mut meta = three();
+        let withdrawal = |user| Subject { app: Subject::WITHDRAWALS, user: Some(user) };
+        for (user, key) in [(6, 0), (4, u64::MAX), (5, 9)] {
+            act(&mut meta, KeysCommand::Destroy { subjects: vec![subject(user), withdrawal(key)] });
+        }
+        let page = query::ledger(&meta.state, 1, 3).unwrap();
+        assert_eq!((page.erased, page.withdrawn), (vec![subject(4)], vec![withdrawal(0), withdrawal(u64::MAX)]));
+        for limit in 0..5 {
+            let newest: Vec<_> = [5, 4, 6].into_iter().take(limit).map(subject).collect();
+            assert_eq!(query::last_erased(&meta.state, limit).unwrap(), newest);
+        }
     }
 
     #[test]

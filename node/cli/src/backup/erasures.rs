@@ -15,29 +15,20 @@ use storage::vault::VaultContents;
 /// Number of accounts that are read at once.
 const ACCOUNTS_PER_READ: usize = 1_000;
 
-/// The numbers of users who are erased again, and whose consent is withdrawn again.
+/// What a restore repeats: one command for each user, with its shard.
 #[derive(Debug, Default)]
-pub(crate) struct RepeatedErasures {
-    pub(crate) erasures: usize,
-    pub(crate) withdrawals: usize,
+pub(super) struct RepeatedErasures {
+    pub(super) erasures: Vec<(ShardId, Command)>,
+    pub(super) withdrawals: Vec<(ShardId, Command)>,
 }
 
-impl RepeatedErasures {
-    pub(super) fn count(commands: &[(ShardId, Command)]) -> Self {
-        let is_erasure =
-            |command: &Command| matches!(command, Command::User { command: UserCommand::Erase { .. }, .. });
-        let erasures = commands.iter().filter(|(_, command)| is_erasure(command)).count();
-        Self { erasures, withdrawals: commands.len() - erasures }
-    }
-}
-
-/// Returns the commands, each with its shard. They are applied before a login is possible.
+/// The commands are applied before a login is possible.
 pub(super) fn repeat_erasures(
     views: &[RestoredView],
     meta: &MemoryState,
     vault: &VaultContents,
-) -> Result<Vec<(ShardId, Command)>, StorageError> {
-    let mut erasures = Vec::new();
+) -> Result<RepeatedErasures, StorageError> {
+    let mut repeated = RepeatedErasures::default();
     for (app, _) in query::apps(meta, APPS).unwrap_or_else(|never| match never {}) {
         for (home, view) in (0..).map(ShardId).zip(views) {
             let mut after: Option<UserId> = None;
@@ -45,8 +36,11 @@ pub(super) fn repeat_erasures(
                 let page = apps::accounts(view, &app, after.as_ref(), ACCOUNTS_PER_READ)?;
                 after = page.items.last().map(|(user, _)| user.clone());
                 for (user, _) in page.items {
-                    if let Some(command) = erasure_of(view, vault, &app, &user)? {
-                        erasures.push((home, Command::User { app: app.clone(), user, command }));
+                    let at_home = |command| (home, Command::User { app: app.clone(), user: user.clone(), command });
+                    if !vault.has_any(&[vault.subject(app.as_str(), Some(user.as_str()))]) {
+                        repeated.erasures.push(at_home(UserCommand::Erase { step: ErasureStep::Again }));
+                    } else if let Some(change) = withdrawal_of(view, vault, &app, &user)? {
+                        repeated.withdrawals.push(at_home(UserCommand::Consent { change }));
                     }
                 }
                 if !page.more {
@@ -55,21 +49,18 @@ pub(super) fn repeat_erasures(
             }
         }
     }
-    Ok(erasures)
+    Ok(repeated)
 }
 
-/// Returns the command that removes what the backup has of a user although its key is destroyed.
-fn erasure_of(
+/// Returns the change that ends the consent that the backup has of a user although its keys are destroyed.
+fn withdrawal_of(
     home: &RestoredView,
     vault: &VaultContents,
     app: &AppId,
     user: &UserId,
-) -> Result<Option<UserCommand>, StorageError> {
-    if !vault.has_any(&[vault.subject(app.as_str(), Some(user.as_str()))]) {
-        return Ok(Some(UserCommand::Erase { step: ErasureStep::Again }));
-    }
+) -> Result<Option<ConsentChange>, StorageError> {
     let keys = query::consent(home, app, user)?.keys;
     let withdrawn = keys.iter().filter(|key| !vault.has_any(&[vault.withdrawal(app.as_str(), user.as_str(), key)]));
     let groups: FieldGroups = withdrawn.map(|key| key.group).collect();
-    Ok((groups != FieldGroups::NONE).then_some(UserCommand::Consent { change: ConsentChange::Withdraw { groups } }))
+    Ok((groups != FieldGroups::NONE).then_some(ConsentChange::Withdraw { groups }))
 }

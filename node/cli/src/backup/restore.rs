@@ -98,8 +98,10 @@ pub(crate) struct RestoredCluster {
     pub(crate) lost_events: BTreeMap<ShardId, Vec<LostEvents>>,
     /// Number of destroyed keys in the backup's ledger. They are removed even if the copy of user keys still has them.
     pub(crate) destroyed_keys: u64,
-    /// Erasures and withdrawals from after the backup, which the copy of user keys showed.
-    pub(crate) repeated: RepeatedErasures,
+    /// Number of users who were erased after the backup, as the copy of user keys showed.
+    pub(crate) repeated_erasures: usize,
+    /// Number of users who withdrew consent after the backup.
+    pub(crate) repeated_withdrawals: usize,
     /// Apps whose signing keys are not in the new cluster's directory.
     pub(crate) apps_without_key: Vec<String>,
     /// Disabled links to people and systems outside.
@@ -157,11 +159,8 @@ pub(crate) fn restore(
     for link in &disabled_links {
         changes.extend(link.commands.iter().map(|command| app_command(&link.app, command.clone())));
     }
-    let mut repeated = RepeatedErasures::default();
     let follow_up = work.restore_first_node(|views| {
-        let erasures = repeat_erasures(views, &meta, &origin.vault)?;
-        repeated = RepeatedErasures::count(&erasures);
-        follow_up(views, &settings, &created, changes, erasures)
+        follow_up(views, &settings, &created, changes, repeat_erasures(views, &meta, &origin.vault)?)
     })?;
     on_node_done(1, options.init.nodes);
     for node in 2..=NodeId::from(options.init.nodes) {
@@ -188,7 +187,7 @@ pub(crate) fn restore(
     let created = Created { layout: ClusterLayout::new(&options.init.dir), ..created };
     let apps_without_key = origin.apps.into_iter().filter(|app| app.private.is_none()).map(|app| app.app).collect();
     let missing_messages = gaps.values().map(Vec::len).sum();
-    let FollowUp { stream_epoch, repaired_list_entries, .. } = follow_up;
+    let FollowUp { stream_epoch, repaired_list_entries, repeated_erasures, repeated_withdrawals, .. } = follow_up;
     Ok(RestoredCluster {
         created,
         stream_epoch,
@@ -197,7 +196,8 @@ pub(crate) fn restore(
         missing_messages,
         lost_events,
         destroyed_keys,
-        repeated,
+        repeated_erasures,
+        repeated_withdrawals,
         apps_without_key,
         disabled_links,
         settings,
@@ -244,9 +244,9 @@ fn destroy_erased_keys(
     if found < needed {
         return Err(BackupRestoreError::OldKeys { found, needed });
     }
-    let subjects = query::ledger(meta, 0, usize::MAX).unwrap_or_else(|never| match never {});
-    subjects.iter().for_each(|subject| _ = vault.destroy(*subject));
-    Ok((vault, subjects.iter().filter(|subject| !subject.is_withdrawal()).count() as u64))
+    let destroyed = query::ledger(meta, 0, usize::MAX).unwrap_or_else(|never| match never {});
+    destroyed.subjects().into_iter().for_each(|subject| _ = vault.destroy(subject));
+    Ok((vault, destroyed.erased.len() as u64))
 }
 
 fn apps(meta: &MemoryState, new_keys: bool) -> Result<Vec<AppOrigin>, InitError> {
@@ -284,6 +284,8 @@ struct FollowUp {
     batches: BTreeMap<ShardId, Vec<EntryBatch>>,
     stream_epoch: u32,
     repaired_list_entries: usize,
+    repeated_erasures: usize,
+    repeated_withdrawals: usize,
 }
 
 fn follow_up(
@@ -291,7 +293,7 @@ fn follow_up(
     settings: &ClusterSettings,
     created: &Created,
     changes: Vec<Command>,
-    erasures: Vec<(ShardId, Command)>,
+    RepeatedErasures { erasures, withdrawals }: RepeatedErasures,
 ) -> Result<FollowUp, BackupRestoreError> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let time_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX).max(settings.founded_ms);
@@ -311,10 +313,12 @@ fn follow_up(
         let entries = entries.chunks(RESTORED_LIST_ENTRIES).map(<[ListChange]>::to_vec);
         batches.insert(home, entries.map(|entries| batch(Command::ListsRestored { entries })).collect());
     }
-    for (home, command) in erasures {
+    let repeated_erasures = erasures.len();
+    let repeated_withdrawals = withdrawals.len();
+    for (home, command) in erasures.into_iter().chain(withdrawals) {
         batches.entry(home).or_default().push(batch(command));
     }
-    Ok(FollowUp { batches, stream_epoch, repaired_list_entries })
+    Ok(FollowUp { batches, stream_epoch, repaired_list_entries, repeated_erasures, repeated_withdrawals })
 }
 
 /// Returns an epoch that no client has seen, not even from an earlier restore of the same backup.

@@ -10,7 +10,7 @@ use super::check::{BackupChoice, catalog, newest};
 use super::failures::{backup_failure, interrupted, run_blocking};
 use super::key::load_key;
 use super::lacks;
-use super::report::{summary, warn_of_moments};
+use super::report::{made, summary, warn_of_moments};
 use super::restore::{listen_for_signals, restore_failure};
 use crate::backup::{CheckedBackup, DrillError, DrillOptions, FoundBackup, OpenedFiles, Proof, drill};
 use crate::shared::output::{eprint, print, print_json};
@@ -107,7 +107,7 @@ fn report(proof: &Proof, manifest: &BackupManifest, path: &Path, nodes: u16) -> 
          their author's keys were destroyed\n\
          restored in {:.1} s, started in {:.1} s, read in {:.1} s; the restored cluster is removed",
         path.display(),
-        manifest.created,
+        made(manifest),
         proof.shards,
         proof.conversations,
         proof.messages,

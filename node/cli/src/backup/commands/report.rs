@@ -18,6 +18,12 @@ pub(super) fn warn_of_moments(manifest: &BackupManifest) {
     }
 }
 
+/// The time of a backup for people: `2026-12-18 3:02:11 UTC`. The manifest has it with nanoseconds and an offset of zero.
+pub(super) fn made(manifest: &BackupManifest) -> String {
+    let created = &manifest.created;
+    created.split_once('.').map_or_else(|| created.clone(), |(seconds, _)| format!("{seconds} UTC"))
+}
+
 pub(super) fn summary(manifest: &BackupManifest, dir: &Path) -> serde_json::Value {
     let cuts = manifest.cuts.iter().map(|cut| {
         json!({

@@ -14,7 +14,7 @@ use super::failures::{backup_failure, interrupted, run_blocking};
 use super::key::load_key;
 use super::lacks;
 use super::left::{left_to_do, missing_files_notice, numbered};
-use super::report::{cuts, summary};
+use super::report::{cuts, made, summary};
 use crate::backup::{
     self, BackupRestoreError, Catalog, CheckedBackup, FoundBackup, Interrupt, RestoreOptions, RestoredCluster,
 };
@@ -69,7 +69,7 @@ fn refuse_several_clusters(dir: &Path, catalog: &Catalog, key: &BackupKey) -> Re
             Ok(_) => "damaged".to_owned(),
             Err(error) => error.to_string(),
         };
-        format!("{}: cluster {}, made {}, {content}", dir.display(), manifest.cluster, manifest.created)
+        format!("{}: cluster {}, made {}, {content}", dir.display(), manifest.cluster, made(manifest))
     };
     let message = format!("{} has backups of {} clusters; these are the newest of each", dir.display(), newest.len());
     let failure = CommandFailure::new(Code::Argument, Exit::Usage, message);
@@ -96,7 +96,7 @@ fn losses(source: &CheckedBackup) -> Option<String> {
 }
 
 fn origin(source: &CheckedBackup) -> String {
-    format!("the backup {} of {}", source.found.dir.display(), source.found.manifest.created)
+    format!("the backup {} of {}", source.found.dir.display(), made(&source.found.manifest))
 }
 
 /// Where the new cluster goes.
@@ -242,7 +242,7 @@ fn restored_json(restored: &RestoredCluster, manifest: &BackupManifest) -> Value
     json!({
         "cluster": restored.created.cluster, "dir": restored.created.layout.dir(), "epoch": restored.stream_epoch,
         "nodes": restored.created.addresses.len(), "lists_put_right": restored.repaired_list_entries, "keys_destroyed": restored.destroyed_keys,
-        "erasures_repeated": restored.repeated.erasures, "withdrawals_repeated": restored.repeated.withdrawals,
+        "erasures_repeated": restored.repeated_erasures, "withdrawals_repeated": restored.repeated_withdrawals,
         "messages_missing": restored.missing_messages, "apps_without_signing_key": restored.apps_without_key,
         "backup": summary(manifest, restored.created.layout.dir()),
         "switched_off": restored.disabled_links.iter().map(outside_json).collect::<Vec<_>>(),
@@ -278,8 +278,8 @@ fn report(restored: &RestoredCluster, manifest: &BackupManifest, started: Instan
         restored.stream_epoch,
         restored.repaired_list_entries,
         restored.destroyed_keys,
-        restored.repeated.erasures,
-        restored.repeated.withdrawals,
+        restored.repeated_erasures,
+        restored.repeated_withdrawals,
         starts.join("\n"),
         shell_quoted(layout.dir().display()),
     )

@@ -6,7 +6,7 @@ use super::args::BackupVerifyArgs;
 use super::check::{BackupChoice, ChosenBackup, catalog};
 use super::key::load_key;
 use super::lacks;
-use super::report::{cuts, summary, warn_of_moments};
+use super::report::{cuts, made, summary, warn_of_moments};
 use crate::CommandFailure;
 use crate::backup::CheckedBackup;
 use crate::shared::output::{print, print_json};
@@ -67,7 +67,7 @@ fn report(checked: &CheckedBackup) -> String {
     format!(
         "backup {} of {} in {} {state}{accepted}",
         found.manifest.backup,
-        found.manifest.created,
+        made(&found.manifest),
         found.dir.display()
     )
 }

@@ -6,7 +6,7 @@ use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::digest::{SHA256, digest};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use chat::command::{ClusterCommand, Command, UserCommand};
+use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::ledger::KeysCommand;
@@ -25,6 +25,7 @@ use node_base::access_seal::access_nonce;
 use node_base::clock::{past_ms, unix_ms};
 use node_control::privacy::Instructions;
 use node_control::receipts::Receipts;
+use storage::vault::Vault;
 use storage::{StorageError, TextKind, Texts};
 use uuid::Uuid;
 use zeroize::Zeroizing;
@@ -65,6 +66,7 @@ pub struct PrivacyService {
     cluster: Cluster,
     receipts: Arc<Receipts>,
     containments: Containments,
+    vault: Vault,
     texts: Texts,
     records: Arc<RecordsService>,
 }
@@ -82,10 +84,10 @@ impl PrivacyService {
         cluster: Cluster,
         receipts: Arc<Receipts>,
         containments: Containments,
-        texts: Texts,
+        vault: Vault,
         records: Arc<RecordsService>,
     ) -> Self {
-        Self { cluster, receipts, containments, texts, records }
+        Self { cluster, receipts, containments, texts: Texts::new(vault.clone()), vault, records }
     }
 
     /// The audit logs of all nodes.
@@ -138,7 +140,9 @@ impl PrivacyService {
     }
 
     pub(super) async fn change(&self, identity: &Identity, command: UserCommand) -> Result<bool, ErrorCode> {
-        self.record_withdrawal(identity, &command).await?;
+        if preview::may_end_consent(&command) {
+            self.record_withdrawal(identity, &command).await?;
+        }
         propose_for(&self.cluster, &identity.app, &identity.user, command).await
     }
 
@@ -151,9 +155,8 @@ impl PrivacyService {
         if keys.is_empty() {
             return Ok(());
         }
-        let subjects = keys.iter().map(|key| self.texts.vault().withdrawal(app, user, key)).collect();
-        let destroy = ClusterCommand::Keys { command: KeysCommand::Destroy { subjects } };
-        propose(&self.cluster, ShardId::META, Command::Cluster(destroy)).await.map(drop)
+        let subjects = keys.iter().map(|key| self.vault.withdrawal(app, user, key)).collect();
+        propose(&self.cluster, ShardId::META, KeysCommand::Destroy { subjects }.into()).await.map(drop)
     }
 
     pub(crate) async fn policies(&self, app: &AppId) -> Result<Policies, ErrorCode> {

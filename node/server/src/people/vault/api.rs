@@ -16,7 +16,7 @@ use node_base::operator_error::OperatorRefusal;
 use node_control::erasure_certificate::commitment;
 use node_control::keys::{Destroy, Destruction, KeysStatus, Renewal, VaultStatus};
 
-use super::{KeySync, keys};
+use super::KeySync;
 
 impl KeySync {
     pub(crate) fn status(&self) -> Result<KeysStatus, OperatorRefusal> {
@@ -44,7 +44,7 @@ impl KeySync {
     /// Creates a new generation of keys on this node. It becomes active as soon as every node has it.
     pub(crate) async fn rotate(&self) -> Result<Renewal, OperatorRefusal> {
         let node = self.0.cluster.get().map_or(0, cluster::Cluster::node);
-        let generation = self.submit(keys(KeysCommand::Renew { node })).await?;
+        let generation = self.submit(KeysCommand::Renew { node }.into()).await?;
         Ok(Renewal { generation: u32::try_from(generation).unwrap_or(u32::MAX) })
     }
 
@@ -53,7 +53,7 @@ impl KeySync {
         self.require_not_held(app, user.as_ref()).await?;
         let subject = self.0.vault.name(app.as_str(), user.as_ref().map(UserId::as_str));
         if user.is_some() {
-            let through = self.submit(keys(KeysCommand::Destroy { subjects: vec![subject] })).await?;
+            let through = self.submit(KeysCommand::Destroy { subjects: vec![subject] }.into()).await?;
             return Ok(Destruction { through, commitment: None });
         }
         let now_ms = unix_ms();

@@ -10,7 +10,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use chat::command::{ClusterCommand, Command};
 use chat::errors::ErrorCode;
 use chat::ids::{NodeId, ShardId};
 use chat::ledger::KeysCommand;
@@ -108,7 +107,7 @@ impl KeySync {
             let Some(ledger) = self.read_ledger(cluster)? else { return Ok(false) };
             match ledger.next() {
                 Some(KeyStep::Report { .. })
-                    if !level::is_allowed(&keys(KeysCommand::Renew { node: 0 }), cluster.level()) =>
+                    if !level::is_allowed(&KeysCommand::Renew { node: 0 }.into(), cluster.level()) =>
                 {
                     return Ok(ledger.may_serve());
                 }
@@ -150,8 +149,8 @@ impl KeySync {
                 let node = cluster.node();
                 let purged = vault.purged;
                 let generation = vault.generation;
-                let report = keys(KeysCommand::Report { node, purged, generation });
-                let proposed = cluster.submit(ShardId::META, report).await;
+                let report = KeysCommand::Report { node, purged, generation };
+                let proposed = cluster.submit(ShardId::META, report.into()).await;
                 let proposed = proposed.map_err(|error| KeySyncError::Refused(code_of(&error)))?;
                 // The next check needs this entry.
                 let applied = cluster.wait_applied(ShardId::META, proposed.index).await;
@@ -166,16 +165,17 @@ impl KeySync {
 
     async fn purge(&self, cluster: &Cluster, after: u64) -> Result<(), KeySyncError> {
         let Some(meta) = cluster.view(ShardId::META) else { return Ok(()) };
-        let subjects = query::ledger(&meta, after, limits::LEDGER_SUBJECTS)?;
+        let page = query::ledger(&meta, after, limits::LEDGER_SUBJECTS)?;
+        let subjects = page.subjects();
         let through = after + subjects.len() as u64;
         let subscribers = self.0.subscribers.lock().clone();
         // Opened data goes after the keys, so that nothing opens it again, and before the node reports.
         let destroy = move |vault: &Vault| {
-            // The key of a withdrawal has opened nothing, and subscribers drop much at every notice.
-            let used: Vec<_> = subjects.iter().copied().filter(|subject| !subject.is_withdrawal()).collect();
             vault.destroy(&subjects).inspect(|_| {
-                if !used.is_empty() {
-                    subscribers.iter().for_each(|part| part.on_keys_gone(&KeysGone { vault, subjects: &used }));
+                // The key of a withdrawal has opened nothing, and subscribers drop much at every notice.
+                if !page.erased.is_empty() {
+                    let gone = KeysGone { vault, subjects: &page.erased };
+                    subscribers.iter().for_each(|part| part.on_keys_gone(&gone));
                 }
                 vault.set_purged(through);
             })
@@ -242,8 +242,4 @@ impl KeySync {
             }
         }
     }
-}
-
-fn keys(command: KeysCommand) -> Command {
-    Command::Cluster(ClusterCommand::Keys { command })
 }

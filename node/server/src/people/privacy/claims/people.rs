@@ -163,14 +163,7 @@ impl ProbeParts {
         let Some(meta) = self.cluster.view(ShardId::META) else {
             return Ok(evidence(false, "the ledger cannot be read"));
         };
-        let mut unread = query::ledger_head(&meta)?.length;
-        let mut newest = Vec::new();
-        while unread > 0 && newest.len() < SAMPLE {
-            let count = unread.min(SAMPLE as u64);
-            unread -= count;
-            let subjects = query::ledger(&meta, unread, count as usize)?;
-            newest.extend(subjects.into_iter().filter(|subject| !subject.is_withdrawal()));
-        }
+        let newest = query::last_erased(&meta, SAMPLE)?;
         for subject in &newest {
             let certified = query::certificate(&meta, *subject)?;
             let is_old =

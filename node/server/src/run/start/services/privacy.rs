@@ -31,7 +31,7 @@ pub(super) fn create(shared: SharedParts<'_>, notifications: PushNotifier, route
     let erasures = ErasureService::new(cluster.clone(), vault.clone(), receipts.clone());
     let records = replicas.records.clone();
     let contained = replicas.containments.clone();
-    let privacy = PrivacyService::new(cluster.clone(), receipts, contained, texts.clone(), records.clone());
+    let privacy = PrivacyService::new(cluster.clone(), receipts, contained, vault.clone(), records.clone());
     let copies = ArchiveCopies::new(stored.engine.spools());
     replicas.key_sync.subscribe(copies.clone());
     let archives = {
