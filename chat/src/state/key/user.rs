@@ -67,6 +67,10 @@ pub(crate) fn user_items_head(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::UserItemsHead, &[], user.as_str().as_bytes())
 }
 
+pub(crate) fn user_items(app: &AppId, user: &UserId) -> Bytes {
+    of_app(app, Space::UserItem, &[user.as_str().as_bytes()], &[])
+}
+
 /// The first byte of these kinds of items.
 const FOLDER: &[u8] = b"f";
 const ARRANGEMENT: &[u8] = b"a";

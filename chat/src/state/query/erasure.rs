@@ -6,10 +6,9 @@ use bytes::Bytes;
 
 use super::load::load;
 use super::privacy::known_conversations;
-use super::user::items;
+use super::user::all_items;
 use crate::ids::{AppId, ConversationId, UserId};
 use crate::ledger::Subject;
-use crate::limits;
 use crate::state::key;
 use crate::state::record::{Certificate, Erasure, ErasureDue, OwnErasure, Record};
 use crate::state::view::View;
@@ -55,17 +54,10 @@ pub fn conversations_that_know<V: View>(
     user: &UserId,
 ) -> Result<BTreeSet<ConversationId>, V::Error> {
     let mut all: BTreeSet<ConversationId> = known_conversations(view, app, user)?.into_iter().collect();
-    let mut after = 0;
-    loop {
-        let page = items(view, app, user, after, limits::ITEMS_PAGE)?;
-        all.extend(page.items.into_iter().filter_map(|item| match item.key {
-            ItemKey::Contact(peer) | ItemKey::Blocked(peer) => Some(ConversationId::private(user.clone(), peer)),
-            ItemKey::Profile | ItemKey::Settings | ItemKey::Marks(_) => None,
-            ItemKey::Folder(_) | ItemKey::Arrangement(_) => None,
-        }));
-        if !page.more {
-            return Ok(all);
-        }
-        after = page.version;
-    }
+    all.extend(all_items(view, app, user)?.filter_map(|item| match item.key {
+        ItemKey::Contact(peer) | ItemKey::Blocked(peer) => Some(ConversationId::private(user.clone(), peer)),
+        ItemKey::Profile | ItemKey::Settings | ItemKey::Marks(_) => None,
+        ItemKey::Folder(_) | ItemKey::Arrangement(_) => None,
+    }));
+    Ok(all)
 }

@@ -1,6 +1,6 @@
 //! Items, relations and mentions of users.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::load::{Page, last_part, load, page_by_user};
 use super::messages::annotation;
@@ -163,24 +163,85 @@ pub struct Items {
     pub reset: bool,
 }
 
+/// One page of the changes after a client's version. [`ItemPages`] reads the pages that follow it.
 pub fn items<V: View>(view: &V, app: &AppId, user: &UserId, after: u64, limit: usize) -> Result<Items, V::Error> {
-    let head: ItemsHead = load(view, &key::user_items_head(app, user))?.unwrap_or_default();
-    // A version above the current one is from before a restore.
-    let reset = after > 0 && (after < head.forgotten || after > head.version);
-    let after = if reset { 0 } else { after };
-    let from = key::user_change(app, user, after);
-    let mut records = view.scan(&key::user_changes(app, user), Some(&from), limit.saturating_add(1))?;
-    let more = records.len() > limit;
-    records.truncate(limit);
-    let mut items = Vec::with_capacity(records.len());
-    for (_, place) in &records {
-        let ItemPlace { key } = ItemPlace::from_bytes(place);
-        if let Some(StoredItem { version, value, .. }) = load(view, &key::user_item(app, user, &key))? {
-            items.push(Item { version, key, value });
+    ItemPages::default().read(view, app, user, after, limit)
+}
+
+/// Listings that one connection can continue side by side.
+const OPEN_LISTINGS: usize = 16;
+
+/// Reads the pages of one connection. A client continues a listing with the version of the last page. That may lie
+/// before a forgotten removal, just as an outdated version does, so only the connection can tell the two apart.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct ItemPages {
+    open: VecDeque<OpenListing>,
+}
+
+/// A listing of all items that has more pages.
+#[derive(Debug)]
+struct OpenListing {
+    /// The version of its last page.
+    reached: u64,
+    /// The user's version at its first page. The client has no item that was removed up to then.
+    begun_at: u64,
+}
+
+impl ItemPages {
+    pub fn read<V: View>(
+        &mut self,
+        view: &V,
+        app: &AppId,
+        user: &UserId,
+        after: u64,
+        limit: usize,
+    ) -> Result<Items, V::Error> {
+        let head: ItemsHead = load(view, &key::user_items_head(app, user))?.unwrap_or_default();
+        let continued = self.open.iter().find(|listing| listing.reached == after).map(|listing| listing.begun_at);
+        // A version above the current one is from before a restore.
+        let reset = after > 0 && continued.is_none() && (after < head.forgotten || after > head.version);
+        let after = if reset { 0 } else { after };
+        let begun_at = if after == 0 { Some(head.version) } else { continued };
+        let from = key::user_change(app, user, after);
+        let mut records = view.scan(&key::user_changes(app, user), Some(&from), limit.saturating_add(1))?;
+        let more = records.len() > limit;
+        records.truncate(limit);
+        let mut items = Vec::with_capacity(records.len());
+        for (_, place) in &records {
+            let ItemPlace { key } = ItemPlace::from_bytes(place);
+            if let Some(StoredItem { version, value, .. }) = load(view, &key::user_item(app, user, &key))? {
+                items.push(Item { version, key, value });
+            }
         }
+        if !more {
+            // A removal may have been forgotten during the listing. Then the next request gets `reset`.
+            let version = begun_at.filter(|begun_at| *begun_at < head.forgotten).unwrap_or(head.version);
+            self.open.retain(|listing| listing.reached != version);
+            return Ok(Items { items, version, more, reset });
+        }
+        let version = items.last().map_or(after, |item| item.version);
+        if let Some(begun_at) = begun_at {
+            self.open.truncate(OPEN_LISTINGS - 1);
+            self.open.push_front(OpenListing { reached: version, begun_at });
+        }
+        Ok(Items { items, version, more, reset })
     }
-    let version = if more { items.last().map_or(after, |item| item.version) } else { head.version };
-    Ok(Items { items, version, more, reset })
+}
+
+/// All items of the user in the order of their keys, also the marks of removed ones.
+pub fn all_items<V: View>(
+    view: &V,
+    app: &AppId,
+    user: &UserId,
+) -> Result<impl Iterator<Item = Item<SealedText>> + use<V>, V::Error> {
+    let prefix = key::user_items(app, user);
+    let records = view.scan(&prefix, None, crate::limits::USER_ITEMS)?;
+    Ok(records.into_iter().filter_map(move |(record_key, record)| {
+        let key = key::parse_user_item(record_key.get(prefix.len()..)?)?;
+        let StoredItem { version, value, .. } = StoredItem::from_bytes(&record);
+        Some(Item { version, key, value })
+    }))
 }
 
 /// The relation between two users.

@@ -126,3 +126,63 @@ fn the_longest_removed_makes_room_and_who_is_behind_it_begins_anew() {
         rejected(ErrorCode::LimitReached)
     );
 }
+
+/// An account at its limit, whose first pages all lie before a forgotten removal.
+fn full_account() -> Shard {
+    let mut shard = Shard::default();
+    for n in 0..limits::USER_ITEMS {
+        shard.one(news(&format!("u{n}"), 1, Some(ContactState::Asking), None));
+    }
+    replace_contact(&mut shard, 700);
+    shard
+}
+
+/// The new contact makes the account forget that the old one was removed.
+fn replace_contact(shard: &mut Shard, n: usize) {
+    shard.one(news(&format!("u{n}"), 2, None, None));
+    shard.one(news(&format!("new{n}"), 1, Some(ContactState::Asking), None));
+}
+
+/// Pages as a released client does. Returns the number of its items, and the last version.
+fn list_all(shard: &mut Shard, mut after: u64, mut between_pages: impl FnMut(&mut Shard, usize)) -> (usize, u64) {
+    let mut pages = query::ItemPages::default();
+    let mut count = 0;
+    for number in 0..=limits::USER_ITEMS / limits::ITEMS_PAGE + 1 {
+        let page = pages.read(&shard.state, &app(), &user("alice"), after, limits::ITEMS_PAGE).unwrap();
+        assert_eq!(page.reset, number == 0 && after > 0);
+        count += page.items.len();
+        after = page.version;
+        if !page.more {
+            return (count, after);
+        }
+        between_pages(shard, number);
+    }
+    panic!("the listing does not end");
+}
+
+#[test]
+fn the_listing_of_a_full_account_ends_from_nothing_and_from_an_outdated_version() {
+    let mut shard = full_account();
+    for after in [0, 1, limits::ITEMS_PAGE as u64] {
+        let (count, version) = list_all(&mut shard, after, |_, _| {});
+        assert_eq!(count, limits::USER_ITEMS);
+        let next = items(&shard, version, 10);
+        assert!(next.items.is_empty() && !next.reset);
+    }
+}
+
+#[test]
+fn a_listing_ends_while_removals_are_forgotten_and_the_next_one_begins_anew() {
+    let mut shard = full_account();
+    let (_, version) = list_all(&mut shard, 0, replace_contact);
+    assert!(items(&shard, version, 10).reset, "the client still has contacts that were removed");
+}
+
+#[test]
+fn erasure_and_hold_find_every_contact_of_a_full_account() {
+    let shard = full_account();
+    assert_eq!(query::all_items(&shard.state, &app(), &user("alice")).unwrap().count(), limits::USER_ITEMS);
+    assert_eq!(query::all_items(&shard.state, &app(), &user("alic")).unwrap().count(), 0);
+    let held = crate::state::hold::conversations_of(&shard.state, &app(), &user("alice")).unwrap();
+    assert_eq!(held.len(), limits::USER_ITEMS);
+}

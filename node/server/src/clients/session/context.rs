@@ -10,10 +10,12 @@ use std::time::Duration;
 use actix::WeakAddr;
 use chat::errors::{CloseCode, ErrorCode};
 use chat::ids::DeviceId;
+use chat::state::query::ItemPages;
 use node_auth::{Caller, Identity, SignedToken};
 use node_base::clock::{now_ms, unix_ms};
 use node_base::net::connection::{ClientConnection, Inbound, InputEnd};
 use node_base::refusal_log;
+use parking_lot::Mutex;
 use security::detect::{Flags, Kind, Signal, SignalFacts};
 use security::texts::NotableMessage;
 use security::usage::{OperationRecord, UsageWindow};
@@ -62,6 +64,7 @@ struct LoggedInUser {
     /// Addresses of files end with this token.
     token: Cell<Option<HolderToken>>,
     slot: UserSlot,
+    item_pages: Arc<Mutex<ItemPages>>,
 }
 
 pub(super) struct SessionContext {
@@ -518,7 +521,7 @@ impl SessionContext {
 
     fn reader(&self) -> Option<SessionReader> {
         let user = self.user.borrow();
-        let LoggedInUser { identity, is_new_device, device, token, since_ms, .. } = user.as_ref()?;
+        let LoggedInUser { identity, is_new_device, device, token, since_ms, item_pages, .. } = user.as_ref()?;
         let services = self.services.clone();
         Some(SessionReader {
             cluster: services.cluster.clone(),
@@ -532,6 +535,7 @@ impl SessionContext {
             since_ms: *since_ms,
             with_items: self.with_items.get(),
             knows_threads: self.core.borrow().knows_threads,
+            item_pages: item_pages.clone(),
         })
     }
 

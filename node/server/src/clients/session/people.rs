@@ -53,7 +53,7 @@ impl SessionReader {
     fn known_people(&self) -> Result<BTreeSet<UserId>, ErrorCode> {
         let Identity { app, user } = &*self.caller;
         let home = self.view(self.cluster.home_shard(app, user))?;
-        let items = query::items(&home, app, user, 0, limits::USER_ITEMS);
+        let items = query::all_items(&home, app, user);
         let listed = query::conversations(&home, app, user, None, limits::LISTED_AT_ONCE).map_err(internal)?;
         let contact = |item: Item<_>| match (item.key, item.value) {
             (ItemKey::Contact(peer), Some(ItemValue::Contact(Contact { state: ContactState::Contact, .. }))) => {
@@ -61,7 +61,7 @@ impl SessionReader {
             }
             _ => None,
         };
-        let mut known: BTreeSet<UserId> = items.map_err(internal)?.items.into_iter().filter_map(contact).collect();
+        let mut known: BTreeSet<UserId> = items.map_err(internal)?.filter_map(contact).collect();
         known.extend(listed.items.iter().filter_map(|conversation| conversation.peer_of(user).cloned()));
         let groups = listed.items.iter().filter(|conversation| matches!(conversation, ConversationId::Group(_)));
         let mut missing = None;

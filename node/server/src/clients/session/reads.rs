@@ -16,6 +16,7 @@ use futures_util::future::try_join_all;
 use node_auth::{Caller, Identity};
 use node_base::clock::{now_ms, unix_ms};
 use node_base::net::frames::encode;
+use parking_lot::Mutex;
 use security::detect::{Flag, Flags, Kind, Signal, SignalFacts};
 use security::watch::signals;
 
@@ -57,6 +58,7 @@ pub(super) struct SessionReader {
     pub(super) with_items: bool,
     /// Answers in threads are no activity of their conversation, and not among its unread messages.
     pub(super) knows_threads: bool,
+    pub(super) item_pages: Arc<Mutex<query::ItemPages>>,
 }
 
 /// Limits the time that a client waits.

@@ -50,7 +50,7 @@ impl SessionReader {
         await_barriers(&self.cluster, [home].into()).await?;
         self.gather(move |reader| {
             let Identity { app, user } = &*reader.caller;
-            let page = query::items(&reader.view(home)?, app, user, after, limit).map_err(internal)?;
+            let page = reader.item_pages.lock().read(&reader.view(home)?, app, user, after, limit).map_err(internal)?;
             let query::Items { items, version, more, reset } = page;
             let encoder = reader.history.encoder();
             let wanted = items.into_iter().filter(|item| list || !item.key.is_of_list());

@@ -161,8 +161,16 @@ impl SessionContext {
         self.slot.mark_authenticated();
         self.connection.queue.mark_authenticated();
         let since_ms = now_ms();
-        *self.user.borrow_mut() =
-            Some(LoggedInUser { identity, since_ms, device: id, is_new_device: first_sync, flags, token, slot });
+        *self.user.borrow_mut() = Some(LoggedInUser {
+            identity,
+            since_ms,
+            device: id,
+            is_new_device: first_sync,
+            flags,
+            token,
+            slot,
+            item_pages: Arc::default(),
+        });
         self.step(|core, now| core.logged_in(now, re, login_info, unix_ms()));
     }
 }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use chat::event::Event;
 use chat::factor::StoredPasskey;
 use chat::ids::{ConversationId, DeviceId, ShardId, UserId};
-use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::Device;
 use chat::state::{apps, factors, query};
@@ -195,18 +194,9 @@ fn directory(archives: &Archives, identity: &Identity) -> Result<Value, HistoryE
 /// Contacts, blocked users, and the user's settings for conversations.
 fn contacts(archives: &Archives, identity: &Identity) -> JsonLines {
     let view = home(archives, identity)?;
-    let mut all = Vec::new();
-    let mut after = 0;
-    loop {
-        let page = query::items(&view, &identity.app, &identity.user, after, limits::ITEMS_PAGE)?;
-        let present = page.items.into_iter().filter(|item| item.value.is_some());
-        let others = present.filter(|item| !matches!(item.key, ItemKey::Profile | ItemKey::Settings));
-        all.extend(others.map(|item| json!(archives.history.encoder().item(&identity.app, &identity.user, &item))));
-        if !page.more {
-            return Ok(all);
-        }
-        after = page.version;
-    }
+    let present = query::all_items(&view, &identity.app, &identity.user)?.filter(|item| item.value.is_some());
+    let others = present.filter(|item| !matches!(item.key, ItemKey::Profile | ItemKey::Settings));
+    Ok(others.map(|item| json!(archives.history.encoder().item(&identity.app, &identity.user, &item))).collect())
 }
 
 /// Includes conversations that the user has left, because the user's messages there are part of the archive.

@@ -3,14 +3,16 @@
 //! from the state in the log.
 //!
 //! - `core`: decides on the next step.
+//! - `turns`: keeps one erasure from holding up the others.
 //! - [`service`]: status and cancellation, for users, backends and operators.
 
 mod core;
 pub(crate) mod service;
+mod turns;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use chat::command::{ClusterCommand, Command, ConversationCommand, Outcome, UserCommand};
@@ -30,9 +32,14 @@ use storage::vault::Vault;
 use tokio::time::{MissedTickBehavior, interval};
 
 use self::core::{ErasureFacts, ErasureNext};
+use self::turns::ErasureTurns;
 
 /// Number of conversations that remove a user concurrently.
 const CONCURRENT_CONVERSATIONS: usize = 16;
+/// An erasure that takes longer goes on beside the next ones.
+const TURN: Duration = Duration::from_secs(2);
+/// An erasure that still runs is reported after each such time.
+const WARN_EVERY: Duration = Duration::from_secs(60);
 
 /// The reason why an erasure is interrupted. It continues later.
 #[derive(Debug, thiserror::Error)]
@@ -73,14 +80,18 @@ impl Eraser {
         // For each shard without erasures, the index of the entry at which this was checked. It stays true until there
         // is a new entry.
         let mut without_erasures = BTreeMap::new();
+        let mut turns = ErasureTurns::new(TURN, WARN_EVERY);
         loop {
             clock.tick().await;
+            for running in turns.overdue(Instant::now()) {
+                tracing::warn!(event = "erasure_waits", running_s = running.as_secs(), "an erasure has not ended yet");
+            }
             for shard in (1..=self.cluster.shards()).map(ShardId) {
                 let applied = self.cluster.applied(shard);
                 if !self.is_responsible(shard) || applied.is_some() && without_erasures.get(&shard) == Some(&applied) {
                     continue;
                 }
-                match self.process_shard(shard).await {
+                match self.process_shard(shard, &mut turns).await {
                     Ok(true) => drop(without_erasures.insert(shard, applied)),
                     Ok(false) => {}
                     Err(error) => tracing::debug!(%shard, %error, "cannot process erasures, will retry"),
@@ -96,7 +107,7 @@ impl Eraser {
 
     /// Processes the erasures of users whose home is this shard, as long as this node is responsible for it. Returns
     /// true if there are none.
-    async fn process_shard(&self, shard: ShardId) -> Result<bool, ErasureError> {
+    async fn process_shard(&self, shard: ShardId, turns: &mut ErasureTurns) -> Result<bool, ErasureError> {
         let mut after: Option<Bytes> = None;
         while self.is_responsible(shard) {
             let from = after.clone();
@@ -105,28 +116,34 @@ impl Eraser {
             let page = page?;
             let Some((last, ..)) = page.last() else { return Ok(after.is_none()) };
             after = Some(last.clone());
-            for (_, due, erasure) in page {
-                if let Err(error) = self.advance(&due, erasure).await
-                    && !matches!(error, ErasureError::Held)
-                {
-                    // Other erasures continue after an error.
-                    tracing::warn!(event = "erasure_waits", %error, "an erasure is interrupted, will retry");
+            for (key, due, erasure) in page {
+                match self.next_step(&due, &erasure) {
+                    Ok(ErasureNext::Wait) => {}
+                    Ok(step) => {
+                        let eraser = self.clone();
+                        let work = async move { eraser.advance(&due, step).await.unwrap_or_else(report_interruption) };
+                        turns.run(key, Box::pin(work)).await;
+                    }
+                    Err(error) => report_interruption(error),
                 }
             }
         }
         Ok(false)
     }
 
-    /// Advances an erasure as far as possible now.
-    async fn advance(&self, due: &ErasureDue, erasure: Erasure) -> Result<(), ErasureError> {
-        let ErasureDue { app, user } = due;
+    fn next_step(&self, ErasureDue { app, user }: &ErasureDue, erasure: &Erasure) -> Result<ErasureNext, ErasureError> {
         let meta = self.cluster.view(ShardId::META).ok_or(ErasureError::Ending)?;
         let cooling_off_ms = query::app(&meta, app)?.map_or(0, |app| app.settings.cooling_off_ms);
         let subject = self.vault.name(app.as_str(), Some(user.as_str()));
         // Only the beginning depends on the time, so it needs a reliable clock.
         let sure_ms = sure_ms().unwrap_or(0);
         let facts = ErasureFacts { now_ms: sure_ms, cooling_off_ms, certificate: query::certificate(&meta, subject)? };
-        match core::next_step(&erasure, &facts) {
+        Ok(core::next_step(erasure, &facts))
+    }
+
+    /// Advances an erasure from this step on, as far as possible now.
+    async fn advance(&self, due: &ErasureDue, step: ErasureNext) -> Result<(), ErasureError> {
+        match step {
             ErasureNext::Wait => Ok(()),
             ErasureNext::Begin => {
                 self.require_not_held(due).await?;
@@ -248,6 +265,12 @@ impl Eraser {
             Outcome::Applied { seq, duplicate } => Ok((seq, duplicate)),
             Outcome::Rejected(code) => Err(ErasureError::Refused(code)),
         }
+    }
+}
+
+fn report_interruption(error: ErasureError) {
+    if !matches!(error, ErasureError::Held) {
+        tracing::warn!(event = "erasure_waits", %error, "an erasure is interrupted, will retry");
     }
 }
 

@@ -272,26 +272,18 @@ impl AppWalk {
     fn profile(&mut self, user: &UserId) -> Result<Profile<String>, ExportStop> {
         let AppReader { archives, app } = &self.reader;
         let mut profile = Profile::default();
-        let mut after = 0;
-        loop {
-            let home = self.reader.home(user);
-            let page = self.reader.read(home, |view| query::items(view, app, user, after, limits::ITEMS_PAGE))?;
-            for value in page.items.into_iter().filter_map(|item| item.value) {
-                match value {
-                    ItemValue::Profile(sealed) => {
-                        profile =
-                            sealed.map(|name, text| archives.texts.open(app, user, TextKind::Profile(name), &text));
-                    }
-                    ItemValue::Contact(_) => self.left_out.contacts += 1,
-                    ItemValue::Blocked(_) => self.left_out.blocks += 1,
-                    _ => self.left_out.personal_settings += 1,
+        let items = self.reader.read(self.reader.home(user), |view| query::all_items(view, app, user))?;
+        for value in items.filter_map(|item| item.value) {
+            match value {
+                ItemValue::Profile(sealed) => {
+                    profile = sealed.map(|name, text| archives.texts.open(app, user, TextKind::Profile(name), &text));
                 }
+                ItemValue::Contact(_) => self.left_out.contacts += 1,
+                ItemValue::Blocked(_) => self.left_out.blocks += 1,
+                _ => self.left_out.personal_settings += 1,
             }
-            if !page.more {
-                return Ok(profile);
-            }
-            after = page.version;
         }
+        Ok(profile)
     }
 
     fn conversation(&mut self, conversation: &ConversationId) -> Result<(), ExportStop> {
