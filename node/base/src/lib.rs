@@ -16,6 +16,7 @@ pub mod fair_limit;
 pub mod fold;
 pub mod fresh_read;
 pub mod log_level;
+pub mod log_output;
 pub mod mail_address;
 pub mod markup;
 pub mod memory_limit;

@@ -109,6 +109,7 @@ mod operators {
     mod metrics;
     mod monitoring;
     mod staff;
+    mod unread_log;
 }
 
 mod privacy {

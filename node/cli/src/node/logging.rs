@@ -6,8 +6,10 @@ use tracing_subscriber::EnvFilter;
 
 use node_base::config::{LogFormat, LogSection};
 use node_base::log_level;
+use node_base::log_output::{self, LogWriter};
 
-pub(super) fn start(config: &LogSection) {
+pub(super) fn start(config: &LogSection) -> io::Result<()> {
+    log_output::start()?;
     // The configuration was checked, so the filter is valid.
     let filter = EnvFilter::try_new(&config.level).unwrap_or_else(|_| EnvFilter::new("info"));
     let json = match config.format {
@@ -15,7 +17,7 @@ pub(super) fn start(config: &LogSection) {
         LogFormat::Text => false,
         LogFormat::Auto => !io::stderr().is_terminal(),
     };
-    let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr);
+    let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| LogWriter);
     // A second start in the same process (tests) keeps the first log.
     if json {
         let log = log.json().with_filter_reloading();
@@ -26,4 +28,5 @@ pub(super) fn start(config: &LogSection) {
         log_level::init(&config.level, log.reload_handle());
         drop(log.try_init());
     }
+    Ok(())
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::{disk, logging};
 use crate::shared::files::load_config;
 use crate::{Code, CommandFailure, Exit, Server};
+use node_base::log_output;
 use node_base::quoting::shell_quoted;
 
 /// Maximum time for the node to stop after its standard input has ended.
@@ -25,7 +26,8 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
             .fold(failure, CommandFailure::detail)
             .next(format!("campanile config check {}", shell_quoted(path.display()))));
     }
-    logging::start(&config.log);
+    logging::start(&config.log)
+        .map_err(|error| CommandFailure::new(Code::Node, Exit::Failed, "cannot start the log").because(&error))?;
     if exit_with_stdin {
         std::thread::Builder::new().name("stdin-watch".to_owned()).spawn(end_with_stdin).map_err(|error| {
             CommandFailure::new(Code::Node, Exit::Failed, "cannot watch standard input").because(&error)
@@ -40,7 +42,7 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
     let disk_failed =
         Box::new(move |error: &storage::StorageError| disk::exit_on_failure(error, node, &data_dir, &start_command));
     disk::explain_panics_of_database(&dir);
-    (server.run)(config, disk_failed).map_err(|error| {
+    (server.run)(config, disk_failed).inspect(|()| log_output::flush()).map_err(|error| {
         let (exit, code, next) = match disk::fault_of(&error) {
             Some(fault) => {
                 let (exit, next) = disk::advice(fault, &dir, &restart_command);
@@ -142,5 +144,6 @@ fn end_with_stdin() {
         tracing::warn!(target: "campanile::cli::node_start", %error, "cannot send SIGTERM to this process");
     }
     std::thread::sleep(PARENT_GONE_GRACE);
+    log_output::flush();
     std::process::exit(i32::from(Exit::Failed as u8));
 }

@@ -51,6 +51,10 @@ pub(crate) fn warn_nothing_removed(app: impl Display, kind: &str, id: impl Displ
 
 /// Prints one or more lines to standard error.
 pub(crate) fn eprint(text: impl Display) {
+    // A running node prints only why it ends, and must end although nobody reads that.
+    if node_base::log_output::is_started() {
+        return node_base::log_output::write_last(&lines(text));
+    }
     drop(io::stderr().lock().write_all(lines(text).as_bytes()));
 }
 

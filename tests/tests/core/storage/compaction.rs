@@ -168,6 +168,7 @@ async fn a_node_without_which_no_majority_is_left_says_so_and_goes_on() -> Resul
     assert!(stage.cluster.stop(1, tests::DEADLINE).await?);
     stage.cluster.start(1)?;
     stage.cluster.wait_ready(1, tests::DEADLINE).await?;
+    ensure!(stage.cluster.stop(1, tests::DEADLINE).await?);
     assert_eq!(told(&stage.cluster, 1, "compacted")?.len(), 1);
     Ok(())
 }

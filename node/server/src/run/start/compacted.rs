@@ -9,6 +9,7 @@ use std::process::Command;
 
 use actix_web::web;
 use anyhow::Context;
+use node_base::log_output;
 use storage::{Compaction, Engine, EngineOptions};
 
 /// The environment variable with the reason of the restart.
@@ -49,6 +50,7 @@ pub(super) async fn restart_after_compaction(engine: Engine, options: EngineOpti
 }
 
 fn restart(reason: &str) -> io::Error {
+    log_output::flush();
     match std::env::current_exe() {
         Ok(program) => Command::new(program).args(std::env::args_os().skip(1)).env(COMPACTION_VARIABLE, reason).exec(),
         Err(error) => error,

@@ -21,7 +21,10 @@ mod storage;
 mod supervisor;
 mod watching;
 
+use std::fs::File;
+use std::io::{self, Write};
 use std::num::NonZero;
+use std::os::fd::AsFd;
 use std::path::Path;
 use std::time::Duration;
 
@@ -244,13 +247,15 @@ fn threads() -> usize {
 }
 
 /// Prints one line for the program that started this process. Everything else is in the log.
-#[expect(clippy::print_stdout, reason = "the line is this command's output")]
 fn print_ready(config: &NodeConfig) {
     let node = config.node.id;
     let client = config.client.listen;
     let admin = config.admin.listen;
     let scheme = config.client_scheme();
-    println!("ready node={node} client={scheme}://{client}{} admin=https://{admin}", chat::wire::PATH);
+    let line = format!("ready node={node} client={scheme}://{client}{} admin=https://{admin}\n", chat::wire::PATH);
+    // The node serves, whether or not anybody reads the line. The log has the same facts.
+    let print = move || File::from(io::stdout().as_fd().try_clone_to_owned()?).write_all(line.as_bytes());
+    drop(std::thread::Builder::new().name("ready".to_owned()).spawn(print));
     tracing::info!(event = "node_ready", node, %client, %admin, "serving");
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use chat::ids::NodeId;
 use cluster::Cluster;
 use node_base::clock::unix_ms;
+use node_base::log_output;
 use node_base::tls::CertificateFiles;
 use node_control::exit::Exit;
 use security::SecurityLog;
@@ -56,6 +57,7 @@ pub(super) async fn watch_replicas(
         if let Some(failed) = status.shards.into_iter().find_map(|shard| Some((shard.shard, shard.failed?))) {
             let (shard, reason) = failed;
             tracing::error!(event = "replica_failed", %shard, why = reason, "a replica has failed: ending the process");
+            log_output::flush();
             std::process::exit(i32::from(Exit::Replica as u8));
         }
     }

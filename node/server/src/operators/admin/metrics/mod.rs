@@ -341,7 +341,10 @@ impl NodeReadings {
     }
 
     fn process(&self, writer: &mut Writer<'_>) -> fmt::Result {
-        let ProcessUse { cpu_s, memory_bytes, open_files, memory_limit_bytes, max_files } = self.process;
+        let ProcessUse { cpu_s, memory_bytes, open_files, memory_limit_bytes, max_files, dropped_log_lines } =
+            self.process;
+        let help = "Lines of the node's log that could not be written";
+        writer.counter("campanile_log_lines_dropped", help, None, dropped_log_lines)?;
         if let Some(cpu_s) = cpu_s {
             writer.counter("process_cpu", "Processor time of the process", Some(Unit::Seconds), cpu_s)?;
         }

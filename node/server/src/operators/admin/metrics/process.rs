@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use node_base::log_output;
 use node_base::memory_limit::{MemoryLimit, kilobytes};
 use rustix::process::{Resource, getrlimit};
 
@@ -17,6 +18,7 @@ pub(in crate::operators::admin) struct ProcessUse {
     /// Limits: the machine's memory or the lowest limit of its control groups, and the number of open files.
     pub(super) memory_limit_bytes: Option<u64>,
     pub(super) max_files: Option<u64>,
+    pub(super) dropped_log_lines: u64,
 }
 
 impl ProcessUse {
@@ -29,6 +31,7 @@ impl ProcessUse {
             open_files: fs::read_dir("/proc/self/fd").ok().map(|files| files.count() as u64),
             memory_limit_bytes: MemoryLimit::of_process(None).map(|memory| memory.bytes),
             max_files: getrlimit(Resource::Nofile).current,
+            dropped_log_lines: log_output::dropped_lines(),
         }
     }
 }
