@@ -8,6 +8,7 @@ use node_control::local::find_binary;
 use serde_json::Value;
 use tempfile::NamedTempFile;
 
+use crate::logs::NodeLogs;
 use crate::until;
 
 /// `campanile dev` with its data in a directory. Ends with this, as its standard input does.
@@ -16,6 +17,7 @@ pub struct Dev {
     pub out: BufReader<ChildStdout>,
     /// What it prints on standard error.
     pub errors: NamedTempFile,
+    _logs: NodeLogs,
 }
 
 impl Dev {
@@ -33,7 +35,7 @@ impl Dev {
             .stderr(errors.reopen()?)
             .spawn()?;
         let out = BufReader::new(process.stdout.take().context("its output")?);
-        Ok(Self { process, out, errors })
+        Ok(Self { process, out, errors, _logs: NodeLogs::below(dir) })
     }
 
     /// Starts it on free ports: what it prints for programs.

@@ -12,7 +12,7 @@ pub mod figures;
 pub mod files;
 pub mod http;
 pub mod logins;
-mod logs;
+pub mod logs;
 pub mod machine;
 pub mod manual;
 pub mod monitoring;
@@ -129,7 +129,8 @@ impl TestStage {
         cluster.wait_all_ready(DEADLINE).await?;
         let tls = Tls::from_ca_pem(cluster.ca_pem())?;
         let signer = TokenSigner::new(app(), cluster.app_key_pem())?;
-        let logs = NodeLogs { cluster_dir: cluster.dir().to_owned() };
+        // Some tests keep their cluster in another directory.
+        let logs = NodeLogs::below(if cluster.dir().starts_with(dir.path()) { dir.path() } else { cluster.dir() });
         let stage = Self { cluster, tls, signer, _logs: logs, _dir: dir };
         if is_a_cluster {
             stage.settled().await?;

@@ -1,5 +1,6 @@
 //! Explains a disk that is full, read-only or broken when a node does not start or has to stop because of it.
 
+use std::panic::PanicHookInfo;
 use std::path::Path;
 
 use storage::{DiskFault, OpenError, StorageError};
@@ -14,17 +15,11 @@ pub(super) const RESTORE: &str =
     "replace the node, or restore a backup if it is the only one (docs/operate/verify-data.md)";
 
 /// sled panics at some kinds of damage in its file. Each further start would end the same way, so this says so.
-pub(super) fn explain_panics_of_database(data_dir: &Path) {
-    let file = data_dir.join("db/db");
-    let other_panics = std::panic::take_hook();
-    std::panic::set_hook(Box::new(move |info| {
-        other_panics(info);
-        if info.location().is_some_and(|place| place.file().contains("/sled-")) && storage::is_opening_database() {
-            let failure = CommandFailure::new(Code::Damaged, Exit::Unfit, format!("{} is damaged", file.display()));
-            output::eprint(failure.next(RESTORE));
-            std::process::exit(i32::from(Exit::Unfit as u8));
-        }
-    }));
+pub(super) fn explain_panic_of_database(panic: &PanicHookInfo<'_>, data_dir: &Path) -> Option<CommandFailure> {
+    let place = panic.location().filter(|place| place.file().contains("/sled-") && storage::is_opening_database())?;
+    let message = format!("{} is damaged", data_dir.join("db/db").display());
+    let cause = format!("{place}: {}", panic.payload_as_str().unwrap_or("the database cannot be read"));
+    Some(CommandFailure::new(Code::Damaged, Exit::Unfit, message).detail(cause).next(RESTORE))
 }
 
 /// Returns the disk's fault if it is the cause of a failed start.

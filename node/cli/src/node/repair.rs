@@ -9,7 +9,8 @@ use storage::vault::Vault;
 use storage::{Engine, OpenError, Texts};
 
 use super::args::RepairArgs;
-use super::disk::{self, RESTORE};
+use super::disk::RESTORE;
+use super::panics;
 use crate::backup::commands::check::{BackupChoice, catalog};
 use crate::backup::commands::key::load_key;
 use crate::backup::commands::lacks;
@@ -22,7 +23,7 @@ pub(crate) fn run(args: &RepairArgs) -> Result<(), CommandFailure> {
     let config = load_config(&args.config)?;
     let keys = load_keys(&config)?;
     let vault = Vault::for_reading(config.vault_contents(&keys).map_err(|error| CommandFailure::of_file(&error))?);
-    disk::explain_panics_of_database(&config.node.data_dir);
+    panics::end_process_on_panic(config.node.data_dir.clone());
     let engine = Engine::open(config.storage_options(&keys)).map_err(|error| open_failure(&error))?;
     let repaired = backup_of(args, &config).and_then(|backup| {
         let repair = NodeRepair {

@@ -4,7 +4,7 @@ use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
-use super::{disk, logging};
+use super::{disk, logging, panics};
 use crate::shared::files::load_config;
 use crate::{Code, CommandFailure, Exit, Server};
 use node_base::log_output;
@@ -41,7 +41,7 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
     let start_command = restart_command.clone();
     let disk_failed =
         Box::new(move |error: &storage::StorageError| disk::exit_on_failure(error, node, &data_dir, &start_command));
-    disk::explain_panics_of_database(&dir);
+    panics::end_process_on_panic(dir.clone());
     (server.run)(config, disk_failed).inspect(|()| log_output::flush()).map_err(|error| {
         let (exit, code, next) = match disk::fault_of(&error) {
             Some(fault) => {

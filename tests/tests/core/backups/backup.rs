@@ -227,6 +227,7 @@ async fn compacted(mut stage: LocalCluster, (group, user): &(GroupId, UserId), s
 async fn a_backup_under_load_becomes_clusters_of_other_sizes() -> Result<()> {
     let mut stage = TestStage::start(3, 4).await?;
     let temp = tempfile::tempdir()?;
+    let _logs = tests::logs::NodeLogs::below(temp.path());
     let path = |name: &str| temp.path().join(name).to_string_lossy().into_owned();
     let key = path("key");
     let backup = path("backup");
@@ -386,6 +387,7 @@ async fn a_backup_that_lacks_messages_says_which_and_is_restored_around_them() -
     let stage = TestStage::start(1, 2).await?;
     let talk = talk(&stage).await?;
     let temp = tempfile::tempdir()?;
+    let _logs = tests::logs::NodeLogs::below(temp.path());
     let path = |name: &str| temp.path().join(name).to_string_lossy().into_owned();
     let key = path("key");
     let people = path("people");

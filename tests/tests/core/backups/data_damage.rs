@@ -63,6 +63,7 @@ impl Pristine {
     fn bring_back(&self, site: &mut Site) -> Result<()> {
         for node in site.stage.cluster.nodes() {
             drop(site.stage.cluster.kill(node));
+            tests::logs::assert_no_fault(&site.stage.cluster.log(node));
             drop(fs::write(site.stage.cluster.log(node), ""));
         }
         for (number, dir) in self.dirs.iter().enumerate() {

@@ -9,13 +9,19 @@ use tempfile::TempDir;
 struct Made {
     cluster: LocalCluster,
     dir: PathBuf,
+    _logs: tests::logs::NodeLogs,
     _temp: TempDir,
 }
 
 fn make() -> Result<Made> {
     let temp = tempfile::tempdir()?;
     let dir = temp.path().join("cluster");
-    Ok(Made { cluster: LocalCluster::init(&dir, 3, 4, 0)?, dir, _temp: temp })
+    Ok(Made {
+        cluster: LocalCluster::init(&dir, 3, 4, 0)?,
+        _logs: tests::logs::NodeLogs::below(&dir),
+        dir,
+        _temp: temp,
+    })
 }
 
 /// Starts node 1 and gives what it says when it refuses.

@@ -27,3 +27,14 @@ async fn the_chat_goes_on_and_the_logs_have_no_error_about_stopped_replicas() ->
     }
     Ok(())
 }
+
+#[test]
+#[should_panic(expected = "a broken invariant")]
+fn a_panic_of_an_earlier_run_fails_the_test() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = dir.path().join("cluster/node-2");
+    std::fs::create_dir_all(&node).unwrap();
+    let log = "thread 'x' panicked at loop.rs:1:1:\na broken invariant\nready node=2\n";
+    std::fs::write(node.join("node.log"), log).unwrap();
+    drop(tests::logs::NodeLogs::below(dir.path()));
+}

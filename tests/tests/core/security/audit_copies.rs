@@ -73,6 +73,7 @@ async fn who_looked_is_known_after_a_loss_a_removal_and_a_restore() -> Result<()
     let report = done(&[&restore[..], &["--nodes", "1", "--port", &port]].concat()).await?;
     ensure!(report.contains("every shard of every node matches the backup"), "{report}");
     std::fs::write(Path::new(&to).join("apps/main.key"), stage.cluster.app_key_pem())?;
+    let _logs = tests::logs::NodeLogs::below(&to);
     let mut restored = LocalCluster::open(Path::new(&to))?;
     restored.start_all()?;
     restored.wait_all_ready(DEADLINE).await?;
@@ -154,6 +155,7 @@ async fn a_node_answers_for_logs_that_only_others_keep() -> Result<()> {
     let port = LocalCluster::free_port(5)?.to_string();
     let restore = ["backup", "restore", &backup, "--key", &key, "--people", &people, "--to", &to];
     done(&[&restore[..], &["--nodes", "5", "--port", &port]].concat()).await?;
+    let _logs = tests::logs::NodeLogs::below(&to);
     let mut restored = LocalCluster::open(Path::new(&to))?;
     let mut kept = (1..=5).map(|node| copied_nodes(&restored, node)).collect::<Result<Vec<_>>>()?.concat();
     kept.sort_unstable();
