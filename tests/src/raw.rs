@@ -136,6 +136,14 @@ impl Raw {
         Ok(self.socket.send(message).await?)
     }
 
+    /// Writes the messages at once, as a script does that waits for no answer.
+    pub async fn write_at_once(&mut self, messages: Vec<Message>) -> Result<()> {
+        for message in messages {
+            self.socket.feed(message).await?;
+        }
+        Ok(self.socket.flush().await?)
+    }
+
     pub async fn binary(&mut self, bytes: Vec<u8>) -> Result<()> {
         Ok(self.socket.send(Message::binary(bytes)).await?)
     }

@@ -156,6 +156,7 @@ mod security {
 mod sessions {
     mod cuts;
     mod guards;
+    mod last_requests;
     mod never_reads;
     mod protocol;
     mod proxies;

@@ -55,13 +55,17 @@ impl Handler<Inbound> for Echo {
     type Result = ();
 
     fn handle(&mut self, inbound: Inbound, context: &mut Self::Context) {
+        self.0.on_handled(&inbound);
         if let Inbound::Text(text) = inbound {
             self.0.push(text, now_ms());
         }
         // A session reacts in the same way.
-        match self.0.input_end() {
+        match self.0.reached_end() {
             None => {}
-            Some(InputEnd::Gone) => context.stop(),
+            Some(InputEnd::Gone | InputEnd::Closed) => {
+                self.0.finish();
+                context.stop();
+            }
             Some(InputEnd::TooLarge) => self.0.close(CloseCode::FrameTooLarge),
             Some(InputEnd::NotWebSocket) => self.0.close(CloseCode::NotWebSocket),
             Some(InputEnd::NotText) => self.0.close(CloseCode::NotText),

@@ -8,14 +8,19 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::task::Waker;
 
+use actix::Recipient;
 use bytestring::ByteString;
 use chat::errors::CloseCode;
+
+use super::Inbound;
 
 /// Reason why the client's input ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum InputEnd {
-    /// The connection is lost, or the client closed it.
+    /// The connection is lost or over.
     Gone,
+    /// The client's close frame has arrived, and waits for its confirmation.
+    Closed,
     /// A frame header announced a message over the limits; see [`super::guard`].
     TooLarge,
     /// A frame that RFC 6455 does not allow.
@@ -30,6 +35,8 @@ pub struct TakenFrames {
     pub frames: Vec<ByteString>,
     pub ping: bool,
     pub close: Option<CloseCode>,
+    /// The close frame of the client is answered now.
+    pub confirms_close: bool,
 }
 
 #[derive(Default)]
@@ -40,6 +47,8 @@ struct QueueState {
     last_taken_ms: u64,
     last_received_ms: u64,
     input_end: Option<InputEnd>,
+    /// Messages of the client in the session's mailbox.
+    unhandled: usize,
     /// The session wants to be notified when bytes are taken.
     notify_session: bool,
     /// The session has ended: unwritten frames are dropped.
@@ -82,6 +91,22 @@ impl OutgoingQueue {
         let mut state = self.0.borrow_mut();
         state.waiting.close.get_or_insert(code);
         state.wake();
+    }
+
+    /// The session has ended: confirms the client's close frame, or ends a connection that the client blocks.
+    pub fn finish(&self) {
+        let mut state = self.0.borrow_mut();
+        match state.input_end {
+            Some(InputEnd::Gone) => {}
+            Some(InputEnd::Closed) => {
+                state.waiting.confirms_close = true;
+                state.wake();
+            }
+            _ => {
+                drop(state);
+                self.abort();
+            }
+        }
     }
 
     /// Ends the connection without waiting for the client.
@@ -151,6 +176,24 @@ impl OutgoingQueue {
 
     pub fn input_end(&self) -> Option<InputEnd> {
         self.0.borrow().input_end
+    }
+
+    /// Passes a message of the client to the session. Returns false if its mailbox is full.
+    pub(crate) fn pass_on(&self, session: &Recipient<Inbound>, message: Inbound) -> bool {
+        let is_sent = session.try_send(message).is_ok();
+        self.0.borrow_mut().unhandled += usize::from(is_sent);
+        is_sent
+    }
+
+    /// The session calls this for each message that it takes from its mailbox.
+    pub fn on_handled(&self, message: &Inbound) {
+        self.0.borrow_mut().unhandled -= usize::from(!matches!(message, Inbound::Wake));
+    }
+
+    /// The end of the input, once the session has taken all that came before it.
+    pub fn reached_end(&self) -> Option<InputEnd> {
+        let state = self.0.borrow();
+        state.input_end.filter(|_| state.unhandled == 0)
     }
 }
 

@@ -172,7 +172,7 @@ impl PollingPump {
     fn on_frame(&mut self, frame: &str) {
         self.next_in += 1;
         let is_open = self.queue.input_end().is_none() && !self.queue.is_aborted();
-        if is_open && self.session.try_send(Inbound::Text(frame.into())).is_err() {
+        if is_open && !self.queue.pass_on(&self.session, Inbound::Text(frame.into())) {
             self.queue.push(overloaded_error(frame), now_ms());
         }
     }

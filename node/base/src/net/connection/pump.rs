@@ -57,6 +57,8 @@ pub(super) struct Pump {
     /// Fragments of the current message. The guard limits their size.
     fragments: BytesMut,
     is_binary: bool,
+    /// Of the client's close frame. The confirmation repeats it.
+    close_reason: Option<CloseReason>,
 }
 
 impl Pump {
@@ -74,6 +76,7 @@ impl Pump {
             session: None,
             fragments: BytesMut::new(),
             is_binary: false,
+            close_reason: None,
         }
     }
 
@@ -90,7 +93,7 @@ impl Pump {
 
     fn on_text(&mut self, text: ByteString, ctx: &mut WebsocketContext<Self>) {
         let Some(session) = &self.session else { return };
-        if session.try_send(Inbound::Text(text.clone())).is_err() {
+        if !self.queue.pass_on(session, Inbound::Text(text.clone())) {
             self.write(overloaded_error(&text), ctx);
         }
     }
@@ -112,13 +115,15 @@ impl Pump {
     /// Best effort: dropped if the mailbox is full.
     fn send_to_session(&self, inbound: Inbound) {
         if let Some(session) = &self.session {
-            let _ = session.try_send(inbound);
+            self.queue.pass_on(session, inbound);
         }
     }
 
     fn wake_session(&self) {
-        // Dropped if the mailbox is full: the session checks the queue after every message.
-        self.send_to_session(Inbound::Wake);
+        if let Some(session) = &self.session {
+            // Dropped if the mailbox is full: the session checks the queue after every message.
+            let _ = session.try_send(Inbound::Wake);
+        }
     }
 
     fn end_input(&self, reason: InputEnd) {
@@ -169,7 +174,7 @@ impl StreamHandler<Result<Message, ProtocolError>> for Pump {
     fn handle(&mut self, message: Result<Message, ProtocolError>, ctx: &mut Self::Context) {
         self.queue.on_received(now_ms());
         if self.queue.input_end().is_some() {
-            // Frames after a violation are ignored (RFC 6455 §7.1.7).
+            // Frames after a close frame or a violation are ignored (RFC 6455 §5.5.1 and §7.1.7).
             return;
         }
         match message {
@@ -178,8 +183,8 @@ impl StreamHandler<Result<Message, ProtocolError>> for Pump {
             Ok(Message::Ping(bytes)) => ctx.pong(&bytes),
             Ok(Message::Pong(_) | Message::Nop) => {}
             Ok(Message::Close(reason)) => {
-                ctx.close(reason);
-                ctx.stop();
+                self.close_reason = reason;
+                self.end_input(InputEnd::Closed);
             }
             // actix-web-actors reports text that is not UTF-8 by this error. The input stream itself never fails.
             Err(ProtocolError::Io(error)) if error.kind() == ErrorKind::Other => self.end_input(InputEnd::NotText),
@@ -191,7 +196,7 @@ impl StreamHandler<Result<Message, ProtocolError>> for Pump {
         if let Some(reason) = self.violation.get() {
             // The session reports the violation and closes the connection. The actor has to live until then.
             self.end_input(reason);
-        } else {
+        } else if self.queue.input_end() != Some(InputEnd::Closed) {
             ctx.stop();
         }
     }
@@ -218,6 +223,9 @@ impl ActorFuture<Pump> for QueueDrain {
         }
         if let Some(code) = taken.close {
             ctx.close(Some(close_reason(code)));
+            ctx.stop();
+        } else if taken.confirms_close {
+            ctx.close(pump.close_reason.take());
             ctx.stop();
         } else if notify_session {
             pump.wake_session();

@@ -13,7 +13,7 @@ use chat::ids::DeviceId;
 use chat::state::query::ItemPages;
 use node_auth::{Caller, Identity, SignedToken};
 use node_base::clock::{now_ms, unix_ms};
-use node_base::net::connection::{ClientConnection, Inbound, InputEnd};
+use node_base::net::connection::{ClientConnection, Inbound};
 use node_base::refusal_log;
 use parking_lot::Mutex;
 use security::detect::{Flags, Kind, Signal, SignalFacts};
@@ -166,6 +166,10 @@ impl SessionContext {
         self.is_stopping.get()
     }
 
+    pub(super) fn on_handled(&self, message: &Inbound) {
+        self.connection.queue.on_handled(message);
+    }
+
     /// Checks the rate limits of the connection and of the user.
     pub(super) fn check_rate(&self) -> Result<(), RateExceeded> {
         self.rate.check()?;
@@ -203,9 +207,7 @@ impl SessionContext {
                 core.close(now, code);
             }
             input(&mut core, now);
-            if let Some(end) = queue.input_end() {
-                core.on_input_end(now, end);
-            }
+            core.check_end(now, queue.reached_end());
             let effects = core.effects();
             self.record_usage(core.usage(now, false));
             self.report_sent(core.sent(now));
@@ -563,10 +565,7 @@ impl SessionContext {
                 counters,
             );
         }
-        // A pump that still exists is blocked by its client.
-        if self.connection.queue.input_end() != Some(InputEnd::Gone) {
-            self.connection.queue.abort();
-        }
+        self.connection.queue.finish();
     }
 }
 

@@ -107,6 +107,8 @@ impl Actor for SessionActor {
     fn started(&mut self, context: &mut Self::Context) {
         context.set_mailbox_capacity(limits::SESSION_MAILBOX);
         self.0.set_actor(context.address().downgrade());
+        // The session outlives its pump until the last requests are carried out. Without this, it would stop then.
+        context.spawn(actix::fut::wrap_future(std::future::pending()));
     }
 
     fn stopped(&mut self, _: &mut Self::Context) {
@@ -118,6 +120,7 @@ impl Handler<Inbound> for SessionActor {
     type Result = ();
 
     fn handle(&mut self, inbound: Inbound, context: &mut Self::Context) {
+        self.0.on_handled(&inbound);
         match inbound {
             Inbound::Text(text) => match self.0.check_rate() {
                 Ok(()) => self.0.step(|core, now| core.on_text(now, &text)),

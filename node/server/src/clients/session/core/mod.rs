@@ -3,6 +3,7 @@
 
 mod calls;
 mod delivery;
+mod ending;
 pub(super) mod ephemeral;
 mod guest;
 mod login;
@@ -30,7 +31,6 @@ use chat::wire::{
     Appearance, CallSupport, ClientFrame, Credentials, Device, FactorProof, Limits, Position, RecentConversation,
     Request, ServerFrame, Token,
 };
-use node_base::net::connection::InputEnd;
 use node_base::net::frames::encode;
 use security::{Counters, usage::SessionUsage};
 
@@ -276,6 +276,10 @@ pub(super) struct SessionCore {
     /// Refusals that are sent once their duration or their reason is known.
     pending_refusals: usize,
     bad_frames: u32,
+    /// The client has asked to log out. Its earlier requests come first.
+    is_logging_out: bool,
+    /// No further request will come. The session ends at this time at the latest.
+    end_due_ms: Option<u64>,
     /// Size of the outgoing queue. The shell sets it before every input, and each written frame adds to it.
     queued_bytes: usize,
     pending_pages: VecDeque<(u64, PageRead)>,
@@ -331,6 +335,8 @@ impl SessionCore {
             starting_calls: 0,
             pending_refusals: 0,
             bad_frames: 0,
+            is_logging_out: false,
+            end_due_ms: None,
             queued_bytes: 0,
             pending_pages: VecDeque::new(),
             read_in_flight: false,
@@ -362,7 +368,9 @@ impl SessionCore {
             }
         }
         let has_pending = !self.pending_receipts.is_empty() || self.pending_items_version.is_some();
-        !self.effects.is_empty() || has_pending || self.has_later_changed || self.cursors.lagging() > 0
+        // An event may have answered the last request of a session that ends.
+        let has_work = !self.effects.is_empty() || self.end_due_ms.is_some();
+        has_work || has_pending || self.has_later_changed || self.cursors.lagging() > 0
     }
 
     pub(super) fn set_queued_bytes(&mut self, bytes: usize) {
@@ -383,7 +391,7 @@ impl SessionCore {
     // --- the client's frames -------------------------------------------------------------------------------------
 
     pub(super) fn on_text(&mut self, now_ms: u64, text: &str) {
-        if self.is_closing() {
+        if self.is_closing() || self.is_logging_out {
             return;
         }
         self.counters.requests += 1;
@@ -454,10 +462,7 @@ impl SessionCore {
             Err(refusal) => self.refuse(re, refusal),
             Ok(Route::OutOfOrder) => self.out_of_order(re, "log in once per connection"),
             Ok(Route::Ping) => self.write(&ServerFrame::Pong { re }),
-            Ok(Route::Logout) => {
-                self.effects.push(SessionEffect::LoggedOut);
-                self.close(now_ms, CloseCode::LoggedOut);
-            }
+            Ok(Route::Logout) => self.log_out(now_ms),
             Ok(Route::Refresh(token)) => self.request_login_change(re, SessionEffect::Refresh { re, token }),
             Ok(Route::Account(command)) => self.request_login_change(re, SessionEffect::Account { re, command }),
             Ok(Route::Room(request)) => self.request_room(re, request),
@@ -566,27 +571,6 @@ impl SessionCore {
             if std::mem::take(&mut adding.failed) {
                 self.effects.push(SessionEffect::Add(conversation.clone()));
             }
-        }
-    }
-
-    pub(super) fn on_input_end(&mut self, now_ms: u64, end: InputEnd) {
-        match end {
-            InputEnd::Gone => self.effects.push(SessionEffect::Stop),
-            InputEnd::TooLarge if !self.is_closing() => {
-                let message = format!("at most {} bytes in {} fragments", limits::FRAME_BYTES, limits::FRAME_FRAGMENTS);
-                self.send_error(None, ErrorCode::FrameTooLarge, &message, None);
-                self.close(now_ms, CloseCode::FrameTooLarge);
-            }
-            InputEnd::NotWebSocket if !self.is_closing() => self.close(now_ms, CloseCode::NotWebSocket),
-            InputEnd::NotText if !self.is_closing() => self.close(now_ms, CloseCode::NotText),
-            _ => {}
-        }
-    }
-
-    pub(super) fn close(&mut self, now_ms: u64, code: CloseCode) {
-        if !self.is_closing() {
-            self.phase = SessionPhase::Closing { since_ms: now_ms };
-            self.effects.push(SessionEffect::Close(code));
         }
     }
 

@@ -2,6 +2,7 @@
 
 use chat::ids::{ClientMsgId, GroupId};
 use chat::proof::Challenge;
+use node_base::net::connection::InputEnd;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -68,7 +69,7 @@ pub(super) fn live(live_after: u64) -> SessionCore {
     core
 }
 
-fn send_frame(id: u64) -> String {
+pub(super) fn send_frame(id: u64) -> String {
     let body = json!({"kind": "text", "text": "hi"});
     let message = Uuid::from_u128(u128::from(id));
     json!({"id": id, "type": "send", "to": {"user": "bob"}, "client_msg_id": message, "body": body}).to_string()
@@ -474,13 +475,13 @@ fn a_silent_connection_is_pinged_and_then_dead_and_a_stuck_one_is_cut() {
 #[test]
 fn an_oversize_frame_is_named_and_closes() {
     let mut core = ready();
-    core.on_input_end(0, InputEnd::TooLarge);
+    core.check_end(0, Some(InputEnd::TooLarge));
     let (written, others) = take_effects(&mut core);
     assert_eq!(
         (written, others),
         (vec!["error:frame_too_large".to_owned()], vec![SessionEffect::Close(CloseCode::FrameTooLarge)])
     );
-    core.on_input_end(0, InputEnd::Gone);
+    core.check_end(0, Some(InputEnd::Gone));
     assert_eq!(take_effects(&mut core).1, [SessionEffect::Stop]);
 }
 
