@@ -18,6 +18,7 @@ mod group;
 mod logins;
 mod mend;
 mod plain_text;
+mod plain_words;
 mod privacy;
 mod problem;
 pub(crate) mod strict;
@@ -27,6 +28,7 @@ use checks::{check_count, check_message, check_message_body, check_secret, in_fi
 use fields::Fields;
 
 pub use mend::replace_lone_surrogates;
+pub use plain_words::plain_error;
 pub use problem::{ParseError, Problem};
 
 /// Parses one client frame and checks its values. Unknown fields are ignored.

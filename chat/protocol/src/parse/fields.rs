@@ -6,6 +6,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use super::mend;
+use super::plain_words::{example, plain_error};
 use super::problem::Problem;
 use crate::wire::{Credentials, FactorChange, FactorProof, FieldReader, MessageQuery, Password, Token};
 
@@ -23,10 +24,7 @@ impl FieldReader for Fields {
     /// Treats `null` as a missing field.
     fn optional<T: DeserializeOwned + 'static>(&mut self, field: &'static str) -> Result<Option<T>, Problem> {
         let Some(value) = self.0.remove(field).filter(|value| !value.is_null()) else { return Ok(None) };
-        mend::deserialize(value).map(Some).map_err(|error| {
-            let message = form_of_secret(TypeId::of::<T>()).map_or_else(|| error.to_string(), str::to_owned);
-            Problem::Field { field, message }
-        })
+        mend::deserialize(value).map(Some).map_err(|error| invalid_field(field, TypeId::of::<T>(), &error))
     }
 
     fn message_query(&mut self) -> Result<MessageQuery, Problem> {
@@ -41,6 +39,15 @@ impl FieldReader for Fields {
             files: self.optional("files")?.unwrap_or_default(),
         })
     }
+}
+
+fn invalid_field(field: &'static str, field_type: TypeId, error: &serde_json::Error) -> Problem {
+    let message = match (form_of_secret(field_type), example(field_type)) {
+        (Some(form), _) => form.to_owned(),
+        (None, Some(example)) => format!("{}; for example {example}", plain_error(&error.to_string())),
+        (None, None) => plain_error(&error.to_string()),
+    };
+    Problem::Field { field, message }
 }
 
 /// The message for a type that holds a secret. It replaces serde's, which quotes the invalid value.

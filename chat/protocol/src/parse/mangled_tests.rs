@@ -9,7 +9,7 @@ use crate::ids::ConversationId;
 use crate::{growth, limits, mangled, packed};
 
 /// The frames whose file names begin with `prefix`.
-fn golden(prefix: &str) -> Vec<Vec<u8>> {
+pub(super) fn golden(prefix: &str) -> Vec<Vec<u8>> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../golden/frames");
     let mut paths: Vec<_> = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.retain(|path| path.file_name().unwrap().to_string_lossy().starts_with(prefix));

@@ -8,6 +8,7 @@ use actix_web::{FromRequest, HttpRequest, dev::Payload, web};
 use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, IdError};
 use chat::limits;
+use chat::parse::plain_error;
 use futures_util::future::{LocalBoxFuture, Ready, ready};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Deserializer};
@@ -151,79 +152,15 @@ fn without_place(message: &str) -> &str {
 
 /// The error of a part of the path.
 pub(super) fn path_error(message: &str) -> String {
-    format!("in the path: {}", describe(message.trim_start_matches("Path deserialize error: ")))
+    format!("in the path: {}", plain_error(message.trim_start_matches("Path deserialize error: ")))
 }
 
 /// `users[57].user: expected a text, not a number`.
 fn field_error(path: &str, message: &str) -> String {
-    let message = describe(without_place(message));
+    let message = plain_error(without_place(message));
     match path.trim_end_matches(".?").trim_matches('.') {
         "" | "?" => message,
         path => format!("{path}: {message}"),
-    }
-}
-
-/// Translates an error of serde.
-fn describe(message: &str) -> String {
-    let quoted = |text: &str| text.split('`').nth(1).unwrap_or_default().to_owned();
-    if let Some(rest) = message.strip_prefix("invalid type: ") {
-        let (found, expected) = rest.split_once(", expected ").unwrap_or((rest, "something else"));
-        return format!("expected {}, not {}", expected_kind(expected), found_kind(found));
-    }
-    if let Some((_, expected)) = message.strip_prefix("invalid value: ").and_then(|rest| rest.split_once(", expected "))
-    {
-        return format!("expected {}", expected_kind(expected));
-    }
-    if message.starts_with("missing field") {
-        return format!("`{}` is missing", quoted(message));
-    }
-    if let Some(rest) = message.strip_prefix("unknown field ") {
-        let known = rest.split_once(", expected ").map(|(_, known)| known.trim_start_matches("one of "));
-        return match known {
-            Some(known) => format!("there is no field `{}`, only {known}", quoted(message)),
-            None => format!("there is no field `{}`", quoted(message)),
-        };
-    }
-    if let Some((_, known)) = message.strip_prefix("unknown variant ").and_then(|rest| rest.split_once(", expected ")) {
-        return format!("expected {known}");
-    }
-    let is_number = ["invalid digit", "cannot parse integer", "number too large", "number too small"];
-    if is_number.iter().any(|error| message.contains(error)) {
-        return "expected a whole number".to_owned();
-    }
-    if message.starts_with("UUID parsing failed") {
-        return "expected a UUID".to_owned();
-    }
-    if message.starts_with("expected value") {
-        return "expected an object with one field".to_owned();
-    }
-    message.to_owned()
-}
-
-fn found_kind(found: &str) -> &'static str {
-    match found.split([' ', '`']).next() {
-        Some("integer" | "floating") => "a number",
-        Some("string" | "character") => "a text",
-        Some("boolean") => "`true` or `false`",
-        Some("null" | "unit" | "Option") => "`null`",
-        Some("sequence") => "a list",
-        Some("map") => "an object",
-        _ => "this",
-    }
-}
-
-fn expected_kind(expected: &str) -> String {
-    let first = expected.split(' ').next().unwrap_or_default();
-    match first {
-        "internally" | "adjacently" => "an object with a `kind`".to_owned(),
-        "struct" | "enum" | "map" => "an object".to_owned(),
-        "u8" | "u16" | "u32" | "u64" | "usize" | "i32" | "i64" => "a whole number".to_owned(),
-        "f32" | "f64" => "a number".to_owned(),
-        _ if expected.starts_with("a string") || expected.starts_with("a borrowed string") => "a text".to_owned(),
-        _ if expected.starts_with("a sequence") => "a list".to_owned(),
-        _ if expected.starts_with("a map") => "an object".to_owned(),
-        _ if expected.starts_with("a boolean") => "`true` or `false`".to_owned(),
-        _ => expected.to_owned(),
     }
 }
 
