@@ -1,7 +1,7 @@
 //! Protects the format of all stored data: records of the state, log entries and commands. Data that was ever written
 //! must remain readable, and all replicas must write it identically.
 //!
-//! A new layout gets a new file: `GOLDEN=write cargo test -p chat --test golden` writes missing files. Existing files
+//! A new layout gets a new file: `GOLDEN=write cargo test --workspace --test golden` writes missing files. Existing files
 //! never change. Long because it has an example of every layout.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test stops where it fails")]

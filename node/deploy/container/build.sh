@@ -18,7 +18,7 @@ fail() {
     exit 1
 }
 
-[ -x "$program" ] || fail "there is no program $program; next: cargo build --release"
+[ -x "$program" ] || fail "there is no program $program; next: cargo build --release --package campanile"
 tool=${CONTAINER_TOOL:-}
 for known in buildah podman docker; do
     [ -n "$tool" ] || ! command -v "$known" >/dev/null || tool=$known

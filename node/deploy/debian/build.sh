@@ -19,7 +19,7 @@ done
 [ $# -gt 0 ] || cargo build --manifest-path "$root/Cargo.toml" --package campanile --release
 program=${1:-$target/release/campanile}
 package=${2:-$target/debian}
-[ -x "$program" ] || fail "there is no program $program; next: cargo build --release"
+[ -x "$program" ] || fail "there is no program $program; next: cargo build --release --package campanile"
 program=$(realpath "$program")
 [ $# -gt 1 ] || mkdir -p "$package"
 
