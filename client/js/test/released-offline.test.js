@@ -9,12 +9,16 @@ import { WebSocket } from "ws";
 import { createClient } from "../src/index.js";
 import { startNode, until } from "./node.js";
 
-const FIXTURE = new URL("../../../tests/fixtures/level-7-browser.json", import.meta.url);
-const released = JSON.parse(readFileSync(FIXTURE, "utf8"));
-/** The names of the records have this address. Nothing connects to it. */
-const HOST = "127.0.0.1:21411";
 const PRIVATE = "p:alice:bob";
-const GROUP = "g:01936f3e-7c00-7000-8000-0000000000d1";
+
+/** @param {number} level */
+function fixture(level) {
+  const file = new URL(`../../../tests/fixtures/level-${level}-browser.json`, import.meta.url);
+  return JSON.parse(readFileSync(file, "utf8"));
+}
+
+/** The names of the records have this address. Nothing connects to it. @param {any} released */
+const hostOf = (released) => Object.keys(released.values)[0].split("/")[1];
 
 /** Makes the objects that the fixture has in base64. @param {any} value */
 async function revived(value) {
@@ -27,9 +31,10 @@ async function revived(value) {
 
 /**
  * Connects today's client, with the release's database.
- * @param {import("node:test").TestContext} t @param {Partial<import("../src/types.js").ClientOptions>} options
+ * @param {import("node:test").TestContext} t @param {any} released
+ * @param {Partial<import("../src/types.js").ClientOptions>} options
  */
-async function updatedClient(t, options) {
+async function updatedClient(t, released, options) {
   Object.assign(globalThis, { indexedDB: new IDBFactory(), IDBKeyRange });
   const values = await Promise.all(Object.values(released.values).map(revived));
   const opening = indexedDB.open("campanile", 1);
@@ -39,7 +44,7 @@ async function updatedClient(t, options) {
   };
   await once(opening, "success");
   opening.result.close();
-  const client = createClient({ url: `wss://${HOST}/v1/connect`, user: "bob", offline: true, ...options });
+  const client = createClient({ url: `wss://${hostOf(released)}/v1/connect`, user: "bob", offline: true, ...options });
   t.after(() => client.close());
   client.connect();
   return client;
@@ -52,41 +57,56 @@ function withFieldsOf(before, now) {
   return Object.fromEntries(Object.keys(before).map((name) => [name, withFieldsOf(before[name], now[name])]));
 }
 
-test("a released offline copy shows what the release showed", async (t) => {
+/** The release of level 7 only listed its waiting reaction. Later ones show it on its message. @param {any} released */
+function withWaitingReaction(released) {
+  const { changes, private: chat } = released.shown;
+  const { seq, reaction } = changes.find(({ request }) => request.type === "react").request;
+  chat.items.find((one) => one.seq === seq).reactions.push({ reaction, count: 1, users: ["bob"], mine: true });
+  return released;
+}
+
+for (const [level, released] of Object.entries({ 7: withWaitingReaction(fixture(7)), 8: fixture(8) })) {
+  test(`an offline copy of level ${level} shows what its release showed`, (t) => showsTheCopy(t, released));
+  test(`the message and the file in an outbox of level ${level} arrive with their ids`, (t) =>
+    sendsTheOutbox(t, released));
+}
+
+/** @param {import("node:test").TestContext} t @param {any} released */
+async function showsTheCopy(t, released) {
   // A copy ends after two weeks.
   t.mock.method(Date, "now", () => released.now + Math.round(performance.now()));
   class SilentSocket extends EventTarget {
     close() {}
   }
-  const client = await updatedClient(t, { stay: true, WebSocket: SilentSocket });
+  const client = await updatedClient(t, released, { stay: true, WebSocket: SilentSocket });
+  const expected = released.shown;
+  const group = expected.group.items[0].conversation;
   client.open(PRIVATE);
-  client.open(GROUP);
-  // The release only listed its waiting reaction.
-  const expected = structuredClone(released.shown);
-  const { conversation, seq, reaction } = expected.changes.find(({ request }) => request.type === "react").request;
-  const messages = [...expected.private.items, ...expected.group.items];
-  const { reactions } = messages.find((one) => one.conversation === conversation && one.seq === seq);
-  reactions.push({ reaction, count: 1, users: [client.user], mine: true });
+  client.open(group);
   const shown = () =>
     withFieldsOf(expected, {
       conversations: client.getConversations(),
       unread: client.getUnread(),
       changes: client.getPendingChanges(),
+      requests: client.getPendingRequests(),
       profile: client.getProfile("alice"),
       private: client.getMessages(PRIVATE),
-      group: client.getMessages(GROUP),
+      group: client.getMessages(group),
     });
   // The assertion names the difference.
   await until(() => isDeepStrictEqual(shown(), expected), "the copy is shown").catch(() => {});
   assert.deepEqual(shown(), expected);
-});
+}
 
-test("the message and the file in a released outbox arrive with their ids", async (t) => {
+/** @param {import("node:test").TestContext} t @param {any} released */
+async function sendsTheOutbox(t, released) {
   const node = await startNode();
   t.after(() => node.stop());
   const { fetch } = globalThis;
   const origin = `http://${new URL(node.client).host}`;
-  t.mock.method(globalThis, "fetch", (url, init) => fetch(String(url).replace(`https://${HOST}`, origin), init));
+  t.mock.method(globalThis, "fetch", (url, init) =>
+    fetch(String(url).replace(`https://${hostOf(released)}`, origin), init),
+  );
   class NodeSocket extends WebSocket {
     /** @param {string} _url @param {string | string[]} protocols */
     constructor(_url, protocols) {
@@ -97,7 +117,7 @@ test("the message and the file in a released outbox arrive with their ids", asyn
   t.after(() => alice.close());
   alice.connect();
   alice.open(PRIVATE);
-  await updatedClient(t, { getToken: () => node.users.bob.token, WebSocket: NodeSocket });
+  await updatedClient(t, released, { getToken: () => node.users.bob.token, WebSocket: NodeSocket });
 
   const arrived = () => alice.getMessages(PRIVATE).items.filter(({ from }) => from === "bob");
   await until(() => arrived().length >= 2, "both arrive");
@@ -105,4 +125,4 @@ test("the message and the file in a released outbox arrive with their ids", asyn
   assert.deepEqual(withFieldsOf(waiting, arrived()), waiting);
   const file = await fetch(await alice.getFileUrl(arrived()[1]));
   assert.equal(await file.text(), "Grandsire Triples");
-});
+}
