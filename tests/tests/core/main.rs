@@ -11,6 +11,7 @@ mod accounts {
     pub(crate) mod password_reset;
     mod passwords;
     pub(crate) mod second_factor;
+    mod shared_addresses;
     mod staff_list;
     mod ways_in;
     mod web_views;
