@@ -109,6 +109,7 @@ mod operators {
     mod manual;
     mod metrics;
     mod monitoring;
+    mod output;
     mod staff;
     mod unread_log;
 }
