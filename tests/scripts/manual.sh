@@ -10,7 +10,7 @@
 # Everything between the pages is what a reader would have already: files, users, an incident.
 set -eE -o pipefail
 trap 'echo "failed in ${block:-the story}: $BASH_COMMAND" >&2; tail -n 5 node.log >&2' ERR
-trap stop EXIT
+trap 'stop; fail_on_panic' EXIT
 
 export HOME=$PWD no_proxy='*'
 unset CAMPANILE_CONFIG HTTPS_PROXY https_proxy XDG_DATA_HOME
@@ -66,6 +66,11 @@ start() {
 stop() {
     [ -z "$node" ] || { kill "$node" && wait "$node"; } || true
     node=
+}
+
+# Every start of a node appends to its log.
+fail_on_panic() {
+    if grep -r --text --include=node.log -A 20 'panicked at' "$HOME" >&2; then exit 1; fi
 }
 
 # eventually COMMAND...: for what the node does in the background.

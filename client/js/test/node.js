@@ -4,9 +4,10 @@ import { existsSync } from "node:fs";
 import { appendFile, mkdtemp, rm } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
+import { watchForPanics } from "./panics.js";
 
 const program = process.env.CAMPANILE_BIN;
 /** Repeats in another browser, at another width or with more seeds are left to `just journeys`. */
@@ -34,6 +35,8 @@ export async function startNode({ directory, options: more = [], settings } = {}
     new Promise((resolve) => lines.once("line", resolve)),
     ended.then((code) => Promise.reject(new Error(`campanile dev ended with ${code}`))),
   ]);
+  const panics = watchForPanics(join(dirname(JSON.parse(told).config), "node.log"));
+  ended.then(panics.check);
   if (settings) {
     // It is the first start that makes the file.
     child.stdin.end();
@@ -52,6 +55,7 @@ export async function startNode({ directory, options: more = [], settings } = {}
     async stop() {
       child.stdin.end();
       await ended;
+      panics.end();
       await rm(data, { recursive: true, force: true });
     },
   };

@@ -6,12 +6,14 @@ import contextlib
 import json
 import math
 import os
+import re
 import socket
 import subprocess
 import tempfile
 import threading
 import time
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
@@ -30,10 +32,15 @@ class Node:
         self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         assert self._process.stdout is not None
         self.told: dict[str, Any] = json.loads(self._process.stdout.readline())
+        self.log = Path(self.told["config"]).with_name("node.log")
 
     def stop(self) -> None:
+        """Fails if the node has panicked, whether or not a test noticed anything."""
         self._process.communicate()
-        self.directory.cleanup()
+        with self.directory:
+            log = self.log.read_text("utf-8", "replace")
+        if panic := re.search(r"^.*panicked at.*(\n[^{\n].*){0,20}", log, re.MULTILINE):
+            raise AssertionError(f"a node has panicked:\n{panic[0]}")
 
 
 def until(check: Callable[[], Value], what: str, seconds: float = 180) -> Value:

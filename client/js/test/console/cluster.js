@@ -2,6 +2,7 @@
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
+import { closeSync, openSync } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -9,6 +10,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { importPKCS8, SignJWT } from "jose";
 import WebSocket from "ws";
+import { watchForPanics } from "../panics.js";
 
 /** @param {number} port @returns {Promise<import("node:net").Server>} */
 function listen(port) {
@@ -62,6 +64,21 @@ export async function startCluster(binary, count, settings = "", client = "", sh
     `${port}`,
   ]);
   const config = (/** @type {number} */ node) => join(cluster, `node-${node}`, "campanile.toml");
+  /** @type {ReturnType<typeof watchForPanics>[]} */
+  const panics = [];
+  /** Resolves to the node's process once it is ready. @param {number} number */
+  async function start(number) {
+    const log = join(cluster, `node-${number}`, "node.log");
+    const file = openSync(log, "a");
+    const node = spawn(binary, ["node", "start", "--config", config(number)], { stdio: ["ignore", "pipe", file] });
+    closeSync(file);
+    panics[number - 1] = watchForPanics(log);
+    node.on("exit", panics[number - 1].check);
+    const lines = createInterface({ input: /** @type {import("node:stream").Readable} */ (node.stdout) });
+    for await (const line of lines) if (line.startsWith("ready ")) break;
+    node.stdout?.resume();
+    return node;
+  }
   const nodes = await Promise.all(
     Array.from({ length: count }, async (_, place) => {
       const made = (await readFile(config(place + 1), "utf8")).replace(/^\[client\]\n/m, `$&${client}\n`);
@@ -69,13 +86,7 @@ export async function startCluster(binary, count, settings = "", client = "", sh
         config(place + 1),
         `${made}\n[notify]\nservice = "Bell"\noperator = "Bell Inc."\ncontact = "security@bell.example"\n${settings}\n`,
       );
-      const node = spawn(binary, ["node", "start", "--config", config(place + 1)], {
-        stdio: ["ignore", "pipe", "ignore"],
-      });
-      const lines = createInterface({ input: /** @type {import("node:stream").Readable} */ (node.stdout) });
-      for await (const line of lines) if (line.startsWith("ready ")) break;
-      node.stdout?.resume();
-      return node;
+      return start(place + 1);
     }),
   );
   const run = (/** @type {string[]} */ words, /** @type {string} */ input = "") =>
@@ -87,12 +98,17 @@ export async function startCluster(binary, count, settings = "", client = "", sh
     console: (/** @type {number} */ node) => `https://127.0.0.1:${port + 10 * node + 3}`,
     clients: `wss://127.0.0.1:${port + 11}/v1/connect`,
     token: (await readFile(join(cluster, "node-1", "keys", "admin.token"), "utf8")).trim(),
+    /** Starts a node that has ended. @param {number} number */
+    async startAgain(number) {
+      nodes[number - 1] = await start(number);
+    },
     async stop() {
       const ended = nodes
         .filter((node) => node.exitCode === null && node.signalCode === null)
         .map((node) => once(node, "exit"));
       for (const node of nodes) node.kill("SIGKILL");
       await Promise.all(ended);
+      for (const log of panics) log.end();
       await rm(dir, { recursive: true });
     },
   };

@@ -1,12 +1,10 @@
 // An administrator's first day on an empty cluster of three, and what its counts show.
 
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { request } from "node:https";
 import { createRequire } from "node:module";
-import { join } from "node:path";
 import { test } from "node:test";
 import { launch } from "../chromium.js";
 import { journeyTest } from "../node.js";
@@ -134,14 +132,9 @@ function checkCounts(cluster) {
 }
 
 /** All nodes are down at once, so that only their disks have the counts. @param {Cluster} cluster */
-async function restart({ nodes, dir }) {
+async function restart({ nodes, startAgain }) {
   await Promise.all(nodes.map((node) => node.kill() && once(node, "exit")));
-  const started = nodes.map((_, place) => {
-    const config = join(dir, "cluster", `node-${place + 1}`, "campanile.toml");
-    nodes[place] = spawn(binary, ["node", "start", "--config", config], { stdio: ["ignore", "pipe", "ignore"] });
-    return once(nodes[place].stdout, "data");
-  });
-  await Promise.all(started);
+  await Promise.all(nodes.map((_, place) => startAgain(place + 1)));
 }
 
 for (const desk of DESKS.slice(0, 2)) {
