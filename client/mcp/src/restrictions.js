@@ -1,7 +1,11 @@
 // An answer is as private as its question. This package does not depend on @campanile/server, which has the same rule;
 // client/node/test/answer-cases.json holds both to it.
 
+/** @import { WireEvent } from "@campanile/client" */
 /** @import { Context } from "./tools.js" */
+
+/** An answer ends after this time if its question has expired, or burns while the answer cannot. */
+const FALLBACK_EXPIRY_MS = 86_400_000;
 
 /**
  * Models often fill a field that they do not need with an empty value, so only `lift_restrictions` lifts one.
@@ -18,8 +22,7 @@
 /** The fields of a message, with the restrictions that it inherits. @param {string} conversation @param {Chosen} chosen @param {Context} context */
 export async function restricted(conversation, { lift_restrictions, ...chosen }, context) {
   const { reply_to, thread } = chosen;
-  const seq = reply_to ?? thread;
-  const inherited = seq && !lift_restrictions ? await restrictionsOf(conversation, seq, context) : undefined;
+  const inherited = lift_restrictions ? undefined : await restrictionsOf(conversation, chosen, context);
   const only_to = chosen.only_to?.length ? chosen.only_to : inherited?.only_to;
   const burn = chosen.burn || inherited?.burn;
   if (thread && (only_to || burn)) {
@@ -28,19 +31,30 @@ export async function restricted(conversation, { lift_restrictions, ...chosen },
   return { reply_to, thread, only_to, burn, expires_in_ms: chosen.expires_in_ms || inherited?.expires_in_ms };
 }
 
-/** @param {string} conversation @param {number} seq @param {Context} context */
-async function restrictionsOf(conversation, seq, { session, signal, user }) {
+/** @param {string} conversation @param {Chosen} chosen @param {Context} context */
+async function restrictionsOf(conversation, chosen, { session, signal, user }) {
+  const seq = chosen.reply_to ?? chosen.thread;
+  if (!seq) return undefined;
   const page = await session.request({ type: "history", conversation, after: seq - 1, limit: 1 }, "history", signal);
-  const [question] = page.events;
-  // A recalled or expired message has lost its restrictions too.
-  if (question?.seq !== seq || question.event !== "message" || !question.body) {
-    throw new Error(`Nothing was sent: message ${seq} cannot be read, so its readers and expiry are unknown.`);
+  const question = page.events.find((event) => event.seq === seq);
+  // Only a group has messages for some of its members, and none of those begins a thread.
+  if (!chosen.only_to?.length && conversation.startsWith("g:") && seq !== chosen.thread && !showsReaders(question)) {
+    throw new Error(`Nothing was sent: message ${seq} cannot be read, so its readers are unknown.`);
   }
-  const { from, only_to, expires_ms, time_ms, burn } = question;
+  if (question?.event !== "message") return undefined;
+  const { from, only_to, expires_ms, time_ms, burn, recalled } = question;
+  const losesBurn = burn && chosen.thread;
+  const fallbackMs = recalled?.expired || losesBurn ? FALLBACK_EXPIRY_MS : undefined;
   return {
     // An author always reads their message. Without the user, the list has room for the one who asked.
     only_to: only_to?.length ? [...new Set([from, ...only_to.filter((reader) => reader !== user)])] : undefined,
-    expires_in_ms: expires_ms ? expires_ms - time_ms : undefined,
-    burn,
+    expires_in_ms: expires_ms ? expires_ms - time_ms : fallbackMs,
+    burn: losesBurn ? undefined : burn,
   };
+}
+
+/** A recalled or expired message has lost its `only_to`. If it is part of a thread, it had none. @param {WireEvent} [event] */
+function showsReaders(event) {
+  if (event?.event === "message") return Boolean(event.body || event.thread || event.answers);
+  return event !== undefined && event.event !== "hidden";
 }

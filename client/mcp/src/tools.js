@@ -121,8 +121,8 @@ const searchMessages = tool({
       if (!cursor) break;
     }
     // The search comes first, because it also finds authors whose accounts are deactivated.
-    if (filters.from && found.length === 0) await checkUser(filters.from, "Nothing was found", context);
-    return { ...(await withNames(found, context)), cursor, partial };
+    const note = filters.from && found.length === 0 ? await doubtAboutUser(filters.from, context) : undefined;
+    return { ...(await withNames(found, context)), cursor, partial, note };
   },
 });
 
@@ -180,7 +180,10 @@ export const SENDING_TOOL = tool({
       throw new Error(`Nothing was sent: the user allows sending only to ${writable.join(", ")}.`);
     }
     const named = new Set([...users, ...(chosen.only_to ?? [])]);
-    for (const one of named) await checkUser(one, "Nothing was sent", context);
+    for (const one of named) {
+      const doubt = await doubtAboutUser(one, context);
+      if (doubt) throw new Error(`Nothing was sent: ${doubt}`);
+    }
     const mentions = users.length > 0 ? { users: [...new Set(users)], all: false } : undefined;
     const peer = peerOf(conversation, user);
     const to = peer ? { user: peer } : { group: conversation.slice(2) };
@@ -190,14 +193,14 @@ export const SENDING_TOOL = tool({
   },
 });
 
-/** Models give names in the place of ids. @param {string} id @param {string} outcome @param {Context} context */
-async function checkUser(id, outcome, { session, signal, user }) {
-  if (id === user || id === "system") return;
+/** Models give names in the place of ids. @param {string} id @param {Context} context */
+async function doubtAboutUser(id, { session, signal, user }) {
+  if (id === user || id === "system") return undefined;
   const { people } = await session.request({ type: "find_people", text: id }, "people", signal);
   const ids = people.map((person) => person.user);
-  if (ids.includes(id)) return;
+  if (ids.includes(id)) return undefined;
   const advice = ids.length > 0 ? `Do you mean ${ids.join(" or ")}?` : "Use find_people.";
-  throw new Error(`${outcome}: no active user with the id "${id}" is known. ${advice}`);
+  return `no active user with the id "${id}" is known. ${advice}`;
 }
 
 /** @param {WireEvent[]} events @param {Context} context */

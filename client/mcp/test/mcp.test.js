@@ -152,8 +152,8 @@ test("an answer is as private as its question", async (t) => {
     return seq;
   }
   await runAnswerCases(t, node, {
-    send: ({ chosen, lifts, by = "reply_to" }, { conversation, seq }) =>
-      send(conversation, { [by]: seq, ...chosen, lift_restrictions: lifts }),
+    send: ({ chosen, lifts }, { conversation, names }) =>
+      send(conversation, { ...names, ...chosen, lift_restrictions: lifts }),
   });
 
   await t.test("a model's empty values lift nothing, even from a note to oneself", async () => {
@@ -200,8 +200,8 @@ test("every tool takes what models send, and says what it does", async (t) => {
   assert.equal((await search({ from: "gone" })).messages.length, 1);
   assert.equal((await search({ from: "@bob", cursor: "null", files: "False" })).messages.length, 2);
   assert.deepEqual(texts(await search({ from: "carol" })), []);
-  assert.match((await search({ from: "Bob" })).error, /no active user with the id "Bob".* bob\?/);
-  assert.match((await search({ from: "zoe" })).error, /find_people/);
+  assert.match((await search({ from: "Bob" })).note, /no active user with the id "Bob".* bob\?/);
+  assert.match((await search({ from: "zoe" })).note, /find_people/);
 
   const send = (input) => call("send_message", { conversation, text: "@bob see this", ...input });
   for (const input of [{ mentions: ["Bob"] }, { only_to: ["Bob"] }, { only_to: "Bob" }])

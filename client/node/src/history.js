@@ -46,9 +46,15 @@ export async function tryChange(client, frame) {
 }
 
 /** @param {ChatClient} client @param {string} conversation @param {number} seq */
-export async function messageAt(client, conversation, seq) {
+export async function eventAt(client, conversation, seq) {
   const { value } = await eventsAfter(client, conversation, seq - 1, 1).next();
-  return value?.seq === seq && value.event === "message" ? value : undefined;
+  return value?.seq === seq ? value : undefined;
+}
+
+/** @param {ChatClient} client @param {string} conversation @param {number} seq */
+export async function messageAt(client, conversation, seq) {
+  const event = await eventAt(client, conversation, seq);
+  return event?.event === "message" ? event : undefined;
 }
 
 /** @param {ChatClient} client @param {string} conversation @param {number} seq @returns {AsyncGenerator<WireEvent, undefined>} */

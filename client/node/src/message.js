@@ -124,8 +124,9 @@ export class Message {
       throw new TypeError("ask: expected a step, a text and buttons, each with an id and a text");
     if (!(timeoutMs > 0 && timeoutMs <= ASK_TIMEOUT_MS_MAX)) throw new RangeError("timeoutMs: expected 1 ms to 7 days");
     refuseCamelCase(rest);
-    const more = this.#restricted({ only_to: rest.only_to, expires_in_ms: rest.expires_in_ms, burn: rest.burn });
-    if (more.burn) throw refusal("invalid_field", "ask: buttons that burn end before the press; pass burn: false");
+    const { only_to, expires_in_ms, burn } = rest;
+    if (burn) throw refusal("invalid_field", "ask: buttons that burn end before the press");
+    const more = this.#restricted({ only_to, expires_in_ms, burn }, text, false);
     if (Array.isArray(more.only_to)) more.only_to = [...new Set([...more.only_to, user])];
     // One press would approve both.
     if (this.#steps.has(step)) throw new TypeError(`ask: the step "${step}" was already asked; give each its own name`);
@@ -149,9 +150,10 @@ export class Message {
     }
   }
 
-  /** @param {More} [more] @param {string | Partial<Body>} [content] */
-  #restricted(more, content) {
-    return restricted(this.event, this.#sender.client.user, more, content);
+  /** @param {More} [more] @param {string | Partial<Body>} [content] @param {boolean} [mayBurn] */
+  #restricted(more, content, mayBurn) {
+    // A message that a test has built may have a sender without a client.
+    return restricted(this.event, this.#sender.client?.user, more, content, mayBurn);
   }
 
   get #to() {

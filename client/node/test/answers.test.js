@@ -29,11 +29,11 @@ test("an answer is as private as its question", async (t) => {
   const handled = (answer) => async (one, place) => answer(await arrived(place), one.chosen);
 
   await runAnswerCases(t, node, {
-    async send({ chosen, question, by = "reply_to" }, { conversation, seq }) {
+    async send({ chosen, question }, { conversation, seq, names }) {
       // This answer burns the question, which the other ways need.
       if (question.burn) await arrived({ conversation, seq });
       const to = conversation.startsWith("g:") ? { group: conversation.slice(2) } : { user: "bob" };
-      return bot.send(to, "4711", { [by]: seq, ...chosen });
+      return bot.send(to, "4711", { ...names, ...chosen });
     },
     reply: handled((message, chosen) => message.reply("4711", chosen)),
     stream: handled((message, chosen) => message.stream(slowly(), chosen)),

@@ -98,6 +98,10 @@ for (const [method, restrictions] of Object.entries({
   });
 }
 
+test("a message that a test has built replies through a sender that can only send", async () => {
+  assert.equal(await new Message(event, { send: async () => 2 }).reply("hi"), 2);
+});
+
 test("a handler keeps values of its own in a message, under names that came later", () => {
   const message = new Message(event);
   for (const name of ["signal", "call", "stream", "ask"]) {

@@ -42,6 +42,20 @@ def restrictions_of(event: Frame) -> dict[str, Any]:
     return {name: value for name, value in found.items() if value}
 
 
+async def ask(bob: Device, case: dict[str, Any]) -> Frame:
+    """No thread begins at a message that has expired, as one may have on a slow machine."""
+    while True:
+        thread = (await bob.say("Topic"))["seq"] if case.get("inThread") else None
+        asked = await bob.say("Code?", thread=thread, **case["question"])
+        try:
+            if case.get("beginsThread"):
+                await bob.say("Soon", thread=asked["seq"])
+            return asked
+        except ServiceError as error:
+            if error.name != "message_recalled":
+                raise
+
+
 class Answers(unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self) -> None:
         node = Node()
@@ -81,17 +95,17 @@ class Answers(unittest.IsolatedAsyncioTestCase):
 
     async def check(self, case: dict[str, Any]) -> None:
         bob = Device(self.bob, self.frames, {"user": "helper"} if case.get("private") else {"group": self.group})
-        thread = (await bob.say("Topic"))["seq"] if case.get("inThread") else None
-        asked = await bob.say("Code?", thread=thread, **case["question"])
-        conversation, after = asked["conversation"], asked["seq"]
-        if case.get("recalled"):
-            await self.bob.request({"type": "recall", "conversation": conversation, "seq": after})
+        if case.get("toOtherThread"):
+            case = {**case, "chosen": {"thread": (await bob.say("Topic"))["seq"]}}
+        asked = await asyncio.wait_for(ask(bob, case), 180)
+        conversation = asked["conversation"]
+        seq = after = await self.end(case.get("end"), conversation, asked["seq"])
         for way in case.get("ways", ["send", *(way for way in WAYS if way != "poll")]):
             if refused := case.get("refused", {}).get(way):
                 with self.assertRaisesRegex(ServiceError, refused):
-                    await self.answer(way, case, conversation, asked["seq"])
+                    await self.answer(way, case, conversation, seq)
             else:
-                await self.answer(way, case, conversation, asked["seq"])
+                await self.answer(way, case, conversation, seq)
             page = {"type": "history", "conversation": conversation, "after": after, "limit": 50}
             events = (await self.bob.request(page))["events"]
             after = events[-1]["seq"] if events else after
@@ -101,6 +115,27 @@ class Answers(unittest.IsolatedAsyncioTestCase):
                 shown = [frame["client_msg_id"] for frame in self.frames if frame["type"] == "stream"]
                 self.assertNotIn(answers[0]["client_msg_id"], shown)
 
+    async def end(self, how: str | None, conversation: str, seq: int) -> int:
+        """Returns the seq that the answer names."""
+        place = {"conversation": conversation, "seq": seq}
+        if how == "recalled":
+            await self.bob.request({"type": "recall", **place})
+        elif how == "deleted":
+            await self.bot.request({"type": "delete_for_me", "conversation": conversation, "first": seq, "last": seq})
+        elif how == "expired":
+            await asyncio.wait_for(self.expiry(conversation, seq), 180)
+        elif how == "pinned":
+            seq = (await self.bob.request({"type": "pin", **place, "on": True}))["seq"]
+        return seq
+
+    async def expiry(self, conversation: str, seq: int) -> None:
+        """History shows it at once, while its event can take a minute."""
+        page = {"type": "history", "conversation": conversation, "after": seq - 1, "limit": 1}
+        while True:
+            if not (await self.bob.request(page))["events"][0].get("body"):
+                return
+            await asyncio.sleep(0.05)
+
     async def answer(self, way: str, case: dict[str, Any], conversation: str, seq: int) -> None:
         chosen = case.get("chosen", {})
         if way == "send":
@@ -108,6 +143,7 @@ class Answers(unittest.IsolatedAsyncioTestCase):
             if case["question"].get("burn"):
                 await until(lambda: (conversation, seq) in self.messages)
             to = {"user": "bob"} if case.get("private") else {"group": self.group}
-            await self.bot.send(to, "4711", **{case.get("by", "reply_to"): seq, **chosen})
+            names: dict[str, Any] = dict.fromkeys(case.get("by", ["reply_to"]), seq)
+            await self.bot.send(to, "4711", **names, **chosen)
         else:
             await WAYS[way](await until(lambda: self.messages.get((conversation, seq))), chosen)

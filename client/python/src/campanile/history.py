@@ -37,9 +37,14 @@ async def find_answer(link: Link, cause: Mapping[str, Any], client_msg_id: str) 
     return None
 
 
-async def message_at(link: Link, conversation: str, seq: int) -> Event | None:
+async def event_at(link: Link, conversation: str, seq: int) -> Event | None:
     page = await link.request({"type": "history", "conversation": conversation, "after": seq - 1, "limit": 1})
-    return next((event for event in page["events"] if event["seq"] == seq and event["event"] == "message"), None)
+    return next((event for event in page["events"] if event["seq"] == seq), None)
+
+
+async def message_at(link: Link, conversation: str, seq: int) -> Event | None:
+    event = await event_at(link, conversation, seq)
+    return event if event and event["event"] == "message" else None
 
 
 async def events_after(link: Link, conversation: str, seq: int) -> AsyncIterator[Event]:

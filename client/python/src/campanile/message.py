@@ -139,9 +139,9 @@ class Message:
         if not 0 < timeout_seconds <= _ASK_SECONDS_MAX:
             raise ValueError("timeout_seconds: expected more than 0, and at most 7 days")
         user = user or self.from_
-        more = self._restricted({"only_to": only_to, "expires_in_ms": expires_in_ms, "burn": burn})
-        if "burn" in more:
-            raise refusal("invalid_field", "ask: buttons that burn end before the press; pass burn=False")
+        if burn:
+            raise refusal("invalid_field", "ask: buttons that burn end before the press")
+        more = self._restricted({"only_to": only_to, "expires_in_ms": expires_in_ms, "burn": burn}, may_burn=False)
         if "only_to" in more and user not in more["only_to"]:
             more["only_to"] = [*more["only_to"], user]
         # One press would approve both.
@@ -174,10 +174,10 @@ class Message:
             raise RuntimeError("only a message of a running bot can stream or ask")
         return self._link
 
-    def _restricted(self, more: dict[str, Any], content: object = "") -> dict[str, Any]:
+    def _restricted(self, more: dict[str, Any], content: object = "", *, may_burn: bool = True) -> dict[str, Any]:
         # A message that a test has built may have a partial event, and no link.
         question = {"from": self.from_, "time_ms": self.time_ms, **self.event}
-        return restricted(question, self._link.user if self._link else None, more, content)
+        return restricted(question, self._link.user if self._link else None, more, content, may_burn=may_burn)
 
     @property
     def _to(self) -> Mapping[str, str]:

@@ -6,10 +6,12 @@ from collections.abc import Mapping
 from typing import Any
 
 from .errors import ServiceError
-from .history import message_at
+from .history import event_at
 from .link import Link
 
 _NAMES = ("only_to", "expires_in_ms", "burn")
+# An answer ends after this time if its question has expired, or burns while the answer cannot.
+_FALLBACK_EXPIRY_MS = 86_400_000
 # The codes make these refusals final, so that the handler is not tried again.
 _CODES = {"invalid_field": 1003, "event_not_found": 1321}
 
@@ -19,19 +21,27 @@ def refusal(name: str, message: str) -> ServiceError:
 
 
 def restricted(
-    question: Mapping[str, Any], answerer: str | None, more: Mapping[str, Any], content: object = ""
+    question: Mapping[str, Any],
+    answerer: str | None,
+    more: Mapping[str, Any],
+    content: object = "",
+    *,
+    may_burn: bool = True,
 ) -> dict[str, Any]:
     """The fields of an answer. It inherits each restriction that is missing or ``None``; an empty value lifts it."""
-    fields: dict[str, Any] = {"burn": question.get("burn")}
+    is_thread_or_poll = more.get("thread") or (isinstance(content, Mapping) and content.get("kind") == "poll")
+    loses_burn = question.get("burn") and more.get("burn") is None and (is_thread_or_poll or not may_burn)
+    fields: dict[str, Any] = {"burn": question.get("burn") and not loses_burn}
     if question.get("only_to"):
         # An author always reads their message. Without the answerer, the list has room for the one who asked.
         fields["only_to"] = sorted({question["from"], *(set(question["only_to"]) - {answerer})})
     if question.get("expires_ms"):
         # The same duration, unlike the time that is left, is the same content if the answer is repeated.
         fields["expires_in_ms"] = question["expires_ms"] - question["time_ms"]
+    elif loses_burn or (question.get("recalled") or {}).get("expired"):
+        fields["expires_in_ms"] = _FALLBACK_EXPIRY_MS
     fields.update({name: value for name, value in more.items() if name not in _NAMES or value is not None})
-    is_poll = isinstance(content, Mapping) and content.get("kind") == "poll"
-    if (fields.get("only_to") or fields["burn"]) and (fields.get("thread") or is_poll):
+    if (fields.get("only_to") or fields["burn"]) and is_thread_or_poll:
         raise refusal("invalid_field", "a thread or a poll cannot have the only_to or burn of this answer")
     return {name: value for name, value in fields.items() if name not in _NAMES or value}
 
@@ -48,9 +58,15 @@ async def restricted_by_seq(
     if not unchosen:
         return restricted({}, link.user, more, content)
     conversation = f"g:{to['group']}" if "group" in to else "p:" + ":".join(sorted([link.user, to["user"]]))
-    question = await message_at(link, conversation, seq)
-    # A recalled or expired message has lost its restrictions too.
-    if question is None or not question.get("body"):
-        needed = ", ".join(unchosen)
-        raise refusal("event_not_found", f"message {seq} cannot be read, so its answer needs its own {needed}")
-    return restricted(question, link.user, more, content)
+    question = await event_at(link, conversation, seq) or {"event": "hidden"}
+    # Only a group has messages for some of its members, and none of those begins a thread.
+    if "only_to" in unchosen and "group" in to and seq != more.get("thread") and not _shows_readers(question):
+        raise refusal("event_not_found", f"message {seq} cannot be read, so its answer needs its own only_to, or []")
+    return restricted(question if question["event"] == "message" else {}, link.user, more, content)
+
+
+def _shows_readers(event: Mapping[str, Any]) -> bool:
+    """A recalled or expired message has lost its ``only_to``. If it is part of a thread, it had none."""
+    if event["event"] == "message":
+        return any(event.get(name) for name in ("body", "thread", "answers"))
+    return bool(event["event"] != "hidden")
