@@ -70,7 +70,7 @@ export class Bot {
    * @param {string} [options.caFile] The cluster's `ca.pem`, if it has certificates of its own.
    * @param {number} [options.attempts] How often a handler that fails is tried. Without end if it is missing.
    * @param {number} [options.concurrency] How many messages are handled at once. 100 if it is missing.
-   * @param {number} [options.chainMax] After so many answers of bots to each other, the handler does not get the last. 6 if it is missing.
+   * @param {number} [options.chainMax] After so many answers of bots to each other, the handler does not get the last. 100 if it is missing. Long chains are slowed.
    */
   constructor(options) {
     const { key, getToken, store, user, app = "main" } = options;
@@ -167,19 +167,21 @@ export class Bot {
   async run() {
     const handler = this.#handler;
     if (!handler) throw new Error("onMessage: the bot has no handler");
-    const { user, attempts = Number.POSITIVE_INFINITY, concurrency = 100, chainMax = 6 } = this.#options;
+    const { user, attempts = Number.POSITIVE_INFINITY, concurrency = 100, chainMax } = this.#options;
     const state = await this.#load();
     const client = await this.#createClient(state);
     this.#client = client;
     const ended = new AbortController();
     const sender = new Sender(client, this.#createFiles(ended.signal));
     this.#sender = sender;
+    const chains = new Chains(chainMax);
     const handling = new Handling({
       async handle(event, idle, hasWaited) {
         const current = await currentMessage(client, event, hasWaited);
         if (!current?.body || (await settleQuestion(sender, current))) return;
         await runHandler(handler, new Message(current, sender, idle), sender);
       },
+      pauseMs: (event) => chains.pauseMs(event, client.getServiceTime()),
       onDone: () => saving.changed(),
       attempts,
       concurrency,
@@ -187,12 +189,11 @@ export class Bot {
     const beginnings = new Beginnings(user, state.positions);
     const positions = () => beginnings.settled(handling.positions(client.getPositions()));
     const saving = new Saving(this.#store, () => ({ ...state, positions: positions() }));
-    const chains = new Chains();
     const isWanted = (/** @type {MessageEvent} */ event) => {
       const { conversation, seq } = event;
-      const length = chains.add(event);
+      const mayAnswer = chains.add(event);
       if (event.from === user) return isQuestion(event, user);
-      if (length === 0 || length < chainMax) return true;
+      if (mayAnswer) return true;
       console.warn(`Campanile: message ${seq} of ${conversation} is not handled: bots' answers have reached chainMax`);
       return false;
     };

@@ -23,12 +23,14 @@ export class Handling {
   /**
    * @param {object} options
    * @param {(event: MessageEvent, idle: Idle, hasWaited: boolean) => unknown} options.handle
+   * @param {(event: MessageEvent) => number} options.pauseMs How long a message waits first. It takes no room meanwhile.
    * @param {() => void} options.onDone
    * @param {number} options.attempts
    * @param {number} options.concurrency
    */
-  constructor({ handle, onDone, attempts, concurrency }) {
+  constructor({ handle, pauseMs, onDone, attempts, concurrency }) {
     this.handle = handle;
+    this.pauseMs = pauseMs;
     this.onDone = onDone;
     this.attempts = attempts;
     this.room = concurrency;
@@ -71,8 +73,10 @@ export class Handling {
   /** Whether it is done with: handled, or given up. @param {MessageEvent} event @param {boolean} hasWaited */
   async #settle(event, hasWaited) {
     const { signal } = this.#stopping;
+    const pauseMs = this.pauseMs(event);
+    if (pauseMs > 0) await sleep(pauseMs, undefined, { signal }).catch(() => {});
     for (let attempt = 1; ; attempt += 1) {
-      const failure = await this.#attempt(event, hasWaited || attempt > 1 || this.room <= 0);
+      const failure = await this.#attempt(event, hasWaited || pauseMs > 0 || attempt > 1 || this.room <= 0);
       if (!failure) return true;
       if (signal.aborted) return false;
       const isLast = attempt === this.attempts || isRefusedForGood(failure.error);

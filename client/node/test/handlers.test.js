@@ -260,22 +260,40 @@ for (const language of Object.keys(PROGRAMS)) {
   });
 }
 
-for (const [options, length] of [
-  [[], 6],
-  [["9"], 9],
-]) {
-  test(`two echo bots stop after a chain of ${length} answers, until a person writes again`, async (t) => {
-    const bots = await Promise.all(Object.keys(PROGRAMS).map((language) => startBot(t, language, ...options)));
-    const chat = await meet(bots[0], { others: [bots[1].user] });
-    for (const bot of bots) bot.always.set(chat.conversation, "echo");
-    const answers = async () => (await chat.events()).filter(({ reply_to }) => reply_to);
-    await chat.say("hello");
-    await until(async () => (await answers()).length >= 2 * length, "both chains");
-    await chat.say("again", { replyTo: (await answers()).at(-1).seq });
-    await until(async () => (await answers()).length > 4 * length, "two more chains");
-    await chat.say(MARKER);
-    await until(() => bots.every(({ news }) => news.some(({ text }) => text === MARKER)), "both get the marker");
-    assert.equal((await answers()).length, 4 * length + 1);
-    await until(() => bots.every(({ log }) => /chain_?max/i.test(log)), "both name the option");
-  });
-}
+const startBoth = (t, ...options) =>
+  Promise.all(Object.keys(PROGRAMS).map((language) => startBot(t, language, ...options)));
+
+test("two bots hold a long dialogue, more and more slowly", async (t) => {
+  const bots = await startBoth(t);
+  const chat = await meet(bots[0], { others: [bots[1].user] });
+  for (const bot of bots) bot.always.set(chat.conversation, "echo");
+  await chat.say("hello");
+  // Each bot begins a dialogue, so each has answered at every length.
+  const lengthOf = ({ body }) => (body?.text ?? "").split("You said").length - 1;
+  const ofLength = (events, length) => events.filter((event) => lengthOf(event) === length);
+  const events = await until(async () => {
+    const all = await chat.events();
+    return ofLength(all, 12).length === 2 && all;
+  }, "twelve answers in both dialogues");
+  for (const { from, reply_to, time_ms } of ofLength(events, 12)) {
+    const pauseMs = time_ms - events.find(({ seq }) => seq === reply_to).time_ms;
+    // A bot's idea of the service's time can only lag, which makes the pause of 600 ms longer. Timers round.
+    assert.ok(pauseMs >= 590, `${from} answered after ${pauseMs} ms`);
+  }
+});
+
+test("two echo bots stop at chainMax, until a person writes again", async (t) => {
+  const length = 7;
+  const bots = await startBoth(t, `${length}`);
+  const chat = await meet(bots[0], { others: [bots[1].user] });
+  for (const bot of bots) bot.always.set(chat.conversation, "echo");
+  const answers = async () => (await chat.events()).filter(({ reply_to }) => reply_to);
+  await chat.say("hello");
+  await until(async () => (await answers()).length >= 2 * length, "both chains");
+  await chat.say("again", { replyTo: (await answers()).at(-1).seq });
+  await until(async () => (await answers()).length > 4 * length, "two more chains");
+  await chat.say(MARKER);
+  await until(() => bots.every(({ news }) => news.some(({ text }) => text === MARKER)), "both get the marker");
+  assert.equal((await answers()).length, 4 * length + 1);
+  await until(() => bots.every(({ log }) => /chain_?max/i.test(log)), "both name the option");
+});

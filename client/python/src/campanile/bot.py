@@ -59,7 +59,8 @@ class Bot:
 
     A handler that fails is tried again after 1, 2, 4 … 300 seconds, ``attempts`` times at most if that is given. What
     the service refuses for good is not tried again. ``concurrency`` is how many messages are handled at once.
-    After ``chain_max`` answers of bots to each other, the handler does not get the last.
+    A long chain of bots' answers to each other is slowed. After ``chain_max`` answers, or else 100, the handler does
+    not get the last.
     """
 
     def __init__(
@@ -75,7 +76,7 @@ class Bot:
         ca_file: str | None = None,
         attempts: int | None = None,
         concurrency: int = 100,
-        chain_max: int = 6,
+        chain_max: int | None = None,
     ) -> None:
         self.user = user
         self._urls = [client_url(one) for one in ([url] if isinstance(url, str) else url)]
@@ -90,8 +91,7 @@ class Bot:
             self._sign()  # A wrong key is told now.
         self._store: Store = FileStore(store) if isinstance(store, (str, os.PathLike)) else store
         self._attempts, self._concurrency = attempts, concurrency
-        self._chain_max = chain_max
-        self._chains = Chains()
+        self._chains = Chains(chain_max)
         self._awaited: Awaited = {}
         self._handler: Handler | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -135,6 +135,8 @@ class Bot:
         self._following = Following(
             self.user,
             positions,
+            accepts=self._accepts,
+            pause_seconds=lambda event: self._chains.pause_ms(event, self._link.service_time_ms()) / 1_000,
             handle=self._handle,
             request=self.request,
             on_change=self._saving.changed,
@@ -231,18 +233,18 @@ class Bot:
         """Ends a poll. The bot is its author, or moderates the group."""
         await self.request({"type": "close_poll", "conversation": conversation, "seq": seq})
 
-    def _is_wanted(self, event: Event) -> bool:
-        length = self._chains.add(event)
+    def _accepts(self, event: Event) -> bool:
+        may_answer = self._chains.add(event)
         if event["from"] == self.user:
             return is_question(event, self.user)
-        if length == 0 or length < self._chain_max:
+        if may_answer:
             return True
         where = f"message {event['seq']} of {event['conversation']}"
         _log.warning("%s is not handled: bots' answers have reached chain_max", where)
         return False
 
     async def _handle(self, told: Event, idle: Idle, has_waited: bool) -> None:
-        if self._handler is None or not self._is_wanted(told) or not told.get("body"):
+        if self._handler is None or not told.get("body"):
             return
         event = await current_message(self._link, told, has_waited)
         if event is None or not event.get("body") or await settle_question(self._link, self._awaited, event):

@@ -18,8 +18,9 @@ _RETRY_SECONDS_MAX = 300.0
 
 
 class Following:
-    """``handle`` gets each message, and whether it has waited.
+    """``handle`` gets each message that ``accepts`` lets pass, and whether it has waited.
 
+    A message first waits for its ``pause_seconds``, and takes no slot meanwhile.
     ``request`` asks the service, and ``on_change`` hears of progress.
     """
 
@@ -28,6 +29,8 @@ class Following:
         user: str,
         positions: Mapping[str, int],
         *,
+        accepts: Callable[[Event], bool],
+        pause_seconds: Callable[[Event], float],
         handle: Callable[[Event, Idle, bool], Awaitable[None]],
         request: Callable[[Frame], Awaitable[Frame]],
         on_change: Callable[[], None],
@@ -36,6 +39,8 @@ class Following:
     ) -> None:
         self._conversations = {name: Progress(seq, seq) for name, seq in positions.items()}
         self._ask_handler, self._request, self._on_change = handle, request, on_change
+        self._accepts = accepts
+        self._pause_seconds = pause_seconds
         self._user = user
         self._attempts = attempts
         self._slots = Slots(concurrency)
@@ -153,6 +158,11 @@ class Following:
 
     async def _handle(self, event: Event, is_wanted: Callable[[], bool], has_waited: bool) -> bool:
         """Whether it is done with: handled, or given up."""
+        if not self._accepts(event):
+            return True
+        if pause := self._pause_seconds(event):
+            await asyncio.sleep(pause)
+            has_waited = True
         attempt = 1
         while is_wanted():
             wait = min(2.0 ** (attempt - 1), _RETRY_SECONDS_MAX)
