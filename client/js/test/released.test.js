@@ -1,13 +1,13 @@
-// The client of the last release in one group with today's, and calls that worked with earlier releases.
+// Each released client in one group with today's, and calls that worked with earlier releases.
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
+import { readdir, readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { WebSocket } from "ws";
 import * as today from "../src/index.js";
 import { startNode, until } from "./node.js";
 
-const RELEASED = new URL("../../../tests/interfaces/released/client.mjs.gz", import.meta.url);
+const RELEASED = new URL("../../../tests/interfaces/released/", import.meta.url);
 
 test("a message is sent without the options that restrict nothing", (t) => {
   const chat = today.createClient({ url: "ws://127.0.0.1:1/v1/connect", user: "alice", getToken: () => "" });
@@ -21,16 +21,20 @@ test("a message is sent without the options that restrict nothing", (t) => {
   assert.equal(chat.getMessages(bob).items.length, 3);
 });
 
-test("the released client follows threads, polls and broadcasts as plain messages", async (t) => {
+const bundles = (await readdir(RELEASED)).filter((name) => name.endsWith(".mjs.gz"));
+assert.ok(bundles.length > 0, "no released client is stored");
+for (const name of bundles)
+  test(`${name} follows threads, polls and broadcasts as plain messages`, (t) => follows(t, new URL(name, RELEASED)));
+
+/** @param {import("node:test").TestContext} t @param {URL} bundle */
+async function follows(t, bundle) {
   const node = await startNode();
   const clients = [];
   t.after(async () => {
     for (const chat of clients) chat.close();
     await node.stop();
   });
-  const released = await import(
-    `data:text/javascript;base64,${gunzipSync(await readFile(RELEASED)).toString("base64")}`
-  );
+  const released = await import(`data:text/javascript;base64,${gunzipSync(await readFile(bundle)).toString("base64")}`);
   const connect = async ({ createClient }, user, options) => {
     const getToken = () => node.users[user].token;
     const chat = createClient({ url: node.client, user, getToken, WebSocket, storage: false, ...options });
@@ -77,4 +81,4 @@ test("the released client follows threads, polls and broadcasts as plain message
   });
   assert.ok(response.ok, await response.text());
   await until(() => heard.includes("We have moved"), "bob gets the broadcast");
-});
+}
