@@ -69,6 +69,7 @@ use config::ConfigCommand;
 use node::args::NodeCommand;
 use retention::args::RetentionSubcommand;
 pub(crate) use shared::failure::{Code, CommandFailure};
+use shared::output;
 use shared::runtime::block_on;
 use user::args::UserSubcommand;
 
@@ -89,23 +90,14 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>, server: Server) -> Exi
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     if arguments.get(1).is_some_and(|first| first == READ_LIST_ARGUMENT) {
         user::import::print_list(arguments.get(2).map(|sheet| sheet.to_string_lossy().into_owned()));
-        return ExitCode::SUCCESS;
+        return output::finish(Ok(())).into();
     }
     let cli = match command_line::parse(arguments.clone(), shared::installed::config().as_deref()) {
         Ok(cli) => cli,
-        Err(error) => {
-            let error = import::explain_unknown_service(error, &arguments);
-            drop(error.print());
-            return ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(Exit::Usage as u8));
-        }
+        Err(error) => return output::print_usage(&import::explain_unknown_service(error, &arguments)).into(),
     };
-    match dispatch(cli.command, server) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(failure) => {
-            shared::output::eprint(&failure);
-            ExitCode::from(failure.exit as u8)
-        }
-    }
+    output::begin(cli.role);
+    output::finish(dispatch(cli.command, server)).into()
 }
 
 /// Long because it has an arm for each command.

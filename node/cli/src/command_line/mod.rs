@@ -5,7 +5,9 @@ pub(crate) mod help;
 mod manual_tests;
 #[cfg(test)]
 mod reference_tests;
+mod roles;
 pub(crate) mod tree;
+mod verbs;
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -33,7 +35,10 @@ pub(super) fn parse(arguments: Vec<OsString>, installed: Option<&Path>) -> Resul
 }
 
 fn parse_exactly(arguments: &[OsString]) -> Result<Cli, clap::Error> {
-    Cli::from_arg_matches_mut(&mut help::command_line().try_get_matches_from(arguments)?)
+    let matches = help::command_line().try_get_matches_from(arguments);
+    let mut matches = matches.map_err(|error| verbs::suggest(error, arguments))?;
+    let role = roles::of(&matches);
+    Ok(Cli { role, ..Cli::from_arg_matches_mut(&mut matches)? })
 }
 
 #[cfg(test)]

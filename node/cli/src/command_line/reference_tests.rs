@@ -17,6 +17,17 @@ const COMMON: usize = 20;
 /// A command gets an example if it introduces this many options with values. Its line of usage explains a simpler one.
 const NEEDS_EXAMPLE: usize = 3;
 
+const LOST_OUTPUT: &str = "\
+## Output that cannot be written
+
+| command | closed pipe, as after `head` | other errors, such as a full disk |
+|---|---|---|
+| one that only prints | no error; a check keeps its exit code | error `C2007`, exit code 1 |
+| `tail`, `hooks listen` | ends at once, with 0 | error `C2007`, exit code 1 |
+| one that changes something | is carried out, then fails with `C2007`, and says how to replace a lost secret | the same |
+| `node start`, `demo`, `dev`, `hooks listen --forward` | goes on | goes on |
+";
+
 /// The page of the commands that are in no group.
 const OTHER: &str = "other";
 
@@ -181,7 +192,8 @@ fn command_pages() -> (String, BTreeMap<String, String>) {
     index.extend(common);
     index.push_str("\n## Exit codes\n\n");
     put_sentences(&mut index, notes(&cli).0.trim_start_matches("Exit codes:\n"));
-    (index.trim_end().to_owned() + "\n", pages)
+    index.push_str(LOST_OUTPUT);
+    (index, pages)
 }
 
 fn settings_page() -> String {

@@ -35,6 +35,7 @@ use crate::retention::args::RetentionSubcommand;
 use crate::security::args::SecuritySubcommand;
 use crate::send_tail::args::{SendArgs, TailArgs};
 use crate::shard::args::ShardCommand;
+use crate::shared::output::OutputRole;
 use crate::staff::args::StaffSubcommand;
 use crate::support::SupportCommand;
 use crate::top::TopArgs;
@@ -43,7 +44,7 @@ use crate::user::args::UserSubcommand;
 const EXIT_CODES: &str = "\
 Exit codes:
   0  done
-  1  failed
+  1  failed, or the result could not be written
   2  the command line is wrong
   3  the configuration, or a file it names, is wrong
   4  no answer, or refused for the moment: retry later
@@ -66,6 +67,8 @@ Examples:
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: CliCommand,
+    #[arg(skip)]
+    pub(crate) role: OutputRole,
 }
 
 #[derive(Debug, Subcommand)]

@@ -16,7 +16,7 @@ use serde_json::json;
 use crate::group::group_ids;
 use crate::shared::at::AdminTarget;
 use crate::shared::files::load_config;
-use crate::shared::output::{eprint, print, table, warn_nothing_removed};
+use crate::shared::output::{eprint, table, warn_nothing_removed};
 use crate::shared::when;
 use crate::{Code, CommandFailure, Exit};
 use args::{HookTarget, HooksSubcommand, IncomingSubcommand};
@@ -26,18 +26,16 @@ pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> 
         HooksSubcommand::Add { hook: HookTarget { at, app, id }, url, events, texts, own_messages } => {
             let wanted = AddWebhook { id, url, events, texts, own_messages };
             let made = at.client()?.add_webhook(&app, &wanted).await?;
-            show_secret(&at, &made)?;
-            if !at.json {
-                if let Some(ip) = private_address(&wanted.url).filter(|ip| !is_allowed_for_all_apps(&at, *ip)) {
-                    eprint(format!("warning: {ip} is not public: nodes call it only if [outbound] private allows it"));
-                }
-                if made.own_messages && !own_messages {
-                    print(
-                        "it also gets the messages that the app's backend sent. To leave them out, run campanile cluster \
-                         upgrade, then remove the webhook and add it again",
-                    );
-                }
-                print(format_args!("next: campanile hooks test{} {app} {}", at.options(), made.id));
+            let mut notes = String::new();
+            if made.own_messages && !own_messages {
+                notes += "\nit also gets the messages that the app's backend sent. To leave them out, run campanile cluster \
+                          upgrade, then remove the webhook and add it again";
+            }
+            show_secret(&at, &made, &format!("{notes}\nnext: campanile hooks test{} {app} {}", at.options(), made.id))?;
+            if !at.json
+                && let Some(ip) = private_address(&wanted.url).filter(|ip| !is_allowed_for_all_apps(&at, *ip))
+            {
+                eprint(format!("warning: {ip} is not public: nodes call it only if [outbound] private allows it"));
             }
             Ok(())
         }
@@ -70,7 +68,7 @@ pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> 
         }
         HooksSubcommand::Rotate(hook) => {
             let made = hook.at.client()?.rotate_webhook(&hook.app, &hook.id).await?;
-            show_secret(&hook.at, &made)
+            show_secret(&hook.at, &made, "")
         }
         HooksSubcommand::On(hook) => {
             hook.at.client()?.enable_webhook(&hook.app, &hook.id).await?;
@@ -155,9 +153,10 @@ fn show_done(HookTarget { at, app, id }: &HookTarget, what: &str) -> Result<(), 
     at.print(&json!({ "done": true }), || format!("webhook {id} of app {app} {what}"))
 }
 
-fn show_secret(at: &AdminTarget, made: &CreatedWebhook) -> Result<(), CommandFailure> {
+/// Prints all in one write, so that `| head -1`, which takes the secret, cannot make a later one fail.
+fn show_secret(at: &AdminTarget, made: &CreatedWebhook, notes: &str) -> Result<(), CommandFailure> {
     at.print(&json!({ "id": made.id, "secret": *made.secret, "own_messages": made.own_messages }), || {
-        format!("{}\nthis secret signs the calls of webhook {}, and is shown only once", *made.secret, made.id)
+        format!("{}\nthis secret signs the calls of webhook {}, and is shown only once{notes}", *made.secret, made.id)
     })
 }
 

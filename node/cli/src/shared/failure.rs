@@ -35,6 +35,8 @@ codes! {
     UserList = 2005;
     /// A folder with history cannot be read, or some of its lines cannot be imported.
     Import = 2006;
+    /// The result cannot be written to standard output.
+    Output = 2007;
     /// The target directory is not empty.
     DirectoryExists = 2101;
     /// A cluster directory could not be made.

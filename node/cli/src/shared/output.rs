@@ -1,23 +1,152 @@
 //! All output to the terminal. Control characters in it are escaped, so that text of users cannot control the terminal.
-//! Write errors are ignored, because the reader may be gone (`| head`).
+//!
+//! Printing never fails for its caller, so no command is cut off halfway by its output. What a failed write means is
+//! decided here, by the command's [`OutputRole`]. Failed writes to standard error cost only their lines.
 
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
+use std::os::fd::AsFd;
+use std::sync::OnceLock;
 
+use node_control::exit::Exit;
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::io::{Errno, retry_on_intr};
 use serde::Serialize;
 
-use crate::CommandFailure;
+use crate::{Code, CommandFailure};
+
+/// Time for which a command that serves waits for the reader of its output.
+const READER_TIMEOUT: Timespec = Timespec { tv_sec: 1, tv_nsec: 0 };
+/// A pipe that has any room takes this much without waiting (Linux's `PIPE_BUF`).
+const PIPE_BYTES: usize = 4_096;
+
+static ROLE: OnceLock<OutputRole> = OnceLock::new();
+/// The first failed write to standard output.
+static LOSS: OnceLock<io::Error> = OnceLock::new();
+
+/// What a command does besides printing.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) enum OutputRole {
+    /// Nothing, so a closed pipe is no error. It still runs to its end, because its exit code may be a verdict.
+    #[default]
+    Reads,
+    /// Nothing, but it has no end of its own. It ends as soon as its reader has gone.
+    Follows,
+    /// It changes something. It fails if its result is lost in any way.
+    Changes { command: String },
+    /// The same, and its result has a secret that cannot be shown again. `next` says how to get another.
+    ShowsOnce { command: String, secret: &'static str, next: &'static str },
+    /// Others depend on it, so it goes on without its output, and does not wait long for a reader.
+    Serves,
+}
+
+/// Sets the role of this process's command.
+pub(crate) fn begin(role: OutputRole) {
+    if *ROLE.get_or_init(|| role) == OutputRole::Follows {
+        // Without this thread, the next write finds out.
+        drop(std::thread::Builder::new().name("reader-watch".to_owned()).spawn(end_with_reader));
+    }
+}
+
+/// Prints why the command has failed, if it has, and returns its exit code.
+pub(crate) fn finish(outcome: Result<(), CommandFailure>) -> u8 {
+    let loss = LOSS.get().and_then(|error| loss_failure(error, outcome.is_ok()));
+    let failures: Vec<CommandFailure> = outcome.err().into_iter().chain(loss).collect();
+    failures.iter().for_each(eprint);
+    failures.first().map_or(0, |failure| failure.exit as u8)
+}
+
+fn role() -> &'static OutputRole {
+    ROLE.get().unwrap_or(&OutputRole::Reads)
+}
+
+/// `None` if the loss of the output is no error. `is_done` says that the command itself has succeeded.
+fn loss_failure(error: &io::Error, is_done: bool) -> Option<CommandFailure> {
+    let failure =
+        CommandFailure::new(Code::Output, Exit::Failed, "cannot write the result to standard output").because(error);
+    match role() {
+        OutputRole::Serves => None,
+        OutputRole::Reads | OutputRole::Follows if is_closed(error) => None,
+        OutputRole::Changes { command } if is_done => Some(
+            failure
+                .detail(format_args!("campanile {command} was carried out: only its output is lost"))
+                .next("look at its effect before you repeat it"),
+        ),
+        OutputRole::ShowsOnce { command, secret, next } if is_done => Some(
+            failure
+                .detail(format_args!("campanile {command} was carried out, but {secret} cannot be shown again"))
+                .next(*next),
+        ),
+        _ => Some(failure),
+    }
+}
+
+/// Some parents give their children sockets instead of pipes.
+fn is_closed(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset)
+}
+
+/// Ends the process when the reader of standard output has gone. `poll` reports that without being asked for any event.
+fn end_with_reader() {
+    let out = io::stdout();
+    if retry_on_intr(|| poll(&mut [PollFd::new(&out, PollFlags::empty())], None)).is_ok() {
+        std::process::exit(0);
+    }
+}
 
 /// Prints one or more lines to standard output.
 pub(crate) fn print(text: impl Display) {
-    let mut out = io::stdout().lock();
-    drop(out.write_all(lines(text).as_bytes()).and_then(|()| out.flush()));
+    print_raw(&lines(text));
 }
 
 /// Prints text for programs to standard output, unchanged.
 pub(crate) fn print_raw(text: &str) {
-    let mut out = io::stdout().lock();
-    drop(out.write_all(text.as_bytes()).and_then(|()| out.flush()));
+    // A result must have no gap in its middle. The reader of a command that serves may just have paused.
+    if LOSS.get().is_none() || *role() == OutputRole::Serves {
+        note_loss(write_all(io::stdout().lock(), text.as_bytes()));
+    }
+}
+
+/// Prints the help or the version, or what is wrong with the command line. Returns the exit code.
+pub(crate) fn print_usage(usage: &clap::Error) -> u8 {
+    let written = usage.print().and_then(|()| io::stdout().flush());
+    if usage.use_stderr() {
+        return Exit::Usage as u8;
+    }
+    note_loss(written);
+    finish(Ok(()))
+}
+
+fn note_loss(written: io::Result<()>) {
+    let Err(error) = written else { return };
+    if *role() == OutputRole::Serves && LOSS.get().is_none() && !is_closed(&error) {
+        eprint(format_args!("warning: cannot write to standard output, and going on without it: {error}"));
+    }
+    LOSS.get_or_init(|| error);
+    if *role() == OutputRole::Follows {
+        std::process::exit(i32::from(finish(Ok(()))));
+    }
+}
+
+/// Bypasses the standard library, which hides a descriptor that is not open for writing, and gives up on one that the
+/// parent has made non-blocking.
+fn write_all(stream: impl AsFd, mut bytes: &[u8]) -> io::Result<()> {
+    let serves = *role() == OutputRole::Serves;
+    let mut must_wait = serves;
+    while !bytes.is_empty() {
+        let timeout = serves.then_some(&READER_TIMEOUT);
+        if must_wait && retry_on_intr(|| poll(&mut [PollFd::new(&stream, PollFlags::OUT)], timeout))? == 0 {
+            return Err(io::Error::new(io::ErrorKind::TimedOut, "nobody reads it"));
+        }
+        let part = if serves { &bytes[..bytes.len().min(PIPE_BYTES)] } else { bytes };
+        match retry_on_intr(|| rustix::io::write(&stream, part)) {
+            Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
+            Ok(written) => bytes = &bytes[written..],
+            Err(Errno::AGAIN) => must_wait = true,
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(())
 }
 
 /// Prints a value as indented JSON.
@@ -55,13 +184,12 @@ pub(crate) fn eprint(text: impl Display) {
     if node_base::log_output::is_started() {
         return node_base::log_output::write_last(&lines(text));
     }
-    drop(io::stderr().lock().write_all(lines(text).as_bytes()));
+    drop(write_all(io::stderr().lock(), lines(text).as_bytes()));
 }
 
-/// Escapes the text, and ends its last line. A terminal in raw mode does not return to the first column by itself.
+/// Escapes the text, and ends its last line.
 fn lines(text: impl Display) -> String {
-    let lines = escape_controls(&format!("{text}\n"));
-    if crossterm::terminal::is_raw_mode_enabled().unwrap_or(false) { lines.replace('\n', "\r\n") } else { lines }
+    escape_controls(&format!("{text}\n"))
 }
 
 /// Replaces the current line of the terminal's standard error. An empty text clears it. Text beyond the width of the
@@ -159,6 +287,16 @@ mod tests {
         assert!(json.contains("\\u009b") && !json.chars().any(|c| is_terminal_control(c) && c != '\n'), "{json}");
         assert_eq!(serde_json::from_str::<String>(&json).unwrap(), name, "for programs it is the same");
         assert_eq!(table(&[vec!["a\nb\u{9b}".into(), "c".into()]]), "a\\nb\\u{9b}  c");
+    }
+
+    #[test]
+    fn a_pipe_that_does_not_block_gets_all_of_a_long_result() {
+        let (reader, writer) = io::pipe().unwrap();
+        rustix::io::ioctl_fionbio(&writer, true).unwrap();
+        let result = "0123456789".repeat(100_000);
+        let reading = std::thread::spawn(move || io::read_to_string(reader).unwrap());
+        write_all(writer, result.as_bytes()).unwrap();
+        assert!(reading.join().unwrap() == result);
     }
 
     #[test]
