@@ -1,9 +1,10 @@
 //! A client that guesses the passwords of the sample users, and what the cluster does about it.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use campanile_client::{Client, ClientOptions, ConnectError, Events, Tls};
+use chat::containment::Contained;
 use chat::ids::{DeviceId, NodeId, UserId};
 use chat::incident::StepStatus;
 use chat::wire::Credentials;
@@ -77,13 +78,28 @@ impl DemoIntruder {
     }
 }
 
-/// Runs the attack with this number against a node, and returns a report.
-pub(super) async fn attack(cluster: &LocalCluster, node: NodeId, number: u8) -> Result<String, AnyError> {
-    let from = Ipv4Addr::new(127, 0, 66, number);
+/// Returns an address that no earlier attack has used. The measures against those outlast a restart of the demo.
+async fn unknown_address(admin: &AdminClient) -> Result<Ipv4Addr, AnyError> {
+    let measures = admin.list_containments().await?;
+    let is_known = |address: IpAddr| {
+        measures.iter().any(|measure| match &measure.what {
+            Contained::NetBlocked { net } | Contained::NetChallenged { net } | Contained::NetThrottled { net } => {
+                net.contains(&address)
+            }
+            _ => false,
+        })
+    };
+    let mut addresses = (1..=250).map(|number| Ipv4Addr::new(127, 0, 66, number));
+    Ok(addresses.find(|address| !is_known((*address).into())).ok_or("all addresses of the intruder are blocked")?)
+}
+
+/// Runs the attack against a node, and returns a report.
+pub(super) async fn attack(cluster: &LocalCluster, node: NodeId) -> Result<String, AnyError> {
+    let admin = cluster.admin(node)?;
+    let from = unknown_address(&admin).await?;
     let intruder = DemoIntruder::new(cluster, node, from).await?;
     let victim = people::samples(people::TEAM).pop().ok_or("there are no sample users")?;
     let name = &victim.user;
-    let admin = cluster.admin(node)?;
     let before = incident(&admin).await?;
     let inside = intruder.log_in(name, &victim.password).await.ok();
     intruder.guess(&victim).await?;

@@ -15,18 +15,20 @@ mod report;
 mod stage;
 mod team;
 
+use std::fs::{DirBuilder, File, TryLockError};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use chat::limits;
 use tempfile::TempDir;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::demo::args::DemoArgs;
 use crate::shared::output::print;
+use crate::shared::stop_signals;
 use crate::{Code, CommandFailure, Exit};
 use gateway::Gateways;
-use keys::{DemoKey, TerminalKeys};
+use keys::{DemoKey, KEYS, TerminalKeys};
 use node_base::quoting::shell_quoted;
 use node_control::local::{LocalCluster, LocalError};
 use people::{AnyError, DemoUser};
@@ -36,16 +38,20 @@ use stage::RunningDemo;
 const NODES: u16 = 3;
 const READY: Duration = Duration::from_secs(30);
 const STOP: Duration = Duration::from_secs(10);
-const KEYS: &str = "keys: k kills a node (kill -9) · r restarts it · a guesses passwords · q quits";
 
 pub(crate) async fn run(args: DemoArgs) -> Result<(), CommandFailure> {
     let start = Instant::now();
+    let stop = stop_signals::listen().map_err(|error| failure(&error))?;
     let home = DemoHome::of(args.dir.as_deref())?;
-    let cluster = open(&home.path, args.port).map_err(|error| failure(&error))?;
-    let mut demo = prepare(cluster, &args, &home, start).await.map_err(|error| failure(error.as_ref()))?;
-    let outcome = run_keys(&mut demo, &args).await;
+    let _lock = home.claim()?;
+    let mut cluster = open(&home.path, args.port).map_err(|error| failure(&error))?;
+    let serve = async { run_keys(&mut prepare(&mut cluster, &args, &home, start).await?, &args).await };
+    let outcome = tokio::select! {
+        outcome = Box::pin(serve) => outcome,
+        () = stop => Ok(()),
+    };
     print("ending");
-    demo.cluster.stop_all(STOP).await;
+    cluster.stop_all(STOP).await;
     if let Some(dir) = &args.dir {
         print(format_args!(
             "the data is in {}\nnext: campanile demo --dir {}",
@@ -74,6 +80,26 @@ impl DemoHome {
         })?;
         Ok(Self { path: temporary.path().join("cluster"), temporary: Some(temporary) })
     }
+
+    /// Creates the directory if necessary, and locks it until the returned file is dropped. The lock is on the directory
+    /// itself, because a cluster is only created in an empty one.
+    fn claim(&self) -> Result<File, CommandFailure> {
+        let dir = self.path.display();
+        let made = DirBuilder::new().recursive(true).mode(0o700).create(&self.path);
+        let unusable = |error: std::io::Error| {
+            CommandFailure::new(Code::Demo, Exit::Failed, format!("cannot store data in {dir}")).because(&error)
+        };
+        let lock = made.and_then(|()| File::open(&self.path)).map_err(unusable)?;
+        match lock.try_lock() {
+            Ok(()) => Ok(lock),
+            Err(TryLockError::Error(error)) => Err(unusable(error)),
+            Err(TryLockError::WouldBlock) => {
+                let message = format!("campanile demo runs already with the data in {dir}");
+                Err(CommandFailure::new(Code::Demo, Exit::Failed, message)
+                    .next("end that one first, or run another one with its own data: campanile demo"))
+            }
+        }
+    }
 }
 
 /// Opens the cluster in `dir`, or creates it.
@@ -85,23 +111,23 @@ fn open(dir: &Path, port: u16) -> Result<LocalCluster, LocalError> {
 }
 
 /// Starts the cluster, and adds users, messages and the probe.
-async fn prepare(
-    mut cluster: LocalCluster,
+async fn prepare<'a>(
+    cluster: &'a mut LocalCluster,
     args: &DemoArgs,
     home: &DemoHome,
     start: Instant,
-) -> Result<RunningDemo, AnyError> {
+) -> Result<RunningDemo<'a>, AnyError> {
     cluster.allow_direct_calls();
     cluster.enable_playbooks();
     cluster.start_all()?;
     cluster.wait_all_ready(READY).await?;
     let shown = usize::from(args.users);
     let samples = people::samples(shown.max(people::TEAM));
-    let is_new = people::add_samples(&cluster, &samples).await?;
-    let group = if is_new { Some(team::write_conversations(&cluster, &samples).await?) } else { None };
-    let probe = ShardProbe::start(&cluster).await?;
-    let gateways = Gateways::start(&cluster, group).await?;
-    print(introduction(&cluster, &gateways, &samples[..shown], home, start)?);
+    let is_new = people::add_samples(cluster, &samples).await?;
+    let group = if is_new { Some(team::write_conversations(cluster, &samples).await?) } else { None };
+    let probe = ShardProbe::start(cluster).await?;
+    let gateways = Gateways::start(cluster, group).await?;
+    print(introduction(cluster, &gateways, &samples[..shown], home, start)?);
     Ok(RunningDemo::new(cluster, probe))
 }
 
@@ -140,81 +166,44 @@ fn introduction(
     ))
 }
 
-/// Handles keys until a key or a signal ends the demo.
-async fn run_keys(demo: &mut RunningDemo, args: &DemoArgs) -> Result<(), AnyError> {
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    let mut terminate = signal(SignalKind::terminate())?;
-    for key in args.keys.chars() {
-        let key = match key {
-            'a' => DemoKey::Attack,
-            'k' => DemoKey::Kill,
-            'r' => DemoKey::Revive,
-            _ => DemoKey::Quit,
-        };
-        if !handle_key(demo, key, &mut interrupt, &mut terminate).await? {
+/// Handles keys until one ends the demo.
+async fn run_keys(demo: &mut RunningDemo<'_>, args: &DemoArgs) -> Result<(), AnyError> {
+    for key in args.keys.bytes() {
+        if !handle_key(demo, DemoKey::of(&[key])).await? {
             return Ok(());
         }
     }
-    let keys = if args.no_input { None } else { TerminalKeys::open()? };
+    let keys = if args.no_input { None } else { TerminalKeys::open() };
     let Some(mut keys) = keys else {
         if args.keys.is_empty() {
             print("runs until SIGINT or SIGTERM");
-            wait_for_signal(&mut interrupt, &mut terminate).await;
+            std::future::pending::<()>().await;
         }
         return Ok(());
     };
-    print(KEYS);
-    loop {
-        let key = tokio::select! {
-            key = keys.next() => key,
-            () = wait_for_signal(&mut interrupt, &mut terminate) => return Ok(()),
-        };
-        if !handle_key(demo, key, &mut interrupt, &mut terminate).await? {
-            return Ok(());
-        }
-    }
+    while handle_key(demo, keys.next().await).await? {}
+    Ok(())
 }
 
-/// Handles a key, unless a signal arrives first. Returns whether the demo continues.
-async fn handle_key(
-    demo: &mut RunningDemo,
-    key: DemoKey,
-    interrupt: &mut Signal,
-    terminate: &mut Signal,
-) -> Result<bool, AnyError> {
-    let done = async {
-        match key {
-            DemoKey::Quit => Ok(None),
-            DemoKey::Other => Ok(Some(KEYS.to_owned())),
-            DemoKey::Attack => {
-                print("a: a client guesses the passwords of the sample users");
-                demo.attack().await.map(Some)
-            }
-            DemoKey::Kill => {
-                print("k: killing a node, once each node leads its share of the shards");
-                demo.kill().await.map(Some)
-            }
-            DemoKey::Revive => {
-                print("r: restarting the node");
-                demo.revive().await.map(Some)
-            }
+/// Returns whether the demo continues.
+async fn handle_key(demo: &mut RunningDemo<'_>, key: DemoKey) -> Result<bool, AnyError> {
+    match key {
+        DemoKey::Quit => return Ok(false),
+        DemoKey::Other => print(KEYS),
+        DemoKey::Attack => {
+            print("a: a client guesses the passwords of the sample users");
+            print(demo.attack().await?);
         }
-    };
-    let outcome = tokio::select! {
-        said = done => said?,
-        () = wait_for_signal(interrupt, terminate) => None,
-    };
-    if let Some(text) = &outcome {
-        print(text);
+        DemoKey::Kill => {
+            print("k: killing a node, once each node leads its share of the shards");
+            print(demo.kill().await?);
+        }
+        DemoKey::Revive => {
+            print("r: restarting the node");
+            print(demo.revive().await?);
+        }
     }
-    Ok(outcome.is_some())
-}
-
-async fn wait_for_signal(interrupt: &mut Signal, terminate: &mut Signal) {
-    tokio::select! {
-        _ = interrupt.recv() => {}
-        _ = terminate.recv() => {}
-    }
+    Ok(true)
 }
 
 fn failure(error: &(dyn std::error::Error + 'static)) -> CommandFailure {

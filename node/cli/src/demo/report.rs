@@ -6,6 +6,7 @@ use std::time::Duration;
 use chat::ids::{NodeId, ShardId};
 
 use super::probe::ReadBack;
+use crate::shared::output::pluralize;
 
 pub(super) type Leaders = BTreeMap<ShardId, Option<NodeId>>;
 
@@ -32,8 +33,10 @@ pub(super) fn moves(moved: &BTreeMap<ShardId, Option<NodeId>>, killed: NodeId) -
     let to = |leader: Option<NodeId>| leader.map_or_else(|| "no node yet".to_owned(), |node| format!("node {node}"));
     let parts: Vec<_> =
         by_leader.into_iter().map(|(leader, shards)| format!("{} → {}", shards.join(", "), to(leader))).collect();
-    let plural = if moved.len() == 1 { "" } else { "s" };
-    format!("node {killed} led {} shard{plural}:\n  {}", moved.len(), parts.join("\n  "))
+    // The metadata's shard holds no messages, so the report of the pauses does not count it either.
+    let shards = pluralize(moved.keys().filter(|shard| **shard != ShardId::META).count() as u64, "shard", "shards");
+    let metadata = if moved.contains_key(&ShardId::META) { " and the metadata" } else { "" };
+    format!("node {killed} led {shards}{metadata}:\n  {}", parts.join("\n  "))
 }
 
 /// Describes how long writes paused, separately for shards whose leader moved and for the others.
@@ -86,6 +89,14 @@ mod tests {
         assert!(!has_live_leaders(&before, 2));
         assert!(has_live_leaders(&before, 7));
         assert_eq!(moves(&BTreeMap::new(), 2), "node 2 led no shard: no leader had to move");
+    }
+
+    #[test]
+    fn both_lines_count_the_same_shards() {
+        let moved = leaders(&[(ShardId::META.0, Some(2)), (1, Some(2)), (2, Some(3))]);
+        let measured = [1, 2, 3].map(|shard| (ShardId(shard), Some(Duration::ZERO))).into();
+        assert!(moves(&moved, 1).starts_with("node 1 led 2 shards and the metadata:"));
+        assert!(pauses(&moved, &measured).starts_with("writes to these 2 shards"));
     }
 
     #[test]

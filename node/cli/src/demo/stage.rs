@@ -18,17 +18,16 @@ const SPREAD: Duration = Duration::from_secs(5);
 const READY: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(25);
 
-pub(super) struct RunningDemo {
-    pub(super) cluster: LocalCluster,
+pub(super) struct RunningDemo<'a> {
+    cluster: &'a mut LocalCluster,
     probe: ShardProbe,
     dead: Option<NodeId>,
     kills: usize,
-    attacks: u8,
 }
 
-impl RunningDemo {
-    pub(super) fn new(cluster: LocalCluster, probe: ShardProbe) -> Self {
-        Self { cluster, probe, dead: None, kills: 0, attacks: 0 }
+impl<'a> RunningDemo<'a> {
+    pub(super) fn new(cluster: &'a mut LocalCluster, probe: ShardProbe) -> Self {
+        Self { cluster, probe, dead: None, kills: 0 }
     }
 
     /// Waits until every node leads its share of the shards, because killing a node that leads none shows little. Gives
@@ -81,11 +80,9 @@ impl RunningDemo {
         Ok(lines.join("\n").replace('\n', "\n  "))
     }
 
-    /// Each attack comes from a new address, because the last one is blocked.
-    pub(super) async fn attack(&mut self) -> Result<String, AnyError> {
-        self.attacks = self.attacks % 250 + 1;
+    pub(super) async fn attack(&self) -> Result<String, AnyError> {
         let node = self.cluster.nodes().into_iter().find(|node| Some(*node) != self.dead).ok_or("no node runs")?;
-        let report = intruder::attack(&self.cluster, node, self.attacks).await;
+        let report = intruder::attack(self.cluster, node).await;
         let next = if self.dead.is_some() { "r restarts the dead node" } else { "k kills a node" };
         let report = report.map(|report| format!("{report}\n  next: {next} · q quits"));
         // The chat goes on in any case.

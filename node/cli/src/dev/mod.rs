@@ -17,12 +17,12 @@ use std::time::{Duration, Instant};
 
 use chat::ids::{GroupId, NodeId, UserId};
 use clap::Args;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
 use zeroize::Zeroizing;
 
 use super::{Code, CommandFailure, Exit};
 use crate::shared::output::{print, print_json_line};
+use crate::shared::stop_signals;
 use access::DevAccess;
 use card::DevCard;
 use home::{DevHome, DevNode};
@@ -97,8 +97,30 @@ pub(crate) async fn run(args: DevArgs) -> Result<(), CommandFailure> {
     let _lock = home.claim()?;
     let host = args.host.unwrap_or(Ipv4Addr::LOCALHOST.into());
     let node = home.open(host, args.port.unwrap_or(PORT), args.tls).await?;
-    let DevNode { mut cluster, addresses: DevAddresses { clients, node: node_addresses, network }, has_moved } = node;
-    let mut refusals = Refusals::new(cluster.follow_refusals(NODE).map_err(|error| failure(&error))?, &home);
+    let DevNode { mut cluster, addresses, has_moved } = node;
+    let stop = stop_signals::listen()
+        .map_err(|error| CommandFailure::new(Code::Dev, Exit::Failed, "cannot handle signals").because(&error))?;
+    let ended = tokio::select! {
+        ended = Box::pin(serve(&mut cluster, addresses, has_moved, &home, &args, started)) => ended,
+        () = stop => Ok(()),
+    };
+    cluster.stop_all(STOP).await;
+    if ended.is_ok() && !args.json {
+        print(format_args!("\nended; the data stays in {}", home.dir().display()));
+    }
+    ended
+}
+
+/// Starts the node, prints how to reach it, and watches it.
+async fn serve(
+    cluster: &mut LocalCluster,
+    DevAddresses { clients, node: node_addresses, network }: DevAddresses,
+    has_moved: bool,
+    home: &DevHome,
+    args: &DevArgs,
+    started: Instant,
+) -> Result<(), CommandFailure> {
+    let mut refusals = Refusals::new(cluster.follow_refusals(NODE).map_err(|error| failure(&error))?, home);
     cluster.allow_direct_calls();
     cluster.start(NODE).map_err(|error| failure(&error))?;
     cluster.wait_ready(NODE, READY).await.map_err(|error| failure(&error))?;
@@ -110,7 +132,7 @@ pub(crate) async fn run(args: DevArgs) -> Result<(), CommandFailure> {
     if let Some(network) = network {
         tokio::spawn(network::forward(network, node_addresses.client));
     }
-    let card = DevCard { client: clients, is_open, tls: args.tls, home: &home, access: &access };
+    let card = DevCard { client: clients, is_open, tls: args.tls, home, access: &access };
     if args.json {
         print_json_line(&card.summary());
     } else {
@@ -119,12 +141,7 @@ pub(crate) async fn run(args: DevArgs) -> Result<(), CommandFailure> {
             print(format_args!("\nClients connect to {clients} now. --host and --port apply to one start."));
         }
     }
-    let ended = wait_for_end(&mut cluster, args.exit_with_stdin, &mut refusals).await;
-    cluster.stop_all(STOP).await;
-    if ended.is_ok() && !args.json {
-        print(format_args!("\nended; the data stays in {}", home.dir().display()));
-    }
-    ended
+    wait_for_end(cluster, args.exit_with_stdin, &mut refusals).await
 }
 
 /// How to reach a development node.
@@ -159,23 +176,15 @@ pub(super) fn connection(dir: Option<&Path>) -> Result<DevConnection, CommandFai
     })
 }
 
-/// Prints refusals until a signal or the end of input stops the command. Fails if the node stopped by itself.
+/// Prints refusals until the end of input stops the command. Fails if the node stopped by itself.
 async fn wait_for_end(
     cluster: &mut LocalCluster,
     with_stdin: bool,
     refusals: &mut Refusals,
 ) -> Result<(), CommandFailure> {
-    let listen = |kind| {
-        signal(kind)
-            .map_err(|error| CommandFailure::new(Code::Dev, Exit::Failed, "cannot handle signals").because(&error))
-    };
-    let mut interrupt = listen(SignalKind::interrupt())?;
-    let mut terminate = listen(SignalKind::terminate())?;
     let mut input = pin!(end_of_input(with_stdin));
     loop {
         tokio::select! {
-            _ = interrupt.recv() => return Ok(()),
-            _ = terminate.recv() => return Ok(()),
             () = &mut input => return Ok(()),
             () = tokio::time::sleep(POLL_INTERVAL) => {}
         }

@@ -18,4 +18,5 @@ pub(crate) mod read_progress;
 pub(crate) mod retryable;
 pub(crate) mod runtime;
 pub(crate) mod set_aside;
+pub(crate) mod stop_signals;
 pub(crate) mod when;
