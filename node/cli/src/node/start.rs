@@ -43,6 +43,9 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
         Box::new(move |error: &storage::StorageError| disk::exit_on_failure(error, node, &data_dir, &start_command));
     panics::end_process_on_panic(dir.clone());
     (server.run)(config, disk_failed).inspect(|()| log_output::flush()).map_err(|error| {
+        if error.chain().any(|cause| matches!(cause.downcast_ref(), Some(storage::OpenError::InUse { .. }))) {
+            return runs_already(node, &dir, path);
+        }
         let (exit, code, next) = match disk::fault_of(&error) {
             Some(fault) => {
                 let (exit, next) = disk::advice(fault, &dir, &restart_command);
@@ -88,6 +91,13 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
         };
         causes.fold(CommandFailure::new(code, exit, format!("node {node}: {error}")), CommandFailure::detail).next(next)
     })
+}
+
+fn runs_already(node: u64, data_dir: &Path, config: &Path) -> CommandFailure {
+    let dir = data_dir.display();
+    CommandFailure::new(Code::Node, Exit::Failed, format!("node {node} runs already"))
+        .detail(format_args!("another process uses {dir}: the node, or a command that compacts or repairs it"))
+        .next(format!("campanile node health --config {}", shell_quoted(config.display())))
 }
 
 /// Returns true if each further start would fail for the same reason, until an operator has acted.

@@ -19,6 +19,8 @@ mod process;
 mod refusals;
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
@@ -305,8 +307,11 @@ impl LocalCluster {
         if self.allows_direct_calls && calls.relays.is_empty() && calls.relay_only == RelayOnly::Strangers {
             settings.push(("CAMPANILE_CALLS__RELAY_ONLY", "never".to_owned()));
         }
-        let process = NodeProcess::spawn(&binary, &self.layout.config(node), &self.layout.log(node), settings)
-            .map_err(|source| LocalError::Spawn { node, source })?;
+        let has_rival =
+            TcpListener::bind(self.config(node)?.admin.listen).is_err_and(|error| error.kind() == ErrorKind::AddrInUse);
+        let process =
+            NodeProcess::spawn(&binary, &self.layout.config(node), &self.layout.log(node), settings, has_rival)
+                .map_err(|source| LocalError::Spawn { node, source })?;
         self.running.insert(node, process);
         Ok(())
     }
@@ -327,6 +332,7 @@ impl LocalCluster {
                 return Err(LocalError::Ended { node, status, tail: process::tail(&log), log });
             }
             let why = match admin.ready().await {
+                Ok(_) if !process.owns_ports(&log) => "another process answers at its address".to_owned(),
                 Ok(readiness) if readiness.ready => return Ok(()),
                 Ok(readiness) => readiness.reasons.join("; "),
                 Err(error) => error.to_string(),

@@ -23,12 +23,21 @@ static OWN_BINARY: OnceLock<PathBuf> = OnceLock::new();
 /// process ends without dropping anything.
 pub(super) struct NodeProcess {
     child: Child,
+    /// The length of the log at the start, if another process had the node's admin port then.
+    contested_from: Option<u64>,
 }
 
 impl NodeProcess {
-    /// `settings` replace those of the configuration.
-    pub(super) fn spawn(binary: &Path, config: &Path, log: &Path, settings: Vec<(&str, String)>) -> io::Result<Self> {
+    /// `settings` replace those of the configuration. `has_rival` says that another process has the node's admin port.
+    pub(super) fn spawn(
+        binary: &Path,
+        config: &Path,
+        log: &Path,
+        settings: Vec<(&str, String)>,
+        has_rival: bool,
+    ) -> io::Result<Self> {
         let log = OpenOptions::new().create(true).append(true).open(log)?;
+        let contested_from = has_rival.then_some(log.metadata()?.len());
         let child = Command::new(binary)
             .args(["node", "start", "--exit-with-stdin", "--config"])
             .arg(config)
@@ -39,7 +48,13 @@ impl NodeProcess {
             .stdout(log.try_clone()?)
             .stderr(log)
             .spawn()?;
-        Ok(Self { child })
+        Ok(Self { child, contested_from })
+    }
+
+    /// Whether an answer at the node's address comes from this process. A rival may be the same node, started earlier.
+    /// It may also be about to end, so this process can still get the ports, and then prints that it is ready.
+    pub(super) fn owns_ports(&self, log: &Path) -> bool {
+        self.contested_from.is_none_or(|from| read_from(log, from).is_ok_and(|new| new.contains("ready node=")))
     }
 
     pub(super) fn id(&self) -> u32 {
@@ -129,15 +144,16 @@ fn search(program: &Path) -> Option<PathBuf> {
 
 /// Returns the end of a log.
 pub(super) fn tail(log: &Path) -> String {
-    let read = || -> io::Result<String> {
-        let mut file = File::open(log)?;
-        let from = file.metadata()?.len().saturating_sub(TAIL_BYTES);
-        file.seek(SeekFrom::Start(from))?;
-        let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes)?;
-        Ok(String::from_utf8_lossy(&bytes).into_owned())
-    };
-    read().unwrap_or_else(|error| format!("(cannot read it: {error})"))
+    let end = std::fs::metadata(log).and_then(|file| read_from(log, file.len().saturating_sub(TAIL_BYTES)));
+    end.unwrap_or_else(|error| format!("(cannot read it: {error})"))
+}
+
+fn read_from(log: &Path, from: u64) -> io::Result<String> {
+    let mut file = File::open(log)?;
+    file.seek(SeekFrom::Start(from))?;
+    let mut bytes = Vec::new();
+    file.read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 #[cfg(test)]
