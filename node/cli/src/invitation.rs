@@ -2,14 +2,13 @@
 
 use chat::ids::{AppId, KeyId};
 use clap::{Args, Subcommand};
-use node_base::clock::display_utc;
 use serde_json::{Value, json};
 
 use crate::CommandFailure;
+use crate::group::invites::{groups_text, invitation_table, until};
 use crate::group::{group_ids, text, wrong_argument};
 use crate::shared::arguments::duration_ms;
 use crate::shared::at::AdminTarget;
-use crate::shared::output::table;
 
 #[derive(Debug, Args)]
 pub(crate) struct InvitingApp {
@@ -49,7 +48,7 @@ Examples:
         #[arg(long)]
         name: Option<String>,
     },
-    /// List the invitations that can still be used
+    /// List the invitations that can still be used, with the groups that they lead into
     List(InvitingApp),
     /// End an invitation. The accounts that it has made stay
     Revoke {
@@ -70,10 +69,12 @@ pub(super) async fn run(command: InvitationSubcommand) -> Result<(), CommandFail
             let made = at.client()?.patient().add_invitation(&app, &new).await?;
             at.print(&made, || {
                 let fate = mail.map_or_else(|| "is shown only once".to_owned(), |mail| format!("was mailed to {mail}"));
+                let kind = if limited { "limited" } else { "ordinary" };
                 format!(
-                    "{}\nthis link {fate}, and works until {}\nnext: campanile invitation revoke{} --app {app} {} ends it",
+                    "{}\nthis link {fate}, and works until {}\nit makes {kind} accounts, and leads into {}\nnext: campanile invitation revoke{} --app {app} {} ends it",
                     text(&made["link"]),
                     until(&made),
+                    groups_text(made.get("leads_into").unwrap_or(&new["groups"])),
                     at.options(),
                     text(&made["invitation"])
                 )
@@ -93,20 +94,9 @@ pub(super) async fn run(command: InvitationSubcommand) -> Result<(), CommandFail
     }
 }
 
-fn until(invitation: &Value) -> String {
-    display_utc(invitation["expires_ms"].as_u64().unwrap_or_default())
-}
-
 fn rows(invitations: &[Value]) -> String {
     if invitations.is_empty() {
         return "no invitation is open\nnext: campanile invitation add --help".to_owned();
     }
-    let mut rows =
-        vec![["INVITATION", "NAME", "USES LEFT", "BY MAIL", "LIMITED", "GROUPS", "UNTIL"].map(str::to_owned).to_vec()];
-    for invitation in invitations {
-        let groups = invitation["groups"].as_array().map_or(0, Vec::len).to_string();
-        let fields = ["invitation", "name", "uses", "by_mail", "limited"].map(|field| text(&invitation[field]));
-        rows.push(fields.into_iter().chain([groups, until(invitation)]).collect());
-    }
-    table(&rows)
+    invitation_table(invitations)
 }

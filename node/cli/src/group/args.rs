@@ -95,7 +95,7 @@ pub(crate) enum GroupSubcommand {
         #[arg(value_parser = ["member", "admin", "owner"])]
         role: String,
     },
-    /// List a group's invitation links
+    /// List a group's invitation links, and the invitations of new people that lead into it
     Invites {
         #[command(flatten)]
         target: GroupTarget,

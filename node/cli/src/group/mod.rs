@@ -1,6 +1,7 @@
 //! `campanile group`.
 
 pub(crate) mod args;
+pub(crate) mod invites;
 
 use chat::ids::{AppId, GroupId, UserId};
 use chat::limits;
@@ -44,11 +45,7 @@ pub(super) async fn run(command: GroupSubcommand) -> Result<(), CommandFailure> 
             admin.set_role(&target.app, &group, &user, &json!({ "role": role })).await?;
             done(&target, &group, &format!("has {user} as {role}"))
         }
-        GroupSubcommand::Invites { target } => {
-            let (admin, group) = find(&target).await?;
-            let page = admin.list_invites(&target.app, &group).await?;
-            target.at.print(&page, || invites_text(page.clone()))
-        }
+        GroupSubcommand::Invites { target } => invites::list(&target).await,
         GroupSubcommand::Revoke { target, invite } => {
             let (admin, group) = find(&target).await?;
             if admin.revoke_invite(&target.app, &group, &invite).await?["duplicate"] == true {
@@ -151,17 +148,6 @@ pub(super) fn text(value: &Value) -> String {
         Value::Bool(true) => "yes".to_owned(),
         other => other.to_string(),
     }
-}
-
-fn invites_text(mut page: Value) -> String {
-    for invite in page["invites"].as_array_mut().into_iter().flatten() {
-        invite["until"] = node_base::clock::display_utc(invite["expires_ms"].as_u64().unwrap_or_default()).into();
-        // A link without a limit counts down from the largest number.
-        if invite["uses"].as_u64() > Some(u64::from(u32::MAX / 2)) {
-            invite["uses"] = "no limit".into();
-        }
-    }
-    page_text(&page, "invites", &["invite", "by", "until", "uses"])
 }
 
 /// A table of a page's items. The first field is their id.

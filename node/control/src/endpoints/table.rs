@@ -298,8 +298,9 @@ endpoints! {
     /// makes an [invitation](../operate/invitations.md). Command: `invitation add`
     POST "/v1/apps/{app}/invitations" add_invitation(app) json: Value => Value,
         [AppAdmin], Change("invitation.add", "app={app} .limited .uses .groups");
-    /// the open ones. Command: `invitation list`
-    GET "/v1/apps/{app}/invitations" list_invitations(app) => Value, [Security, AppAdmin], None;
+    /// the open ones, with the groups that each `leads_into`. Command: `invitation list`
+    GET "/v1/apps/{app}/invitations" list_invitations(app) => Value,
+        [Security, AppAdmin], Read("invitation.list", "app={app}");
     /// revokes one. Command: `invitation revoke`
     DELETE "/v1/apps/{app}/invitations/{invitation}" revoke_invitation(app, invitation) => Value,
         [Security, AppAdmin], Change("invitation.revoke", "app={app} invitation={invitation}");

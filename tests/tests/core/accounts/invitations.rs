@@ -7,7 +7,7 @@ use chat::ids::ShardId;
 use chat::proof::Challenge;
 use futures_util::future::{join, try_join_all};
 use serde_json::{Value, json};
-use tests::cli::done;
+use tests::cli::{Operator, campanile, done};
 use tests::http::{HttpAnswer, HttpBackend};
 use tests::logins::{login, password};
 use tests::slow_mail::SlowMailServer;
@@ -121,6 +121,47 @@ async fn colleagues_and_a_client_come_in_with_confirmed_addresses() -> Result<()
     let records = done(&["audit", "search", "--config", &stage.config_file(1), "--log", "usage"]).await?;
     ensure!(records.contains("sign_up"), "{records}");
     ensure!(stage.incidents(1).await?.is_empty(), "an incident has opened");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn staff_sees_the_groups_of_each_invitation_and_the_invitations_of_each_group() -> Result<()> {
+    let stage = TestStage::start(1, 2).await?;
+    let backend = HttpBackend::of(&stage, 1).await?;
+    let config = stage.config_file(1);
+    let says = async |command: &str| done(&command.split(' ').chain(["--config", &config]).collect::<Vec<_>>()).await;
+    backend.done("POST", "/v1/users/import", Some(json!({"users": [{"user": "boss"}]}))).await?;
+    for (name, kind) in [("Acme", "work"), ("Birch", "meeting"), ("All", "work")] {
+        backend.done("POST", "/v1/groups", Some(json!({"name": name, "owner": "boss", "kind": kind}))).await?;
+    }
+    staff(&stage, "app set main --welcome-group All").await?;
+
+    let of_client = r#""Acme" (with all earlier messages)"#;
+    let of_colleague = r#""Birch" (without earlier messages), "All" (with all earlier messages)"#;
+    let made = says("invitation add --name client --limited --group Acme").await?;
+    ensure!(made.contains(&format!("limited accounts, and leads into {of_client}\n")), "{made}");
+    let made = says("invitation add --name colleague --group Birch").await?;
+    ensure!(made.contains(&format!("ordinary accounts, and leads into {of_colleague}\n")), "{made}");
+    let list = says("invitation list").await?;
+    for (name, groups) in [("client", of_client), ("colleague", of_colleague)] {
+        ensure!(list.lines().any(|line| line.contains(name) && line.ends_with(groups)), "{list}");
+    }
+    ensure!(!backend.get("/v1/invitations").await?.to_string().contains("Acme"), "an API key gets only ids");
+
+    for (group, name) in [("Acme", "client"), ("Birch", "colleague"), ("All", "colleague")] {
+        let page = staff(&stage, &format!("group invites {group}")).await?;
+        let names: Vec<_> = page["invitations"].as_array().into_iter().flatten().map(|one| &one["name"]).collect();
+        ensure!(page["invites"] == json!([]) && names == [name], "{group}: {page}");
+    }
+    let shown = says("group invites Acme").await?;
+    ensure!(shown.contains(of_client) && !shown.contains("colleague"), "{shown}");
+    let officer = Operator::hired(&stage, "pia", "privacy", 1).await?;
+    let ended = campanile(&officer.with(&["group", "invites", "Acme"])).await?;
+    ensure!(ended.code == Some(0) && !ended.out.contains("client") && ended.err.contains("left out"), "{ended:?}");
+
+    staff(&stage, "group dissolve Acme --yes").await?;
+    let list = says("invitation list").await?;
+    ensure!(list.lines().any(|line| line.contains("client") && line.ends_with("no group")), "{list}");
     Ok(())
 }
 

@@ -1,22 +1,28 @@
 //! Links with which people make accounts. [`super::sign_up`] takes them.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
 use actix_web::{delete, get, post, web};
 use chat::app::Scope;
 use chat::errors::ErrorCode;
-use chat::ids::{GroupId, KeyId, ShardId};
+use chat::group::Visibility;
+use chat::ids::{ConversationId, GroupId, KeyId, ShardId};
 use chat::staff::ROOT_NAME;
-use chat::state::team;
+use chat::state::{query, team};
 use chat::team::{INVITATION_USES, INVITATIONS, Invitation, InvitationMaker, NEWCOMER_GROUPS, TeamCommand};
-use chat::text;
+use chat::{limits, text};
 use cluster::ShardView;
 use node_base::apps::secret::ApiSecret;
 use node_base::clock::{display_utc, unix_ms};
 use node_base::mail_address;
 use serde::{Deserialize, Serialize};
+use storage::StorageError;
+use tokio::time::timeout;
 use utoipa::ToSchema;
 
 use super::Done;
-use super::call::ApiCall;
+use super::call::{ApiCall, read_all, view};
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use crate::clients::newcomers::first_missing_group;
@@ -24,6 +30,8 @@ use crate::clients::newcomers::first_missing_group;
 const DAY_MS: u64 = 24 * 3_600 * 1_000;
 const USUAL_LIFETIME_MS: u64 = 7 * DAY_MS;
 const LIFETIME_MS_MAX: u64 = 90 * DAY_MS;
+/// Staff must be able to list and revoke invitations while the shard of one group is unavailable.
+const GROUP_NAMES_TIMEOUT: Duration = Duration::from_millis(limits::REQUEST_TIMEOUT_MS / 2);
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -57,6 +65,67 @@ pub(crate) struct CreatedInvitation {
     /// Only this response has it.
     link: String,
     expires_ms: u64,
+    /// Only for staff: see [`NewcomerGroups::for_staff`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(ignore, value_type = Option<Object>)]
+    leads_into: Option<Vec<NewcomerGroup>>,
+}
+
+/// A group that an invitation opens. It has only its id while groups cannot be read.
+#[derive(Clone, Serialize)]
+struct NewcomerGroup {
+    group: GroupId,
+    name: Option<String>,
+    history: Option<Visibility>,
+}
+
+/// The groups that some invitations open.
+struct NewcomerGroups {
+    /// Accounts that are not limited join these, whatever their invitation names.
+    welcome: Vec<GroupId>,
+    /// A dissolved group takes nobody, so it is left out.
+    active: BTreeMap<GroupId, NewcomerGroup>,
+}
+
+impl NewcomerGroups {
+    /// Returns `None` for an API key, whose scopes may not include groups.
+    async fn for_staff(call: &ApiCall, mut groups: BTreeSet<GroupId>) -> Result<Option<Self>, ApiProblem> {
+        if call.staff.is_none() {
+            return Ok(None);
+        }
+        let settings = call.read(ShardId::META, |meta: &ShardView| team::settings(meta, &call.app)).await?;
+        groups.extend(&settings.welcome_groups);
+        let active = match timeout(GROUP_NAMES_TIMEOUT, Box::pin(active_groups(call, groups.clone()))).await {
+            Ok(Ok(active)) => active,
+            _ => groups.into_iter().map(|group| NewcomerGroup { group, name: None, history: None }).collect(),
+        };
+        let active = active.into_iter().map(|found| (found.group, found)).collect();
+        Ok(Some(Self { welcome: settings.welcome_groups, active }))
+    }
+
+    fn of(&self, named: &[GroupId], is_limited: bool) -> Vec<NewcomerGroup> {
+        let welcome = self.welcome.iter().filter(|group| !is_limited && !named.contains(group));
+        named.iter().chain(welcome).filter_map(|group| self.active.get(group).cloned()).collect()
+    }
+}
+
+async fn active_groups(call: &ApiCall, groups: BTreeSet<GroupId>) -> Result<Vec<NewcomerGroup>, ApiProblem> {
+    let cluster = &call.services().cluster;
+    let shards: BTreeSet<ShardId> =
+        groups.iter().map(|group| cluster.conversation_shard(&call.app, &ConversationId::from(*group))).collect();
+    call.await_shards(shards).await?;
+    let found = call.gather(move |call, cluster| {
+        read_all(groups.iter().copied(), |group| {
+            let conversation = ConversationId::from(group);
+            let view = view(cluster, cluster.conversation_shard(&call.app, &conversation))?;
+            let record = query::conversation(&view, &call.app, &conversation);
+            let settings = query::group_settings(&view, &call.app, &conversation)?;
+            let name = record?.and_then(|record| record.name);
+            let active = settings.filter(|settings| !settings.dissolved);
+            Ok::<_, StorageError>(active.map(|settings| NewcomerGroup { group, name, history: Some(settings.history) }))
+        })
+    });
+    Ok(found.await?.into_iter().flatten().collect())
 }
 
 /// What an invitation keeps of the only address that may use it.
@@ -120,6 +189,8 @@ pub(super) async fn add_invitation(
         let message = format!("user {} has this mail address: add that account to the groups", holder.user);
         return Err(ApiProblem::new(ErrorCode::AccountExists, message));
     }
+    let groups = NewcomerGroups::for_staff(&call, new.groups.iter().copied().collect()).await?;
+    let leads_into = groups.map(|groups| groups.of(&new.groups, new.limited));
     let secret = ApiSecret::generate().map_err(|_| ErrorCode::Internal)?;
     let id = secret.id.clone();
     let expires_ms = unix_ms() + new.lifetime_ms.unwrap_or(USUAL_LIFETIME_MS);
@@ -149,7 +220,7 @@ pub(super) async fn add_invitation(
             return Err(ApiProblem::new(ErrorCode::Unavailable, format!("the mail was not sent: {why}")));
         }
     }
-    Ok(web::Json(CreatedInvitation { invitation: id.to_string(), link, expires_ms }))
+    Ok(web::Json(CreatedInvitation { invitation: id.to_string(), link, expires_ms, leads_into }))
 }
 
 #[derive(Serialize, ToSchema)]
@@ -166,6 +237,10 @@ pub(crate) struct OpenInvitation {
     limited: bool,
     #[schema(value_type = Vec<Uuid>)]
     groups: Vec<GroupId>,
+    /// Only for staff: see [`NewcomerGroups::for_staff`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(ignore, value_type = Option<Object>)]
+    leads_into: Option<Vec<NewcomerGroup>>,
     /// The remaining number of uses.
     uses: u32,
     expires_ms: u64,
@@ -187,13 +262,21 @@ pub(super) async fn list_invitations(call: ApiCall) -> Result<web::Json<OpenInvi
                     expires_ms: invitation.expires_ms,
                     name: invitation.name,
                     groups: invitation.groups,
+                    leads_into: None,
                 });
             }
         }
         invitations.sort_by_key(|invitation| invitation.expires_ms);
-        Ok(OpenInvitations { invitations })
+        Ok(invitations)
     };
-    call.read(ShardId::META, read).await.map(web::Json)
+    let mut invitations: Vec<OpenInvitation> = call.read(ShardId::META, read).await?;
+    let named = invitations.iter().flat_map(|invitation| invitation.groups.iter().copied()).collect();
+    if let Some(groups) = NewcomerGroups::for_staff(&call, named).await? {
+        for invitation in &mut invitations {
+            invitation.leads_into = Some(groups.of(&invitation.groups, invitation.limited));
+        }
+    }
+    Ok(web::Json(OpenInvitations { invitations }))
 }
 
 /// Revokes an invitation. Accounts that it has made stay. The result is a `duplicate` if there is no such invitation.

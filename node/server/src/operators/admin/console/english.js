@@ -194,6 +194,7 @@ export const english = {
   "group.member": "gave a user access to a group",
   "group.revoke": "revoked an invitation link",
   "invitation.add": "made an invitation",
+  "invitation.list": "read the list of invitations",
   "invitation.revoke": "revoked an invitation",
   "incoming_hook.add": "added an incoming webhook",
   "incoming_hook.remove": "removed an incoming webhook",

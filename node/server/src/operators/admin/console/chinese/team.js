@@ -3,6 +3,7 @@
 /** @type {Record<string, string>} */
 export const ofTeam = {
   "invitation.add": "创建邀请",
+  "invitation.list": "查看邀请列表",
   "invitation.revoke": "撤销邀请",
   "incoming_hook.add": "添加传入 Webhook",
   "incoming_hook.remove": "移除传入 Webhook",
@@ -62,6 +63,12 @@ export const ofTeam = {
   "The link was mailed to {mail}. It works until {until}.": "链接已发送至 {mail}，有效期至 {until}。",
   "Pass this link on. It is shown this once, and works until {until}.":
     "请转发此链接。链接仅显示一次，有效期至 {until}。",
+  "It makes limited accounts.": "通过它创建的是受限账号。",
+  "It makes ordinary accounts.": "通过它创建的是普通账号。",
+  "It leads into these groups:": "受邀者将加入以下群组：",
+  "It leads into no group.": "受邀者不会加入任何群组。",
+  "no group": "无群组",
+  "Invitations of new people": "对新用户的邀请",
   "Copy the link": "复制链接",
   "By mail": "通过邮件",
   "By link": "通过链接",
