@@ -75,6 +75,8 @@ export const reason = () => field(t("Reason"), { name: "reason", required: true,
  * @property {(values: Record<string, string>) => string} [command]
  * @property {string} [done] Said afterwards.
  * @property {boolean} [danger]
+ * @property {boolean} [empties] For a form that stays on the screen, so that the next use inherits no choice. Its fields
+ *   return to their `defaultValue` once it is done.
  */
 
 /**
@@ -83,7 +85,7 @@ export const reason = () => field(t("Reason"), { name: "reason", required: true,
  * @param {Child[]} fields
  * @param {(result: unknown) => unknown} [then]
  */
-export function deed({ verb, run, command: write, done, danger }, fields, then) {
+export function deed({ verb, run, command: write, done, danger, empties }, fields, then) {
   const problem = make("p", { className: "problem", role: "alert" });
   const button = make("button", { className: danger ? "main danger" : "main" }, verb);
   const shown = make("div", null);
@@ -101,6 +103,10 @@ export function deed({ verb, run, command: write, done, danger }, fields, then) 
     button.disabled = true;
     try {
       const result = await run(values(), form);
+      if (empties) {
+        form.reset();
+        draw();
+      }
       if (done) tell(done);
       await then?.(result);
     } catch (error) {

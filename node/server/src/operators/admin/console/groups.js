@@ -9,6 +9,7 @@ import { incomingHooks } from "./groups/incoming.js";
 import { invitesOf } from "./groups/invites.js";
 import { paged } from "./paging.js";
 import { after, appChoice, apps, called, findGroups, personLink } from "./people/find.js";
+import { invitationsInto } from "./people/invitations.js";
 import { number, t, time } from "./words.js";
 
 export const title = () => t("Groups");
@@ -154,6 +155,7 @@ async function one(app, id, redraw) {
         ),
     ),
     isOpen && invitesOf(shown, invites),
+    isOpen && (await invitationsInto(app, group.group)),
     isOpen && (await incomingHooks(shown)),
     isOpen &&
       section(

@@ -181,6 +181,7 @@ const agreement = () =>
       command: ({ reader, reason }) =>
         `campanile audit agree ${quoted(reader || "NAME")} --reason ${quoted(reason || "WHY")}`,
       done: t("Your colleague can read more records on this node for an hour."),
+      empties: true,
     },
     [field(t("Colleague who needs more"), { name: "reader", required: true }), reason()],
   );

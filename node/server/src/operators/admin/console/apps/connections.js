@@ -58,6 +58,7 @@ function apiKeys(app, redraw) {
         )
           .map((scope) => `--scope ${scope}`)
           .join(" ")}`,
+      empties: true,
     },
     [
       field(t("Name"), { name: "name", required: true }),
@@ -209,6 +210,7 @@ async function webhooks(app, redraw) {
         `campanile hooks add ${app.app} ${id || "ID"} ${quoted(url || "https://…")}${texts ? " --texts" : ""}${
           own ? " --own-messages" : ""
         }`,
+      empties: true,
     },
     [
       make(

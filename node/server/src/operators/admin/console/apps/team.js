@@ -1,9 +1,9 @@
 // A team's name and logo, its meetings, and what newcomers get.
 
-import { ask, part } from "../api.js";
+import { ask, get, part } from "../api.js";
 import { make, section } from "../dom.js";
-import { deed, field, fold, quoted } from "../forms.js";
-import { groupChoice } from "../groups/choice.js";
+import { deed, field, fillWhenOpened, fold, quoted } from "../forms.js";
+import { groupOffers, groupPicker } from "../picker.js";
 import { t } from "../words.js";
 
 /** A data: URL of 24 KiB. */
@@ -40,10 +40,13 @@ export function teamSettings(app, team) {
   const looks = deed(
     {
       ...common,
-      run: async ({ title, remove }) => {
+      run: async ({ title, remove }, form) => {
         const file = logo.querySelector("input")?.files?.[0];
-        return save({ title: title.trim(), ...(remove && { logo: "" }), ...(file && { logo: await fitted(file) }) });
+        await save({ title: title.trim(), ...(remove && { logo: "" }), ...(file && { logo: await fitted(file) }) });
+        // The name is a setting and stays. What was to happen to the logo must not happen again.
+        form.querySelector("[name=title]")?.setAttribute("value", title.trim());
       },
+      empties: true,
       command: ({ title, logo: file }) =>
         `campanile app set ${app} --title ${quoted(title)}${file && ` --logo ${quoted(file)}`}`,
     },
@@ -68,14 +71,14 @@ export function teamSettings(app, team) {
       ),
     ],
   );
-  const groups = groupChoice(app, t("Groups that people join at their first login"), team.welcome_groups);
+  const groups = groupPicker(app, t("Groups that people join at their first login"));
   const newcomers = deed(
     {
       ...common,
       run: ({ domains }) =>
-        save({ sign_up_domains: domains.split(/[\s,;]+/).filter(Boolean), welcome_groups: groups.chosen() }),
+        save({ sign_up_domains: domains.split(/[\s,;]+/).filter(Boolean), welcome_groups: groups.ids() }),
       command: ({ domains }) =>
-        `campanile app set ${app} --sign-up-domains ${quoted(domains)} ${(groups.chosen().length ? groups.chosen() : [""]).map((id) => `--welcome-group ${quoted(id)}`).join(" ")}`,
+        `campanile app set ${app} --sign-up-domains ${quoted(domains)} ${(groups.ids().length ? groups.ids() : [""]).map((id) => `--welcome-group ${quoted(id)}`).join(" ")}`,
     },
     [
       field(
@@ -83,13 +86,20 @@ export function teamSettings(app, team) {
         { name: "domains", value: team.sign_up_domains.join(", "), placeholder: "example.org" },
         t("Everybody with a mailbox there can make an account. It needs a mail server."),
       ),
-      groups.shown,
+      groups.element,
     ],
   );
-  return section(
-    t("The team"),
-    fold(t("Name and logo"), looks),
-    fold(t("Meetings"), meetings),
-    groups.loadWhenOpened(fold(t("Sign-up and first groups"), newcomers)),
-  );
+  const firstGroups = fold(t("Sign-up and first groups"), newcomers);
+  // The saved groups need not be among the first that a search finds.
+  fillWhenOpened(firstGroups, async () => {
+    const read = (/** @type {string} */ id) =>
+      get(`/apps/${part(app)}/groups/${id}`).catch((error) => {
+        if (error.problem?.name !== "not_a_member") throw error;
+        return [];
+      });
+    groups.tick(groupOffers((await Promise.all(team.welcome_groups.map(read))).flat()));
+    newcomers.dispatchEvent(new Event("input"));
+    await groups.load();
+  });
+  return section(t("The team"), fold(t("Name and logo"), looks), fold(t("Meetings"), meetings), firstGroups);
 }

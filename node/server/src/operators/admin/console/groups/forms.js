@@ -3,8 +3,8 @@
 import { ask, may, part } from "../api.js";
 import { make } from "../dom.js";
 import { deed, field, fold, quoted } from "../forms.js";
-import { called } from "../people/find.js";
-import { picker } from "../people/picker.js";
+import { historyText } from "../people/find.js";
+import { peoplePicker } from "../picker.js";
 import { t } from "../words.js";
 
 /** A group on the screen. `at` is its path, `named` its words in a command. @typedef {{ app: string, at: string, named: string, group: any, redraw: () => Promise<void> }} ShownGroup */
@@ -20,27 +20,18 @@ export const ACCESS = {
 /** @param {{ join: string, findable?: boolean }} group */
 export const accessOf = ({ join, findable }) => (join === "open" && findable ? "listed" : join);
 
-/** @param {string} title @param {ReturnType<typeof picker>} people @param {HTMLFormElement} form */
-function foldWith(title, people, form) {
-  const shown = fold(title, form);
-  shown.addEventListener("toggle", people.load, { once: true });
-  return shown;
-}
-
 /** @param {string} app */
 export function newGroup(app) {
   // If an answer is lost, the next press makes no second group.
   const group = crypto.randomUUID();
-  const people = picker(app);
+  const people = peoplePicker(app);
   const ownerField = field(t("Owner"), { name: "owner", options: [] }, t("One of the people whom you chose"));
   const owners = /** @type {HTMLSelectElement} */ (ownerField.querySelector("select"));
   people.element.addEventListener("input", () => {
-    const options = [...people.chosen.values()].map(
-      (one) => new Option(called(one), one.user, false, one.user === owners.value),
-    );
+    const options = people.chosen().map(({ id, label }) => new Option(label, id, false, id === owners.value));
     owners.replaceChildren(...options);
   });
-  const others = (/** @type {string} */ owner) => [...people.chosen.keys()].filter((user) => user !== owner);
+  const others = (/** @type {string} */ owner) => people.ids().filter((user) => user !== owner);
   const form = deed(
     {
       verb: t("Make the group"),
@@ -77,25 +68,21 @@ export function newGroup(app) {
     ],
     () => location.assign(`#/groups/${part(app)}/${group}`),
   );
-  return foldWith(t("New group"), people, form);
+  return people.folded(t("New group"), form);
 }
 
 /** @param {ShownGroup} shown @param {string[]} members */
 export function addMembers({ app, at, named, group, redraw }, members) {
-  const people = picker(app, members);
-  const users = () => [...people.chosen.keys()];
-  const effect =
-    group.history === "all"
-      ? t("New members can read all earlier messages.")
-      : t("New members can read messages from now on.");
+  const people = peoplePicker(app, members);
+  const effect = historyText(group);
   const form = deed(
     {
       verb: t("Add to the group"),
       run: () => {
-        if (!people.chosen.size) throw new Error(t("Choose at least one person."));
-        return ask("POST", `${at}/members`, { users: users() });
+        if (!people.ids().length) throw new Error(t("Choose at least one person."));
+        return ask("POST", `${at}/members`, { users: people.ids() });
       },
-      command: () => `campanile group add ${named} ${users().map(quoted).join(" ") || "USER"}`,
+      command: () => `campanile group add ${named} ${people.ids().map(quoted).join(" ") || "USER"}`,
       done: t("Saved"),
     },
     [
@@ -104,7 +91,7 @@ export function addMembers({ app, at, named, group, redraw }, members) {
     ],
     redraw,
   );
-  return foldWith(t("Add members"), people, form);
+  return people.folded(t("Add members"), form);
 }
 
 /** The owner stays until another member has the group. @param {ShownGroup} shown @param {{ user: string, role: string }} member */
@@ -154,7 +141,11 @@ export function groupSettings({ at, named, group, redraw }) {
     setting(
       t("Change who may join"),
       "access",
-      field(t("Who may join"), { name: "join", options: Object.entries(ACCESS), value: accessOf(group) }),
+      field(
+        t("Who may join"),
+        { name: "join", options: Object.entries(ACCESS), value: accessOf(group) },
+        historyText(group),
+      ),
     ),
   ];
 }

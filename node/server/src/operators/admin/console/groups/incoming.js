@@ -35,6 +35,7 @@ export async function incomingHooks({ app, group, redraw }) {
       verb: t("Make the address"),
       run: ({ name }) => ask("POST", at, { group: group.group, name }),
       command: ({ name }) => `campanile hooks incoming add ${app} ${group.group} --name ${quoted(name || "NAME")}`,
+      empties: true,
     },
     [field(t("Name of its messages' author"), { name: "name", required: true })],
     (/** @type {any} */ { url }) => {

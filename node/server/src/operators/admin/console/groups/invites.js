@@ -3,7 +3,7 @@
 import { ask, may } from "../api.js";
 import { make, section, table } from "../dom.js";
 import { deed, fold } from "../forms.js";
-import { personLink } from "../people/find.js";
+import { historyText, personLink } from "../people/find.js";
 import { number, t, time } from "../words.js";
 
 /** @typedef {{ invite: string, by: string, expires_ms: number, uses: number }} Invite */
@@ -12,7 +12,7 @@ import { number, t, time } from "../words.js";
 const MANY = 2 ** 31;
 
 /** @param {import("./forms.js").ShownGroup} shown @param {Invite[]} invites */
-export function invitesOf({ app, at, named, redraw }, invites) {
+export function invitesOf({ app, at, named, group, redraw }, invites) {
   /** @param {string} invite */
   function revoke(invite) {
     const action = {
@@ -32,6 +32,7 @@ export function invitesOf({ app, at, named, redraw }, invites) {
   ]);
   return section(
     t("Invitation links"),
+    rows.length > 0 && make("p", null, historyText(group)),
     rows.length
       ? table(t("Invitation links"), [t("Made by"), t("Until"), t("Uses left"), t("Actions")], rows)
       : make("p", { className: "faint" }, t("The group has no invitation link.")),

@@ -42,8 +42,6 @@ export function addPerson(app, changed) {
     secret.prepend(make("h3", null, t("{who} can log in", { who: called(listed) })));
     // Earlier passwords stay on the screen, because they cannot be shown again.
     shown.prepend(secret);
-    form.reset();
-    form.dispatchEvent(new Event("input"));
     form.querySelector("input")?.focus();
   }
   const command = (/** @type {Record<string, string>} */ { user, name, address }) =>
@@ -59,5 +57,6 @@ export function addPerson(app, changed) {
       t("If empty, it is made of the address or the name. It cannot be changed."),
     ),
   );
-  return fold(t("Add a person"), deed({ verb: t("Add the person"), run, command }, [fields], changed), shown);
+  const form = deed({ verb: t("Add the person"), run, command, empties: true }, [fields], changed);
+  return fold(t("Add a person"), form, shown);
 }

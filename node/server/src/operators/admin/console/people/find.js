@@ -82,3 +82,7 @@ export const groupLink = (app, group, name) =>
     { href: may("GET", "/apps/{app}/groups/{group}") && `#/groups/${part(app)}/${group}` },
     name || `${group.slice(0, 13)}…`,
   );
+
+/** Whatever lets somebody into a group says this. @param {{ history: string }} group */
+export const historyText = ({ history }) =>
+  history === "all" ? t("New members can read all earlier messages.") : t("New members can read messages from now on.");

@@ -49,6 +49,7 @@ function reset({ at, app, user }, account) {
       verb: t("Reset the password"),
       run: ({ mail }) => ask("POST", `${at}/password/reset`, mail ? { mail: true } : {}),
       command: () => `campanile user reset --app ${app} ${quoted(user)}`,
+      empties: true,
     },
     [
       make("p", null, t("Every session ends. The person gets a first password, and has to choose a new one with it.")),

@@ -1,0 +1,184 @@
+// @ts-check
+// A form of the console sends only what it shows, and keeps no choice for the next use.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { after, before, test } from "node:test";
+import { launch } from "../chromium.js";
+import { inspect, newPage } from "../page/browser.js";
+import { startCluster } from "./cluster.js";
+import { DESKS } from "./officer.js";
+
+/** @typedef {import("playwright-core").Locator} Locator */
+
+const ALL = "New members can read all earlier messages.";
+const FROM_NOW = "New members can read messages from now on.";
+/** As many as a search gives at once. Groups are in the order of their ids, so these hide the later ones. */
+const FILLERS = 50;
+
+/** @type {Awaited<ReturnType<typeof startCluster>>} */
+let cluster;
+/** @type {import("playwright-core").Browser} */
+let browser;
+/** @type {Record<string, string>} */
+const ids = {};
+
+/** @param {string} method @param {string} path Below the app. @param {object} [data] */
+async function api(method, path, data) {
+  const { request } = browser.contexts()[0];
+  const headers = { authorization: `Bearer ${cluster.token}` };
+  const response = await request.fetch(`${cluster.console(1)}/v1/apps/main${path}`, { method, headers, data });
+  assert.ok(response.ok(), await response.text());
+  return response.json();
+}
+
+before(async () => {
+  cluster = await startCluster(process.env.CAMPANILE_BIN ?? "", 1, 'private = ["127.0.0.1/32"]');
+  browser = await launch();
+  await browser.newContext({ ignoreHTTPSErrors: true });
+  await api("POST", "/users/import", { users: ["ann", "bo", "cy"].map((user) => ({ user })) });
+  const names = [...Array.from({ length: FILLERS }, (_, place) => `Case ${place}`), "Acme", "Birch", "Cedar", "Dune"];
+  for (const [place, name] of names.entries()) {
+    ids[name] = `01936f3e-7c00-7000-8000-${String(place).padStart(12, "0")}`;
+    await api("POST", "/groups", { group: ids[name], name, owner: "ann", kind: name === "Birch" ? "meeting" : "work" });
+  }
+});
+
+after(async () => {
+  await browser?.close();
+  await cluster?.stop();
+});
+
+/** @param {import("node:test").TestContext} t @param {string} place */
+async function open(t, place, { options } = DESKS[0]) {
+  const page = await newPage(browser, { ignoreHTTPSErrors: true, ...options });
+  t.after(() => page.context().close());
+  await page.goto(`${cluster.console(1)}/#token=${cluster.token}`);
+  await page.locator("main h1").waitFor();
+  await page.goto(`${cluster.console(1)}/#/${place}`);
+  return page;
+}
+
+/** Searches, and ticks what is found. @param {Locator} form @param {string} name */
+async function pick(form, name) {
+  await form.getByRole("searchbox").fill(name);
+  await form.getByRole("searchbox").press("Enter");
+  await form.locator("fieldset label.box:not(:has(:checked))").nth(1).waitFor({ state: "detached" });
+  await form.getByRole("checkbox", { name }).check();
+}
+
+/** The names beside the ticked boxes of a picker. @param {Locator} form */
+const ticked = (form) =>
+  form.locator("fieldset :checked + span").evaluateAll((all) => all.map((span) => span.firstChild?.textContent));
+
+/** What a form would send, and the command below it. @param {Locator} part */
+const contents = (part) =>
+  part.locator("form").evaluate((/** @type {HTMLFormElement} */ form) => ({
+    fields: [...form.querySelectorAll("input")].map(({ name, value, checked }) => [name, value, checked]),
+    command: form.querySelector(".command code")?.textContent,
+  }));
+
+for (const desk of DESKS.slice(0, 2)) {
+  test(`the second client is not invited into the group of the first: ${desk.name}`, async (t) => {
+    const { say, unfold, submit, look, flaws } = desk;
+    const page = await open(t, "people", desk);
+    const form = await unfold(page, "Invite people");
+    await form.getByRole("checkbox", { name: "Case 0" }).waitFor();
+    const empty = await contents(form);
+    const notes = [];
+    for (const [name, history] of Object.entries({ Acme: ALL, Birch: FROM_NOW })) {
+      const note = `${name}-${desk.options.locale}`;
+      notes.push(note);
+      await form.getByLabel(say("For clients: limited accounts")).check();
+      await pick(form, name);
+      await submit(form, { "Note for the list": note, "Days in which it works": "3" }, "Make the invitation");
+      const row = page.getByRole("row", { name: note });
+      await row.waitFor();
+      const { invitations } = await api("GET", "/invitations");
+      assert.deepEqual(invitations.find((/** @type {any} */ one) => one.name === note).groups, [ids[name]]);
+      for (const place of [form.locator(".secret").first(), row])
+        assert.deepEqual(await place.getByRole("listitem").allInnerTexts(), [`${name} ${say(history)}`]);
+      await form.getByRole("checkbox", { name: "Case 0" }).waitFor();
+      assert.deepEqual(await contents(form), empty);
+    }
+    await look(page, "two invitations");
+    await inspect(page, "two invitations");
+
+    await page.getByRole("row", { name: notes[0] }).getByRole("link", { name: "Acme" }).click();
+    const into = desk.part(page, "Invitations of new people");
+    const row = into.getByRole("row", { name: notes[0] });
+    await row.waitFor();
+    assert.equal(await into.getByRole("row", { name: notes[1] }).count(), 0);
+    await submit(await unfold(row, "Revoke"), {}, "Revoke the link");
+    await row.waitFor({ state: "detached" });
+    assert.deepEqual(flaws, []);
+  });
+}
+
+const { unfold, submit } = DESKS[0];
+
+test("each picker shows its choices beside the results of another search", async (t) => {
+  /** @type {[string, string, string[]][]} */
+  const pickers = [
+    ["people", "Invite people", ["Acme", "Birch"]],
+    ["people", "Sign-up and first groups", ["Acme", "Birch"]],
+    ["groups", "New group", ["bo", "cy"]],
+    [`groups/main/${ids.Acme}`, "Add members", ["bo", "cy"]],
+  ];
+  for (const [place, title, names] of pickers) {
+    const form = await unfold(await open(t, place), title);
+    for (const name of names) await pick(form, name);
+    await form.getByRole("searchbox").fill("nothing");
+    await form.getByText(/^No \w+ was found/).waitFor();
+    assert.deepEqual(await ticked(form), names, title);
+  }
+});
+
+test("the saved groups for newcomers are shown, also those that a search would not find", async (t) => {
+  cluster.run(["app", "set", "main", ...["Acme", "Cedar", "Dune"].flatMap((name) => ["--welcome-group", name])]);
+  await api("DELETE", `/groups/${ids.Dune}`);
+  const page = await open(t, "people");
+  const form = await unfold(page, "Sign-up and first groups");
+  await form.getByRole("checkbox", { name: "Case 0" }).waitFor();
+  assert.deepEqual(await ticked(form), ["Acme", "Cedar"]);
+  await form.getByRole("checkbox", { name: "Acme" }).uncheck();
+  await submit(form, {}, "Save");
+  await page.getByText("Saved").waitFor();
+  assert.deepEqual((await api("GET", "")).settings.team.welcome_groups, [ids.Cedar]);
+
+  const inviting = await unfold(page, "Invite people");
+  await submit(inviting, {}, "Make the invitation");
+  assert.equal(await inviting.locator(".secret li").innerText(), `Cedar ${ALL}`);
+});
+
+test("the forms that stay on the screen with a secret are empty afterwards", async (t) => {
+  const backend = createServer((_, response) => response.end()).listen(0, "127.0.0.1");
+  t.after(() => backend.close().closeAllConnections());
+  await once(backend, "listening");
+  /** @type {[string, string, Record<string, string>, string][]} */
+  const forms = [
+    ["apps/main", "Add an API key", { Name: "shop" }, "Make a key"],
+    ["apps/main", "Add a webhook", { Id: "crm", Address: `http://127.0.0.1:${Object(backend.address()).port}` }, "Add"],
+    [`groups/main/${ids.Acme}`, "Let a tool post here", { "Name of its messages' author": "CI" }, "Make the address"],
+    ["people", "Add a person", { "Full name": "Di Roy" }, "Add the person"],
+  ];
+  for (const [place, title, fields, verb] of forms) {
+    const form = await unfold(await open(t, place), title);
+    const empty = await contents(form);
+    for (const box of await form.getByRole("checkbox").all()) await box.check();
+    await submit(form, fields, verb);
+    await form.locator(".secret").waitFor();
+    assert.deepEqual(await contents(form), empty, title);
+  }
+});
+
+test("a logo is saved once, and the chat's name stays in its field", async (t) => {
+  const page = await open(t, "people");
+  const form = await unfold(page, "Name and logo");
+  const buffer = await page.locator(".home svg").screenshot();
+  await form.getByLabel("Logo", { exact: true }).setInputFiles({ name: "bell.png", mimeType: "image/png", buffer });
+  await submit(form, { "Name of the chat": "Bells" }, "Save");
+  await page.getByText("Saved").waitFor();
+  assert.equal((await contents(form)).command, "campanile app set main --title Bells");
+});
