@@ -1,7 +1,7 @@
 //! Races bans with sends: a banned user must receive nothing with a later seq than the ban, from any node.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
@@ -14,6 +14,7 @@ use serde::Serialize;
 use uuid::Uuid;
 
 use crate::target::ClusterAccess;
+use crate::unfinished;
 
 /// Sends in flight per sender.
 const WINDOW: usize = 8;
@@ -40,6 +41,13 @@ pub struct BansResult {
 /// A client on each node sends without pause. An admin bans and invites one more member, `rounds` times. That member is
 /// connected to the last node.
 pub async fn run(target: &ClusterAccess, rounds: u64) -> Result<BansResult> {
+    let mut bans = BansResult::default();
+    let sent = Arc::new(AtomicU64::new(0));
+    let ended = Box::pin(race(target, rounds, &sent, &mut bans)).await;
+    unfinished::keep(BansResult { sent: sent.load(Ordering::Relaxed), ..bans }, ended)
+}
+
+async fn race(target: &ClusterAccess, rounds: u64, sent: &Arc<AtomicU64>, bans: &mut BansResult) -> Result<()> {
     let nodes = target.urls.len();
     let group = GroupId(Uuid::now_v7());
     let (admin, mut admins) = connect(target, "ringer", 0).await?;
@@ -54,33 +62,33 @@ pub async fn run(target: &ClusterAccess, rounds: u64) -> Result<BansResult> {
     let (guest_client, mut guest_events) = connect(target, guest.as_str(), nodes - 1).await?;
     admin.create_group(group, "barrier", senders).await?;
     for (client, events) in clients {
-        running.spawn(send(client, events, group, stop.clone()));
+        running.spawn(send(client, events, group, stop.clone(), sent.clone()));
     }
     running.spawn(async move {
         while admins.next().await.is_some() {}
-        Ok(0)
+        Ok(())
     });
-    let mut bans = BansResult { rounds, ..BansResult::default() };
     for round in 0..rounds {
         let joined =
             admin.invite(group, vec![guest.clone()]).await?.seq.context("the response to an invitation has no seq")?;
-        wait_for(&mut guest_events, group, joined, &mut bans).await?;
+        wait_for(&mut guest_events, group, joined, bans).await?;
         if round % LAG_EVERY == 0 {
             tokio::time::sleep(LAG).await;
         }
         let (banned, last) = tokio::try_join!(
             async { Ok(admin.ban(group, guest.clone(), None).await?) },
-            until_removed(&mut guest_events, group, &mut bans)
+            until_removed(&mut guest_events, group, bans)
         )?;
         bans.leaked += u64::from(last > banned.seq.context("the response to a ban has no seq")?);
+        bans.rounds += 1;
         admin.unban(group, guest.clone()).await?;
     }
     stop.store(true, Ordering::Relaxed);
     drop((admin, guest_client));
-    while let Some(sent) = running.join_next().await {
-        bans.sent += sent??;
+    while let Some(ended) = running.join_next().await {
+        ended??;
     }
-    Ok(bans)
+    Ok(())
 }
 
 async fn connect(target: &ClusterAccess, name: &str, node: usize) -> Result<(Client, Events)> {
@@ -88,19 +96,24 @@ async fn connect(target: &ClusterAccess, name: &str, node: usize) -> Result<(Cli
     Client::connect(options).await.with_context(|| format!("{name} cannot connect"))
 }
 
-async fn send(client: Client, mut events: Events, group: GroupId, stop: Arc<AtomicBool>) -> Result<u64> {
+async fn send(
+    client: Client,
+    mut events: Events,
+    group: GroupId,
+    stop: Arc<AtomicBool>,
+    sent: Arc<AtomicU64>,
+) -> Result<()> {
     let reading = tokio::spawn(async move { while events.next().await.is_some() {} });
     let more = || !stop.load(Ordering::Relaxed);
     let sends = stream::iter(std::iter::from_fn(|| more().then_some(())));
     let sends = sends.map(|()| client.send_text(To::Group(group), "ding")).buffer_unordered(WINDOW);
     let mut sends = std::pin::pin!(sends);
-    let mut sent = 0;
     while let Some(done) = sends.next().await {
         done?;
-        sent += 1;
+        sent.fetch_add(1, Ordering::Relaxed);
     }
     reading.abort();
-    Ok(sent)
+    Ok(())
 }
 
 async fn next(events: &mut Events) -> Result<ClientEvent> {

@@ -1,7 +1,7 @@
 //! The comparison table of `--beside`: several systems under the same load, in turn.
 
 use crate::report::numbers::with_unit;
-use crate::report::table::TextTable;
+use crate::report::table::{TextTable, paragraph};
 use crate::summary::Summary;
 use crate::summary::figures::Figure;
 
@@ -39,6 +39,11 @@ pub fn text(systems: &[(String, Summary)]) -> String {
         );
     }
     text.push('\n');
+    for (name, summary) in systems {
+        for check in &summary.checks.not_run {
+            text += &paragraph("NOT RUN", &format!("{name}, {check}"));
+        }
+    }
     text
 }
 

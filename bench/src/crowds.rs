@@ -16,6 +16,7 @@ use crate::backends::{backends, import, names};
 use crate::progress::Progress;
 use crate::spawn::Spawned;
 use crate::target::ClusterAccess;
+use crate::unfinished;
 use community::{CommunityGroup, connect};
 pub use crowd::CrowdResult;
 
@@ -43,13 +44,17 @@ pub async fn run(cluster: &Spawned, sizes: &[usize], sends: u32, progress: Progr
     let target = ClusterAccess::new(cluster.target()?)?;
     let backends = backends(cluster, &target).await?;
     let mut crowds = Vec::new();
-    for size in sizes {
-        let (community, mut crowd) = make(&target, &backends, *size, progress).await?;
-        community.measure(cluster, &target, sends, &mut crowd).await?;
-        progress.print_line(&crowd.to_string());
-        crowds.push(crowd);
-    }
-    Ok(crowds)
+    let measuring = async {
+        for size in sizes {
+            let (community, mut crowd) = make(&target, &backends, *size, progress).await?;
+            community.measure(cluster, &target, sends, &mut crowd).await?;
+            progress.print_line(&crowd.to_string());
+            crowds.push(crowd);
+        }
+        anyhow::Ok(())
+    };
+    let ended = Box::pin(measuring).await;
+    unfinished::keep(crowds, ended)
 }
 
 async fn make(

@@ -2,9 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use anyhow::Result;
 use serde::Serialize;
 
-use crate::spawn::{SpawnError, SpawnOptions, Spawned};
+use crate::spawn::{SpawnOptions, Spawned};
+use crate::unfinished;
 
 /// Usage of one idle cluster, summed over its nodes.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -17,16 +19,25 @@ pub struct IdleCluster {
 }
 
 /// Starts a cluster for each of `shards`, waits for `settle`, and measures them for `span`.
-pub async fn run(nodes: u16, shards: &[u16], settle: Duration, span: Duration) -> Result<Vec<IdleCluster>, SpawnError> {
+pub async fn run(nodes: u16, shards: &[u16], settle: Duration, span: Duration) -> Result<Vec<IdleCluster>> {
     let mut clusters = Vec::new();
     for shards in shards {
         clusters.push((*shards, Spawned::start(SpawnOptions { nodes, shards: *shards, tls: true }).await?));
     }
     tokio::time::sleep(settle).await;
+    let mut idle = Vec::new();
+    let ended = measure(&clusters, nodes, span, &mut idle).await;
+    let mut result = unfinished::keep(idle, ended);
+    for (_, cluster) in clusters {
+        result = unfinished::with_stop(result, cluster.stop(false).await);
+    }
+    result
+}
+
+async fn measure(clusters: &[(u16, Spawned)], nodes: u16, span: Duration, idle: &mut Vec<IdleCluster>) -> Result<()> {
     let begun = Instant::now();
     let before = clusters.iter().map(|(_, cluster)| cluster.usage()).collect::<Result<Vec<_>, _>>()?;
     tokio::time::sleep(span).await;
-    let mut idle = Vec::new();
     for ((shards, cluster), before) in clusters.iter().zip(before) {
         let after = cluster.usage()?;
         let cpu_us = after.cpu_us.saturating_sub(before.cpu_us) as f64;
@@ -37,10 +48,7 @@ pub async fn run(nodes: u16, shards: &[u16], settle: Duration, span: Duration) -
             resident_bytes: after.resident_bytes,
         });
     }
-    for (_, cluster) in clusters {
-        cluster.stop(false).await;
-    }
-    Ok(idle)
+    Ok(())
 }
 
 impl std::fmt::Display for IdleCluster {

@@ -25,7 +25,7 @@ pub async fn run(options: SaleOptions, figures: &mut LiveFigures, progress: Prog
     let shards = chat::limits::SHARDS_DEFAULT;
     let mut cluster = Spawned::start(SpawnOptions { nodes: options.nodes, shards, tls: true }).await?;
     let played = Box::pin(sale::play(&mut cluster, options, figures, progress)).await;
-    if let Some(dir) = cluster.stop(played.is_err()).await {
+    if let Some(dir) = cluster.stop(played.is_err()).await? {
         progress.print_line(&format!("the nodes' data and output are kept in {}", dir.display()));
     }
     let recording = played?;

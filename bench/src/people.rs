@@ -17,6 +17,7 @@ use crate::backends::{backends, import, names};
 use crate::progress::Progress;
 use crate::spawn::Spawned;
 use crate::target::ClusterAccess;
+use crate::unfinished;
 pub use copies::CopiesResult;
 pub use erasures::Erasures;
 pub use passwords::PasswordsResult;
@@ -68,9 +69,14 @@ impl Display for PeopleResult {
 
 /// Runs one part after the other. Nothing else uses the cluster.
 pub async fn run(cluster: &Spawned, sizes: PeopleSizes, progress: Progress) -> Result<PeopleResult> {
+    let mut people = PeopleResult::default();
+    let ended = Box::pin(run_parts(cluster, sizes, progress, &mut people)).await;
+    unfinished::keep(people, ended)
+}
+
+async fn run_parts(cluster: &Spawned, sizes: PeopleSizes, progress: Progress, people: &mut PeopleResult) -> Result<()> {
     let target = ClusterAccess::new(cluster.target()?)?;
     let backends = backends(cluster, &target).await?;
-    let mut people = PeopleResult::default();
     if sizes.copies > 0 {
         people.copies = Some(copies::run(&target, &backends, sizes.messages, sizes.copies, progress).await?);
     }
@@ -89,5 +95,5 @@ pub async fn run(cluster: &Spawned, sizes: PeopleSizes, progress: Progress) -> R
         progress.print_line(&format!("{} users have passwords", sizes.passwords));
         people.passwords = Some(passwords::run(&target, names, sizes.before).await?);
     }
-    Ok(people)
+    Ok(())
 }

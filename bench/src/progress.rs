@@ -1,7 +1,7 @@
 //! Progress of a run: a bar on a terminal, a line now and then elsewhere, nothing in tests.
 
 use std::future::Future;
-use std::io::IsTerminal;
+use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
@@ -23,22 +23,20 @@ impl Progress {
     }
 
     /// Prints a line, unless silent.
-    #[expect(clippy::print_stderr, reason = "this is output for the user")]
     pub fn print_line(self, text: &str) {
         if self != Self::Silent {
-            eprintln!("{text}");
+            write(&format!("{text}\n"));
         }
     }
 
     /// Prints the state of a running load. On a terminal it replaces the state before.
-    #[expect(clippy::print_stderr, reason = "this is output for the user")]
     pub fn live(self, line: &str) {
         match self {
             Self::Silent => {}
             // Overwrites the line before.
-            Self::Bar => eprint!("\r{line}\x1b[K"),
+            Self::Bar => write(&format!("\r{line}\x1b[K")),
             Self::Lines if line.is_empty() => {}
-            Self::Lines => eprintln!("{line}"),
+            Self::Lines => self.print_line(line),
         }
     }
 
@@ -68,6 +66,11 @@ impl Progress {
         line();
         output
     }
+}
+
+/// Progress that cannot be written costs only its lines.
+fn write(text: &str) {
+    drop(std::io::stderr().write_all(text.as_bytes()));
 }
 
 async fn tick<F: Future>(interval: Duration, show: impl Fn(), work: F) -> F::Output {

@@ -14,6 +14,12 @@ use std::path::{Path, PathBuf};
 pub use crate::replay::report::{KillReport, ReplayReport, Violations};
 use crate::summary::{FILE_NAME, Summary};
 
+const TIMELINE: &str = "timeline.csv";
+const LATENCY_LOG: &str = "latencies.hlog";
+const PAGE: &str = "report.html";
+/// The files that every report has.
+pub const FILE_NAMES: [&str; 4] = [FILE_NAME, TIMELINE, LATENCY_LOG, PAGE];
+
 #[derive(Debug, thiserror::Error)]
 pub enum ReportWriteError {
     #[error("cannot write {path}")]
@@ -31,16 +37,13 @@ pub fn write_all(dir: &Path, summary: &Summary) -> Result<(), ReportWriteError> 
     };
     std::fs::create_dir_all(dir).map_err(|source| ReportWriteError::File { path: dir.to_owned(), source })?;
     put(FILE_NAME, &summary.to_json())?;
-    put("timeline.csv", &csv::timeline(summary))?;
+    put(TIMELINE, &csv::timeline(summary))?;
     for (name, latency) in &summary.latencies {
         let text = hdr::percentiles(latency);
         let text = text.map_err(|source| ReportWriteError::Histogram { latency: name.clone(), source })?;
         put(&format!("{}.hdr", hdr::safe_name(name)), &text)?;
     }
     let log = hdr::interval_log(summary);
-    put(
-        "latencies.hlog",
-        &log.map_err(|source| ReportWriteError::Histogram { latency: "logged".to_owned(), source })?,
-    )?;
-    put("report.html", &html::page(summary))
+    put(LATENCY_LOG, &log.map_err(|source| ReportWriteError::Histogram { latency: "logged".to_owned(), source })?)?;
+    put(PAGE, &html::page(summary))
 }

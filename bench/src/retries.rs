@@ -19,6 +19,7 @@ use crate::check::replicas;
 use crate::progress::Progress;
 use crate::spawn::Spawned;
 use crate::target::ClusterAccess;
+use crate::unfinished;
 pub use verdict::RetriesResult;
 use writer::{RetryTallies, RingWriter};
 
@@ -30,14 +31,28 @@ const MESSAGES_IN_FLIGHT: usize = 4;
 const DOWNTIME: Duration = Duration::from_millis(500);
 /// Interval of the check of the number of retries.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// Time limit for replicas to converge once sending has ended.
-const EQUAL_WITHIN: Duration = Duration::from_secs(60);
 
 /// Sends until there were `count` retries. Kills `kills` nodes on the way, each time the one that leads most shards.
 pub async fn run(cluster: &mut Spawned, count: u64, kills: u32, progress: Progress) -> Result<RetriesResult> {
-    let target = ClusterAccess::new(cluster.target()?)?;
     let tallies = Arc::new(RetryTallies::default());
-    let (writers, mut reading) = writers(&target, &tallies).await?;
+    let mut retries = RetriesResult::default();
+    let ended = Box::pin(send_and_judge(cluster, count, kills, progress, &tallies, &mut retries)).await;
+    retries.unknown = tallies.unknown.load(Ordering::Relaxed);
+    retries.retries += tallies.retries.load(Ordering::Relaxed);
+    retries.moved += tallies.moved.load(Ordering::Relaxed);
+    unfinished::keep(retries, ended)
+}
+
+async fn send_and_judge(
+    cluster: &mut Spawned,
+    count: u64,
+    kills: u32,
+    progress: Progress,
+    tallies: &Arc<RetryTallies>,
+    retries: &mut RetriesResult,
+) -> Result<()> {
+    let target = ClusterAccess::new(cluster.target()?)?;
+    let (writers, mut reading) = writers(&target, tallies).await?;
     let mut running = JoinSet::new();
     for writer in &writers {
         for _ in 0..MESSAGES_IN_FLIGHT {
@@ -46,27 +61,24 @@ pub async fn run(cluster: &mut Spawned, count: u64, kills: u32, progress: Progre
         }
     }
     for kill in 1..=kills {
-        enough(&tallies, &mut running, count * u64::from(kill) / u64::from(kills + 1)).await?;
+        enough(tallies, &mut running, count * u64::from(kill) / u64::from(kills + 1)).await?;
         let node = leader(cluster).await?;
         cluster.kill(node)?;
+        retries.kills = kill;
         progress.print_line(&format!("kill {kill} of {kills}: node {node}"));
         tokio::time::sleep(DOWNTIME).await;
         cluster.restart(node).await?;
     }
-    enough(&tallies, &mut running, count).await?;
+    enough(tallies, &mut running, count).await?;
     tallies.stop.store(true, Ordering::Relaxed);
     while let Some(ended) = running.join_next().await {
         ended??;
     }
-    let mut retries = verdict::judge(&target, &writers).await?;
-    retries.kills = kills;
-    retries.unknown = tallies.unknown.load(Ordering::Relaxed);
-    retries.retries += tallies.retries.load(Ordering::Relaxed);
-    retries.moved += tallies.moved.load(Ordering::Relaxed);
+    *retries = RetriesResult { kills, ..verdict::judge(&target, &writers).await? };
     drop(writers);
     reading.shutdown().await;
-    retries.difference = replicas::differ(&target, EQUAL_WITHIN).await;
-    Ok(retries)
+    retries.difference = replicas::differ(&target, &[]).await.map_err(anyhow::Error::msg)?;
+    Ok(())
 }
 
 /// Waits for this many retries. A writer that ends before has failed.

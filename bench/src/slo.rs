@@ -123,7 +123,10 @@ fn number(text: &str, unit: Unit) -> Option<f64> {
 impl Slo {
     /// An objective whose figure was not measured is missed.
     pub fn judge(&self, summary: &Summary) -> SloResult {
-        let value = summary.figure(&self.figure.name);
+        // The final checks might have raised these counts.
+        let is_open = !summary.checks.not_run.is_empty()
+            && ["lost", "duplicated", "gaps", "broken"].contains(&self.figure.name.as_str());
+        let value = summary.figure(&self.figure.name).filter(|value| !(is_open && self.holds(*value)));
         SloResult { slo: self.text.clone(), value, passed: value.is_some_and(|value| self.holds(value)) }
     }
 

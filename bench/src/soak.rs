@@ -19,8 +19,10 @@ use node_control::retention::{IdWindowChange, RetentionChange, RetentionLimits, 
 use serde::Serialize;
 use uuid::Uuid;
 
+use crate::panics::PanicSearch;
 use crate::progress::Progress;
 use crate::run::machine::bytes_below;
+use crate::unfinished;
 use crate::usage::WatchedProcess;
 
 const READY_WITHIN: Duration = Duration::from_secs(60);
@@ -106,9 +108,10 @@ pub async fn run(options: &SoakOptions, progress: Progress) -> Result<Vec<SoakSa
     }
     cluster.start_all()?;
     cluster.wait_all_ready(READY_WITHIN).await?;
-    let samples = load(&cluster, options, progress).await;
+    let mut samples = Vec::new();
+    let ended = load(&cluster, options, progress, &mut samples).await;
     cluster.stop_all(STOP_WITHIN).await;
-    samples
+    unfinished::with_stop(unfinished::keep(samples, ended), PanicSearch::new(cluster.dir()).check())
 }
 
 /// Settings with intervals that suit a run of minutes.
@@ -117,7 +120,12 @@ fn short_intervals() -> &'static str {
      [retention]\nsweep_every = \"2s\"\npurge_every = \"2s\"\ncollect_every = \"3s\"\nlog_keep_entries = 20000\n"
 }
 
-async fn load(cluster: &LocalCluster, options: &SoakOptions, progress: Progress) -> Result<Vec<SoakSample>> {
+async fn load(
+    cluster: &LocalCluster,
+    options: &SoakOptions,
+    progress: Progress,
+    samples: &mut Vec<SoakSample>,
+) -> Result<()> {
     let app = AppId::new(node_control::init::MAIN_APP)?;
     let admin = cluster.admin(1)?;
     let policy = Some(RetentionLimits { max_age_ms: None, max_count: Some(options.keep) });
@@ -144,7 +152,6 @@ async fn load(cluster: &LocalCluster, options: &SoakOptions, progress: Progress)
         listeners.spawn(listen(sender.clone(), own));
         senders.spawn(send(sender, group, options.clone(), taken.clone(), sent.clone()));
     }
-    let mut samples = Vec::new();
     let step = (options.messages / options.samples.max(1)).max(1);
     loop {
         let messages = sent.load(Ordering::Relaxed);
@@ -164,7 +171,7 @@ async fn load(cluster: &LocalCluster, options: &SoakOptions, progress: Progress)
             ended.context("a listener's task failed")??;
         }
         if all {
-            return Ok(samples);
+            return Ok(());
         }
         ensure!(!senders.is_empty(), "the senders ended before everything was sent");
         tokio::time::sleep(POLL_INTERVAL).await;

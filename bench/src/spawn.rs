@@ -13,6 +13,7 @@ use node_control::local::{LocalCluster, LocalError, find_binary};
 use tempfile::TempDir;
 
 use crate::namespaces::NodeNetworks;
+use crate::panics::{NodePanic, PanicSearch};
 use crate::target::TargetOptions;
 use crate::usage::{ProcessUsage, WatchedProcess};
 
@@ -41,6 +42,8 @@ pub enum SpawnError {
     Id(#[from] chat::ids::IdError),
     #[error("campanile cluster upgrade: {0}")]
     Upgrade(String),
+    #[error("{panic}; the nodes' data and output are kept in {}", kept.display())]
+    Panicked { panic: NodePanic, kept: PathBuf },
 }
 
 pub struct Spawned {
@@ -225,9 +228,12 @@ impl Spawned {
         Ok(self.cluster.wait_ready(node, READY_WITHIN).await?)
     }
 
-    /// Stops the nodes and deletes their directory, unless `keep` is set.
-    pub async fn stop(mut self, keep: bool) -> Option<PathBuf> {
+    /// Stops the nodes and deletes their directory, unless `keep` is set. Fails if one of them has panicked.
+    pub async fn stop(mut self, keep: bool) -> Result<Option<PathBuf>, SpawnError> {
         self.cluster.stop_all(STOP_WITHIN).await;
-        keep.then(|| self.dir.keep())
+        match PanicSearch::new(self.cluster.dir()).check() {
+            Ok(()) => Ok(keep.then(|| self.dir.keep())),
+            Err(panic) => Err(SpawnError::Panicked { panic, kept: self.dir.keep() }),
+        }
     }
 }

@@ -40,7 +40,7 @@ pub struct Summary {
     pub scenario: ScenarioInfo,
     pub window: MeasuredWindow,
     pub counts: WindowCounts,
-    /// Averages over the measured window.
+    /// What happened during the measured window, per second.
     pub rates: WindowRates,
     /// By name, see [`latency::NAMES`].
     pub latencies: BTreeMap<String, LatencySummary>,
@@ -106,7 +106,8 @@ pub struct MeasuredWindow {
     pub drain_s: f64,
 }
 
-/// Counts of the measured window, except `errors`, which cover the whole run.
+/// Counts of the measured window, except `errors`, which cover the whole run. Sends, acks and deliveries are those of
+/// the messages that were due in the window, whenever they happened.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WindowCounts {
     /// Connections that logged in during the window.
@@ -238,8 +239,11 @@ pub struct Checks {
     /// `None` if not compared.
     pub digests_equal: Option<bool>,
     pub histories_equal: Option<bool>,
-    /// Details, and checks that were not possible, with the reason.
+    /// Details, and checks that the run leaves out by design.
     pub notes: Vec<String>,
+    /// Checks that could not run, with the reason. A run that has any has not passed.
+    #[serde(default)]
+    pub not_run: Vec<String>,
 }
 
 impl Checks {
@@ -318,6 +322,12 @@ impl Summary {
             return Err(SummaryReadError::Version { path: path.to_owned(), found });
         }
         serde_json::from_str(text).map_err(format)
+    }
+
+    /// Records a failure that the load itself could not see.
+    pub fn fail(&mut self, reason: &str) {
+        self.checks.notes.insert(0, format!("FAILED: {reason}"));
+        self.exit_code = self.exit_code.max(3);
     }
 
     pub fn to_json(&self) -> String {

@@ -16,6 +16,7 @@ const TOKEN_LIFETIME: Duration = Duration::from_secs(20 * 3_600);
 pub struct TargetOptions {
     /// `wss://…` of every node. Histories are compared between them.
     pub urls: Vec<String>,
+    /// May be empty if no node has TLS.
     pub ca_pem: Vec<u8>,
     /// The Ed25519 key (PKCS#8 PEM) that signs tokens of the app's users.
     pub app_key_pem: String,
@@ -46,7 +47,7 @@ pub struct ClusterAccess {
 impl ClusterAccess {
     pub fn new(options: TargetOptions) -> Result<Self, TargetError> {
         Ok(Self {
-            tls: Tls::from_ca_pem(&options.ca_pem)?,
+            tls: if has_tls(&options.urls) { Tls::from_ca_pem(&options.ca_pem)? } else { Tls::unused()? },
             signer: TokenSigner::new(options.app.clone(), &options.app_key_pem)?.with_lifetime(TOKEN_LIFETIME),
             admins: options.admins,
             urls: options.urls,
@@ -84,6 +85,10 @@ impl ClusterAccess {
         options.connect_timeout = Duration::from_secs(60);
         Ok(options)
     }
+}
+
+pub fn has_tls(urls: &[String]) -> bool {
+    urls.iter().any(|url| url.starts_with("wss:"))
 }
 
 /// Unix milliseconds.

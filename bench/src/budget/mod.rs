@@ -34,15 +34,20 @@ pub struct Budget {
     wal_share: f64,
 }
 
-/// Runs the plan on a cluster of this machine, and samples its nodes meanwhile.
-pub fn measure(subject: &SystemUnderTest, plan: &RunPlan, progress: Progress) -> Result<(Summary, Budget), RunError> {
+/// Runs the plan on a cluster of this machine, and samples its nodes meanwhile. The load has a summary even if
+/// the samples give no budget.
+pub fn measure(
+    subject: &SystemUnderTest,
+    plan: &RunPlan,
+    progress: Progress,
+) -> Result<(Summary, Result<Budget, RunError>), RunError> {
     let SystemUnderTest::Ours { cluster, spawned: Some(_) } = subject else {
         return Err(RunError::Usage("a budget needs a spawned cluster: add --spawn".to_owned()));
     };
     let profiler = Profiler::new(&cluster.processes, plan.load.measured)?;
     let (measured, profiler, _) = campanile::run(cluster, plan, |_| Ok(profiler), progress)?;
     let summary = summarize(plan, subject.described(), 1, measured);
-    let budget = Budget::new(&profiler.into_profile()?, &summary)?;
+    let budget = profiler.into_profile().and_then(|profile| Budget::new(&profile, &summary));
     Ok((summary, budget))
 }
 

@@ -5,34 +5,65 @@ use std::time::Duration;
 
 use chat::ids::ShardId;
 use chat::limits::REPLICAS_DEFAULT;
+use node_control::client::AdminError;
 use tokio::time::Instant;
 
+use crate::interrupt;
+use crate::progress::Progress;
+use crate::summary::Checks;
 use crate::target::ClusterAccess;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Time limit for replicas to converge once sending has ended.
+pub(crate) const EQUAL_WITHIN: Duration = Duration::from_secs(60);
+/// A node whose admin listener takes no connection this many times in a row is lost.
+const CONNECT_ATTEMPTS: u32 = 5;
 
 /// One replica's state: shard, applied entry, digest.
 type ReplicaHash = (ShardId, u64, String);
 
-/// The first difference between replicas, if there still is one after `within` without sends.
-pub async fn differ(target: &ClusterAccess, within: Duration) -> Option<String> {
-    let deadline = Instant::now() + within;
+/// Compares the replicas after a load, and adds the result to its checks.
+pub(crate) async fn compare(target: &ClusterAccess, checks: &mut Checks, progress: Progress) {
+    match differ(target, &checks.not_run).await {
+        Ok(None) => {
+            checks.digests_equal = Some(true);
+            progress.print_line("the histories and the replicas' digests were compared on all nodes");
+        }
+        Ok(Some(difference)) => {
+            checks.digests_equal = Some(false);
+            checks.notes.push(format!("replicas differ: {difference}"));
+        }
+        Err(not_run) => checks.not_run.push(not_run),
+    }
+}
+
+/// The first difference between replicas, if there still is one after [`EQUAL_WITHIN`] without sends. The error says
+/// why they could not be compared. Every node is needed, so nothing is tried if other checks have `not_run`.
+pub(crate) async fn differ(target: &ClusterAccess, not_run: &[String]) -> Result<Option<String>, String> {
+    let compared = match not_run {
+        [] => interrupt::unless(interrupt::is_urgent, converge(target)).await.and_then(|compared| compared),
+        _ => Err("left out, because an earlier check could not run".to_owned()),
+    };
+    compared.map_err(|why| format!("comparing the replicas' digests: {why}"))
+}
+
+async fn converge(target: &ClusterAccess) -> Result<Option<String>, String> {
+    let deadline = Instant::now() + EQUAL_WITHIN;
+    let mut refused = 0;
     loop {
-        let difference = match digests(target).await {
-            Ok(replicas) => first_difference(&replicas),
-            Err(error) => Some(error),
-        };
-        if difference.is_none() || Instant::now() >= deadline {
-            return difference;
+        let difference = digests(target).await.map(|replicas| first_difference(&replicas));
+        refused = if matches!(difference, Err(AdminError::Connect { .. })) { refused + 1 } else { 0 };
+        if matches!(difference, Ok(None)) || refused >= CONNECT_ATTEMPTS || Instant::now() >= deadline {
+            return difference.map_err(|error| error.to_string());
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-async fn digests(target: &ClusterAccess) -> Result<Vec<Vec<ReplicaHash>>, String> {
+async fn digests(target: &ClusterAccess) -> Result<Vec<Vec<ReplicaHash>>, AdminError> {
     let mut nodes = Vec::new();
     for admin in &target.admins {
-        let digests = admin.digests().await.map_err(|e| e.to_string())?;
+        let digests = admin.digests().await?;
         nodes.push(digests.into_iter().map(|d| (d.shard, d.applied, d.digest)).collect());
     }
     Ok(nodes)

@@ -3,10 +3,11 @@
 use bench::barrier;
 use bench::spawn::Spawned;
 use bench::target::ClusterAccess;
+use bench::unfinished::with_stop;
 use clap::Args;
 
 use super::cluster::ClusterArgs;
-use super::outcome::{BenchFailure, print};
+use super::outcome::{BenchFailure, ShownFigures, conclude};
 
 #[derive(Args)]
 pub(super) struct BansArgs {
@@ -22,17 +23,14 @@ pub(super) struct BansArgs {
 impl BansArgs {
     pub(super) fn run(&self) -> Result<u8, BenchFailure> {
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
-        let bans = runtime.block_on(self.bans()).map_err(|error| BenchFailure { code: 3, error })?;
-        if self.json {
-            print(&serde_json::json!(bans));
-        } else {
-            let barrier::BansResult { rounds, sent, received, leaked, early } = bans;
-            print(&format!(
+        conclude(runtime.block_on(self.bans()), self.json, |bans, _| {
+            let barrier::BansResult { rounds, sent, received, leaked, early } = *bans;
+            let text = format!(
                 "{rounds} bans, {sent} messages sent, {received} received by the banned user, {leaked} after a ban, \
                  {early} from before an invitation"
-            ));
-        }
-        Ok(if bans.leaked + bans.early > 0 { 4 } else { 0 })
+            );
+            ShownFigures { json: serde_json::json!(bans), text, code: if leaked + early > 0 { 4 } else { 0 } }
+        })
     }
 
     async fn bans(&self) -> anyhow::Result<barrier::BansResult> {
@@ -40,8 +38,7 @@ impl BansArgs {
             Some(options) => {
                 let cluster = Spawned::start(options).await?;
                 let bans = barrier::run(&ClusterAccess::new(cluster.target()?)?, self.rounds).await;
-                cluster.stop(false).await;
-                bans
+                with_stop(bans, cluster.stop(false).await)
             }
             None => barrier::run(&ClusterAccess::new(self.cluster.target()?)?, self.rounds).await,
         }

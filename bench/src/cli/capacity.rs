@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use bench::capacity::{Bounds, Capacity, CapacitySearch, CapacityStep, SearchEnd};
+use bench::capacity::{Bounds, Capacity, CapacitySearch, CapacityStep};
 use bench::engine::{Load, Loop};
+use bench::interrupt;
 use bench::progress::Progress;
 use bench::run::subject::SystemUnderTest;
 use bench::run::summarize::summarize;
@@ -67,31 +68,53 @@ impl CapacityArgs {
         };
         let mut search = CapacitySearch::new(bounds).map_err(anyhow::Error::from)?;
         let users = self.groups.shape()?.users;
-        let (found, best) = self.common.with_subject(users, |subject, progress| {
-            let mut best: Option<Summary> = None;
+        self.common.listen_for_interrupt()?;
+        let mut found = None;
+        let mut highest_held: Option<f64> = None;
+        // The best probe, or the one that has ended the search.
+        let mut shown = None;
+        let ended = self.common.with_subject(users, |subject, progress| {
             loop {
                 let rate = match search.next() {
-                    CapacityStep::Done(found) => return Ok((found, best)),
+                    CapacityStep::Done(capacity) => {
+                        found = Some(capacity);
+                        return Ok(());
+                    }
                     CapacityStep::Probe(rate) => rate,
                 };
                 let summary = self.probe(subject, rate, progress)?;
+                if interrupt::has_come() && summary.checks.broken() == 0 {
+                    shown.get_or_insert(summary);
+                    return Ok(());
+                }
+                // No rate makes up for a broken promise or a lost node.
+                if summary.checks.broken() > 0 || !summary.checks.not_run.is_empty() {
+                    shown = Some(summary);
+                    return Ok(());
+                }
                 let held = self.held(&summary, rate);
                 search.record(rate, held);
                 progress.print_line(&format!("{rate:>10.0} /s {}", if held { "held" } else { "missed" }));
-                let better = best.as_ref().and_then(|best| best.rates.intended_per_s).is_none_or(|best| rate >= best);
-                if summary.checks.broken() > 0 {
-                    // A broken promise ends the search: no rate makes up for it.
-                    return Ok((
-                        Capacity { rate: None, confirmed: false, missed_at: Some(rate), ended: SearchEnd::Lowest },
-                        Some(summary),
-                    ));
-                }
-                if held && better {
-                    best = Some(summary);
+                if held && highest_held.is_none_or(|highest| rate >= highest) {
+                    highest_held = Some(rate);
+                    shown = Some(summary);
                 }
             }
-        })?;
-        self.print_result(&found, best)
+        });
+        let code = match shown {
+            Some(summary) => self.common.output(Some(summary), ended, &self.common.slo),
+            None => {
+                ended?;
+                Ok(1)
+            }
+        };
+        let Some(found) = found else {
+            let held = highest_held.map_or("no rate".to_owned(), |rate| format!("{rate:.0} /s"));
+            print(&format!("capacity      unknown: the search ended early; {held} held until then"));
+            return code;
+        };
+        print_found(&found);
+        code.map(|code| code.max(u8::from(found.rate.is_none())))
     }
 
     fn probe(&self, subject: &mut SystemUnderTest, rate: f64, progress: Progress) -> Result<Summary, BenchFailure> {
@@ -111,16 +134,11 @@ impl CapacityArgs {
     fn held(&self, summary: &Summary, rate: f64) -> bool {
         summary.exit_code == 0 && summary.rates.acked_per_s >= rate * KEPT
     }
+}
 
-    fn print_result(&self, found: &Capacity, best: Option<Summary>) -> Result<u8, BenchFailure> {
-        let shown = best.map(|summary| self.common.output(summary, &self.common.slo)).transpose()?;
-        let Some(rate) = found.rate else {
-            print(&"capacity      none: not even the lowest rate holds");
-            return Ok(shown.filter(|code| *code > 0).unwrap_or(1));
-        };
-        let above = found.missed_at.map_or_else(String::new, |missed| format!(", {missed:.0} /s does not"));
-        let sure = if found.confirmed { "held twice" } else { "held once" };
-        print(&format!("capacity      {rate:.0} messages a second ({sure}{above}; {:?})", found.ended));
-        Ok(0)
-    }
+fn print_found(found: &Capacity) {
+    let Some(rate) = found.rate else { return print(&"capacity      none: not even the lowest rate holds") };
+    let above = found.missed_at.map_or_else(String::new, |missed| format!(", {missed:.0} /s does not"));
+    let sure = if found.confirmed { "held twice" } else { "held once" };
+    print(&format!("capacity      {rate:.0} messages a second ({sure}{above}; {:?})", found.ended));
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use bench::spawn::SpawnOptions;
-use bench::target::TargetOptions;
+use bench::target::{TargetOptions, has_tls};
 use bench::usage::WatchedProcess;
 use chat::ids::AppId;
 use clap::Args;
@@ -20,10 +20,10 @@ pub(super) struct ClusterArgs {
     /// Shards of the spawned cluster.
     #[arg(long, default_value_t = chat::limits::SHARDS_DEFAULT, value_parser = clap::value_parser!(u16).range(1..=1024))]
     pub(super) shards: u16,
-    /// A node of a running cluster, wss://host:port; give every node.
-    #[arg(long, value_name = "URL", requires_all = ["ca", "app_key"])]
+    /// A node of a running cluster, wss://host:port, or ws://127.0.0.1:port without TLS; give every node.
+    #[arg(long, value_name = "URL", requires = "app_key")]
     pub(super) target: Vec<String>,
-    /// The CA that signed the nodes' certificates (PEM).
+    /// The CA that signed the nodes' certificates (PEM). Needed for wss:// and for --admin.
     #[arg(long, value_name = "FILE")]
     pub(super) ca: Option<PathBuf>,
     /// The key that signs the app's tokens (Ed25519, PKCS#8 PEM).
@@ -53,7 +53,9 @@ impl ClusterArgs {
 
     pub(super) fn target(&self) -> anyhow::Result<TargetOptions> {
         anyhow::ensure!(!self.target.is_empty(), "name a cluster: --spawn 3, or --target with every node");
-        let ca_pem = read(self.ca.as_ref().context("--ca is missing")?)?;
+        let needs_ca = has_tls(&self.target) || !self.admin.is_empty();
+        anyhow::ensure!(self.ca.is_some() || !needs_ca, "wss:// and --admin need the cluster's CA: add --ca");
+        let ca_pem = self.ca.as_ref().map(read).transpose()?.unwrap_or_default();
         let app_key = read(self.app_key.as_ref().context("--app-key is missing")?)?;
         let token = match &self.admin_token {
             Some(path) => String::from_utf8(read(path)?).context("the admin token is not text")?,

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::Context;
 use bench::engine::{Load, Loop};
 use bench::progress::Progress;
-use bench::report::{self, terminal};
+use bench::report::{self, ReportWriteError, terminal};
 use bench::run::failover::Kills;
 use bench::run::subject::SystemUnderTest;
 use bench::run::summarize::summarize;
@@ -134,58 +134,82 @@ impl CommonArgs {
         if self.budget {
             return self.run_with_budget(plan, kills, slos);
         }
-        // Ctrl-C also reaches other systems and further generators, and ends them.
-        if self.system.is_none() && self.processes == 1 {
-            interrupt::listen().context("cannot listen for Ctrl-C")?;
-        }
-        self.with_subject(plan.shape.users, |subject, progress| {
-            let mut summaries = Vec::new();
+        self.listen_for_interrupt()?;
+        let mut summaries: Vec<Summary> = Vec::new();
+        let ended = self.with_subject(plan.shape.users, |subject, progress| {
             for number in (1..=self.runs).take_while(|_| !interrupt::has_come()) {
                 if self.runs > 1 {
                     progress.print_line(&format!("run {number} of {}", self.runs));
                 }
-                summaries.push(match self.processes {
+                let mut summary = match self.processes {
                     1 => summarize(plan, subject.described(), 1, subject.run(plan, kills, progress)?),
                     processes => subject.run_in_processes(plan, processes, progress)?,
-                });
+                };
+                let is_cut = interrupt::has_come() && summary.window.measured_s < 1.0 && summary.checks.broken() == 0;
+                let has_lost_node = !summary.checks.not_run.is_empty();
+                if has_lost_node && number < self.runs {
+                    summary.checks.not_run.push(format!("the runs after run {number} of {}", self.runs));
+                }
+                // A run that has hardly begun would spoil the medians of the earlier ones.
+                if !is_cut || summaries.is_empty() {
+                    summaries.push(summary);
+                }
+                if has_lost_node {
+                    break;
+                }
             }
-            Ok(Summary::of_runs(summaries).context("there was no run")?)
-        })
-        .and_then(|summary| self.output(summary, slos))
+            Ok(())
+        });
+        self.output(Summary::of_runs(summaries), ended, slos)
     }
 
     fn run_with_budget(&self, plan: &RunPlan, kills: Option<&Kills>, slos: &[Slo]) -> Result<u8, BenchFailure> {
         if kills.is_some() {
             return Err(anyhow::anyhow!("a budget needs nodes that keep running: remove --budget").into());
         }
-        let measure = |subject: &mut SystemUnderTest, progress| Ok(budget::measure(subject, plan, progress)?);
-        let (summary, budget) = self.with_subject(plan.shape.users, measure)?;
-        let code = self.output(summary, slos)?;
-        print(&budget);
-        Ok(code)
+        let mut summary = None;
+        let mut budget = None;
+        let ended = self.with_subject(plan.shape.users, |subject, progress| {
+            let measured = budget::measure(subject, plan, progress)?;
+            summary = Some(measured.0);
+            budget = Some(measured.1?);
+            Ok(())
+        });
+        let code = self.output(summary, ended, slos);
+        budget.iter().for_each(print);
+        code
     }
 
     /// Starts the system, passes it to `work`, and stops it even if `work` fails.
-    pub(super) fn with_subject<T>(
+    pub(super) fn with_subject(
         &self,
         users: u32,
-        work: impl FnOnce(&mut SystemUnderTest, Progress) -> Result<T, BenchFailure>,
-    ) -> Result<T, BenchFailure> {
+        work: impl FnOnce(&mut SystemUnderTest, Progress) -> Result<(), BenchFailure>,
+    ) -> Result<(), BenchFailure> {
         self.with_system(self.system, users, work)
     }
 
-    fn with_system<T>(
+    fn with_system(
         &self,
         system: Option<RivalSystem>,
         users: u32,
-        work: impl FnOnce(&mut SystemUnderTest, Progress) -> Result<T, BenchFailure>,
-    ) -> Result<T, BenchFailure> {
+        work: impl FnOnce(&mut SystemUnderTest, Progress) -> Result<(), BenchFailure>,
+    ) -> Result<(), BenchFailure> {
         files::raise_limit(users).map_err(RunError::Usage)?;
         let progress = Progress::of_terminal();
         let mut subject = self.subject(system, progress)?;
         let done = work(&mut subject, progress);
-        subject.stop(self.keep, progress);
+        // If a node has panicked, that is the likely cause of other failures.
+        subject.stop(self.keep, progress)?;
         done
+    }
+
+    /// Lets Ctrl-C leave a report, unless it also reaches other systems or further generators, and ends them.
+    pub(super) fn listen_for_interrupt(&self) -> anyhow::Result<()> {
+        if self.system.is_none() && self.processes == 1 {
+            interrupt::listen().context("cannot listen for Ctrl-C")?;
+        }
+        Ok(())
     }
 
     /// Restarts each system for each run, in turn, so that other load on the machine affects all of them alike.
@@ -195,28 +219,36 @@ impl CommonArgs {
         }
         let systems = std::iter::once(self.system).chain(self.beside.iter().copied().map(Some));
         let mut all: Vec<_> = systems.map(|system| (system, Vec::new())).collect();
-        for number in 1..=self.runs {
-            for (system, summaries) in &mut all {
+        let ended = (1..=self.runs).try_for_each(|number| {
+            all.iter_mut().try_for_each(|(system, summaries)| {
                 let plan = self.plan_for(*system, plan);
-                summaries.push(self.with_system(*system, plan.shape.users, |subject, progress| {
+                let ended = self.with_system(*system, plan.shape.users, |subject, progress| {
                     progress.print_line(&format!("run {number} of {}: {}", self.runs, name(*system)));
-                    Ok(summarize(&plan, subject.described(), 1, subject.run(&plan, kills, progress)?))
-                })?);
-            }
-        }
+                    summaries.push(summarize(&plan, subject.described(), 1, subject.run(&plan, kills, progress)?));
+                    Ok(())
+                });
+                if let (Err(failure), Some(summary)) = (&ended, summaries.last_mut()) {
+                    summary.fail(&format!("{:#}", failure.error));
+                }
+                ended
+            })
+        });
         let mut shown = Vec::new();
         let mut code = 0;
+        let mut written = Ok(());
         for (number, (system, summaries)) in all.into_iter().enumerate() {
-            let mut summary = Summary::of_runs(summaries).context("there was no run")?;
+            let Some(mut summary) = Summary::of_runs(summaries) else { continue };
             slo::judge_all(if number == 0 { slos } else { &[] }, &mut summary);
             code = code.max(summary.exit_code);
             if let Some(dir) = &self.out {
-                report::write_all(&dir.join(name(system)), &summary).context("cannot write the run's files")?;
+                written = written.and(report::write_all(&dir.join(name(system)), &summary));
             }
             shown.push((name(system), summary));
         }
-        print(&beside::text(&shown));
-        Ok(code)
+        if !shown.is_empty() {
+            print(&beside::text(&shown));
+        }
+        finish(code, written, ended)
     }
 
     /// Adapts a plan to another system: only the setup parameters differ.
@@ -240,18 +272,37 @@ impl CommonArgs {
         }
     }
 
-    /// Evaluates, prints and writes a summary. Returns the program's exit code.
-    pub(super) fn output(&self, mut summary: Summary, slos: &[Slo]) -> Result<u8, BenchFailure> {
+    /// Evaluates, writes and prints what was measured, however the run has `ended`. Returns the program's exit code.
+    pub(super) fn output(
+        &self,
+        summary: Option<Summary>,
+        ended: Result<(), BenchFailure>,
+        slos: &[Slo],
+    ) -> Result<u8, BenchFailure> {
+        let Some(mut summary) = summary else { return ended.and(Err(anyhow::anyhow!("there was no run").into())) };
+        if let Err(failure) = &ended {
+            summary.fail(&format!("{:#}", failure.error));
+        }
         slo::judge_all(slos, &mut summary);
         if interrupt::has_come() && summary.checks.broken() == 0 {
             summary.exit_code = interrupt::EXIT_CODE;
         }
+        // The files come first, because the reader of standard output may keep this program waiting.
+        let written = self.out.as_ref().map_or(Ok(()), |dir| report::write_all(dir, &summary));
         print(&terminal::text(&summary));
-        if let Some(dir) = &self.out {
-            report::write_all(dir, &summary).context("cannot write the run's files")?;
-        }
-        Ok(summary.exit_code)
+        finish(summary.exit_code, written, ended)
     }
+}
+
+/// A failure does not hide the worse exit code of a summary.
+fn finish(
+    code: u8,
+    written: Result<(), ReportWriteError>,
+    ended: Result<(), BenchFailure>,
+) -> Result<u8, BenchFailure> {
+    let failed = |error: anyhow::Error, own_code: u8| BenchFailure { code: code.max(own_code), error };
+    written.context("cannot write the run's files").map_err(|error| failed(error, 2))?;
+    ended.map(|()| code).map_err(|failure| failed(failure.error, failure.code))
 }
 
 /// The name on the command line.

@@ -3,10 +3,11 @@
 use bench::crowds;
 use bench::progress::Progress;
 use bench::spawn::{SpawnOptions, Spawned};
+use bench::unfinished::with_stop;
 use clap::Args;
 
 use super::args;
-use super::outcome::{BenchFailure, print};
+use super::outcome::{BenchFailure, ShownFigures, conclude, lines};
 
 #[derive(Args)]
 pub(super) struct Crowds {
@@ -28,13 +29,11 @@ pub(super) struct Crowds {
 impl Crowds {
     pub(super) fn run(&self) -> Result<u8, BenchFailure> {
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
-        let crowds = runtime.block_on(self.crowds()).map_err(|error| BenchFailure { code: 3, error })?;
-        if self.json {
-            print(&serde_json::json!(crowds));
-        } else {
-            crowds.iter().for_each(print);
-        }
-        Ok(crowds::exit_code(&crowds))
+        conclude(runtime.block_on(self.crowds()), self.json, |crowds, _| ShownFigures {
+            json: serde_json::json!(crowds),
+            text: lines(crowds),
+            code: crowds::exit_code(crowds),
+        })
     }
 
     async fn crowds(&self) -> anyhow::Result<Vec<crowds::CrowdResult>> {
@@ -42,7 +41,6 @@ impl Crowds {
         let cluster = Spawned::start(options).await?;
         let sizes: Vec<usize> = self.members.iter().map(|members| *members as usize).collect();
         let crowds = crowds::run(&cluster, &sizes, self.sends, Progress::of_terminal()).await;
-        cluster.stop(false).await;
-        crowds
+        with_stop(crowds, cluster.stop(false).await)
     }
 }

@@ -5,10 +5,11 @@ use std::time::Duration;
 use anyhow::anyhow;
 use bench::day::{self, DayClient, DayOptions};
 use bench::spawn::{SpawnOptions, Spawned};
+use bench::unfinished::with_stop;
 use clap::Args;
 
 use super::args;
-use super::outcome::{BenchFailure, print};
+use super::outcome::{BenchFailure, ShownFigures, conclude};
 
 /// Starts its own cluster.
 #[derive(Args)]
@@ -63,13 +64,9 @@ impl DayArgs {
         let cluster = cluster.map_err(|error| BenchFailure { code: 3, error: error.into() })?;
         let options = DayOptions { people, members, rate, looking, group_receipts, client, logins, duration };
         let figures = day::run(&cluster, options);
-        runtime.block_on(cluster.stop(false));
-        let figures = figures.map_err(|error| BenchFailure { code: 3, error })?;
-        if self.json {
-            print(&serde_json::json!(figures));
-        } else {
-            print(&figures);
-        }
-        Ok(0)
+        conclude(with_stop(figures, runtime.block_on(cluster.stop(false))), self.json, |figures, is_checked| {
+            let checks = if is_checked { "\nchecks    each member received each message once" } else { "" };
+            ShownFigures { json: serde_json::json!(figures), text: format!("{figures}{checks}"), code: 0 }
+        })
     }
 }

@@ -70,9 +70,10 @@ impl GrowthArgs {
         files::raise_limit(plan.shape.users).map_err(RunError::Usage)?;
         let options = SpawnOptions { nodes, shards: self.common.cluster.shards, tls: !self.common.no_tls };
         let progress = Progress::of_terminal();
+        self.common.listen_for_interrupt()?;
         let (subject, measured) = SystemUnderTest::grow(options, &plan, &changes, self.pause, progress)?;
         let described = subject.described();
-        subject.stop(self.common.keep, progress);
-        self.common.output(summarize(&plan, described, 1, measured), &self.common.slo)
+        let stopped = subject.stop(self.common.keep, progress).map_err(BenchFailure::from);
+        self.common.output(Some(summarize(&plan, described, 1, measured)), stopped, &self.common.slo)
     }
 }

@@ -6,7 +6,7 @@ use bench::idle;
 use clap::Args;
 
 use super::args;
-use super::outcome::{BenchFailure, print};
+use super::outcome::{BenchFailure, ShownFigures, conclude, lines};
 
 /// Starts its own clusters, side by side.
 #[derive(Args)]
@@ -31,12 +31,6 @@ impl IdleArgs {
     pub(super) fn run(&self) -> Result<u8, BenchFailure> {
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
         let idle = runtime.block_on(idle::run(self.spawn, &self.shards, self.settle, self.duration));
-        let idle = idle.map_err(|error| BenchFailure { code: 3, error: error.into() })?;
-        if self.json {
-            print(&serde_json::json!(idle));
-        } else {
-            idle.iter().for_each(print);
-        }
-        Ok(0)
+        conclude(idle, self.json, |idle, _| ShownFigures { json: serde_json::json!(idle), text: lines(idle), code: 0 })
     }
 }

@@ -3,10 +3,11 @@
 use bench::logins;
 use bench::progress::Progress;
 use bench::spawn::{SpawnOptions, Spawned};
+use bench::unfinished::with_stop;
 use clap::Args;
 
 use super::args;
-use super::outcome::{BenchFailure, print};
+use super::outcome::{BenchFailure, ShownFigures, conclude, lines};
 
 #[derive(Args)]
 pub(super) struct LoginsArgs {
@@ -26,31 +27,30 @@ pub(super) struct LoginsArgs {
 impl LoginsArgs {
     pub(super) fn run(&self) -> Result<u8, BenchFailure> {
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
-        let found = runtime.block_on(self.logins()).map_err(|error| BenchFailure { code: 3, error })?;
-        if self.json {
-            print(&serde_json::json!(found));
-        } else {
-            let logins::LoginsResult { kills, logins, logins_lost, acts, acts_lost, acts_lost_ms, crashes, .. } =
-                &found;
-            print(&format!("{kills} kills, {crashes} of them in signed audit records"));
-            print(&format!("{logins} logins answered, {logins_lost} of them missing in the audit logs"));
-            print(&format!(
-                "{acts} actions answered, {acts_lost} missing in the audit logs, all from the last {acts_lost_ms} ms before a kill"
-            ));
-            print(&format!(
-                "a login is answered within {:.0} ms (p50; p99 {:.0}), and covered by a checkpoint within {:.0} ms (p99 {:.0})",
-                found.answered_p50_ms, found.answered_p99_ms, found.signed_p50_ms, found.signed_p99_ms
-            ));
-            found.faults.iter().for_each(print);
-        }
-        Ok(if found.passed() { 0 } else { 4 })
+        conclude(runtime.block_on(self.logins()), self.json, |found, is_finished| {
+            let logins::LoginsResult { kills, logins, logins_lost, acts, acts_lost, acts_lost_ms, crashes, .. } = found;
+            let figures = [
+                format!("{kills} kills, {crashes} of them in signed audit records"),
+                format!("{logins} logins answered, {logins_lost} of them missing in the audit logs"),
+                format!(
+                    "{acts} actions answered, {acts_lost} missing in the audit logs, all from the last {acts_lost_ms} ms before a kill"
+                ),
+                format!(
+                    "a login is answered within {:.0} ms (p50; p99 {:.0}), and covered by a checkpoint within {:.0} ms (p99 {:.0})",
+                    found.answered_p50_ms, found.answered_p99_ms, found.signed_p50_ms, found.signed_p99_ms
+                ),
+            ];
+            // The records of the kills are counted only at the end.
+            let is_broken = if is_finished { !found.passed() } else { *logins_lost > 0 };
+            let text = lines(figures.iter().chain(&found.faults));
+            ShownFigures { json: serde_json::json!(found), text, code: if is_broken { 4 } else { 0 } }
+        })
     }
 
     async fn logins(&self) -> anyhow::Result<logins::LoginsResult> {
         let options = SpawnOptions { nodes: self.spawn, shards: 4, tls: true };
         let mut cluster = Spawned::start(options).await?;
         let found = logins::run(&mut cluster, self.kills, self.seed, Progress::of_terminal()).await;
-        cluster.stop(false).await;
-        found
+        with_stop(found, cluster.stop(false).await)
     }
 }

@@ -20,6 +20,7 @@ mod logins;
 mod outcome;
 mod pace;
 mod people;
+mod preflight;
 mod replay;
 mod retries;
 mod scenario;
@@ -30,7 +31,6 @@ mod years;
 
 use std::process::ExitCode;
 
-use bench::progress::Progress;
 use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 use outcome::BenchFailure;
 use tracing_subscriber::EnvFilter;
@@ -38,8 +38,8 @@ use tracing_subscriber::EnvFilter;
 const EXIT_CODES: &str = "Exit codes:
   0  every promise kept, every SLO met
   1  an SLO missed
-  2  wrong usage
-  3  the cluster does not start, does not answer, or did not take every send
+  2  wrong usage, or a result cannot be written
+  3  the cluster does not start, does not answer, or did not take every send; a node panicked; a check could not run
   4  a promise is broken: something lost, duplicated, out of order, or replicas that differ
   130  interrupted";
 
@@ -166,13 +166,28 @@ fn with_headings(cli: Command) -> Command {
 }
 
 pub(crate) fn main() -> ExitCode {
-    let matches = with_headings(BenchCli::command()).get_matches();
+    outcome::exit(run())
+}
+
+fn run() -> Result<u8, BenchFailure> {
+    let matches = match with_headings(BenchCli::command()).try_get_matches() {
+        Ok(matches) => matches,
+        Err(error) if error.use_stderr() => error.exit(),
+        Err(help) => {
+            outcome::note_printed(help.print());
+            return Ok(0);
+        }
+    };
     let command = BenchCli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit()).command;
     // Simulated faults cause errors all the time.
     let level = if matches!(command, BenchCommand::Simulate(_)) { "off" } else { "error" };
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(level));
-    tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).init();
-    let code = match command {
+    // The report of a failed write would go to standard error too, and panic.
+    tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).log_internal_errors(false).init();
+    if let Some((name, arguments)) = matches.subcommand() {
+        preflight::check(name, arguments)?;
+    }
+    match command {
         BenchCommand::Group(group) => group.run(),
         BenchCommand::Private(private) => private.run(),
         BenchCommand::Community(community) => community.run(),
@@ -202,13 +217,6 @@ pub(crate) fn main() -> ExitCode {
         BenchCommand::Replay(replay) => replay.run(),
         BenchCommand::Compare(compare) => compare.run(),
         BenchCommand::Report(report) => report.run(),
-    };
-    match code {
-        Ok(code) => ExitCode::from(code),
-        Err(failure) => {
-            Progress::Lines.print_line(&format!("error: {:#}", failure.error));
-            ExitCode::from(failure.code)
-        }
     }
 }
 

@@ -5,10 +5,11 @@ use std::time::Duration;
 use bench::people::{self, PeopleSizes};
 use bench::progress::Progress;
 use bench::spawn::{SpawnOptions, Spawned};
+use bench::unfinished::with_stop;
 use clap::Args;
 
 use super::args;
-use super::outcome::{BenchFailure, print};
+use super::outcome::{BenchFailure, ShownFigures, conclude};
 
 #[derive(Args)]
 pub(super) struct PeopleArgs {
@@ -41,13 +42,11 @@ pub(super) struct PeopleArgs {
 impl PeopleArgs {
     pub(super) fn run(&self) -> Result<u8, BenchFailure> {
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
-        let found = runtime.block_on(self.people()).map_err(|error| BenchFailure { code: 3, error })?;
-        if self.json {
-            print(&serde_json::json!(found))
-        } else {
-            print(&found)
-        }
-        Ok(found.exit_code())
+        conclude(runtime.block_on(self.people()), self.json, |found, _| ShownFigures {
+            json: serde_json::json!(found),
+            text: found.to_string(),
+            code: found.exit_code(),
+        })
     }
 
     async fn people(&self) -> anyhow::Result<people::PeopleResult> {
@@ -63,7 +62,6 @@ impl PeopleArgs {
             passwords: self.passwords.into(),
         };
         let found = people::run(&cluster, sizes, Progress::of_terminal()).await;
-        cluster.stop(false).await;
-        found
+        with_stop(found, cluster.stop(false).await)
     }
 }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
+use bench::interrupt;
 use bench::plan::ReplayPace;
 use bench::progress::Progress;
 use bench::replay::{self, ReplayError, ReplayOptions, ReplayTarget};
@@ -82,12 +83,13 @@ fn run(replay: ReplayArgs) -> Result<ReplayReport, BenchFailure> {
     let options = options(replay)?;
     let runtime =
         tokio::runtime::Builder::new_multi_thread().enable_all().build().context("cannot start the runtime")?;
+    interrupt::listen().context("cannot listen for Ctrl-C")?;
     let report = runtime.block_on(replay::run(options))?;
+    let text = serde_json::to_string_pretty(&report).context("cannot encode the report")?;
+    let write = |path: PathBuf| std::fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()));
+    let written = json.map_or(Ok(()), write);
     print(&report);
-    if let Some(path) = json {
-        let text = serde_json::to_string_pretty(&report).context("cannot encode the report")?;
-        std::fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))?;
-    }
+    written?;
     Ok(report)
 }
 

@@ -3,9 +3,10 @@
 use bench::progress::Progress;
 use bench::retries;
 use bench::spawn::{SpawnOptions, Spawned};
+use bench::unfinished::with_stop;
 use clap::Args;
 
-use super::outcome::{BenchFailure, print};
+use super::outcome::{BenchFailure, ShownFigures, conclude};
 
 #[derive(Args)]
 pub(super) struct RetriesArgs {
@@ -30,26 +31,22 @@ pub(super) struct RetriesArgs {
 impl RetriesArgs {
     pub(super) fn run(&self) -> Result<u8, BenchFailure> {
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
-        let retries = runtime.block_on(self.retries()).map_err(|error| BenchFailure { code: 3, error })?;
-        if self.json {
-            print(&serde_json::json!(retries));
-        } else {
+        conclude(runtime.block_on(self.retries()), self.json, |retries, _| {
             let retries::RetriesResult { messages, retries: again, unknown, kills, duplicates, lost, moved, .. } =
-                &retries;
-            print(&format!(
+                retries;
+            let text = format!(
                 "{messages} messages, {again} retries ({unknown} after an unknown outcome), {kills} kills: {duplicates} \
-                 duplicates, {lost} lost, {moved} acked with another seq"
-            ));
-            print(&format!("{} events arrived twice or too early", retries.delivered_wrong));
-        }
-        Ok(if retries.passed() { 0 } else { 4 })
+                 duplicates, {lost} lost, {moved} acked with another seq\n{} events arrived twice or too early",
+                retries.delivered_wrong
+            );
+            ShownFigures { json: serde_json::json!(retries), text, code: if retries.passed() { 0 } else { 4 } }
+        })
     }
 
     async fn retries(&self) -> anyhow::Result<retries::RetriesResult> {
         let options = SpawnOptions { nodes: self.spawn, shards: self.shards, tls: !self.no_tls };
         let mut cluster = Spawned::start(options).await?;
         let retries = retries::run(&mut cluster, self.count, self.kills, Progress::of_terminal()).await;
-        cluster.stop(false).await;
-        retries
+        with_stop(retries, cluster.stop(false).await)
     }
 }

@@ -5,7 +5,7 @@ use bench::soak::{self, Flat, SoakOptions};
 use clap::Args;
 
 use super::args;
-use super::outcome::{BenchFailure, print};
+use super::outcome::{BenchFailure, ShownFigures, conclude, lines};
 
 /// Starts its own cluster, which keeps only the newest messages.
 #[derive(Args)]
@@ -58,24 +58,19 @@ impl Soak {
         };
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
         let samples = runtime.block_on(soak::run(&options, Progress::Lines));
-        let samples = samples.map_err(|error| BenchFailure { code: 3, error })?;
-        let flat = Flat::of(&samples, self.keep * u64::from(self.groups));
-        if self.json {
-            print(&serde_json::json!({ "samples": samples, "flat": flat }));
-        } else {
-            samples.iter().for_each(print);
-        }
-        let grew = |what: &str| print(&format!("{what} grew with the number of messages"));
-        match flat {
-            Some(Flat { memory: true, disk: true, kept: true }) => Ok(0),
-            Some(Flat { memory, disk, kept }) => {
-                [(memory, "memory"), (disk, "disk"), (kept, "history")]
-                    .iter()
-                    .filter(|(flat, _)| !flat)
-                    .for_each(|(_, what)| grew(what));
-                Ok(1)
+        conclude(samples, self.json, |samples, is_finished| {
+            let flat = Flat::of(samples, self.keep * u64::from(self.groups)).filter(|_| is_finished);
+            let parts =
+                flat.iter().flat_map(|flat| [(flat.memory, "memory"), (flat.disk, "disk"), (flat.kept, "history")]);
+            let grown: Vec<String> = parts
+                .filter(|(is_flat, _)| !is_flat)
+                .map(|(_, what)| format!("{what} grew with the number of messages"))
+                .collect();
+            ShownFigures {
+                json: serde_json::json!({ "samples": samples, "flat": flat }),
+                code: u8::from(flat.is_none() || !grown.is_empty()),
+                text: lines(samples.iter().map(ToString::to_string).chain(grown)),
             }
-            None => Ok(1),
-        }
+        })
     }
 }

@@ -16,6 +16,7 @@ use crate::engine::LoadConnector;
 use crate::run::machine::bytes_below;
 use crate::spawn::Spawned;
 use crate::target::ClusterAccess;
+use crate::unfinished;
 
 /// After the first message, until reads come at their usual rate.
 const WARMUP: Duration = Duration::from_secs(3);
@@ -66,14 +67,16 @@ pub fn run(cluster: &Spawned, options: DayOptions) -> Result<DayFigures> {
     let audit_before = audit_bytes_per_node(cluster);
     let begun = Instant::now();
     let before = cluster.usage()?;
-    people.chat(options.duration)?;
+    let chatted = people.chat(options.duration);
     let took = begun.elapsed();
-    let cpu_ms = cluster.usage()?.cpu_us.saturating_sub(before.cpu_us) as f64 / 1e3;
+    // A node that has ended has no usage.
+    let after = cluster.usage();
+    let cpu_ms = after.as_ref().map_or(f64::NAN, |after| after.cpu_us.saturating_sub(before.cpu_us) as f64 / 1e3);
     let tally = people.take_tally();
     let audit_bytes_per_node = audit_bytes_per_node(cluster).saturating_sub(audit_before);
-    people.finish()?;
-    ensure!(tally.messages > 0, "no message was sent: choose a higher --rate or a longer --duration");
-    Ok(DayFigures {
+    let ended = chatted.and_then(|()| people.finish()).and(after.map(drop).map_err(anyhow::Error::from));
+    ensure!(tally.messages > 0 || ended.is_err(), "no message was sent: choose a higher --rate or a longer --duration");
+    let figures = DayFigures {
         options,
         messages: tally.messages,
         cpu_ms_per_message: cpu_ms / tally.messages as f64,
@@ -83,7 +86,8 @@ pub fn run(cluster: &Spawned, options: DayOptions) -> Result<DayFigures> {
         ack_p99_ms: tally.acks.ms(0.99),
         read_ack_p99_ms: tally.read_acks.ms(0.99),
         audit_bytes_per_node,
-    })
+    };
+    unfinished::keep(figures, ended)
 }
 
 fn audit_bytes_per_node(cluster: &Spawned) -> u64 {
@@ -99,7 +103,7 @@ impl fmt::Display for DayFigures {
         let DayOptions { people, members, rate, looking, .. } = self.options;
         let looking = 100.0 * looking;
         writeln!(f, "{people} people in groups of {members}, {looking:.0} % looking, {rate} messages a second")?;
-        writeln!(f, "messages  {}, each received once by each member", self.messages)?;
+        writeln!(f, "messages  {}", self.messages)?;
         writeln!(
             f,
             "CPU       {:.1} ms a message, {:.0} % of a core",

@@ -25,6 +25,8 @@ pub(crate) struct LoadProgress {
     pub(crate) ended: AtomicU64,
     /// Ends the measured window now, whatever the load says.
     pub(crate) enough: AtomicBool,
+    /// Ends the wait for messages in flight.
+    pub(crate) skips_drain: AtomicBool,
     pub(crate) last_error: Mutex<Option<String>>,
 }
 

@@ -63,6 +63,14 @@ impl Load {
         Self { phases: vec![LoadPhase::of(pace)], warmup, measured, drain, logins_per_s: None, log_acks: false }
     }
 
+    /// The length of the timeline's first second, which is cut so that one begins with the measured window.
+    pub(crate) fn first_second(&self) -> Duration {
+        match self.warmup.subsec_micros() {
+            0 => Duration::from_secs(1),
+            rest_us => Duration::from_micros(rest_us.into()),
+        }
+    }
+
     /// The requested rate, if all phases are open loops with the same one.
     pub fn rate(&self) -> Option<f64> {
         let rate = |phase: &LoadPhase| match phase.pace {

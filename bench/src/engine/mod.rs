@@ -110,13 +110,18 @@ impl LoadEngine {
         self.shared.enough.store(true, Ordering::Relaxed);
     }
 
+    /// Ends the load as soon as its window is over, without the messages in flight.
+    pub(crate) fn skip_drain(&self) {
+        self.shared.skips_drain.store(true, Ordering::Relaxed);
+    }
+
     pub(crate) fn has_enough(&self) -> bool {
         self.shared.enough.load(Ordering::Relaxed)
     }
 
     /// True if all workers have finished their load.
     pub fn ended(&self) -> bool {
-        self.shared.ended.load(Ordering::Relaxed) >= self.workers.len() as u64
+        self.shared.ended.load(Ordering::Acquire) >= self.workers.len() as u64
     }
 
     /// Microseconds of the engine's clock.

@@ -26,8 +26,12 @@ pub struct LoadSecond {
 /// The result of a worker, or of all.
 #[derive(Debug, Clone, Default)]
 pub struct LoadOutcome {
-    /// In the measured window.
+    /// What happened during the measured window.
     pub counters: LoadCounters,
+    /// Of the messages that were due in the window: those that were sent, and the recipients of the acked ones. Their
+    /// acks and deliveries are counted in `latencies`.
+    pub sent: u64,
+    pub expected_deliveries: u64,
     /// In the whole run.
     pub total: LoadCounters,
     pub measured_us: u64,
@@ -60,6 +64,8 @@ pub struct WorkerLoad {
 impl LoadOutcome {
     pub(super) fn add(&mut self, more: Self) {
         self.counters.add(&more.counters);
+        self.sent += more.sent;
+        self.expected_deliveries += more.expected_deliveries;
         self.total.add(&more.total);
         self.measured_us = self.measured_us.max(more.measured_us);
         self.drain_us = self.drain_us.max(more.drain_us);

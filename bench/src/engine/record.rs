@@ -86,6 +86,9 @@ pub(crate) fn merge(sum: &mut Option<Histogram<u64>>, more: Option<Histogram<u64
 #[derive(Debug, Default)]
 pub(crate) struct LatencyRecord {
     pub(crate) window: Latencies,
+    /// The window's messages that were sent, and the recipients of those that were acked.
+    pub(crate) sent: u64,
+    pub(crate) expected_deliveries: u64,
     pub(crate) second_ack: Option<Histogram<u64>>,
     pub(crate) second_delivery: Option<Histogram<u64>>,
     /// With the time at which each begins. Empty if the load has only one.
@@ -109,10 +112,15 @@ impl LatencyRecord {
         self.phases[..begun].last_mut().map(|(_, phase)| phase)
     }
 
-    pub(crate) fn ack(&mut self, due_us: u64, now_us: u64) {
+    pub(crate) fn send(&mut self, due_us: u64) {
+        self.sent += u64::from(self.counts(due_us));
+    }
+
+    pub(crate) fn ack(&mut self, due_us: u64, now_us: u64, members: u32) {
         let latency_us = now_us.saturating_sub(due_us);
         self.second_ack.get_or_insert_with(histogram).saturating_record(latency_us);
         if self.counts(due_us) {
+            self.expected_deliveries += u64::from(members);
             self.window.ack.saturating_record(latency_us);
             if let Some(phase) = self.phase(due_us) {
                 phase.ack.get_or_insert_with(histogram).saturating_record(latency_us);

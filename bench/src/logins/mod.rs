@@ -18,6 +18,7 @@ use crate::progress::Progress;
 use crate::spawn::Spawned;
 use crate::target::ClusterAccess;
 use crate::times::LatencyTimes;
+use crate::unfinished;
 use disk::LogsOnDisk;
 
 /// Concurrent visitors at each node.
@@ -112,6 +113,18 @@ impl Visitors {
 
 /// Kills random nodes, one after the other, each at a random moment, while users log in at all nodes.
 pub async fn run(cluster: &mut Spawned, kills: u32, seed: u64, progress: Progress) -> Result<LoginsResult> {
+    let mut found = LoginsResult::default();
+    let ended = Box::pin(kill_nodes(cluster, kills, seed, progress, &mut found)).await;
+    unfinished::keep(found, ended)
+}
+
+async fn kill_nodes(
+    cluster: &mut Spawned,
+    kills: u32,
+    seed: u64,
+    progress: Progress,
+    found: &mut LoginsResult,
+) -> Result<()> {
     let nodes = cluster.nodes();
     let logs: Vec<LogsOnDisk> =
         nodes.iter().map(|node| LogsOnDisk::of(&cluster.dir(), *node)).collect::<Result<_>>()?;
@@ -126,7 +139,6 @@ pub async fn run(cluster: &mut Spawned, kills: u32, seed: u64, progress: Progres
         let visitors = visitors.clone();
         coming.spawn(async move { visitors.visit(place).await });
     }
-    let mut found = LoginsResult::default();
     let mut random = Rng::new(seed);
     for number in 1..=kills {
         tokio::time::sleep(Duration::from_millis(random.between(BETWEEN_MS.0, BETWEEN_MS.1))).await;
@@ -134,7 +146,7 @@ pub async fn run(cluster: &mut Spawned, kills: u32, seed: u64, progress: Progres
         let killed = kill(cluster, nodes[place])?;
         found.kills += 1;
         // Reads the disk before the restart: nothing was written since the kill.
-        check(&logs[place], &visitors.books[place], killed, &mut found)?;
+        check(&logs[place], &visitors.books[place], killed, found)?;
         cluster.start_node(nodes[place])?;
         cluster.wait_ready(nodes[place], READY_WITHIN).await?;
         if number % 10 == 0 {
@@ -148,8 +160,7 @@ pub async fn run(cluster: &mut Spawned, kills: u32, seed: u64, progress: Progres
     while let Some(ended) = coming.join_next().await {
         ended.context("a visitor's task failed")??;
     }
-    evaluate(cluster, &nodes, &logs, &visitors.books, &mut found)?;
-    Ok(found)
+    evaluate(cluster, &nodes, &logs, &visitors.books, found)
 }
 
 fn kill(cluster: &mut Spawned, node: NodeId) -> Result<Instant> {

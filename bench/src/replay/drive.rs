@@ -1,5 +1,6 @@
 //! Sends the messages in the plan's order: one at a time per sender, and a bounded number overall.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -12,14 +13,24 @@ use tokio::time::Instant;
 
 use super::options::ReplayOptions;
 use super::run::{FailedSend, ReplayRun};
+use super::setup::wait_until;
 use crate::plan::ReplayPace;
-use crate::target::unix_ms;
+use crate::target::{ClusterAccess, unix_ms};
+use crate::{interrupt, reach};
+
+/// A cluster is lost if it gives no ack for this long, and then lets nobody in.
+const LOST_AFTER: Duration = Duration::from_secs(15);
 
 /// A message for its sender. The permit is released when the send has ended.
 type Handed = (u32, OwnedSemaphorePermit);
 
-/// Returns the duration.
-pub(super) async fn send_everything(options: &ReplayOptions, run: &Arc<ReplayRun>, clients: &[Client]) -> Duration {
+/// Returns the duration, and the reason for an early end.
+pub(super) async fn send_everything(
+    options: &ReplayOptions,
+    target: &ClusterAccess,
+    run: &Arc<ReplayRun>,
+    clients: &[Client],
+) -> (Duration, Result<(), String>) {
     let mut senders = JoinSet::new();
     let queues: Vec<mpsc::UnboundedSender<Handed>> = clients
         .iter()
@@ -33,12 +44,50 @@ pub(super) async fn send_everything(options: &ReplayOptions, run: &Arc<ReplayRun
     let start = Instant::now();
     run.tallies.first_send_us.store(run.now_us(), Ordering::Relaxed);
     let total = run.plan.messages.len() as u64;
+    interrupt::set_loading(true);
     let sending = async {
-        distribute(options, run, queues, start).await;
+        let distributed = interrupt::unless(interrupt::has_come, distribute(options, run, queues, start)).await;
         while senders.join_next().await.is_some() {}
+        distributed
     };
-    options.progress.follow("acks", total, || run.tallies.acked.load(Ordering::Relaxed), sending).await;
-    start.elapsed()
+    let watched = async {
+        tokio::select! {
+            sent = interrupt::unless(interrupt::is_urgent, sending) => sent.and_then(|sent| sent),
+            why = lost(options, target, run) => Err(why),
+        }
+    };
+    let acked = || run.tallies.acked.load(Ordering::Relaxed);
+    let ended = options.progress.follow("acks", total, acked, Box::pin(watched)).await;
+    let duration = start.elapsed();
+    interrupt::set_loading(false);
+    senders.shutdown().await;
+    give_up_unanswered(run);
+    run.tallies.has_sending_ended.store(true, Ordering::Relaxed);
+    (duration, ended)
+}
+
+/// Returns once the cluster is lost. Every remaining message would wait for its own time limit.
+async fn lost(options: &ReplayOptions, target: &ClusterAccess, run: &ReplayRun) -> String {
+    let within = LOST_AFTER + options.kill_leader_at.map_or(Duration::ZERO, |_| options.restart_after);
+    let acked = || run.tallies.acked.load(Ordering::Relaxed);
+    loop {
+        let before = acked();
+        if !wait_until(within, || acked() != before).await
+            && let Err(error) = reach::any_node(target).await
+        {
+            return error.to_string();
+        }
+    }
+}
+
+/// Messages that were in flight at an early end may exist.
+fn give_up_unanswered(run: &ReplayRun) {
+    let failed: HashSet<u32> = run.failed().iter().map(|failed| failed.message).collect();
+    for message in (0..run.plan.messages.len() as u32).filter(|message| !failed.contains(message)) {
+        if run.ledger.sent_us(message).is_some() && run.ledger.acked_seq(message).is_none() {
+            run.fail(FailedSend { message, unknown: true, kind: "unknown, the replay ended early".to_owned() });
+        }
+    }
 }
 
 async fn distribute(

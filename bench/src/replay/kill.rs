@@ -55,7 +55,7 @@ pub(super) async fn kill_leader(
     let threshold = run.plan.messages.len() as u64 * u64::from(percent) / 100;
     let acked = || run.tallies.acked.load(Ordering::Relaxed);
     while acked() < threshold {
-        if acked() + run.failed().len() as u64 >= run.plan.messages.len() as u64 {
+        if run.tallies.has_sending_ended.load(Ordering::Relaxed) {
             return Err(ReplayError::Unhealthy("too few acks to reach the moment of the kill".to_owned()));
         }
         tokio::time::sleep(POLL_INTERVAL).await;

@@ -17,6 +17,7 @@ use campanile_client::{Client, Stats};
 use chat::app::AppChange;
 use chat::ids::ShardId;
 
+use crate::interrupt;
 use crate::ledger::new_run;
 use crate::logs::{ChannelLog, parse_log};
 use crate::plan::ReplayPlan;
@@ -55,13 +56,17 @@ pub async fn run(options: ReplayOptions) -> Result<ReplayReport, ReplayError> {
             let target = ClusterAccess::new(target)?;
             let mut cluster = Some(spawned);
             let outcome = replay(&options, target, plan, &mut cluster).await;
-            let failed = !matches!(&outcome, Ok(report) if report.passed());
-            if let Some(spawned) = cluster
-                && let Some(dir) = spawned.stop(failed).await
-            {
-                options.progress.print_line(&format!("the nodes' data and output are kept in {}", dir.display()));
+            let failed = !matches!(&outcome, Ok(report) if [0, interrupt::EXIT_CODE].contains(&report.exit_code()));
+            let Some(spawned) = cluster else { return outcome };
+            match (spawned.stop(failed).await, outcome) {
+                (Ok(None), outcome) => outcome,
+                (Ok(Some(dir)), outcome) => {
+                    options.progress.print_line(&format!("the nodes' data and output are kept in {}", dir.display()));
+                    outcome
+                }
+                (Err(error), Ok(report)) => Ok(ReplayReport { failure: Some(error.to_string()), ..report }),
+                (Err(error), Err(_)) => Err(error.into()),
             }
-            outcome
         }
     }
 }
@@ -78,19 +83,24 @@ async fn replay(
     let clients = connect::connect_all(options, &target, &run).await?;
     setup::make_groups(options, &run, &clients).await?;
 
-    let drive = drive::send_everything(options, &run, &clients);
-    let (driven, killed) = tokio::join!(drive, kill::kill_leader(options, &target, &run, cluster));
-    let duration = driven;
-    let killed = killed?;
+    let drive = Box::pin(drive::send_everything(options, &target, &run, &clients));
+    let kill = interrupt::unless(interrupt::is_urgent, Box::pin(kill::kill_leader(options, &target, &run, cluster)));
+    let ((duration, sent), killed) = tokio::join!(drive, kill);
+    let mut not_run: Vec<String> = sent.err().map(|why| format!("sending the rest: {why}")).into_iter().collect();
+    let killed = killed.and_then(|killed| killed.map_err(|error| format!("{:#}", anyhow::Error::from(error))));
+    let killed = killed.unwrap_or_else(|why| {
+        not_run.push(format!("killing and restarting the leader: {why}"));
+        None
+    });
     let (pause_ms, shard_pauses) = run.meters.pauses_ms(run.now_us());
 
     let mut violations = Violations::default();
-    verify::check(options, &target, &run, &mut violations).await?;
+    not_run.extend(Box::pin(verify::check(options, &target, &run, &mut violations)).await);
     let stats = total_stats(&clients).await;
     violations.count("events arrived twice on a connection", stats.duplicates);
     violations.count("events arrived before their predecessors", stats.gaps);
     let kill = killed.map(|kill| kill.report(pause_ms, &shard_pauses));
-    Ok(ReplayReport::of(&run, duration, stats, kill, violations))
+    Ok(ReplayReport::of(&run, duration, stats, kill, violations, not_run))
 }
 
 /// The number of the cluster's shards, for pauses per shard. 0 without access to its status.

@@ -9,6 +9,7 @@ use campanile_client::Stats;
 use serde::Serialize;
 
 use super::run::ReplayRun;
+use crate::interrupt;
 use crate::meters::LatencyMs;
 
 /// Maximum number of broken promises that are described. Further ones are only counted.
@@ -82,6 +83,11 @@ pub struct ReplayReport {
     pub backfills: u64,
     pub kill: Option<KillReport>,
     pub violations: Violations,
+    /// Checks and other parts of the replay that could not run, with the reason.
+    pub not_run: Vec<String>,
+    /// A failure that the replay itself could not see, such as the panic of a node.
+    pub failure: Option<String>,
+    pub interrupted: bool,
 }
 
 impl ReplayReport {
@@ -91,6 +97,7 @@ impl ReplayReport {
         stats: Stats,
         kill: Option<KillReport>,
         violations: Violations,
+        not_run: Vec<String>,
     ) -> Self {
         let failed = run.failed();
         let mut failures = BTreeMap::new();
@@ -122,20 +129,27 @@ impl ReplayReport {
             backfills: stats.backfills,
             kill,
             violations,
+            not_run,
+            failure: None,
+            interrupted: interrupt::has_come(),
         }
     }
 
-    /// Every send acked, and no promise broken.
+    /// Every send acked, every check run, and no promise broken.
     pub fn passed(&self) -> bool {
-        self.violations.is_empty() && self.acked == self.messages as u64
+        self.exit_code() == 0
     }
 
-    /// 0 passed, 3 the cluster did not accept every send, 4 a promise is broken.
+    /// 0 passed, 3 the cluster failed or did not accept every send, 4 a promise is broken, 130 interrupted.
     pub fn exit_code(&self) -> u8 {
-        match (self.violations.is_empty(), self.passed()) {
-            (false, _) => 4,
-            (true, false) => 3,
-            (true, true) => 0,
+        if !self.violations.is_empty() {
+            4
+        } else if self.interrupted {
+            interrupt::EXIT_CODE
+        } else if self.acked < self.messages as u64 || !self.not_run.is_empty() || self.failure.is_some() {
+            3
+        } else {
+            0
         }
     }
 }
@@ -181,10 +195,18 @@ impl fmt::Display for ReplayReport {
         if self.violations.more > 0 {
             writeln!(f, "BROKEN        and {} more", self.violations.more)?;
         }
-        match self.passed() {
-            true => write!(f, "passed        0 lost, 0 duplicated, 0 out of order"),
-            false if self.violations.is_empty() => write!(f, "FAILED        not every send was acked"),
-            false => write!(f, "FAILED        promises are broken"),
+        for part in &self.not_run {
+            writeln!(f, "NOT RUN       {part}")?;
+        }
+        if let Some(failure) = &self.failure {
+            writeln!(f, "FAILED        {failure}")?;
+        }
+        match self.exit_code() {
+            0 => write!(f, "passed        0 lost, 0 duplicated, 0 out of order"),
+            4 => write!(f, "FAILED        promises are broken"),
+            interrupt::EXIT_CODE => write!(f, "INTERRUPTED"),
+            _ if self.acked < *messages as u64 => write!(f, "FAILED        not every send was acked"),
+            _ => write!(f, "FAILED        the cluster is not healthy"),
         }
     }
 }

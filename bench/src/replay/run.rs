@@ -1,7 +1,7 @@
 //! State that all tasks of a replay share.
 
 use std::collections::HashMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use campanile_client::ClientEvent;
@@ -49,6 +49,7 @@ pub(crate) struct RunTallies {
     pub(crate) removals: AtomicU64,
     pub(crate) disconnects: AtomicU64,
     pub(crate) closed: AtomicU64,
+    pub(crate) has_sending_ended: AtomicBool,
 }
 
 /// A send without an ack.

@@ -9,11 +9,12 @@ use campanile_client::{Client, Range};
 use chat::wire::WireEvent;
 use futures_util::{StreamExt, TryStreamExt};
 
-use super::options::{ReplayError, ReplayOptions};
+use super::options::ReplayOptions;
 use super::report::Violations;
 use super::run::ReplayRun;
 use super::setup::wait_until;
 use crate::check::replicas;
+use crate::reach;
 use crate::roll::roll;
 use crate::target::ClusterAccess;
 
@@ -21,36 +22,62 @@ use crate::target::ClusterAccess;
 const READS_AT_ONCE: usize = 8;
 /// Deliveries have ended once nothing arrives for this long.
 const DELIVERY_SILENCE: Duration = Duration::from_secs(30);
-/// Time limit for replicas to converge once sending has ended.
-const DIGESTS_WITHIN: Duration = Duration::from_secs(60);
 
+/// Returns the checks that could not run.
 pub(super) async fn check(
     options: &ReplayOptions,
     target: &Arc<ClusterAccess>,
     run: &Arc<ReplayRun>,
     violations: &mut Violations,
-) -> Result<(), ReplayError> {
-    let histories = read_histories(options, target, run, 0).await?;
-    wait_for_deliveries(options, run, &histories).await;
-    histories.iter().for_each(|history| history.report(run, violations));
-    check_acks(run, &histories, violations);
-    check_members(run, &histories, violations);
-    for node in 1..target.urls.len() {
-        for other in read_histories(options, target, run, node).await? {
-            let first = &histories[other.group as usize];
-            if (other.head, other.hash) != (first.head, first.hash) {
+) -> Vec<String> {
+    let mut not_run = Vec::new();
+    // The first node that answers, with its histories.
+    let mut first: Option<(&String, Vec<NodeHistory>)> = None;
+    for (node, url) in target.urls.iter().enumerate() {
+        let histories = match reach::while_there(target, node, read_histories(options, target, run, node)).await {
+            Ok(histories) => histories,
+            Err(why) => {
+                not_run.push(format!("reading the histories from {url}: {why}"));
+                continue;
+            }
+        };
+        if let Some((first_url, firsts)) = &first {
+            let differing = histories.iter().zip(firsts).filter(|(a, b)| (a.head, a.hash) != (b.head, b.hash));
+            for (other, first) in differing {
                 let name = &run.plan.groups[other.group as usize].name;
                 violations.add(format!(
-                    "group {name}: the history of {} (head {}) differs from that of {} (head {})",
-                    target.urls[node], other.head, target.urls[0], first.head
+                    "group {name}: the history of {url} (head {}) differs from that of {first_url} (head {})",
+                    other.head, first.head
                 ));
             }
+            continue;
         }
+        histories.iter().for_each(|history| history.report(run, violations));
+        check_acks(run, &histories, violations);
+        let arriving = async {
+            wait_for_deliveries(options, run, &histories).await;
+            Ok(())
+        };
+        match reach::while_there(target, node, arriving).await {
+            Ok(()) => check_members(run, &histories, violations),
+            Err(why) => not_run.push(format!("comparing the deliveries with the histories: {why}")),
+        }
+        first = Some((url, histories));
+    }
+    if first.is_none() {
+        not_run.push("comparing the acks and deliveries with the histories: no history was read".to_owned());
+        check_members(run, &[], violations);
     }
     if !target.admins.is_empty() {
-        check_digests(options, target, violations).await;
+        match replicas::differ(target, &not_run).await {
+            Ok(None) => options.progress.print_line("the replicas' digests are equal on all nodes"),
+            Ok(Some(difference)) => {
+                violations.add(format!("replicas differ after {} s: {difference}", replicas::EQUAL_WITHIN.as_secs()));
+            }
+            Err(why) => not_run.push(why),
+        }
     }
-    Ok(())
+    not_run
 }
 
 /// A group's history, read from one node.
@@ -100,7 +127,7 @@ async fn read_histories(
     target: &Arc<ClusterAccess>,
     run: &Arc<ReplayRun>,
     node: usize,
-) -> Result<Vec<NodeHistory>, ReplayError> {
+) -> Result<Vec<NodeHistory>, String> {
     let groups = 0..run.plan.groups.len() as u32;
     let total = u64::from(groups.end);
     let read = std::sync::atomic::AtomicU64::new(0);
@@ -117,17 +144,11 @@ async fn read_histories(
     options.progress.follow(&format!("history {}", node + 1), total, || read.load(Ordering::Relaxed), reading).await
 }
 
-async fn read_history(
-    target: &ClusterAccess,
-    run: &ReplayRun,
-    node: usize,
-    group: u32,
-) -> Result<NodeHistory, ReplayError> {
-    let url = &target.urls[node];
+async fn read_history(target: &ClusterAccess, run: &ReplayRun, node: usize, group: u32) -> Result<NodeHistory, String> {
     let name = &run.plan.groups[group as usize].name;
-    let unhealthy = |e: &dyn std::fmt::Display| ReplayError::Unhealthy(format!("history of {name} from {url}: {e}"));
+    let unhealthy = |e: &dyn std::fmt::Display| format!("group {name}: {e}");
     let owner = &run.plan.users[run.plan.groups[group as usize].members[0] as usize];
-    let options = target.client_of_node(owner, "bench-verify", node)?;
+    let options = target.client_of_node(owner, "bench-verify", node).map_err(|e| unhealthy(&e))?;
     let (client, _events) = Client::connect(options).await.map_err(|e| unhealthy(&e))?;
     let place = &run.groups[group as usize];
     let mut history = NodeHistory { group, head: place.base(), hash: 0, seqs: Vec::new(), unexpected: 0, holes: 0 };
@@ -207,16 +228,6 @@ fn check_members(run: &ReplayRun, histories: &[NodeHistory], violations: &mut Vi
     violations.count("conversations required a resync", run.tallies.resyncs.load(Ordering::Relaxed));
     violations.count("members were removed", run.tallies.removals.load(Ordering::Relaxed));
     violations.count("clients were closed permanently", run.tallies.closed.load(Ordering::Relaxed));
-}
-
-/// Checks that all replicas of every shard reach the same state.
-async fn check_digests(options: &ReplayOptions, target: &ClusterAccess, violations: &mut Violations) {
-    match replicas::differ(target, DIGESTS_WITHIN).await {
-        None => options.progress.print_line("the replicas' digests are equal on all nodes"),
-        Some(difference) => {
-            violations.add(format!("replicas differ after {} s: {difference}", DIGESTS_WITHIN.as_secs()));
-        }
-    }
 }
 
 #[cfg(test)]

@@ -85,9 +85,11 @@ fn head(summary: &Summary) -> String {
     let warmup = duration_ms(warmup);
     let measured = duration_ms(measured);
     let drain = duration_ms(drain);
+    let has_all = summary.checks.not_run.is_empty() && !summary.counts.errors.contains_key("timeout");
+    let end = if has_all && summary.checks.lost == 0 { "all had arrived" } else { "the wait for the rest ended" };
     text += &paragraph(
         "window",
-        &format!("{measured} measured after {warmup} of warm-up; all had arrived {drain} after the last send"),
+        &format!("{measured} measured after {warmup} of warm-up; {end} {drain} after the last send"),
     );
     text
 }
@@ -99,10 +101,10 @@ fn figures(summary: &Summary) -> String {
     let totals =
         [counts.sent, counts.acked, counts.delivered, counts.expected_deliveries, counts.logins, counts.reconnects];
     table.row(std::iter::once("messages".to_owned()).chain(totals.map(count)));
-    let each = [rates.sent_per_s, rates.acked_per_s, rates.delivered_per_s].map(significant);
-    let logins = [String::new(), significant(rates.logins_per_s)];
-    table.row(std::iter::once("per second".to_owned()).chain(each).chain(logins));
     let mut text = table.lines();
+    // These count arrivals in the window, which are other messages than those of the table.
+    let [acks, deliveries, logins] = [rates.acked_per_s, rates.delivered_per_s, rates.logins_per_s].map(significant);
+    text += &paragraph("throughput", &format!("{acks} acks, {deliveries} deliveries and {logins} logins a second"));
     if let Some(intended) = rates.intended_per_s {
         let backlog = count(counts.backlog_peak);
         text += &paragraph(
@@ -205,6 +207,9 @@ pub fn generator(summary: &Summary) -> String {
 
 fn promises(summary: &Summary) -> String {
     let mut text = paragraph("checks", &checks(&summary.checks));
+    for check in &summary.checks.not_run {
+        text += &paragraph("NOT RUN", check);
+    }
     for note in &summary.checks.notes {
         text += &paragraph("", note);
     }

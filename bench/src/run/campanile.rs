@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use campanile_client::{Client, ConnectError};
+use campanile_client::Client;
 use chat::ids::{ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::wire::Credentials;
@@ -48,7 +48,6 @@ pub fn run<C: Conductor>(
     let run = new_run();
     let began_ms = unix_ms();
     let target = ClusterAccess::new(cluster.options.clone())?;
-    cluster.runtime.block_on(try_login(&target, run))?;
     let users = user_names(run, plan.shape.users);
     let conversations = conversations(run, began_ms, &plan.shape);
     let protocol = Arc::new(Campanile::new(RunParticipants {
@@ -60,7 +59,8 @@ pub fn run<C: Conductor>(
         lane_users: plan.shape.lane_users(),
         device: "bench".to_owned(),
     }));
-    let mut conductor = conduct(&cluster.runtime.block_on(shards(cluster, &protocol, &conversations)))?;
+    let shards = cluster.runtime.block_on(shards(cluster, &protocol, &conversations));
+    let mut conductor = conduct(&shards)?;
     if plan.accounts_first {
         cluster.runtime.block_on(make_accounts(&target, &users))?;
     }
@@ -77,8 +77,7 @@ pub fn run<C: Conductor>(
     let mut measured = stage.play(&protocol, make, &mut conductor)?;
     let target = conductor.present().map_or(Ok(target), ClusterAccess::new)?;
     let checking = verify::check(&target, &protocol, &users, plan, &mut measured, progress);
-    cluster.runtime.block_on(checking)?;
-    let shards = cluster.runtime.block_on(shards(cluster, &protocol, &conversations));
+    cluster.runtime.block_on(checking);
     Ok((measured, conductor, shards))
 }
 
@@ -107,20 +106,6 @@ async fn make_accounts(target: &ClusterAccess, users: &[String]) -> Result<(), R
         admin.call(&account).await.map(drop).map_err(|e| failed(&e))
     });
     futures_util::stream::iter(making).buffer_unordered(ACCOUNTS_AT_ONCE).try_collect::<()>().await
-}
-
-/// Fails at once if the cluster takes none of the tokens. The load would try them until its time is over.
-async fn try_login(target: &ClusterAccess, run: u32) -> Result<(), RunError> {
-    let user = UserId::new(format!("b{run:08x}-try")).map_err(|error| RunError::Usage(error.to_string()))?;
-    let mut options = target.client(&user, "bench", 0)?;
-    options.connect_timeout = Duration::from_secs(5);
-    match Client::connect(options).await {
-        Err(ConnectError::Refused(refusal)) if !refusal.retryable => Err(RunError::Usage(format!(
-            "the cluster refuses tokens of the app {} ({}): check --app and --app-key",
-            target.app, refusal.message
-        ))),
-        _ => Ok(()),
-    }
 }
 
 fn user_names(run: u32, users: u32) -> Vec<String> {

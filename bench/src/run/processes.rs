@@ -18,15 +18,13 @@ use super::{RunError, RunPlan};
 use crate::check::replicas;
 use crate::engine::Loop;
 use crate::progress::Progress;
-use crate::summary::{Checks, LatencySummary, Summary, SummarySecond, SystemInfo, WindowCounts, WindowRates};
+use crate::summary::{LatencySummary, Summary, SummarySecond, SystemInfo, WindowCounts, WindowRates};
 use crate::target::{ClusterAccess, TargetOptions};
 use crate::usage::ProcessWatch;
 use crate::workload::{Shape, shares};
 
 const READY: &str = "ready";
 const BEGIN: &str = "begin";
-/// Time limit for replicas to converge once sending has ended.
-const DIGESTS_WITHIN: Duration = Duration::from_secs(60);
 
 /// The job of a process.
 #[derive(Serialize, Deserialize)]
@@ -148,9 +146,10 @@ pub fn run(
     summary.cost.rss_bytes_per_connection = grown.map(|bytes| bytes / summary.counts.connections.max(1) as f64);
     if options.admins.len() > 1 {
         let target = ClusterAccess::new(options.clone())?;
-        let difference = cluster.runtime.block_on(replicas::differ(&target, DIGESTS_WITHIN));
-        summary.checks.digests_equal = Some(difference.is_none());
-        summary.checks.notes.extend(difference.map(|difference| format!("replicas differ: {difference}")));
+        cluster.runtime.block_on(replicas::compare(&target, &mut summary.checks, progress));
+    }
+    if !summary.checks.not_run.is_empty() {
+        summary.exit_code = summary.exit_code.max(3);
     }
     if summary.checks.broken() > 0 {
         summary.exit_code = 4;
@@ -165,7 +164,7 @@ fn follow(cluster: &ClusterUnderTest, plan: &RunPlan) -> Vec<crate::usage::Usage
     let mut begun = false;
     let until = from + plan.load.measured;
     let mut watch = ProcessWatch::new(&cluster.processes, begin);
-    let mut next_look = begin + Duration::from_secs(1);
+    let mut next_look = begin + plan.load.first_second();
     while Instant::now() < until {
         std::thread::park_timeout(POLL_INTERVAL);
         let now = Instant::now();
@@ -173,11 +172,12 @@ fn follow(cluster: &ClusterUnderTest, plan: &RunPlan) -> Vec<crate::usage::Usage
             watch.begin();
             begun = true;
         }
-        if now >= next_look {
+        if now >= next_look && now < until {
             watch.second(now);
             next_look += Duration::from_secs(1);
         }
     }
+    watch.second(Instant::now());
     watch.end();
     watch.spans()
 }
@@ -229,7 +229,7 @@ fn merge(parts: Vec<Summary>) -> Result<Summary, RunError> {
             add_latencies(&mut sum.latencies, more.latencies)?;
         }
         add_timeline(&mut all.timeline, part.timeline);
-        add_checks(&mut all.checks, part.checks);
+        all.checks.add(&part.checks, "");
         all.window.drain_s = all.window.drain_s.max(part.window.drain_s);
         all.generator.processes += part.generator.processes;
         all.generator.worker_cpu_shares.extend(part.generator.worker_cpu_shares);
@@ -311,21 +311,6 @@ fn add_timeline(sum: &mut Vec<SummarySecond>, more: Vec<SummarySecond>) {
         at.generator_cpu_share += second.generator_cpu_share;
     }
     sum.sort_by_key(|second| second.second);
-}
-
-fn add_checks(sum: &mut Checks, more: Checks) {
-    sum.lost += more.lost;
-    sum.duplicated += more.duplicated;
-    sum.reordered += more.reordered;
-    sum.phantom += more.phantom;
-    sum.gaps += more.gaps;
-    sum.disagreed += more.disagreed;
-    sum.other += more.other;
-    sum.histories_equal = match (sum.histories_equal, more.histories_equal) {
-        (Some(one), Some(other)) => Some(one && other),
-        (one, other) => one.or(other),
-    };
-    sum.notes.extend(more.notes);
 }
 
 #[cfg(test)]

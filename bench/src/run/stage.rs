@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use super::watch::{self, POLL_INTERVAL};
 use super::{RunError, RunPlan};
 use crate::engine::{LoadConnector, LoadEngine, LoadOutcome, Setup};
+use crate::interrupt;
 use crate::progress::Progress;
 use crate::protocol::Protocol;
 use crate::summary::{Checks, SummaryMark};
@@ -66,10 +67,12 @@ impl RunStage<'_> {
         };
         let before = resident(self.processes);
         let engine = LoadEngine::start(protocol, setup)?;
-        self.log_in(&engine)?;
+        let or_interrupted =
+            |error| if interrupt::is_urgent() { RunError::Unhealthy(interrupt::REASON.to_owned()) } else { error };
+        self.log_in(&engine).map_err(or_interrupted)?;
         let connected = resident(self.processes);
         make_groups()?;
-        self.join(&engine)?;
+        self.join(&engine).map_err(or_interrupted)?;
         (self.gate)()?;
         let mut marks = Vec::new();
         let (timeline, servers) = watch::watch(&engine, plan, self.processes, self.progress, conductor, &mut marks);
@@ -99,7 +102,12 @@ impl RunStage<'_> {
         let users = u64::from(self.plan.first);
         let within = self.plan.setup_within;
         engine.login();
-        if wait(within, || engine.ready() >= users) {
+        let deadline = Instant::now() + within;
+        wait(within, || engine.ready() >= users || engine.last_error().is_some());
+        if let Some(why) = engine.last_error() {
+            self.progress.print_line(&format!("a login has failed: {why}; trying again for up to {within:?}"));
+        }
+        if wait(deadline.saturating_duration_since(Instant::now()), || engine.ready() >= users) {
             return Ok(());
         }
         let ready = engine.ready();
@@ -130,7 +138,7 @@ pub(super) fn resident(processes: &[WatchedProcess]) -> Option<u64> {
 fn wait(within: Duration, holds: impl Fn() -> bool) -> bool {
     let deadline = Instant::now() + within;
     while !holds() {
-        if Instant::now() >= deadline {
+        if Instant::now() >= deadline || interrupt::is_urgent() {
             return false;
         }
         std::thread::park_timeout(POLL_INTERVAL);

@@ -16,7 +16,7 @@ use crate::progress::Progress;
 use crate::spawn::{SpawnError, SpawnOptions, Spawned};
 use crate::summary::{self, Summary};
 use crate::systems::{Clients, RivalSystem, RunningSystem};
-use crate::target::TargetOptions;
+use crate::target::{TargetOptions, has_tls};
 use crate::usage::WatchedProcess;
 
 /// The guarantee that a Campanile ack gives.
@@ -146,7 +146,7 @@ impl SystemUnderTest {
                 name: "campanile".to_owned(),
                 version: env!("CARGO_PKG_VERSION").to_owned(),
                 nodes: cluster.options.urls.len() as u32,
-                tls: cluster.options.urls.iter().any(|url| url.starts_with("wss:")),
+                tls: has_tls(&cluster.options.urls),
                 promise: PROMISE.to_owned(),
             },
             Self::Rival(rival) => summary::SystemInfo {
@@ -159,16 +159,17 @@ impl SystemUnderTest {
         }
     }
 
-    /// Stops what was started. `keep` preserves its directory for debugging.
-    pub fn stop(self, keep: bool, progress: Progress) {
+    /// Stops what was started. `keep` preserves its directory for debugging. Fails if a node has panicked.
+    pub fn stop(self, keep: bool, progress: Progress) -> Result<(), RunError> {
         let kept = match self {
-            Self::Ours { cluster, spawned: Some(spawned) } => cluster.runtime.block_on(spawned.stop(keep)),
+            Self::Ours { cluster, spawned: Some(spawned) } => cluster.runtime.block_on(spawned.stop(keep))?,
             Self::Ours { spawned: None, .. } => None,
             Self::Rival(rival) => rival.running.stop(keep),
         };
         if let Some(kept) = kept {
             progress.print_line(&format!("the nodes' data and output are kept in {}", kept.display()));
         }
+        Ok(())
     }
 }
 

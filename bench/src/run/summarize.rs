@@ -26,8 +26,9 @@ const NOTES: usize = 40;
 pub fn summarize(plan: &RunPlan, system: SystemInfo, processes: u32, mut measured: MeasuredLoad) -> Summary {
     let rates = rates(plan, &measured);
     let cost = cost(&measured);
-    let counts = counts(plan, &measured);
-    let unhealthy = !measured.outcome.unanswered.is_empty() || measured.unhealthy.is_some();
+    let counts = counts(&measured);
+    let unhealthy =
+        !measured.outcome.unanswered.is_empty() || measured.unhealthy.is_some() || !measured.checks.not_run.is_empty();
     measured.checks.notes.extend(measured.unhealthy.take());
     let frozen = frozen(&measured.servers);
     measured.checks.notes.extend(frozen);
@@ -74,27 +75,20 @@ fn command() -> Vec<String> {
     std::iter::once("campanile-bench".to_owned()).chain(arguments).collect()
 }
 
-fn counts(plan: &RunPlan, measured: &MeasuredLoad) -> WindowCounts {
+fn counts(measured: &MeasuredLoad) -> WindowCounts {
     let outcome = &measured.outcome;
     let mut errors = outcome.errors.clone();
     if !outcome.unanswered.is_empty() {
         errors.insert("timeout".to_owned(), outcome.unanswered.len() as u64);
     }
-    let of_group = plan.shape.groups.iter().map(|group| group.members.len() as u64);
-    let lanes =
-        plan.shape.groups.iter().zip(of_group).flat_map(|(group, members)| group.senders.iter().map(move |_| members));
-    let sent: u64 = outcome.lanes.iter().map(|sent| u64::from(*sent)).sum();
-    let due: u64 = outcome.lanes.iter().zip(lanes).map(|(sent, members)| u64::from(*sent) * members).sum();
-    // An estimate for the window: its acks, times the average number of members per message of the run.
-    let expected_deliveries = (outcome.counters.acked as f64 * due as f64 / sent.max(1) as f64).round() as u64;
     WindowCounts {
         connections: measured.connections,
         logins: outcome.counters.logins,
         reconnects: outcome.counters.reconnects,
-        sent: outcome.counters.sent,
-        acked: outcome.counters.acked,
-        delivered: outcome.counters.delivered,
-        expected_deliveries,
+        sent: outcome.sent,
+        acked: outcome.latencies.ack.len(),
+        delivered: outcome.latencies.delivery.len(),
+        expected_deliveries: outcome.expected_deliveries,
         reads: outcome.counters.answered,
         backlog_peak: outcome.backlog_peak,
         errors,
@@ -251,8 +245,9 @@ pub(super) fn cost_of_servers(summary: &Summary, servers: &[UsageSpan]) -> Cost 
     let per = |sum: f64, count: u64| (count > 0).then(|| sum / count as f64);
     let servers_us = (!servers.is_empty()).then(|| servers.iter().map(UsageSpan::cpu_us).sum::<u64>() as f64);
     let own_us = summary.generator.worker_cpu_shares.iter().sum::<f64>() * summary.window.measured_s * 1e6;
-    let acked = summary.counts.acked;
-    let delivered = summary.counts.delivered;
+    // The CPU time is that of the window, so it is divided by the work that was done in the window.
+    let acked = (summary.rates.acked_per_s * summary.window.measured_s).round() as u64;
+    let delivered = (summary.rates.delivered_per_s * summary.window.measured_s).round() as u64;
     Cost {
         server_cpu_us_per_ack: servers_us.and_then(|us| per(us, acked)),
         server_cpu_us_per_delivery: servers_us.and_then(|us| per(us, delivered)),

@@ -1,28 +1,28 @@
 //! Checks after the last delivery: compares each node's history of the groups with what was sent and acked, and the
 //! replicas with each other. Deliveries to members were checked as they arrived.
 
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::{Arc, OnceLock};
 
 use campanile_client::{Client, Range};
 use chat::ids::{ConversationId, UserId};
 use chat::limits;
 use chat::wire::WireEvent;
-use futures_util::{StreamExt, TryStreamExt};
+use futures_util::StreamExt;
+use futures_util::future::join_all;
 
-use super::{MeasuredLoad, RunError, RunPlan};
+use super::{MeasuredLoad, RunPlan};
 use crate::check::replicas;
 use crate::progress::Progress;
 use crate::protocol::campanile::Campanile;
 use crate::target::ClusterAccess;
+use crate::{interrupt, reach};
 
 /// Groups read at once.
 const READS_AT_ONCE: usize = 16;
 /// Number of groups whose histories are read, spread evenly. For the others, only deliveries are checked.
 const GROUPS_READ: usize = 200;
-/// Time limit for replicas to converge once sending has ended.
-const DIGESTS_WITHIN: Duration = Duration::from_secs(60);
 
+/// A check that cannot run is added to `measured.checks.not_run`.
 pub(super) async fn check(
     target: &ClusterAccess,
     protocol: &Arc<Campanile>,
@@ -30,7 +30,7 @@ pub(super) async fn check(
     plan: &RunPlan,
     measured: &mut MeasuredLoad,
     progress: Progress,
-) -> Result<(), RunError> {
+) {
     let groups = plan.shape.groups.len();
     let step = groups.div_ceil(GROUPS_READ).max(1);
     let numbers: Vec<usize> = (0..groups).step_by(step).collect();
@@ -39,22 +39,22 @@ pub(super) async fn check(
         measured.checks.notes.push(note);
     }
     let expected = expected(plan, measured);
-    let histories = read_all(target, protocol, users, plan, &numbers).await?;
+    let histories = read_all(target, protocol, users, plan, &numbers, &mut measured.checks.not_run).await;
     let mut equal = true;
     for (number, nodes) in numbers.iter().zip(&histories) {
         let name = protocol.conversation(*number as u32);
         equal &= judge(name, &expected[*number], nodes, measured);
     }
-    measured.checks.histories_equal = (!numbers.is_empty()).then_some(equal);
-    if target.admins.len() > 1 {
-        let difference = replicas::differ(target, DIGESTS_WITHIN).await;
-        measured.checks.digests_equal = Some(difference.is_none());
-        match difference {
-            None => progress.print_line("the histories and the replicas' digests were compared on all nodes"),
-            Some(difference) => measured.checks.notes.push(format!("replicas differ: {difference}")),
-        }
+    let has_all = measured.checks.not_run.is_empty();
+    measured.checks.histories_equal = (!numbers.is_empty() && (has_all || !equal)).then_some(equal);
+    if !has_all && measured.outcome.broken.lost > 0 {
+        // The members would get them once their node is back.
+        let missing = std::mem::take(&mut measured.outcome.broken.lost);
+        measured.checks.not_run.push(format!("waiting for {missing} deliveries: they may be late, and not lost"));
     }
-    Ok(())
+    if target.admins.len() > 1 {
+        replicas::compare(target, &mut measured.checks, progress).await;
+    }
 }
 
 /// Expected contents of a group's history.
@@ -125,30 +125,49 @@ fn judge(name: &str, expected: &Expected, nodes: &[GroupHistory], measured: &mut
     equal
 }
 
-/// Reads the history of each group from each node.
+/// Reads the history of each group from each node. A node that fails is not asked again, and is added to `not_run`.
 async fn read_all(
     target: &ClusterAccess,
     protocol: &Campanile,
     users: &[String],
     plan: &RunPlan,
     numbers: &[usize],
-) -> Result<Vec<Vec<GroupHistory>>, RunError> {
+    not_run: &mut Vec<String>,
+) -> Vec<Vec<GroupHistory>> {
+    let failures = &vec![OnceLock::<String>::new(); target.urls.len()];
+    let read_one = |number: usize, node: usize| async move {
+        let reader = UserId::new(users[plan.shape.groups[number].members[0] as usize].as_str())?;
+        let (client, _events) = Client::connect(target.client_of_node(&reader, "bench-verify", node)?).await?;
+        let conversation: ConversationId = protocol.conversation(number as u32).parse()?;
+        anyhow::Ok(read(&client, conversation, &target.urls[node], plan.read_back).await?)
+    };
+    // A group is read from all nodes in a row, because sends without an answer may still be applied.
     let reading = numbers.iter().map(|number| async move {
-        let group = &plan.shape.groups[*number];
-        let name = protocol.conversation(*number as u32);
         let mut histories = Vec::new();
-        for (node, url) in target.urls.iter().enumerate() {
-            let failed = |e: &dyn std::fmt::Display| RunError::Unhealthy(format!("history of {name} from {url}: {e}"));
-            let reader = UserId::new(users[group.members[0] as usize].as_str()).map_err(|e| failed(&e))?;
-            let options = target.client_of_node(&reader, "bench-verify", node)?;
-            let (client, _events) = Client::connect(options).await.map_err(|e| failed(&e))?;
-            let conversation: ConversationId = name.parse().map_err(|e| failed(&e))?;
-            let history = read(&client, conversation, url, plan.read_back).await.map_err(|e| failed(&e))?;
-            histories.push(history);
+        for (node, failure) in failures.iter().enumerate() {
+            let has_ended = || failure.get().is_some() || interrupt::is_urgent();
+            let read = interrupt::unless(has_ended, Box::pin(read_one(*number, node))).await;
+            match read.and_then(|read| read.map_err(|error| error.to_string())) {
+                Ok(history) => histories.push(history),
+                Err(why) => drop(failure.set(why)),
+            }
         }
-        Ok::<_, RunError>(histories)
+        histories
     });
-    futures_util::stream::iter(reading).buffered(READS_AT_ONCE).try_collect().await
+    let watches = failures.iter().enumerate().map(|(node, failure)| async move {
+        drop(failure.set(reach::lost(target, node).await.to_string()));
+    });
+    let watching = async {
+        join_all(watches).await;
+        std::future::pending::<Vec<Vec<GroupHistory>>>().await
+    };
+    let histories = tokio::select! {
+        histories = futures_util::stream::iter(reading).buffered(READS_AT_ONCE).collect::<Vec<_>>() => histories,
+        never = watching => never,
+    };
+    let failed = target.urls.iter().zip(failures).filter_map(|(url, failure)| Some((url, failure.get()?)));
+    not_run.extend(failed.map(|(url, why)| format!("reading the histories from {url}: {why}")));
+    histories
 }
 
 /// Reads the newest events of a conversation. One without messages may not exist, and has an empty history.

@@ -129,9 +129,15 @@ pub(super) fn watch(
     for (name, phase) in named {
         marks.push(SummaryMark { at_s: phase.begin.as_secs_f64(), kind: MarkKind::Phase, text: name.clone() });
     }
-    let mut next_look = from - load.warmup + Duration::from_secs(1);
+    let mut next_look = from - load.warmup + load.first_second();
     let mut gathered = MergedSeconds::default();
-    while !engine.ended() {
+    let mut is_over = false;
+    while !is_over {
+        // One more round follows the end, which closes the window in any case.
+        is_over = engine.ended();
+        if interrupt::is_urgent() {
+            engine.skip_drain();
+        }
         if interrupt::has_come() {
             engine.enough();
         }
@@ -145,6 +151,8 @@ pub(super) fn watch(
             begun = true;
         }
         if begun && !ended && (now >= until || engine.has_enough()) {
+            interrupt::set_loading(false);
+            watch.second(now);
             watch.end();
             marks.retain(|mark| mark.kind != MarkKind::Phase || mark.at_s <= signed_seconds(from, now));
             ended = true;
@@ -156,10 +164,11 @@ pub(super) fn watch(
         let at = TimeFromWindow(signed_seconds(from, now));
         conductor.on_tick(at, &mut ConductorContext { engine, watch: &mut watch, marks, progress });
     }
-    interrupt::set_loading(false);
     while let Some(second) = engine.next_second(Instant::now()) {
         gathered.add(second, engine.workers(), progress);
     }
+    // A worker that has ended reports no further seconds.
+    gathered.timeline.extend(gathered.open.into_values().map(PartialSecond::moment));
     progress.live("");
     conductor.finish();
     (gathered.timeline, watch.spans())

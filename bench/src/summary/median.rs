@@ -18,7 +18,7 @@ impl Summary {
         let mut checks = Checks::default();
         let mut errors = std::collections::BTreeMap::new();
         for (number, run) in runs.iter().enumerate() {
-            checks.add(&run.checks, number + 1);
+            checks.add(&run.checks, &format!("run {}: ", number + 1));
             for (code, count) in &run.counts.errors {
                 *errors.entry(code.clone()).or_default() += count;
             }
@@ -47,7 +47,8 @@ impl RunFigures {
 }
 
 impl Checks {
-    fn add(&mut self, run: &Self, number: usize) {
+    /// Adds another run or share. Its lines get `prefix`.
+    pub(crate) fn add(&mut self, run: &Self, prefix: &str) {
         self.lost += run.lost;
         self.duplicated += run.duplicated;
         self.reordered += run.reordered;
@@ -55,12 +56,14 @@ impl Checks {
         self.gaps += run.gaps;
         self.disagreed += run.disagreed;
         self.other += run.other;
+        self.notes.extend(run.notes.iter().map(|note| format!("{prefix}{note}")));
+        self.not_run.extend(run.not_run.iter().map(|check| format!("{prefix}{check}")));
+        let has_all = self.not_run.is_empty();
         let both = |one: Option<bool>, other: Option<bool>| match (one, other) {
             (Some(one), Some(other)) => Some(one && other),
-            (one, other) => one.or(other),
+            (one, other) => one.or(other).filter(|equal| has_all || !equal),
         };
         self.digests_equal = both(self.digests_equal, run.digests_equal);
         self.histories_equal = both(self.histories_equal, run.histories_equal);
-        self.notes.extend(run.notes.iter().map(|note| format!("run {number}: {note}")));
     }
 }

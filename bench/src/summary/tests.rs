@@ -56,6 +56,25 @@ fn every_figure_is_found_by_its_name() {
 }
 
 #[test]
+fn a_summary_of_an_earlier_release_is_read() {
+    let earlier = GOLDEN.replace(",\n    \"not_run\": []", "");
+    assert!(!earlier.contains("not_run") && parse(&earlier).unwrap() == parse(GOLDEN).unwrap());
+}
+
+#[test]
+fn a_good_run_does_not_pass_a_check_that_another_could_not_run() {
+    let mut unchecked = sample::summary();
+    unchecked.checks.histories_equal = None;
+    unchecked.checks.not_run.push("reading the histories".to_owned());
+    for runs in [[sample::summary(), unchecked.clone()], [unchecked, sample::summary()]] {
+        let all = Summary::of_runs(runs.into()).unwrap();
+        assert_eq!((all.checks.histories_equal, all.checks.not_run.len()), (None, 1));
+        let holds = |slo: &str| slo.parse::<crate::slo::Slo>().unwrap().judge(&all).passed;
+        assert!(!holds("lost==0") && !holds("broken==0") && holds("ack_p99<50ms"));
+    }
+}
+
+#[test]
 fn several_runs_show_the_median_one_and_hide_no_broken_promise() {
     let run = |rate: f64, lost: u64| {
         let mut run = sample::summary();

@@ -11,6 +11,8 @@ use node_control::init::MAIN_APP;
 use node_control::local::{LocalCluster, PollPauses};
 use node_control::privacy::ErasureStage;
 
+use crate::panics::PanicSearch;
+use crate::progress::Progress;
 use crate::target::{ClusterAccess, TargetOptions};
 use crate::usage::{ProcessUsage, WatchedProcess};
 
@@ -25,6 +27,16 @@ pub(super) struct YearsNode {
     pub(super) app: AppId,
     /// A restored cluster accepts the app's tokens, but does not have its key.
     app_key_pem: String,
+    panics: PanicSearch,
+}
+
+/// A step that fails does not stop its node, and a panic may be its cause.
+impl Drop for YearsNode {
+    fn drop(&mut self) {
+        if let Err(panic) = self.panics.check() {
+            Progress::Lines.print_line(&panic.to_string());
+        }
+    }
 }
 
 impl YearsNode {
@@ -32,7 +44,9 @@ impl YearsNode {
     pub(super) async fn open(dir: &Path, app_key_pem: &str) -> Result<Self> {
         let cluster = LocalCluster::open(dir)?;
         let admin = cluster.admin(FIRST)?;
-        let mut node = Self { cluster, admin, app: AppId::new(MAIN_APP)?, app_key_pem: app_key_pem.to_owned() };
+        let mut panics = PanicSearch::new(dir);
+        panics.skip();
+        let mut node = Self { cluster, admin, app: AppId::new(MAIN_APP)?, app_key_pem: app_key_pem.to_owned(), panics };
         node.start().await?;
         Ok(node)
     }
@@ -49,7 +63,9 @@ impl YearsNode {
     }
 
     pub(super) async fn stop(&mut self) -> Result<()> {
-        ensure!(self.cluster.stop_all(WITHIN).await, "the node did not stop");
+        let has_stopped = self.cluster.stop_all(WITHIN).await;
+        self.panics.check()?;
+        ensure!(has_stopped, "the node did not stop");
         Ok(())
     }
 

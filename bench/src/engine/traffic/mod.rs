@@ -257,7 +257,7 @@ impl Traffic {
         self.broken.disagreed += u64::from(!agrees);
         self.counters.acked += 1;
         self.counters.duplicate_acks += u64::from(duplicate);
-        self.record.ack(due_us, now_us);
+        self.record.ack(due_us, now_us, members);
         if complete {
             self.free(number);
         } else {
@@ -337,6 +337,7 @@ impl Traffic {
         let lane = &mut self.lanes[lane as usize];
         let place = lane.next(now_us)?;
         self.counters.sent += 1;
+        self.record.send(lane.slot(place).map_or(now_us, |slot| slot.due_us));
         Some((lane.sender, lane.group, MessageNumber { lane: number, place }))
     }
 

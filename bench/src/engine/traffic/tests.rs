@@ -57,6 +57,21 @@ fn an_open_loop_counts_from_the_moment_a_message_was_due() {
 }
 
 #[test]
+fn sends_acks_and_deliveries_are_counted_of_the_messages_that_were_due_in_the_window() {
+    let mut traffic = traffic(LanePace::Open);
+    traffic.record.measure(1_000, 2_000);
+    // Two messages of the warm-up arrive in the window, and one of the window is sent and arrives after it.
+    for (seq, (due_us, now_us)) in (2..).zip([(800, 1_100), (900, 1_200), (1_500, 1_600), (1_900, 2_500)]) {
+        traffic.due(0, due_us);
+        let number = send(&mut traffic, 0, now_us);
+        ack(&mut traffic, number, seq, now_us);
+        (0..3).for_each(|user| deliver(&mut traffic, user, seq, number, now_us));
+    }
+    let LatencyRecord { sent, expected_deliveries, window, .. } = &traffic.record;
+    assert_eq!((*sent, window.ack.len(), window.delivery.len(), *expected_deliveries), (2, 2, 6, 6));
+}
+
+#[test]
 fn a_lane_does_not_run_far_ahead_of_a_message_without_an_answer() {
     let mut traffic = traffic(LanePace::Open);
     for due in 0..200 {

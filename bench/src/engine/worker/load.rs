@@ -58,7 +58,7 @@ impl<P: Protocol> LoadWorker<P> {
             from: LoadSnapshot::default(),
             until: LoadSnapshot::default(),
             second: LoadSnapshot::default(),
-            next_second_us: begin_us + 1_000_000,
+            next_second_us: begin_us + load.first_second().as_micros() as u64,
             backlog_peak: 0,
             drained_us: 0,
             load,
@@ -82,7 +82,8 @@ impl<P: Protocol> LoadWorker<P> {
             self.lag = histogram();
         }
         if running.stage == LoadStage::Measuring && self.channels.shared.enough.load(Ordering::Relaxed) {
-            running.until_us = running.until_us.min(now_us);
+            // A message of this very microsecond may be counted as sent already.
+            running.until_us = running.until_us.min(now_us + 1);
             self.traffic.record.measure(running.from_us, running.until_us);
         }
         if matches!(running.stage, LoadStage::WarmUp | LoadStage::Measuring) {
@@ -96,12 +97,17 @@ impl<P: Protocol> LoadWorker<P> {
             self.traffic.close_windows(&running.lanes);
         }
         if running.stage == LoadStage::Draining {
-            let late = now_us >= running.until_us + running.load.drain.as_micros() as u64;
+            let late = now_us >= running.until_us + running.load.drain.as_micros() as u64
+                || self.channels.shared.skips_drain.load(Ordering::Relaxed);
             if late || (self.traffic.outstanding() == 0 && self.traffic.backlog() == 0 && self.asked.is_empty()) {
                 running.stage = LoadStage::Ended;
                 running.drained_us = now_us;
                 self.traffic.count_losses();
-                self.channels.shared.ended.fetch_add(1, Ordering::Relaxed);
+                // The window's last second is not over yet, or was not reported yet.
+                while running.next_second_us < running.until_us + 1_000_000 {
+                    self.report_second(&mut running, now_us);
+                }
+                self.channels.shared.ended.fetch_add(1, Ordering::Release);
             }
         }
         self.running = Some(running);
@@ -206,23 +212,26 @@ impl<P: Protocol> LoadWorker<P> {
         let Some(mut running) = self.running.take() else { return };
         running.backlog_peak = running.backlog_peak.max(backlog);
         if running.stage > LoadStage::Waiting && running.stage < LoadStage::Ended && now_us >= running.next_second_us {
-            let began_us = running.next_second_us - 1_000_000;
-            let now = self.snapshot(now_us);
-            let second = LoadSecond {
-                second: (began_us as i64 - running.from_us as i64).div_euclid(1_000_000),
-                counters: now.counters.since(&running.second.counters),
-                ack: self.traffic.record.second_ack.take(),
-                delivery: self.traffic.record.second_delivery.take(),
-                connections: self.ready,
-                backlog,
-                cpu_us: now.cpu_us - running.second.cpu_us,
-            };
-            running.second = now;
-            running.next_second_us += 1_000_000;
-            // If the receiver is gone or too slow, only the timeline misses this second.
-            let _ = self.channels.seconds.try_send(second);
+            self.report_second(&mut running, now_us);
         }
         self.running = Some(running);
+    }
+
+    fn report_second(&mut self, running: &mut RunningLoad, now_us: u64) {
+        let now = self.snapshot(now_us);
+        let second = LoadSecond {
+            second: (running.next_second_us as i64 - running.from_us as i64).div_euclid(1_000_000) - 1,
+            counters: now.counters.since(&running.second.counters),
+            ack: self.traffic.record.second_ack.take(),
+            delivery: self.traffic.record.second_delivery.take(),
+            connections: self.ready,
+            backlog: self.traffic.backlog(),
+            cpu_us: now.cpu_us - running.second.cpu_us,
+        };
+        running.second = now;
+        running.next_second_us += 1_000_000;
+        // If the receiver is gone or too slow, only the timeline misses this second.
+        let _ = self.channels.seconds.try_send(second);
     }
 
     pub(super) fn outcome(self) -> LoadOutcome {
@@ -237,6 +246,8 @@ impl<P: Protocol> LoadWorker<P> {
         }
         let mut outcome = LoadOutcome {
             total: traffic.counters,
+            sent: traffic.record.sent,
+            expected_deliveries: traffic.record.expected_deliveries,
             latencies: std::mem::take(&mut traffic.record.window),
             phases: traffic.record.phases.into_iter().map(|(_, phase)| phase).collect(),
             broken: traffic.broken,

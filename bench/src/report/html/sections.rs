@@ -39,7 +39,12 @@ pub(super) fn tiles(summary: &Summary) -> String {
         }
     }
     let broken = summary.checks.broken();
-    tiles.push(("broken promises", count(broken), if broken == 0 { " good" } else { " bad" }));
+    let not_run = summary.checks.not_run.len() as u64;
+    let unbroken = if not_run == 0 { " good" } else { "" };
+    tiles.push(("broken promises", count(broken), if broken == 0 { unbroken } else { " bad" }));
+    if not_run > 0 {
+        tiles.push(("checks not run", count(not_run), " bad"));
+    }
     let mut text = String::from("<dl class=\"tiles\">\n");
     for (label, value, class) in tiles {
         let _ = writeln!(text, "<div class=\"tile{class}\"><dt>{label}</dt><dd>{}</dd></div>", escape(&value));
@@ -213,6 +218,9 @@ pub(super) fn checks(summary: &Summary) -> String {
     }
     let mut text =
         format!("<section>\n<h2>Promises</h2>\n{}", table("How often each was broken", &["promise", ""], &rows));
+    for check in &checks.not_run {
+        let _ = writeln!(text, "<p>{} {}</p>", state(false, "Not run:".to_owned()), escape(check));
+    }
     if !checks.notes.is_empty() {
         text += "<ul>\n";
         for note in &checks.notes {

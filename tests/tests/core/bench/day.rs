@@ -21,7 +21,7 @@ async fn each_member_gets_each_message_and_each_read_is_answered() -> Result<()>
         duration,
     };
     let figures = tokio::task::block_in_place(|| day::run(&cluster, options));
-    cluster.stop(false).await;
+    cluster.stop(false).await?;
     let figures = figures?;
     ensure!(figures.frames_per_message > 0.0 && figures.cpu_ms_per_message > 0.0, "{figures}");
     Ok(())

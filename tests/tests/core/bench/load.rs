@@ -26,7 +26,7 @@ fn a_load_is_measured_and_every_promise_checked() -> Result<()> {
     let plan = RunPlan::new("group", Shape::groups(4, 5, 2), load);
     let measured = subject.run(&plan, None, Progress::Silent);
     let described = subject.described();
-    subject.stop(false, Progress::Silent);
+    subject.stop(false, Progress::Silent)?;
     check(&summarize(&plan, described, 1, measured?))
 }
 
@@ -46,7 +46,7 @@ fn a_storm_of_logins_is_measured() -> Result<()> {
     plan.read_back = 0;
     let measured = subject.run(&plan, None, Progress::Silent);
     let described = subject.described();
-    subject.stop(false, Progress::Silent);
+    subject.stop(false, Progress::Silent)?;
     let summary = summarize(&plan, described, 1, measured?);
     assert_eq!(summary.checks.broken(), 0, "{:?}", summary.checks);
     assert!(summary.latencies.get("login").context("no login latencies")?.count > 0);
@@ -62,6 +62,9 @@ fn check(summary: &Summary) -> Result<()> {
     let ack = latency("ack")?;
     let delivery = latency("delivery")?;
     assert!(ack.count > 0 && delivery.count == ack.count * 5, "{} acks, {} deliveries", ack.count, delivery.count);
+    let counts = &summary.counts;
+    assert_eq!((counts.sent, counts.acked), (ack.count, ack.count));
+    assert_eq!((counts.delivered, counts.expected_deliveries), (delivery.count, delivery.count));
     let in_phases = summary.phases.iter().filter_map(|phase| phase.latencies.get("ack")).map(|ack| ack.count);
     assert_eq!(in_phases.sum::<u64>(), ack.count);
     assert_eq!(latency("reconnect")?.count, 20);

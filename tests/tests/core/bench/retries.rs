@@ -16,7 +16,7 @@ async fn a_message_is_there_once_however_often_it_is_sent() -> Result<()> {
     let mut cluster = Spawned::start(SpawnOptions { nodes: 3, shards: 8, tls: true }).await?;
     let count = sized(1_200, 3_000) as u64;
     let retries = retries::run(&mut cluster, count, KILLS, Progress::Silent).await?;
-    cluster.stop(false).await;
+    cluster.stop(false).await?;
     ensure!(retries.passed() && retries.kills == KILLS, "{retries:?}");
     ensure!(retries.retries >= count && retries.messages >= count / 10, "{retries:?}");
     Ok(())

@@ -183,7 +183,7 @@ async fn a_kill_loses_no_login_and_no_act_that_was_answered() -> Result<()> {
 async fn random_kills_of_a_cluster_lose_no_login_that_was_answered() -> Result<()> {
     let mut cluster = Spawned::start(SpawnOptions { nodes: 3, shards: 2, tls: true }).await?;
     let found = logins::run(&mut cluster, 4, 7, Progress::Silent).await;
-    cluster.stop(false).await;
+    cluster.stop(false).await?;
     let found = found?;
     ensure!(found.logins > 0 && found.acts > 0 && found.passed(), "{found:#?}");
     Ok(())

@@ -18,8 +18,9 @@ fn a_budget_finds_the_steps_of_a_message() -> Result<()> {
     let second = Duration::from_secs(1);
     let load = Load::steady(Some(Loop::Closed { window: 16 }), second, 3 * second, Duration::from_secs(30));
     let measured = budget::measure(&subject, &RunPlan::new("group", Shape::groups(4, 2, 2), load), Progress::Silent);
-    subject.stop(false, Progress::Silent);
+    subject.stop(false, Progress::Silent)?;
     let (summary, budget) = measured?;
+    let budget = budget?;
     assert_eq!(summary.checks.broken(), 0, "{:?}", summary.checks);
     let steps = ["client sockets", "session", "route", "admit", "Raft", "send to peers", "decode", "index", "deliver"];
     for step in steps.into_iter().chain(["parse", "seal", "open, write JSON"]) {

@@ -14,7 +14,7 @@ const SENDS: u32 = 100;
 async fn what_a_send_stores_does_not_depend_on_the_members() -> Result<()> {
     let cluster = Spawned::start(SpawnOptions { nodes: 3, shards: 4, tls: true }).await?;
     let measured = crowds::run(&cluster, &[10, sized(200, 2_000)], SENDS, Progress::Silent).await?;
-    cluster.stop(false).await;
+    cluster.stop(false).await?;
     let [small, large] = &measured[..] else { anyhow::bail!("{measured:?}") };
     // The numbers of sampled members say that there was something to look at.
     ensure!((small.sampled, large.sampled) == (9, 60) && small.unread_wrong + large.unread_wrong == 0, "{measured:?}");

@@ -29,7 +29,7 @@ fn a_cluster_grows_and_shrinks_under_load_and_loses_nothing() -> Result<()> {
     let (subject, measured) =
         SystemUnderTest::grow(options, &plan, &up_and_down(1, 5, 3), Duration::from_secs(1), Progress::Silent)?;
     let described = subject.described();
-    subject.stop(false, Progress::Silent);
+    subject.stop(false, Progress::Silent)?;
     let summary = summarize(&plan, described, 1, measured);
     let checks = &summary.checks;
     assert_eq!((checks.broken(), summary.exit_code), (0, 0), "{checks:?} {:?}", summary.counts.errors);
@@ -56,7 +56,7 @@ fn five_nodes_that_held_everything_are_upgraded_under_load_and_keep_their_share(
 
     // What each node stores of a shard that is elsewhere is its vote.
     let SystemUnderTest::Ours { cluster, spawned: Some(spawned) } = subject else { unreachable!("it was spawned") };
-    let dir = cluster.runtime.block_on(spawned.stop(true)).context("it is kept")?;
+    let dir = cluster.runtime.block_on(spawned.stop(true))?.context("it is kept")?;
     let mut copies = vec![0; usize::from(SHARDS) + 1];
     for node in 1..=5 {
         let database = Database::open(&dir.join(format!("cluster/node-{node}/data"))).map_err(Error::msg)?;

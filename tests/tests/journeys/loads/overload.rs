@@ -46,7 +46,7 @@ fn measure(mut subject: SystemUnderTest, pace: Loop) -> Result<Summary> {
     let plan = RunPlan::new("group", Shape::groups(sized(60, 150) as u32, 4, 4), load);
     let measured = subject.run(&plan, None, Progress::Silent);
     let described = subject.described();
-    subject.stop(false, Progress::Silent);
+    subject.stop(false, Progress::Silent)?;
     Ok(summarize(&plan, described, 1, measured?))
 }
 

@@ -26,7 +26,7 @@ fn a_rolling_restart_under_load_loses_nothing() -> Result<()> {
     plan.ends_with_failures = true;
     let measured = subject.run(&plan, Some(&rolling(3, 3, every, Duration::from_millis(500))), Progress::Silent);
     let described = subject.described();
-    subject.stop(false, Progress::Silent);
+    subject.stop(false, Progress::Silent)?;
     let summary = summarize(&plan, described, 1, measured?);
     let checks = &summary.checks;
     assert_eq!((checks.broken(), summary.exit_code), (0, 0), "{checks:?} {:?}", summary.counts.errors);

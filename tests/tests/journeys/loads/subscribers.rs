@@ -37,7 +37,7 @@ fn nodes_that_listen_to_one_that_fails_miss_nothing_and_hear_nothing_twice() -> 
     plan.ends_with_failures = true;
     let measured = subject.run(&plan, Some(&failures()), Progress::Silent);
     let described = subject.described();
-    subject.stop(false, Progress::Silent);
+    subject.stop(false, Progress::Silent)?;
     let summary = summarize(&plan, described, 1, measured?);
     let checks = &summary.checks;
     assert_eq!((checks.broken(), summary.exit_code), (0, 0), "{checks:?} {:?}", summary.counts.errors);

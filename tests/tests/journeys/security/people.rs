@@ -27,7 +27,7 @@ fn sizes() -> PeopleSizes {
 async fn people_get_what_they_are_owed_and_others_go_on_talking() -> Result<()> {
     let cluster = Spawned::start(SpawnOptions { nodes: 3, shards: 4, tls: true }).await?;
     let found = people::run(&cluster, sizes(), Progress::Silent).await?;
-    cluster.stop(false).await;
+    cluster.stop(false).await?;
     ensure!(found.exit_code() == 0, "{found}");
     let renewals = found.renewals.context("renewals")?;
     ensure!(renewals.before.messages > 0 && renewals.meanwhile.messages > 0, "{found:?}");
