@@ -17,7 +17,7 @@ use sha2::{Digest, Sha256};
 use storage::damage::Database;
 use storage::{DirectoryFormat, Engine, SegmentSizes};
 use tempfile::TempDir;
-use tests::attachments::{address, ask, fetched};
+use tests::attachments::{address, ask, client, fetched};
 use tests::cli::{Operator, done};
 use tests::raw::Raw;
 use tests::search::search_all;
@@ -33,6 +33,7 @@ struct Release {
     /// By conversation, seq and field of the body.
     files: &'static str,
     answers: &'static str,
+    commands: &'static str,
 }
 
 const LEVEL_4: Release = Release {
@@ -40,24 +41,35 @@ const LEVEL_4: Release = Release {
     histories: include_str!("../../../fixtures/level-4.json"),
     files: "{}",
     answers: "[]",
+    commands: "{}",
 };
 const LEVEL_5: Release = Release {
     archive: "level-5.tar.gz",
     histories: include_str!("../../../fixtures/level-5.json"),
     files: include_str!("../../../fixtures/level-5-files.json"),
     answers: "[]",
+    commands: "{}",
 };
 const LEVEL_6: Release = Release {
     archive: "level-6.tar.gz",
     histories: include_str!("../../../fixtures/level-6.json"),
     files: include_str!("../../../fixtures/level-6-files.json"),
     answers: include_str!("../../../fixtures/level-6-answers.json"),
+    commands: "{}",
 };
 const LEVEL_7: Release = Release {
     archive: "level-7.tar.gz",
     histories: include_str!("../../../fixtures/level-7.json"),
     files: include_str!("../../../fixtures/level-7-files.json"),
     answers: include_str!("../../../fixtures/level-7-answers.json"),
+    commands: include_str!("../../../fixtures/level-7-commands.json"),
+};
+const LEVEL_8: Release = Release {
+    archive: "level-8.tar.gz",
+    histories: include_str!("../../../fixtures/level-8.json"),
+    files: include_str!("../../../fixtures/level-8-files.json"),
+    answers: include_str!("../../../fixtures/level-8-answers.json"),
+    commands: include_str!("../../../fixtures/level-8-commands.json"),
 };
 
 /// Unpacks the directory, and gives its node ports that are free here.
@@ -289,20 +301,27 @@ async fn restored(home: &Path, backup: &str, more: &[&str]) -> Result<TestStage>
     Box::pin(TestStage::of(LocalCluster::open(Path::new(&to))?, dir)).await
 }
 
-/// The two nightly backups of level 7.
-const FULL: &str = "backups/2026-12-29T135644Z";
-const INCREMENTAL: &str = "backups/2026-12-30T135657Z";
+/// The two nightly backups of a level.
+const FULL_7: &str = "backups/2026-12-29T135644Z";
+const INCREMENTAL_7: &str = "backups/2026-12-30T135657Z";
+const FULL_8: &str = "backups/2026-12-30T133932Z";
+const INCREMENTAL_8: &str = "backups/2026-12-31T133957Z";
 /// What Alice wrote to Cara after each of them, and what she writes now.
 const AFTER_FULL: &str = "after the full backup";
 const AFTER_INCREMENTAL: &str = "only in the write-ahead log";
 const TODAY: &str = "and on it goes";
 
 /// Also compares what operators see, the audit records, and Alice's messages to Cara.
-async fn all_of_level_7_is_there(stage: &TestStage, home: &Path, to_cara: &[&str]) -> Result<()> {
-    Box::pin(all_is_there(stage, &LEVEL_7)).await?;
+async fn all_with_audit_logs_is_there(
+    stage: &TestStage,
+    release: &Release,
+    home: &Path,
+    to_cara: &[&str],
+) -> Result<()> {
+    Box::pin(all_is_there(stage, release)).await?;
     let config = stage.config_file(1);
     let run = async |line: &str| done(&line.split(' ').chain(["--config", &config]).collect::<Vec<_>>()).await;
-    let commands: Value = serde_json::from_str(include_str!("../../../fixtures/level-7-commands.json"))?;
+    let commands: Value = serde_json::from_str(release.commands)?;
     for (command, before) in commands.as_object().context("commands")? {
         let now: Value = run(&format!("{command} --json")).await?.parse()?;
         ensure!(is_kept(before, &now), "{command}: {before} is not in {now}");
@@ -348,40 +367,117 @@ async fn write_and_back_up(stage: &TestStage, home: &Path) -> Result<Value> {
         .parse()?)
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn data_with_segments_of_the_last_release_opens_whole_and_its_nightly_backups_go_on() -> Result<()> {
-    let (cluster, dir) = released(&LEVEL_7)?;
-    let stage = TestStage::of(cluster, dir).await?;
+async fn its_logs_verify_and_its_backups_go_on(stage: &TestStage, release: &Release) -> Result<()> {
     let home = stage.cluster.dir();
-    all_of_level_7_is_there(&stage, home, &[AFTER_FULL, AFTER_INCREMENTAL]).await?;
-    the_hold_has_kept_a_recalled_text(&stage).await?;
     let [logs, keys, seen] = ["node-1/data/audit", "audit.keys", "audit.seen"].map(|name| path(home, name));
     done(&["audit", "verify", &logs, "--log-key", &keys, "--seen", &seen]).await?;
 
-    let report = write_and_back_up(&stage, home).await?;
+    let report = write_and_back_up(stage, home).await?;
     let made = report["dir"].as_str().context("its directory")?;
     // How many chunks are reused depends on the date, because the node merges segments as they age.
     let manifest = std::fs::read_to_string(Path::new(made).join("messages/manifest.toml"))?;
     let has_base = manifest.lines().any(|line| line == "round = 2") && report["files"]["copied"] == 0;
     ensure!(has_base, "the release's backup is not its base: {report}");
     let again = restored(home, made, &[]).await?;
-    all_of_level_7_is_there(&again, home, &[AFTER_FULL, AFTER_INCREMENTAL, TODAY]).await
+    all_with_audit_logs_is_there(&again, release, home, &[AFTER_FULL, AFTER_INCREMENTAL, TODAY]).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_backup_of_the_last_release_restores_whole() -> Result<()> {
+async fn data_with_segments_of_level_7_opens_whole_and_its_nightly_backups_go_on() -> Result<()> {
+    let (cluster, dir) = released(&LEVEL_7)?;
+    let stage = TestStage::of(cluster, dir).await?;
+    let home = stage.cluster.dir();
+    all_with_audit_logs_is_there(&stage, &LEVEL_7, home, &[AFTER_FULL, AFTER_INCREMENTAL]).await?;
+    the_hold_has_kept_a_recalled_text(&stage).await?;
+    its_logs_verify_and_its_backups_go_on(&stage, &LEVEL_7).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_full_backup_of_level_7_restores_whole() -> Result<()> {
     let (cluster, _dir) = released(&LEVEL_7)?;
-    let stage = restored(cluster.dir(), FULL, &[]).await?;
-    all_of_level_7_is_there(&stage, cluster.dir(), &[]).await
+    let stage = restored(cluster.dir(), FULL_7, &[]).await?;
+    all_with_audit_logs_is_there(&stage, &LEVEL_7, cluster.dir(), &[]).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_incremental_backup_of_the_last_release_restores_whole_without_its_base() -> Result<()> {
+async fn an_incremental_backup_of_level_7_restores_whole_without_its_base() -> Result<()> {
     let (cluster, _dir) = released(&LEVEL_7)?;
     let home = cluster.dir();
-    std::fs::remove_dir_all(home.join(FULL))?;
-    let stage = restored(home, INCREMENTAL, &[]).await?;
+    std::fs::remove_dir_all(home.join(FULL_7))?;
+    let stage = restored(home, INCREMENTAL_7, &[]).await?;
     write_and_back_up(&stage, home).await?;
-    all_of_level_7_is_there(&stage, home, &[AFTER_FULL, TODAY]).await?;
+    all_with_audit_logs_is_there(&stage, &LEVEL_7, home, &[AFTER_FULL, TODAY]).await?;
     the_hold_has_kept_a_recalled_text(&stage).await
+}
+
+/// The incoming webhook of level 8.
+const HOOK: &str = "/hooks/cak_d9f35e5b646afa55_5gFalfjsJhs2RfaebmB7hI_Er2IokOrLhf0dPsD-kh8";
+/// A client and a colleague who have taken invitations and never logged in, each with the group that awaits them.
+const NEWCOMERS: [(&str, &str); 2] = [("u-j3nvh7mk8w", "Case 17"), ("u-q5c8whu47d", "Bell ringers")];
+
+/// It changes the groups, so the release's answers are compared before it.
+async fn the_team_goes_on(stage: &TestStage) -> Result<()> {
+    let visitor = client(stage, 1)?;
+    let logo = visitor.ask("GET", "/logo?app=main", &[], b"").await?;
+    ensure!(logo.body.starts_with(b"\x89PNG"), "{logo:?}");
+    let posted = visitor.ask("POST", HOOK, &[], json!({"text": TODAY}).to_string().as_bytes()).await?;
+    let history = json!({"type": "history", "conversation": "g:01936f3e-7c00-7000-8000-0000000000d1", "after": 12});
+    let page = ask(&mut connected(stage, "cara").await?, 2, history).await?;
+    let event = &page["events"][0];
+    ensure!(event["from"] == "hook-d9f35e5b646afa55" && event["body"]["text"] == TODAY, "{posted:?}: {page}");
+    for (user, group) in NEWCOMERS {
+        let mut newcomer = connected(stage, user).await?;
+        until("the newcomer is in the group", async || {
+            Ok(ask(&mut newcomer, 2, json!({"type": "conversations"})).await?["items"][0]["name"] == group)
+        })
+        .await?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn data_with_a_team_of_level_8_opens_whole_and_its_nightly_backups_go_on() -> Result<()> {
+    let (cluster, dir) = released(&LEVEL_8)?;
+    let stage = TestStage::of(cluster, dir).await?;
+    all_with_audit_logs_is_there(&stage, &LEVEL_8, stage.cluster.dir(), &[AFTER_FULL, AFTER_INCREMENTAL]).await?;
+    its_logs_verify_and_its_backups_go_on(&stage, &LEVEL_8).await?;
+    the_team_goes_on(&stage).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_incremental_backup_of_level_8_restores_whole_without_its_base() -> Result<()> {
+    let (cluster, _dir) = released(&LEVEL_8)?;
+    let home = cluster.dir();
+    std::fs::remove_dir_all(home.join(FULL_8))?;
+    let stage = restored(home, INCREMENTAL_8, &[]).await?;
+    all_with_audit_logs_is_there(&stage, &LEVEL_8, home, &[AFTER_FULL]).await?;
+    the_team_goes_on(&stage).await
+}
+
+/// Before it, Bob withdrew C5 and Erik was erased. After it, Cara withdrew C2 and Fay was erased.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_full_backup_of_level_8_brings_back_no_withdrawn_consent_and_no_erased_user() -> Result<()> {
+    let (cluster, _dir) = released(&LEVEL_8)?;
+    let home = cluster.dir();
+    let [backup, key, to] = [FULL_8, "backup.key", "reported"].map(|name| path(home, name));
+    let report = done(&["backup", "restore", &backup, "--key", &key, "--to", &to, "--nodes", "1"]).await?;
+    for expected in [
+        "of 2026-12-30 13:39:35 UTC\n",
+        "the destroyed keys of 1 users",
+        "1 erasure(s), and the withdrawals of consent of 1 user(s)",
+    ] {
+        ensure!(report.contains(expected), "{expected} is not in {report}");
+    }
+
+    let stage = restored(home, FULL_8, &[]).await?;
+    for (user, groups) in [("alice", json!(["C2", "C5"])), ("bob", json!(["C2"])), ("cara", json!(["C5"]))] {
+        let consent = ask(&mut connected(&stage, user).await?, 2, json!({"type": "get_consent"})).await?;
+        ensure!(consent["agreed"]["groups"] == groups, "{user}: {consent}");
+    }
+    for (erased, conversation) in [("Erik", "g:01936f3e-7c00-7000-8000-0000000000d1"), ("Fay", "p:alice:fay")] {
+        let history = json!({"type": "history", "conversation": conversation});
+        let page = ask(&mut connected(&stage, "alice").await?, 2, history).await?;
+        ensure!(page["events"][0].is_object() && !page.to_string().contains(&format!("{erased} is erased")), "{page}");
+    }
+    Ok(())
 }
