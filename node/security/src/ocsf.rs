@@ -19,6 +19,30 @@ const ERROR: u32 = 6008;
 /// The activity if the schema has no number for it.
 const OTHER: u32 = 99;
 
+/// All event codes: those of events, then those of the logs' own records.
+pub const CODES: [&str; 20] = [
+    "authn_login_success",
+    "authn_login_fail",
+    "authn_logout",
+    "session_ended",
+    "sys_administration_asked",
+    "sys_administration_done",
+    "sys_administration_refused",
+    "sys_membership_changed",
+    "sys_startup",
+    "usage",
+    "sensitive_operation",
+    "privacy_claim_false",
+    "detection_finding",
+    "sys_log_gap",
+    "sys_log_key",
+    "sys_shutdown",
+    "sys_log_opened",
+    "sys_log_expired",
+    "sys_clock_set_back",
+    "unreadable",
+];
+
 /// Class, activity, status, severity and event code (OWASP's where there is one).
 struct OcsfClass {
     class: u32,
@@ -195,9 +219,14 @@ pub fn hex(index: u64) -> String {
     format!("{index:016x}")
 }
 
-/// The log's own records, such as gaps, signing keys and starts.
-fn log_event(log: LogName, origin: &str, record: &AuditRecord) -> Value {
-    let (code, more) = match &record.entry {
+/// The event code of one of the log's own records, or of an event that cannot be decoded.
+pub fn log_record_code(entry: &RecordEntry) -> &'static str {
+    describe_log_record(entry).0
+}
+
+/// The event code, and the fields that only this kind of record has.
+fn describe_log_record(entry: &RecordEntry) -> (&'static str, Value) {
+    match entry {
         RecordEntry::Gap { cause, first_ms, last_ms, count } => {
             let more = json!({ "cause": cause, "first_ms": first_ms, "last_ms": last_ms, "count": count });
             ("sys_log_gap", more)
@@ -210,7 +239,12 @@ fn log_event(log: LogName, origin: &str, record: &AuditRecord) -> Value {
         RecordEntry::Expired { first } => ("sys_log_expired", json!({ "first": first })),
         RecordEntry::ClockBack { by_ms } => ("sys_clock_set_back", json!({ "by_ms": by_ms })),
         RecordEntry::Event(_) => ("unreadable", json!({})),
-    };
+    }
+}
+
+/// The log's own records, such as gaps, signing keys and starts.
+fn log_event(log: LogName, origin: &str, record: &AuditRecord) -> Value {
+    let (code, more) = describe_log_record(&record.entry);
     let (class, activity) = match &record.entry {
         RecordEntry::Opened { .. } => (LIFECYCLE, 3),
         RecordEntry::Goodbye => (LIFECYCLE, 4),
@@ -288,6 +322,15 @@ mod tests {
                 result: LoginResult::Refused { code: 1203, reason: "wrong password".to_owned() },
             },
         }
+    }
+
+    #[test]
+    fn the_list_has_every_event_code() {
+        let body =
+            |function: &str| include_str!("ocsf.rs").split(function).nth(1).unwrap().split("\n}").next().unwrap();
+        let of_events = body("fn classify(").lines().filter_map(|line| line.split('"').nth(1));
+        let of_logs = body("fn describe_log_record(").split("(\"").skip(1).filter_map(|rest| rest.split('"').next());
+        assert_eq!(of_events.chain(of_logs).collect::<Vec<_>>(), CODES);
     }
 
     #[test]

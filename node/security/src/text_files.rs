@@ -17,6 +17,11 @@ pub fn read_pem(path: &Path) -> Result<Zeroizing<String>> {
     Ok(Zeroizing::new(text.replace("----------BEGIN ", "-----\n-----BEGIN ")))
 }
 
+/// Makes `\n` the only line end. Some spreadsheets and editors end lines with `\r` alone.
+pub fn with_line_feeds(text: &str) -> String {
+    text.replace("\r\r\n", "\n").replace("\r\n", "\n").replace(['\r', '\u{85}', '\u{2028}', '\u{2029}'], "\n")
+}
+
 pub fn decode_text(bytes: &[u8]) -> Result<String> {
     let text = match bytes {
         [0xff, 0xfe, text @ ..] => decode_utf16(text, u16::from_le_bytes),

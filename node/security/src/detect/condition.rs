@@ -102,6 +102,14 @@ fn parse_test(operator: &str, rest: &str) -> Option<ValueTest> {
 }
 
 impl<N> Condition<N> {
+    /// The words that the value is compared with.
+    pub(super) fn words(&self) -> &[String] {
+        match &self.test {
+            ValueTest::In(words) | ValueTest::NotIn(words) => words,
+            _ => &[],
+        }
+    }
+
     /// True if `value` fulfils the condition. An unknown value is in no list and has no size. An unknown flag is not
     /// set.
     pub fn holds(&self, value: Option<&ConditionValue<'_>>) -> bool {

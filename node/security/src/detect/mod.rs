@@ -20,6 +20,7 @@ pub mod signal;
 mod state;
 mod table;
 pub mod trace;
+pub(crate) mod unmatched;
 mod values;
 
 pub use alert::Alert;

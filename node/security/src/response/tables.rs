@@ -9,6 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 
 use crate::data::DataError;
 use crate::detect::Ruleset;
+use crate::detect::unmatched::unknown_rule;
 use crate::incident::duty::Situation;
 use crate::incident::{Deadlines, Levels};
 use crate::playbook::{Playbook, PlaybookError, Signers, shipped};
@@ -54,6 +55,8 @@ pub struct Tables {
 /// Separates the playbook's id from the number of a later run for the same incident.
 const RUN_SEPARATOR: char = '#';
 
+static PLAYBOOKS: LazyLock<Vec<Playbook>> = LazyLock::new(shipped);
+
 impl Tables {
     pub fn shipped() -> Self {
         static RULES: LazyLock<Arc<Ruleset>> = LazyLock::new(|| Arc::new(Ruleset::shipped()));
@@ -61,7 +64,7 @@ impl Tables {
             rules: RULES.clone(),
             levels: Levels::shipped(),
             deadlines: Deadlines::shipped(),
-            playbooks: shipped(),
+            playbooks: PLAYBOOKS.clone(),
             situation: Situation::default(),
         }
     }
@@ -85,7 +88,24 @@ impl Tables {
             tables.playbooks.retain(|shipped| own.iter().all(|playbook| playbook.id != shipped.id));
             tables.playbooks.extend(own);
         }
+        for warning in tables.unmatched() {
+            tracing::warn!(event = "name_unmatched", warning, "a name in the rules or playbooks matches nothing");
+        }
         Ok(tables)
+    }
+
+    /// A warning for each name in the rules and playbooks that matches nothing.
+    pub fn unmatched(&self) -> Vec<String> {
+        let mut known = self.rules.names();
+        // Some of these are raised by people, and a table of the operator may lack others.
+        known.extend(PLAYBOOKS.iter().flat_map(|playbook| &playbook.triggers).map(String::as_str));
+        known.extend(self.playbooks.iter().map(|playbook| playbook.id.as_str()));
+        let mut warnings = self.rules.unmatched();
+        for playbook in &self.playbooks {
+            let place = format!("triggers of {}", playbook.id);
+            warnings.extend(playbook.triggers.iter().filter_map(|name| unknown_rule(&place, name, &known)));
+        }
+        warnings
     }
 
     /// The playbook of a run. The first run for an incident has the playbook's id as its name. Later ones have a number
@@ -216,5 +236,15 @@ mod tests {
         assert!(error.contains("rules.toml:") && error.contains("did you mean `group_by`?"), "{error}");
         let files = TableFiles { levels: Some(dir.path().join("none.toml")), ..TableFiles::default() };
         assert!(matches!(Tables::open(&files, Situation::default()), Err(TablesError::Read { .. })));
+    }
+
+    #[test]
+    fn a_trigger_that_is_no_rule_is_named() {
+        let mut tables = Tables::shipped();
+        assert_eq!(tables.unmatched(), [""; 0]);
+        tables.playbooks[0].triggers.push("A01.brust".to_owned());
+        let id = &tables.playbooks[0].id;
+        let expected = format!("triggers of {id}: there is no rule \"A01.brust\"; did you mean `A01.burst`?");
+        assert_eq!(tables.unmatched(), [expected]);
     }
 }
