@@ -8,7 +8,7 @@ use node_base::quoting::shell_quoted;
 use security::response::Tables;
 use serde_json::json;
 
-use crate::shared::files::load_config;
+use crate::shared::files::load_config_with_warnings;
 use crate::shared::output::{eprint, print_raw, print_result};
 use crate::{Code, CommandFailure, Exit};
 
@@ -32,7 +32,8 @@ pub(crate) enum ConfigCommand {
 }
 
 pub(super) fn check(file: &Path, text_only: bool, as_json: bool) -> Result<(), CommandFailure> {
-    let config = load_config(file)?;
+    let (config, warnings) = load_config_with_warnings(file)?;
+    warnings.iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
     let problems = if text_only { Vec::new() } else { config.check_files() };
     if !problems.is_empty() {
         let message = format!("{} names {} thing(s) that cannot be used", file.display(), problems.len());
@@ -47,6 +48,7 @@ pub(super) fn check(file: &Path, text_only: bool, as_json: bool) -> Result<(), C
         for rule in &tables.rules.retired {
             eprint(format_args!("warning: the rule {rule} is ignored: no node sees what it looks for"));
         }
+        tables.unmatched().iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
     }
     let members = config.members().len();
     let result = json!({ "ok": true, "node": config.node.id, "cluster": config.cluster.id, "members": members });

@@ -44,6 +44,28 @@ pub struct OutboundSection {
     pub apps: Vec<AppNetworks>,
 }
 
+impl OutboundSection {
+    /// A warning for each entry of `no_proxy` that matches no host.
+    pub(super) fn unmatched(&self) -> impl Iterator<Item = String> {
+        let matches = |entry: &str| {
+            let is_address = entry.parse::<IpNet>().is_ok() || entry.parse::<IpAddr>().is_ok();
+            is_address || entry == "*" || !entry.contains(['*', '/', ':', ';', ' '])
+        };
+        let entries = self.no_proxy.iter().flat_map(|entries| entries.split(',')).map(str::trim);
+        entries.filter(move |entry| !matches(entry)).map(HostPattern::explain_unmatched)
+    }
+}
+
+impl HostPattern {
+    /// Explains an entry of a list of hosts that is more than a host, such as a URL.
+    pub fn explain_unmatched(entry: &str) -> String {
+        let rest = entry.split_once("://").map_or(entry, |(_, rest)| rest);
+        let host = rest.trim_start_matches(['*', '.']).split(['/', ':']).next().filter(|host| is_host(host));
+        let question = host.map(|host| format!("; did you mean `{host}`?")).unwrap_or_default();
+        format!("{entry:?} matches no host{question}")
+    }
+}
+
 /// Private networks that no other app may reach.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -1,15 +1,21 @@
 //! Reads a configuration: the file, environment variables over it, and the printed default for the rest.
 
+mod variables;
+#[cfg(test)]
+mod warnings_tests;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use security::data::nearest::nearest;
+use security::data::nearest::{did_you_mean, nearest};
+use security::text_files::read_text;
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
 use super::document::{self, MAX_PROBLEMS, WrongEntry};
 use super::problem::{ConfigProblem, ProblemLocation};
-use super::{DEFAULT, NodeConfig, rules};
+use super::values::log_filter;
+use super::{ConfigError, DEFAULT, NodeConfig, rules};
 
 /// Environment variables that set keys: `CAMPANILE_SECTION__KEY`.
 const PREFIX: &str = "CAMPANILE_";
@@ -19,6 +25,34 @@ pub(super) fn parse(
     environment: &BTreeMap<String, String>,
     base: &Path,
 ) -> Result<NodeConfig, Vec<ConfigProblem>> {
+    parse_with_warnings(text, environment, base).map(|(config, _)| config)
+}
+
+impl NodeConfig {
+    /// As [`Self::load`], with a warning for each value that can match nothing. Earlier releases took these values, so
+    /// they do not keep a node from starting.
+    pub fn load_with_warnings(path: &Path) -> Result<(Self, Vec<ConfigProblem>), ConfigError> {
+        let text = read_text(path).map_err(|source| ConfigError::Read { path: path.to_owned(), source })?;
+        let environment = std::env::vars_os()
+            .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+            .collect();
+        parse_with_warnings(&text, &environment, path.parent().unwrap_or(Path::new("")))
+            .map_err(|problems| ConfigError::Invalid { path: path.to_owned(), problems })
+    }
+}
+
+impl ConfigProblem {
+    /// Logs a warning of [`NodeConfig::load_with_warnings`]. The filter lets it pass, whatever its level is.
+    pub fn log(&self) {
+        tracing::warn!(target: "node::config", event = "setting_unmatched", warning = %self, "check this setting");
+    }
+}
+
+fn parse_with_warnings(
+    text: &str,
+    environment: &BTreeMap<String, String>,
+    base: &Path,
+) -> Result<(NodeConfig, Vec<ConfigProblem>), Vec<ConfigProblem>> {
     let defaults = DeTable::parse(DEFAULT).expect("a test reads it").into_inner();
     let variables = environment.iter().filter_map(|(name, text)| Variable::new(name, text));
     let variables: Vec<Variable<'_>> = variables.collect();
@@ -35,14 +69,40 @@ pub(super) fn parse(
     let mut report = Report { text, variables: &variables, document: &document, problems: Vec::new() };
     errors.into_iter().for_each(|(at, message)| report.add(Some(at), message, None));
     wrong.iter().for_each(|entry| report.add_entry(entry));
-    let config = rules::apply(config, base, &mut report);
+    let mut config = rules::apply(config, base, &mut report);
+    let warnings = Report { text, variables: &variables, document: &document, problems: Vec::new() };
+    let warnings = find_warnings(&mut config, environment, &defaults, warnings);
     report.problems.sort_by_key(|(at, _)| *at);
     let mut problems: Vec<ConfigProblem> = report.problems.into_iter().map(|(_, problem)| problem).collect();
     if problems.len() == MAX_PROBLEMS {
         let message = format!("the check ends after {MAX_PROBLEMS} problems");
         problems.push(ConfigProblem { location: ProblemLocation::File, message, help: None });
     }
-    if problems.is_empty() { Ok(config) } else { Err(problems) }
+    if problems.is_empty() { Ok((config, warnings)) } else { Err(problems) }
+}
+
+/// Finds the values that can match nothing, and completes the log's filter.
+fn find_warnings(
+    config: &mut NodeConfig,
+    environment: &BTreeMap<String, String>,
+    defaults: &DeTable<'_>,
+    mut report: Report<'_>,
+) -> Vec<ConfigProblem> {
+    let default = defaults.get("log").and_then(|log| log.get_ref().as_table()?.get("level")?.get_ref().as_str());
+    let (filter, warnings) = log_filter::complete(&config.log.level, default.expect("a test reads it"));
+    config.log.level = filter;
+    warnings.into_iter().for_each(|warning| report.value("log.level", false, warning));
+    config.outbound.unmatched().for_each(|warning| report.value("outbound.no_proxy", false, warning));
+    let mut warnings: Vec<ConfigProblem> = report.problems.into_iter().map(|(_, warning)| warning).collect();
+    let unused = environment.keys().filter(|name| Variable::new(name, "").is_none());
+    warnings.extend(unused.filter_map(|name| {
+        let message = format!("it sets nothing; did you mean `{}`?", variables::meant(name)?);
+        Some(ConfigProblem { location: ProblemLocation::Environment(name.clone()), message, help: None })
+    }));
+    if !warnings.is_empty() {
+        config.log.level += log_filter::SHOW_WARNINGS;
+    }
+    warnings
 }
 
 /// Removes sections that are no tables, and reports them.
@@ -114,7 +174,9 @@ fn text_list(text: &str, at: usize) -> Option<DeValue<'_>> {
 }
 
 fn cannot_be_set(path: &str) -> String {
-    format!("no key `{path}` can be set from the environment")
+    let meant = variables::meant(&format!("{PREFIX}{}", path.replace('.', "__").to_uppercase()));
+    let question = meant.map(|meant| format!("; did you mean `{meant}`?")).unwrap_or_default();
+    format!("no key `{path}` can be set from the environment{question}")
 }
 
 /// The problems of a configuration, by their offsets in the text.
@@ -230,7 +292,8 @@ fn explain_value(path: &str, value: &DeValue<'_>, message: &str) -> String {
     };
     if message.starts_with("unknown variant") {
         let names = names(message);
-        return format!("{:?} is not one of \"{}\"", names[0], names[1..].join("\", \""));
+        let question = did_you_mean(names[0], &names[1..]);
+        return format!("{:?} is not one of \"{}\"{question}", names[0], names[1..].join("\", \""));
     }
     if message.starts_with("invalid value") {
         return format!("{} is not a whole number in range", names(message).concat());

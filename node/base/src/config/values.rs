@@ -1,5 +1,7 @@
 //! Values that are written as text, or as a list of texts.
 
+pub(super) mod log_filter;
+
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
@@ -68,10 +70,7 @@ pub(super) fn cluster_id<'de, D: Deserializer<'de>>(from: D) -> Result<String, D
 }
 
 pub(super) fn log_filter<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
-    parse(from, |text| {
-        let filter = tracing_subscriber::EnvFilter::try_new(text);
-        filter.map(|_| text.to_owned()).map_err(|error| format!("{text:?} is not a level or filter: {error}"))
-    })
+    parse(from, log_filter::read)
 }
 
 /// An address of this machine.

@@ -5,8 +5,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::{disk, logging, panics};
-use crate::shared::files::load_config;
+use crate::shared::files::load_config_with_warnings;
 use crate::{Code, CommandFailure, Exit, Server};
+use node_base::config::ConfigProblem;
 use node_base::log_output;
 use node_base::quoting::shell_quoted;
 
@@ -14,7 +15,7 @@ use node_base::quoting::shell_quoted;
 const PARENT_GONE_GRACE: Duration = Duration::from_secs(10);
 
 pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<(), CommandFailure> {
-    let config = load_config(path)?;
+    let (config, warnings) = load_config_with_warnings(path)?;
     let problems = config.check_files();
     if !problems.is_empty() {
         let message = format!("{} names things that cannot be used", path.display());
@@ -28,6 +29,7 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
     }
     logging::start(&config.log)
         .map_err(|error| CommandFailure::new(Code::Node, Exit::Failed, "cannot start the log").because(&error))?;
+    warnings.iter().for_each(ConfigProblem::log);
     if exit_with_stdin {
         std::thread::Builder::new().name("stdin-watch".to_owned()).spawn(end_with_stdin).map_err(|error| {
             CommandFailure::new(Code::Node, Exit::Failed, "cannot watch standard input").because(&error)

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use node_base::config::{ConfigError, NodeConfig, NodeKeys};
+use node_base::config::{ConfigError, ConfigProblem, NodeConfig, NodeKeys};
 use node_control::exit::Exit;
 use security::text_files::read_text;
 
@@ -10,7 +10,12 @@ use crate::{Code, CommandFailure};
 
 /// Loads a configuration. The failure lists all its problems.
 pub(crate) fn load_config(path: &Path) -> Result<NodeConfig, CommandFailure> {
-    NodeConfig::load(path).map_err(|error| match &error {
+    load_config_with_warnings(path).map(|(config, _)| config)
+}
+
+/// For the commands that check or start a node. In all others, the warnings would only be in the way.
+pub(crate) fn load_config_with_warnings(path: &Path) -> Result<(NodeConfig, Vec<ConfigProblem>), CommandFailure> {
+    NodeConfig::load_with_warnings(path).map_err(|error| match &error {
         ConfigError::Read { .. } => CommandFailure::new(Code::File, Exit::Configuration, error.to_string())
             .because(&error)
             .next("campanile cluster init --dir DIR --nodes 3 makes complete configurations"),

@@ -2,6 +2,7 @@
 //! made and what stands for them. Every failure names file, line and the way out.
 
 mod generated;
+mod log_targets;
 mod rooms;
 mod tiers;
 mod typed;
