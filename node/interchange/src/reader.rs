@@ -6,7 +6,7 @@ use std::path::{Component, Path, PathBuf};
 
 use chat::ids::UserId;
 use chat::limits;
-use security::text_files::read_text;
+use security::text_files::{read_text, with_line_feeds};
 
 use super::checked::CheckedLine;
 use super::core::{FoundFile, LineChecker};
@@ -167,11 +167,16 @@ fn read_manifest(folder: &Path) -> Result<FolderManifest, FolderError> {
 /// A line that is not an id stops the import, because the user whom it means would return.
 fn read_erased(folder: &Path) -> Result<Vec<UserId>, FolderError> {
     let path = folder.join(ERASED_FILE);
-    let text = read_small(&path)?.unwrap_or_default();
+    let text = with_line_feeds(&read_small(&path)?.unwrap_or_default());
     let listed = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty() && !line.starts_with('#'));
     let invalid =
         |number: u64, error| FolderError::Invalid { path: path.clone(), problem: format!("line {number}: {error}") };
-    listed.map(|(number, line)| line.parse::<UserId>().map_err(|error| invalid(number, error))).collect()
+    // A semicolon may be part of an id. It may also be left from a spreadsheet, so both readings are withheld.
+    let readings = listed.flat_map(|(number, line)| {
+        let parts = line.split(';').filter(move |part| !part.trim().is_empty() && *part != line);
+        std::iter::once(line).chain(parts).map(move |id| (number, id.trim()))
+    });
+    readings.map(|(number, id)| id.parse::<UserId>().map_err(|error| invalid(number, error))).collect()
 }
 
 /// Finds a file. Neither `..` nor a symbolic link may lead out of the folder: the import would publish any file of this

@@ -157,6 +157,15 @@ fn erased_and_expired_content_is_withheld_with_its_files() {
 }
 
 #[test]
+fn erased_users_are_withheld_however_their_list_was_saved() {
+    let dir = with_lines(&[message("1", json!({ "from": "U2" }))]);
+    for list in ["# By letter\rbob\r", "bob;\n", "eve;bob", " bob \n"] {
+        std::fs::write(dir.path().join("erased.txt"), list).unwrap();
+        assert!(!serde_json::to_string(&read(dir.path()).0).unwrap().contains("bob"), "{list:?}");
+    }
+}
+
+#[test]
 fn a_groups_picture_is_withheld_with_its_uploader() {
     let group = |by: &str| json!({ "type": "group", "id": by, "name": "Team", "picture_by": by, "attributes": { "avatar": format!("of {by}") } });
     let dir = with_lines(&[group("U1"), group("U2")]);

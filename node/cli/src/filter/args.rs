@@ -24,8 +24,8 @@ pub(crate) struct FilterTarget {
 pub(crate) enum FilterSubcommand {
     /// Filter messages by a list of words
     #[command(after_help = "\
-FILE has one word or phrase a line. Capitals and other forms of a letter do not matter. A word matches only whole words, unless it has
-a *: \"spam*\" also matches \"spammer\".
+FILE has one word or phrase a line, or several between commas, semicolons or tabs. Put a phrase with a comma in quotes. Capitals and
+other forms of a letter do not matter. A word matches only whole words, unless it has a *: \"spam*\" also matches \"spammer\".
 
 Example:
   campanile filter words --config chat/node-1/campanile.toml shop swearing swearing.txt --action mask")]

@@ -1,8 +1,10 @@
 //! `campanile filter`.
 
 pub(crate) mod args;
+mod word_list;
 
 use chat::filter::FilterAction;
+use node_base::config::HostPattern;
 use node_control::filters::SilentHook;
 use node_control::filters::{FilterConfig, FilterInfo, FilterTest, FilterTested};
 use serde_json::json;
@@ -11,15 +13,21 @@ use crate::CommandFailure;
 use crate::shared::files::read_text_file;
 use crate::shared::output::{eprint, pluralize, table, warn_nothing_removed};
 use args::{FilterSubcommand, FilterTarget};
+use word_list::WordList;
 
 pub(super) async fn run(command: FilterSubcommand) -> Result<(), CommandFailure> {
     match command {
         FilterSubcommand::Words { filter, words: file, action } => {
-            let words = parse_words(&read_text_file(&file)?);
-            let count = pluralize(words.len() as u64, "word", "words");
-            set(filter, FilterConfig::Words { words, action: action.into() }, &format!("looks for {count}")).await
+            let list = WordList::parse(&read_text_file(&file)?);
+            list.warnings.iter().for_each(|warning| eprint(format_args!("warning: {}: {warning}", file.display())));
+            let what = format!("looks for {}", list.summary());
+            set(filter, FilterConfig::Words { words: list.words, action: action.into() }, &what).await
         }
         FilterSubcommand::Links { filter, allowed, action } => {
+            let allowed = split_hosts(&allowed);
+            for host in allowed.iter().filter(|host| !can_match(host)) {
+                eprint(format_args!("warning: --allow: {}", HostPattern::explain_unmatched(host)));
+            }
             set(filter, FilterConfig::Links { allowed, action: action.into() }, "looks for links").await
         }
         FilterSubcommand::Hook { filter, url, timeout, silent } => {
@@ -62,10 +70,19 @@ pub(super) async fn run(command: FilterSubcommand) -> Result<(), CommandFailure>
     }
 }
 
-/// Reads one word a line. Lines that begin with `#` are comments.
-fn parse_words(text: &str) -> Vec<String> {
-    let words = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
-    words.map(str::to_owned).collect()
+/// One option may name several hosts. An empty one stays, for the node to refuse.
+fn split_hosts(options: &[String]) -> Vec<String> {
+    let mut hosts = Vec::new();
+    for option in options {
+        let parts = option.split([',', ';', ' ']).filter(|part| !part.is_empty() || option.is_empty());
+        hosts.extend(parts.map(str::to_owned));
+    }
+    hosts
+}
+
+/// The filter compares only the host of a link.
+fn can_match(host: &str) -> bool {
+    !host.starts_with('.') && !host.trim_start_matches("*.").contains(['/', ':', '*'])
 }
 
 async fn set(
@@ -139,10 +156,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_of_words_has_remarks_and_empty_lines() {
-        assert_eq!(parse_words("# mild\r\nspam\r\n\r\n  buy now \n"), ["spam", "buy now"]);
-        let filter = FilterConfig::Words { words: parse_words("# mild\nspam"), action: FilterAction::Hold };
+    fn a_list_of_filters_counts_their_words() {
+        let filter = FilterConfig::Words { words: vec!["spam".to_owned()], action: FilterAction::Hold };
         let id = chat::ids::KeyId::new("mild").unwrap();
         assert!(list(&[FilterInfo { id, filter, off: false }]).contains("1 word "));
+    }
+
+    #[test]
+    fn only_hosts_can_be_allowed() {
+        let hosts = split_hosts(&["a.example, *.b.example".to_owned(), "https://c.example/".to_owned()]);
+        assert_eq!(hosts.iter().map(|host| can_match(host)).collect::<Vec<_>>(), [true, true, false]);
     }
 }
