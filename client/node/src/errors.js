@@ -24,7 +24,7 @@ export class ServiceError extends Error {
     /** The same request can succeed later, after `retryAfter` milliseconds if there are any. */
     this.retryable = refusal.retryable ?? false;
     this.retryAfter = refusal.retry_after_ms ?? undefined;
-    /** Finds the request in the node's log. */
+    /** Finds the request in the node's log, which has refusals only at `debug`. */
     this.traceId = refusal.trace_id;
     /** Of HTTP, if there was an answer. */
     this.status = status;

@@ -23,7 +23,7 @@ class ServiceError(Exception):
         self.retryable: bool = refusal.get("retryable", False)
         milliseconds = refusal.get("retry_after_ms")
         self.retry_after: float | None = None if milliseconds is None else milliseconds / 1_000
-        #: Finds the request in the node's log.
+        #: Finds the request in the node's log, which has refusals only at ``debug``.
         self.trace_id: str | None = refusal.get("trace_id")
         #: Of HTTP, if there was an answer.
         self.status = status

@@ -70,7 +70,7 @@ impl ApiProblem {
         Self { retry_after_ms: left_ms.or(self.retry_after_ms), ..self }
     }
 
-    /// The response body. Its `trace_id` is also in the node's log.
+    /// The response body. Its `trace_id` is also in the node's log. Anybody can cause refusals, so they need `debug`.
     pub(super) fn to_body(&self) -> ProblemBody {
         let Self { code, message, retry_after_ms } = self;
         let trace_id = Uuid::now_v7().simple().to_string();
@@ -78,6 +78,8 @@ impl ApiProblem {
         {
             let name = code.name();
             tracing::warn!(event = "api_request_failed", name, trace_id, message, "server API request failed");
+        } else {
+            tracing::debug!(event = "api_request_refused", name = code.name(), trace_id, "server API request refused");
         }
         let mut error = WireError::new(*code, message.as_str(), trace_id);
         error.retry_after_ms = *retry_after_ms;
@@ -186,7 +188,7 @@ pub(crate) struct ProblemBody {
     /// What the request did: `none`, `unknown` or `applied`.
     #[schema(value_type = String, pattern = "^(none|unknown|applied)$")]
     effect: chat::errors::Effect,
-    /// The id of the request in the node's log.
+    /// The id of the request in the node's log. Refusals are logged only at the level `debug`.
     trace_id: String,
 }
 
