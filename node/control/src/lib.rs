@@ -16,6 +16,7 @@ pub mod deferred;
 pub mod disclosures;
 pub mod endpoints;
 pub mod erasure_certificate;
+pub mod event_types;
 pub mod exit;
 pub mod files;
 pub mod filters;

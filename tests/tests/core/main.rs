@@ -111,6 +111,7 @@ mod operators {
     mod monitoring;
     mod output;
     mod staff;
+    mod unmatched;
     mod unread_log;
 }
 

@@ -11,7 +11,7 @@ use clap::{Args, Subcommand, ValueEnum};
 
 use super::team_args::TeamOptions;
 use crate::shared::api_key_id::parse_api_key_id;
-use crate::shared::arguments::{OnOff, duration_ms};
+use crate::shared::arguments::{OnOff, duration_ms, parse_scope};
 use crate::shared::at::AdminTarget;
 
 #[derive(Debug, Subcommand)]
@@ -388,7 +388,8 @@ Examples:
         #[arg(long)]
         name: String,
         /// Scope of the key; may be given several times
-        #[arg(long = "scope", value_name = "SCOPE", required_unless_present_any = ["all_scopes", "reads_all", "directory"])]
+        #[arg(long = "scope", value_name = "SCOPE", value_parser = parse_scope,
+              required_unless_present_any = ["all_scopes", "reads_all", "directory"])]
         scopes: Vec<Scope>,
         /// Give the key all scopes
         #[arg(long, conflicts_with = "scopes")]

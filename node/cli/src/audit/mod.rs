@@ -3,14 +3,17 @@
 pub(crate) mod args;
 mod others;
 mod reads;
+mod unmatched;
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{BufWriter, Write};
 use std::path::Path;
 
+use security::data::nearest::did_you_mean;
 use security::envelope::{Index, Indexed, RecordSkeleton, net_of};
 use security::ocsf;
+use security::text_files::{decode_text, with_line_feeds};
 use serde_json::json;
 use storage::audit::copies::LogSource;
 use storage::audit::verify::{AuditReport, AuditTrust, verify};
@@ -56,7 +59,10 @@ fn selected_logs(selection: Option<&str>) -> Result<Vec<LogName>, CommandFailure
         None => Ok(LogName::ALL.to_vec()),
         Some(name) => match LogName::named(name) {
             Some(log) => Ok(vec![log]),
-            None => Err(argument_failure(format!("{name:?} is not one of login, usage, admin, incident"))),
+            None => {
+                let question = did_you_mean(name, &LogName::ALL.map(LogName::as_str));
+                Err(argument_failure(format!("{name:?} is not one of login, usage, admin, incident{question}")))
+            }
         },
     }
 }
@@ -82,12 +88,21 @@ fn open_log(dir: &Path, log: LogName) -> Result<Option<LogDirectory>, CommandFai
     Ok(Some(LogDirectory::new(&dir.join(log.as_str()))))
 }
 
+/// Reads keys or checkpoints, which an auditor may have saved on another system.
+fn read_list(path: &Path) -> Result<String, CommandFailure> {
+    let text =
+        decode_text(&read_file(path)?).map_err(|_| argument_failure(format!("{} is not text", path.display())))?;
+    if text.lines().all(|line| line.trim().is_empty()) {
+        eprint(format_args!("warning: {} is empty, so nothing is compared with it", path.display()));
+    }
+    Ok(with_line_feeds(&text))
+}
+
 /// Reads verifier keys from a file with one key a line.
 pub(super) fn read_verifiers(path: Option<&Path>) -> Result<Vec<Verifier>, CommandFailure> {
     let Some(path) = path else { return Ok(Vec::new()) };
-    let text =
-        String::from_utf8(read_file(path)?).map_err(|_| argument_failure(format!("{} is not text", path.display())))?;
-    let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let text = read_list(path)?;
+    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     let keys =
         lines.map(|line| Verifier::decode(line).ok_or_else(|| argument_failure(format!("{line:?} is not a key"))));
     keys.collect()
@@ -96,15 +111,18 @@ pub(super) fn read_verifiers(path: Option<&Path>) -> Result<Vec<Verifier>, Comma
 fn read_checkpoints(path: Option<&Path>) -> Result<Vec<SignedNote>, CommandFailure> {
     let Some(path) = path else { return Ok(Vec::new()) };
     let invalid = || argument_failure(format!("{} does not hold checkpoints", path.display()));
-    let text = String::from_utf8(read_file(path)?).map_err(|_| invalid())?;
-    let parts: Vec<&str> = text.split_inclusive("\n\n").collect();
-    // An empty line ends both the text of a note and its signatures.
-    let parse_note = |note: &[&str]| {
-        let whole = note.concat();
-        SignedNote::parse(whole.strip_suffix('\n').filter(|_| note.len() == 2).unwrap_or_default().as_bytes())
-            .map_err(|_| invalid())
-    };
-    parts.chunks(2).map(parse_note).collect()
+    parse_checkpoints(&read_list(path)?).ok_or_else(invalid)
+}
+
+/// An empty line ends both the text of a note and its signatures. Editors add and remove white space at the ends.
+fn parse_checkpoints(text: &str) -> Option<Vec<SignedNote>> {
+    let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
+    let parts: Vec<String> = lines
+        .split(|line| line.is_empty())
+        .filter(|part| !part.is_empty())
+        .map(|part| part.join("\n") + "\n")
+        .collect();
+    parts.chunks(2).map(|note| SignedNote::parse(note.join("\n").as_bytes()).ok()).collect()
 }
 
 fn verify_logs(args: &AuditVerifyArgs) -> Result<(), CommandFailure> {
@@ -112,6 +130,12 @@ fn verify_logs(args: &AuditVerifyArgs) -> Result<(), CommandFailure> {
     let log_keys = read_verifiers(args.log_key.as_deref())?;
     let mut witnesses = read_verifiers(args.witness.as_deref())?;
     let seen = read_checkpoints(args.seen.as_deref())?;
+    if let Some(file) = &args.witness
+        && !witnesses.is_empty()
+        && !witnesses.iter().any(Verifier::is_witness)
+    {
+        eprint(format_args!("warning: {} has no key of a witness, so no cosignature is checked", file.display()));
+    }
     witnesses.retain(Verifier::is_witness);
     let mut reports: BTreeMap<&str, AuditReport> = BTreeMap::new();
     let mut problems = Vec::new();
@@ -258,7 +282,7 @@ impl RecordFilter {
         }));
         let since_ms = parse_day(args.since.as_deref())?.map_or(0, Day::start_ms);
         let until_ms = parse_day(args.until.as_deref())?.map_or(u64::MAX, |day| Day(day.0 + 1).start_ms());
-        Ok(Self { indexes, event: args.event.clone(), since_ms, until_ms })
+        Ok(Self { indexes, event: args.event.as_deref().map(str::to_ascii_lowercase), since_ms, until_ms })
     }
 
     fn matches(&self, record: &AuditRecord) -> bool {
@@ -268,8 +292,13 @@ impl RecordFilter {
         if self.indexes.is_empty() && self.event.is_none() {
             return true;
         }
-        let RecordEntry::Event(bytes) = &record.entry else { return false };
-        let Ok(skeleton) = RecordSkeleton::decode(bytes) else { return false };
+        let skeleton = match &record.entry {
+            RecordEntry::Event(bytes) => RecordSkeleton::decode(bytes).ok(),
+            _ => None,
+        };
+        let Some(skeleton) = skeleton else {
+            return self.indexes.is_empty() && self.event.as_deref() == Some(ocsf::log_record_code(&record.entry));
+        };
         self.indexes.iter().all(|index| skeleton.indexes.contains(index))
             && self.event.as_deref().is_none_or(|event| event == ocsf::code(&skeleton.what))
     }
@@ -298,6 +327,7 @@ fn for_each_record(
 fn search(args: &SearchArgs) -> Result<(), CommandFailure> {
     let config = load_config(&args.config)?;
     let filter = RecordFilter::new(args, &BlindIndex::new(&load_keys(&config)?.cluster))?;
+    unmatched::warnings(args).iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
     block_on(reads::record_search(args))?;
     let mut remaining = args.limit;
     let logs = selected_logs(args.log.as_deref())?;

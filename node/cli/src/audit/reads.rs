@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::args::{AgreeArgs, ReadArgs, SearchArgs};
 use crate::CommandFailure;
-use crate::shared::admin::client_from_config;
+use crate::shared::admin::{client_from_config, warn_unknown_app};
 use crate::shared::output::{eprint, print_json_line};
 use node_control::audit::{Agree, PersonSearch};
 
@@ -35,6 +35,8 @@ pub(super) async fn record_search(args: &SearchArgs) -> Result<(), CommandFailur
     let (_, admin) = client_from_config(&args.config, args.token_file.as_deref())?;
     if let Err(error) = admin.call(&PersonSearch { what, reason: args.reason.clone() }).await {
         eprint(format_args!("this search was not recorded: {error}"));
+    } else if args.user.is_some() || args.session.is_some() {
+        warn_unknown_app(&admin, &args.app).await;
     }
     Ok(())
 }

@@ -1,5 +1,7 @@
 //! Parses the command line. `tree` names all commands, and each command declares its own arguments.
 
+#[cfg(test)]
+mod choices_tests;
 pub(crate) mod help;
 #[cfg(test)]
 mod manual_tests;

@@ -5,6 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use chat::app::SYSTEM;
 use node_base::net::outbound::signing::{SigningKey, make_secret, signed_headers};
+use node_control::event_types::{check_pattern, pattern_matches};
 use reqwest::{Certificate, Client, StatusCode, Url};
 use serde::Deserialize;
 use serde_json::Value;
@@ -92,7 +93,11 @@ pub(super) async fn run(args: ListenArgs) -> Result<(), CommandFailure> {
     let mut source = EventSource::open(&args)?;
     let forward =
         args.forward.as_deref().map(|url| Forward::new(url, args.secret.as_deref(), args.json)).transpose()?;
-    let is_selected = |kind: &str| args.events.is_empty() || args.events.iter().any(|name| matches_type(name, kind));
+    let patterns: Vec<String> = args.events.iter().map(|name| name.trim().to_ascii_lowercase()).collect();
+    for why in patterns.iter().filter_map(|name| check_pattern(name).err()) {
+        eprint(format_args!("warning: --event: {why}"));
+    }
+    let is_selected = |kind: &str| patterns.is_empty() || patterns.iter().any(|name| pattern_matches(name, kind));
     let mut cursor: Option<String> = None;
     let mut last_failure = None;
     loop {
@@ -216,10 +221,6 @@ fn is_own_message(event: &Value) -> bool {
     let is_message = matches!(event["type"].as_str(), Some("message.sent" | "message.edited"));
     let author = event["data"]["from"].as_str().or_else(|| event["data"]["by"].as_str());
     event["from_backend"] == true || is_message && author == Some(SYSTEM)
-}
-
-fn matches_type(name: &str, kind: &str) -> bool {
-    name.strip_suffix('*').map_or(name == kind, |beginning| kind.starts_with(beginning))
 }
 
 /// `2026-12-22T07:00:00.123Z message.sent p:alice:bob 7 alice: hi → 200 OK`

@@ -19,6 +19,7 @@ use security::evidence::age::MAGIC;
 use serde_json::json;
 use uuid::Uuid;
 
+use crate::shared::admin::warn_unknown_app;
 use crate::shared::at::AdminTarget;
 use crate::shared::download::{RUN_AGAIN, download, file_sha256, file_starts_with};
 use crate::shared::files::read_text_file;
@@ -82,7 +83,11 @@ pub(super) async fn run(command: IncidentSubcommand) -> Result<(), CommandFailur
 }
 
 async fn list(at: &AdminTarget, all: bool, app: Option<AppId>) -> Result<(), CommandFailure> {
-    let found = at.client()?.list_incidents(&json!({ "all": all, "app": app })).await?;
+    let admin = at.client()?;
+    let found = admin.list_incidents(&json!({ "all": all, "app": app })).await?;
+    if let Some(app) = app.filter(|_| found.is_empty()) {
+        warn_unknown_app(&admin, app.as_str()).await;
+    }
     at.print(&found, || match found.first() {
         Some(first) => format!("{}\nnext: campanile incident show{} {}", overview(&found), at.options(), first.id),
         None if all => "there has been no incident".to_owned(),

@@ -8,6 +8,7 @@ use storage::audit::Day;
 use storage::audit::copies::LogGap;
 
 use super::args::{AnswerArgs, CorrectArgs, InstructionsArgs, ReadersArgs, RequestsArgs};
+use crate::shared::admin::warn_unknown_app;
 use crate::shared::output::table;
 use crate::shared::when;
 use crate::{Code, CommandFailure, Exit};
@@ -20,7 +21,11 @@ use node_control::privacy::{OpenRequest, RequestUpdate};
 use serde_json::json;
 
 pub(super) async fn list(RequestsArgs { at, app }: RequestsArgs) -> Result<(), CommandFailure> {
-    let open = at.client()?.open_requests(&json!({ "app": app })).await?;
+    let admin = at.client()?;
+    let open = admin.open_requests(&json!({ "app": app })).await?;
+    if let Some(app) = app.filter(|_| open.is_empty()) {
+        warn_unknown_app(&admin, app.as_str()).await;
+    }
     at.print(&open, || overview(&open, &at.options()))
 }
 
@@ -121,7 +126,9 @@ fn read_table(reads: &[DataRead]) -> String {
 }
 
 pub(super) async fn instructions(InstructionsArgs { at, app }: InstructionsArgs) -> Result<(), CommandFailure> {
-    let response = at.client()?.instructions(&app).await?;
+    let admin = at.client()?;
+    let response = admin.instructions(&app).await?;
+    warn_unknown_app(&admin, app.as_str()).await;
     at.print(&response, || {
         let Instructions { instructions, missing, gaps } = &response;
         let lacking = lacking(missing, gaps);

@@ -6,6 +6,7 @@ use chat::ids::{AppId, KeyId};
 use chat::provider::{ClaimNames, RoleRule};
 use clap::{Args, Subcommand};
 
+use crate::shared::arguments::{expected_one_of, parse_staff_role};
 use crate::shared::at::AdminTarget;
 
 #[derive(Debug, Subcommand)]
@@ -144,7 +145,8 @@ fn claim(text: &str) -> Result<(String, String), String> {
     let facts = ClaimNames::default().all().map(|(fact, _)| fact);
     match text.split_once('=') {
         Some((fact, claim)) if facts.contains(&fact) => Ok((fact.to_owned(), claim.to_owned())),
-        _ => Err(format!("expected FACT=CLAIM, where FACT is one of {}", facts.join(", "))),
+        Some((fact, _)) => Err(format!("FACT: {}", expected_one_of(fact, &facts))),
+        None => Err(format!("expected FACT=CLAIM, where FACT is one of {}", facts.join(", "))),
     }
 }
 
@@ -153,5 +155,5 @@ pub(crate) fn role(text: &str) -> Result<RoleRule, String> {
     let (group, role) = text.rsplit_once('=').ok_or("expected GROUP=ROLE, or GROUP=app_admin:APP")?;
     let (role, app) = role.split_once(':').map_or((role, None), |(role, app)| (role, Some(app)));
     let app = app.map(str::parse::<AppId>).transpose().map_err(|error| error.to_string())?;
-    Ok(RoleRule { group: group.to_owned(), role: role.parse()?, app })
+    Ok(RoleRule { group: group.to_owned(), role: parse_staff_role(role)?, app })
 }

@@ -10,6 +10,7 @@ use chat::{level, limits};
 use serde_json::json;
 
 use crate::deferred::work_of_key;
+use crate::shared::admin::warn_unknown;
 use crate::shared::at::AdminTarget;
 use crate::shared::output::{confirm, table};
 use crate::{Code, CommandFailure, Exit};
@@ -42,6 +43,11 @@ pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailur
             };
             let new = NewContainment { what, for_ms, reason };
             let done = admin.call(&new).await?;
+            if let Contained::StaffSuspended { name } = &new.what
+                && let Ok(staff) = admin.list_staff().await
+            {
+                warn_unknown("staff account", name.as_str(), staff.iter().map(|account| account.name.as_str()));
+            }
             let is_partial = new.what.is_legal_hold()
                 && admin.status().await.is_ok_and(|status| status.cluster.level < level::PROMISES);
             let remark = match &new.what {

@@ -1,16 +1,18 @@
 //! `campanile security rules`, `mute`, `unmute` and `trial`.
 
+use node_control::client::AdminClient;
 use security::detect::Mute;
 use security::response::Trial;
 
 use super::args::{MuteArgs, TrialArgs};
 use crate::CommandFailure;
+use crate::shared::admin::warn_unknown;
 use crate::shared::at::AdminTarget;
 use crate::shared::output::table;
 use crate::shared::when::span;
 use node_base::clock::unix_ms;
 use node_base::quoting::shell_quoted;
-use node_control::rules::{EndMute, EndTrial, JudgedRule, NewMute, NewTrial};
+use node_control::rules::{EndMute, EndTrial, JudgedRule, NewMute, NewTrial, Rules};
 
 pub(super) async fn list(at: &AdminTarget) -> Result<(), CommandFailure> {
     let all = at.client()?.list_rules().await?;
@@ -76,7 +78,12 @@ pub(super) async fn mute(args: MuteArgs) -> Result<(), CommandFailure> {
 
 pub(super) async fn unmute(at: &AdminTarget, rule: String, value: Option<String>) -> Result<(), CommandFailure> {
     let end = EndMute { rule, value };
-    let done = at.client()?.call(&end).await?;
+    let client = at.client()?;
+    let done = client.call(&end).await?;
+    if !done.changed {
+        warn_if_unknown(&client, &end.rule, "mute of", |all| all.mutes.into_iter().map(|mute| mute.rule).collect())
+            .await;
+    }
     at.print(&done, || match done.changed {
         true => format!("{} is heard again", end.rule),
         false => format!("{} has no such mute; end mutes of the rules file in that file", end.rule),
@@ -90,6 +97,10 @@ pub(super) async fn trial(args: TrialArgs) -> Result<(), CommandFailure> {
         Some(reason) => client.call(&NewTrial { rule: rule.clone(), trial: !off, reason }).await?,
         None => client.call(&EndTrial { rule: rule.clone() }).await?,
     };
+    if end && !done.changed {
+        warn_if_unknown(&client, &rule, "rule", |all| all.rules.into_iter().map(|judged| judged.rule.id).collect())
+            .await;
+    }
     at.print(&done, || {
         let state = match (end, off) {
             (true, _) => format!("the rules file decides about {rule} again, on every node"),
@@ -98,4 +109,11 @@ pub(super) async fn trial(args: TrialArgs) -> Result<(), CommandFailure> {
         };
         format!("{state}\nnext: campanile security rules{}", at.options())
     })
+}
+
+/// An end can be repeated, so it succeeds with a misspelt rule, too.
+async fn warn_if_unknown(client: &AdminClient, rule: &str, kind: &str, names: fn(Rules) -> Vec<String>) {
+    if let Ok(known) = client.list_rules().await.map(names) {
+        warn_unknown(kind, rule, known.iter().map(String::as_str));
+    }
 }

@@ -2,13 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
+use chat::ids::AppId;
 use clap::Args;
 use node_control::client::{AdminClient, AdminError};
 use node_control::local::LocalCluster;
 use node_control::status::NodeStatus;
 use security::addresses::local_address;
+use security::data::nearest::did_you_mean;
 
 use super::files::{load_config, read_file, read_secret};
+use super::output::eprint;
 use crate::{Code, CommandFailure, Exit};
 
 /// The running nodes that a command asks.
@@ -82,6 +85,27 @@ pub(crate) fn client_from_config(
 pub(crate) fn admin_client(url: &str, ca: &[u8], token: &str) -> Result<AdminClient, CommandFailure> {
     AdminClient::new(url, ca, token)
         .map_err(|error| CommandFailure::new(Code::Argument, Exit::Configuration, error.to_string()).because(&error))
+}
+
+/// Warns of a name that is not among the known ones, where a command succeeds with it.
+pub(crate) fn warn_unknown<'a>(kind: &str, name: &str, known: impl Iterator<Item = &'a str>) {
+    let known: Vec<&str> = known.collect();
+    if !known.contains(&name) {
+        eprint(format_args!("warning: there is no {kind} {name}{}", did_you_mean(name, &known)));
+    }
+}
+
+/// For commands that find nothing in an app that does not exist.
+pub(crate) async fn warn_unknown_app(admin: &AdminClient, app: &str) {
+    // The admin of an app may not list the others, and the attempt would be recorded.
+    if let Ok(id) = app.parse::<AppId>()
+        && admin.app(&id).await.is_ok()
+    {
+        return;
+    }
+    if let Ok(apps) = admin.list_apps().await {
+        warn_unknown("app", app, apps.iter().map(|info| info.app.as_str()));
+    }
 }
 
 impl From<AdminError> for CommandFailure {

@@ -1,8 +1,11 @@
 //! Types and parsers of arguments that several commands take.
 
+use chat::app::Scope;
 use chat::ids::{ConversationId, GroupId};
+use chat::staff::StaffRole;
 use clap::ValueEnum;
 use security::data::Millis;
+use security::data::nearest::did_you_mean;
 use serde::Deserialize;
 use serde::de::IntoDeserializer;
 use serde::de::value::{Error, StrDeserializer};
@@ -36,5 +39,23 @@ pub(crate) fn parse_conversation(text: &str) -> Result<ConversationId, String> {
 /// Parses the name of an enum variant, as JSON has it.
 pub(crate) fn parse_variant<T: for<'de> Deserialize<'de>>(text: &str) -> Result<T, String> {
     let words: StrDeserializer<'_, Error> = text.into_deserializer();
-    T::deserialize(words).map_err(|error| error.to_string())
+    T::deserialize(words).map_err(|error| {
+        let message = error.to_string();
+        // serde quotes the given name, and then the known ones.
+        let known: Vec<&str> = message.split('`').skip(3).step_by(2).collect();
+        expected_one_of(text, &known)
+    })
+}
+
+pub(crate) fn parse_scope(text: &str) -> Result<Scope, String> {
+    text.parse().map_err(|_| expected_one_of(text, &Scope::ALL.map(Scope::name)))
+}
+
+pub(crate) fn parse_staff_role(text: &str) -> Result<StaffRole, String> {
+    text.parse().map_err(|_| expected_one_of(text, &StaffRole::ALL.map(StaffRole::name)))
+}
+
+/// Explains a word that is not among the known ones.
+pub(crate) fn expected_one_of(text: &str, known: &[&str]) -> String {
+    format!("expected one of {}{}", known.join(", "), did_you_mean(text, known))
 }

@@ -7,7 +7,7 @@ use chat::staff::StaffRole;
 use clap::Subcommand;
 
 use crate::factor::args::{FactorSubcommand, OwnFactorArgs};
-use crate::shared::arguments::duration_ms;
+use crate::shared::arguments::{duration_ms, parse_staff_role};
 use crate::shared::at::AdminTarget;
 
 #[derive(Debug, Subcommand)]
@@ -34,7 +34,7 @@ Examples:
         /// Name of the account
         name: KeyId,
         /// Role of the account; may be given several times
-        #[arg(long = "role", value_name = "ROLE", required = true)]
+        #[arg(long = "role", value_name = "ROLE", required = true, value_parser = parse_staff_role)]
         roles: Vec<StaffRole>,
         /// App of an app_admin
         #[arg(long)]

@@ -9,6 +9,7 @@ use clap::error::ErrorKind;
 use clap::{Args, Subcommand};
 use jiff::tz::TimeZone;
 use reqwest::Url;
+use security::data::nearest::did_you_mean;
 
 use super::core::hosts::FileHost;
 use super::core::whatsapp::WhatsappChoices;
@@ -166,6 +167,10 @@ fn parse_server(text: &str) -> Result<Url, &'static str> {
     url.ok_or("it must be an address such as https://matrix.example.org or http://localhost:8008")
 }
 
-fn parse_time_zone(name: &str) -> Result<TimeZone, &'static str> {
-    TimeZone::get(name).map_err(|_| "it must be the name of a time zone, such as Europe/Berlin or UTC")
+fn parse_time_zone(name: &str) -> Result<TimeZone, String> {
+    TimeZone::get(name).map_err(|_| {
+        let zones: Vec<String> = jiff::tz::db().available().map(|zone| zone.to_string()).collect();
+        let question = did_you_mean(name, &zones.iter().map(String::as_str).collect::<Vec<_>>());
+        format!("it must be the name of a time zone, such as Europe/Berlin or UTC{question}")
+    })
 }

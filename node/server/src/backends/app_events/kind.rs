@@ -4,47 +4,7 @@ use chat::call::CallPhase;
 use chat::feed::AccountEvent;
 use chat::limits;
 use chat::wire::EventContent;
-
-/// The types of events in conversations.
-const KINDS: [&str; 23] = [
-    "message.sent",
-    "message.edited",
-    "message.recalled",
-    "message.expired",
-    "message.reacted",
-    "message.pinned",
-    "message.unpinned",
-    "group.created",
-    "group.findable_changed",
-    "group.changed",
-    "group.dissolved",
-    "member.joined",
-    "member.left",
-    "member.kicked",
-    "member.banned",
-    "member.unbanned",
-    "member.muted",
-    "member.unmuted",
-    "member.role_changed",
-    "member.nickname_changed",
-    "poll.closed",
-    "call.answered",
-    "call.ended",
-];
-
-/// The types of events about accounts.
-const ACCOUNT_KINDS: [&str; 10] = [
-    "device.logged_out",
-    "device.allowed",
-    "user.password_changed",
-    "user.deactivated",
-    "user.activated",
-    "user.deletion_requested",
-    "user.deletion_cancelled",
-    "user.erased",
-    "user.factor_changed",
-    "user.factor_reset",
-];
+use node_control::event_types::{ACCOUNT_KINDS, check_pattern, pattern_matches};
 
 pub(crate) fn of(content: &EventContent) -> &'static str {
     match content {
@@ -107,13 +67,7 @@ impl KindFilter {
         let mut patterns: Vec<String> = names.iter().map(|name| name.trim().to_ascii_lowercase()).collect();
         patterns.sort_unstable();
         patterns.dedup();
-        if let Some(unknown) = patterns.iter().find(|name| !all_kinds().any(|kind| pattern_matches(name, kind))) {
-            let kinds: Vec<&str> = all_kinds().collect();
-            return Err(format!(
-                "events: unknown type {unknown:?}; valid types are {}, and patterns such as message.*",
-                kinds.join(", ")
-            ));
-        }
+        patterns.iter().try_for_each(|name| check_pattern(name)).map_err(|why| format!("events: {why}"))?;
         if patterns.len() > limits::WEBHOOK_EVENTS {
             return Err(format!("events: at most {}", limits::WEBHOOK_EVENTS));
         }
@@ -126,17 +80,6 @@ impl KindFilter {
             true => self.0.iter().any(|name| name != "*" && is_named(name)),
             false => self.0.is_empty() || self.0.iter().any(is_named),
         }
-    }
-}
-
-fn all_kinds() -> impl Iterator<Item = &'static str> {
-    KINDS.into_iter().chain(ACCOUNT_KINDS)
-}
-
-fn pattern_matches(name: &str, kind: &str) -> bool {
-    match name.strip_suffix('*') {
-        Some(beginning) => kind.starts_with(beginning),
-        None => name == kind,
     }
 }
 

@@ -12,6 +12,7 @@ use node_base::clock::unix_ms;
 use node_base::operator_error::OperatorRefusal;
 use node_control::containments::ContainmentChanged;
 use node_control::rules::{EndMute, EndTrial, JudgedRule, NewMute, NewTrial, Rules, Verdicts};
+use security::data::nearest::did_you_mean;
 use security::detect::Mute;
 use security::response::{RuleView, Trial};
 
@@ -84,8 +85,12 @@ impl IncidentService {
     async fn start_trial(&self, owner: &str, new: NewTrial) -> Result<ContainmentChanged, OperatorRefusal> {
         let NewTrial { rule, trial, reason } = new;
         if !self.security.has_rule(&rule) {
+            let ids: Vec<&str> = self.security.tables().rules.rules.iter().map(|known| &*known.id).collect();
+            // The id nearest to a family is that of another family.
+            let of_family = ids.iter().copied().find(|id| id.split('.').next() == Some(rule.as_str()));
+            let question = did_you_mean(of_family.unwrap_or(&rule), &ids);
             let message = format!(
-                "there is no rule {rule}, and a trial is for a single rule: campanile security rules lists them"
+                "there is no rule {rule}, and a trial is for a single rule: campanile security rules lists them{question}"
             );
             return Err(OperatorRefusal::new(ErrorCode::NoSuchResource, message));
         }
@@ -103,9 +108,10 @@ impl IncidentService {
         let NewMute { rule, value, for_ms, reason } = new;
         let refused = |code, message: String| Err(OperatorRefusal::new(code, message));
         if !self.security.is_rule(&rule) {
+            let question = did_you_mean(&rule, &self.security.tables().rules.mutable_names());
             return refused(
                 ErrorCode::NoSuchResource,
-                format!("there is no rule {rule}: campanile security rules lists them"),
+                format!("there is no rule {rule}: campanile security rules lists them{question}"),
             );
         }
         let long =

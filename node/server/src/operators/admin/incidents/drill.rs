@@ -9,6 +9,7 @@ use chat::incident::{Alarm, Category, IncidentCommand, Level};
 use node_base::clock::unix_ms;
 use node_base::operator_error::OperatorRefusal;
 use node_control::incidents::{Drill, DrillResult, NewIncident};
+use security::data::nearest::did_you_mean;
 use security::detect::Flag;
 use security::detect::RuleScope;
 use security::detect::drill::{DrillNamespace, rule_for, signals};
@@ -41,9 +42,10 @@ impl super::IncidentService {
         let tables = self.security.tables();
         let playbook = tables.playbooks.iter().find(|playbook| playbook.id == drill.playbook).ok_or_else(|| {
             let all: Vec<&str> = tables.playbooks.iter().map(|playbook| playbook.id.as_str()).collect();
+            let question = did_you_mean(&drill.playbook, &all);
             OperatorRefusal::new(
                 ErrorCode::NoSuchResource,
-                format!("the playbook does not exist. The playbooks are {}", all.join(", ")),
+                format!("the playbook does not exist. The playbooks are {}{question}", all.join(", ")),
             )
         })?;
         let cast = DrillNamespace { name: drill.drill.clone() };

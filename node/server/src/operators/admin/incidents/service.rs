@@ -19,6 +19,7 @@ use node_control::incidents::{
     StepInfo, stage_name, status_text,
 };
 use parking_lot::Mutex;
+use security::data::nearest::did_you_mean;
 use security::detect::alert::{AlertStanding, Severity};
 use security::detect::{Alert, Field, SignalFacts};
 use security::response::words::{IncidentSealer, IncidentText};
@@ -242,7 +243,9 @@ impl IncidentService {
         let all = self.security.tables().playbooks.iter().filter(|playbook| playbook.can_be_declared());
         let all: Vec<&str> = all.map(|playbook| playbook.id.as_str()).collect();
         let found = all.contains(&id).then(|| id.to_owned());
-        found.ok_or_else(|| OperatorRefusal::invalid(format!("playbook: expected one of {}", all.join(", "))))
+        found.ok_or_else(|| {
+            OperatorRefusal::invalid(format!("playbook: expected one of {}{}", all.join(", "), did_you_mean(id, &all)))
+        })
     }
 
     pub(super) async fn answer(
