@@ -486,11 +486,12 @@ pub(super) fn required_approvers(
         needed = needed.max(2);
     }
     let share = count as f64 / context.users.max(1) as f64;
-    let too_many = limits.affects_users && (count > playbook.max_users || (share > playbook.max_share && count > 1));
+    let too_many = limits.affects_users && count > playbook.max_users;
+    let large_share = limits.affects_users && share > playbook.max_share && count > 1;
     let carrier = acts_on_networks(step.verb)
         && targets.iter().any(|target| context.carriers.contains(target) || is_wide(target));
     let grave = !limits.harmless && context.level.is_some_and(|level| level < playbook.max_level_auto);
-    if too_many || carrier || grave {
+    if too_many || carrier || (!step.is_urgent && (large_share || grave)) {
         needed = needed.max(1);
     }
     needed

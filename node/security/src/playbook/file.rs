@@ -79,7 +79,7 @@ struct PlaybookHead {
     version: u32,
     title: String,
     triggers: Vec<String>,
-    /// In graver incidents, every step that changes something needs approval.
+    /// In graver incidents, every step that changes something needs approval, unless it is urgent.
     max_level_auto: Level,
     owners: Vec<String>,
     /// Verified together with the whole text, not here.
@@ -132,6 +132,8 @@ struct StepFile {
     verify: Option<String>,
     ttl: Option<Millis>,
     gate: Option<GateFile>,
+    #[serde(default)]
+    urgent: bool,
 }
 
 #[derive(Deserialize)]
@@ -188,6 +190,9 @@ pub struct PlaybookStep {
     /// Approvals that the step always needs, and the time limit for them.
     pub approvers: u8,
     pub approval_timeout_ms: u64,
+    /// Neither the share of the app's users nor the incident's level makes the step wait for approval. The level counts
+    /// as a share, too: ten victims make an incident grave in a small app.
+    pub is_urgent: bool,
 }
 
 /// The time limit for approvals if the playbook has none, in milliseconds.
@@ -322,6 +327,7 @@ impl StepFile {
             ttl_ms: self.ttl.map(|ttl| ttl.0),
             approvers,
             approval_timeout_ms,
+            is_urgent: self.urgent,
         })
     }
 }

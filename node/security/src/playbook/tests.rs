@@ -11,6 +11,7 @@ use chat::state::memory::MemoryState;
 use chat::state::{query, record};
 use proptest::prelude::{any, proptest};
 
+use super::file::PlaybookStep;
 use super::sign::signing_input;
 use super::*;
 use crate::detect::Ruleset;
@@ -319,6 +320,70 @@ fn a_grave_incident_waits_for_a_person_where_the_playbook_says_so() {
     let mut stage = Stage::new(small(), Context { level: Some(Level::II), ..context() });
     stage.advance(usize::MAX);
     assert_eq!(stage.step("lock").status, StepStatus::Asking);
+}
+
+/// An attack on so many of an app's people, of which each step of the playbook gets all as its targets.
+fn attack_on(playbook: &Playbook, victims: u64, users: u64, level: Level) -> Context {
+    let names = playbook.steps.iter().flat_map(|step| &step.targets).filter_map(|target| target.strip_prefix('$'));
+    let targets = |name: &str| match name {
+        "alert.networks" => vec!["198.51.100.7".to_owned()],
+        _ => (0..victims).map(|number| format!("user{number}")).collect(),
+    };
+    let values = names.map(|name| (name.to_owned(), targets(name))).collect();
+    Context { level: Some(level), values, users, ..Context::default() }
+}
+
+/// The step challenges logins, puts out devices that an attack has brought, or tells victims without a gate.
+fn protects_victims(step: &PlaybookStep) -> bool {
+    let argument = |name: &str| step.args.get(name).and_then(|values| values.first()).map(String::as_str);
+    match step.verb {
+        Verb::NetChallenge | Verb::AccountChallenge => true,
+        Verb::SessionKill => matches!(argument("scope"), Some("intruder" | "token_family")),
+        // A notice in the app alone tells a spammer of the mute.
+        Verb::NotifyUser => step.approvers == 0 && argument("channels") != Some("app"),
+        _ => false,
+    }
+}
+
+#[test]
+fn shipped_playbooks_protect_victims_at_once_in_an_app_of_any_size() {
+    let mut seen = BTreeSet::new();
+    for playbook in shipped() {
+        for (victims, users) in [(1, 3), (2, 3), (3, 3), (2, 25), (10, 25), (2, 5_000), (10, 5_000)] {
+            for level in [Level::I, Level::II, Level::III, Level::IV] {
+                let previews = dry_run(&playbook, &attack_on(&playbook, victims, users, level));
+                for (step, preview) in playbook.steps.iter().zip(previews) {
+                    let name = format!("{} {}", playbook.id, step.id);
+                    assert_eq!(step.is_urgent, protects_victims(step), "{name}");
+                    if step.is_urgent {
+                        assert_eq!(preview.approvers, 0, "{name}: {victims} of {users} at {level:?}");
+                        seen.insert(name);
+                    }
+                }
+            }
+        }
+    }
+    assert!(seen.contains("pb.stuffing evict") && seen.contains("pb.account_takeover evict"), "{seen:?}");
+}
+
+#[test]
+fn an_urgent_step_keeps_the_limits_that_are_no_shares_and_other_steps_keep_all() {
+    let text = SMALL.replace("max_share_of_tenant=1.0", "max_share_of_tenant=0.05");
+    let approvers = |more: &str, victims, users, level| {
+        let playbook = Playbook::built_in("x", &text.replace("needs=", &format!("{more}\nneeds="))).unwrap();
+        dry_run(&playbook, &attack_on(&playbook, victims, users, level))[1].approvers
+    };
+    // The victims, the app's users, the level, and the approvers of a usual step and of an urgent one.
+    for (victims, users, level, expected) in [
+        (2, 5_000, Level::III, [0, 0]),
+        (2, 25, Level::III, [1, 0]),
+        (2, 5_000, Level::II, [1, 0]),
+        (3, 5_000, Level::III, [1, 1]),
+    ] {
+        let found = ["", "urgent=true"].map(|more| approvers(more, victims, users, level));
+        assert_eq!(found, expected, "{victims} of {users} at {level:?}");
+    }
+    assert_eq!(approvers("urgent=true\ngate={approvers=2,timeout='1h'}", 1, 5_000, Level::III), 2);
 }
 
 #[test]

@@ -3,10 +3,12 @@
 
 use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use chat::errors::CloseCode;
 use futures_util::future::try_join_all;
+use node_base::clock::unix_ms;
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tests::cli::Operator;
@@ -14,7 +16,8 @@ use tests::developer::repository;
 use tests::http::HttpBackend;
 use tests::logins::{ask, login, password};
 use tests::outside::HookReceiver;
-use tests::raw::Raw;
+use tests::raw::{Raw, RawHeard};
+use tests::slow_mail::SlowMailServer;
 use tests::{TestStage, until};
 use tokio::net::TcpSocket;
 
@@ -40,6 +43,11 @@ struct Office {
 
 impl Office {
     async fn open() -> Result<Self> {
+        Self::configured("").await
+    }
+
+    /// With `more` at the end of the node's configuration.
+    async fn configured(more: &str) -> Result<Self> {
         let dir = tempfile::tempdir()?;
         let mut cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 1, 0)?;
         cluster.enable_playbooks();
@@ -51,7 +59,7 @@ impl Office {
         std::fs::write(&rules_file, rules()?)?;
         let config = format!(
             "\n[security]\nrules = {rules_file:?}\n[rates]\nlogins_per_ip = 0\nconnections_per_ip = 0\n[notify]\nca = {:?}\nwebhook_key = {secret:?}\n\
-             private = [\"127.0.0.0/8\"]\n[notify.page]\nwebhooks = [\"https://127.0.0.1:{}/page\"]\n",
+             private = [\"127.0.0.0/8\"]\n[notify.page]\nwebhooks = [\"https://127.0.0.1:{}/page\"]\n{more}",
             node.join("ca.pem"),
             pages.port
         );
@@ -148,6 +156,60 @@ async fn an_attack_from_eight_addresses_is_one_incident_with_one_page_and_one_de
     until("the ninth is blocked, too", async || Ok(office.blocked().await? == 9)).await?;
     let incidents = office.incidents().await?;
     ensure!(incidents.len() == 1 && office.pages.calls().len() == 1, "{incidents:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_intruder_in_two_of_25_accounts_is_put_out_without_approval_and_the_owners_chat_on() -> Result<()> {
+    let mail = SlowMailServer::start(Duration::ZERO).await?;
+    let server = format!("server = \"127.0.0.1:{}\"", mail.port);
+    let office =
+        Office::configured(&format!("[notify.mail]\n{server}\nfrom = \"chat@bell.example\"\ntls = false\n")).await?;
+    let backend = HttpBackend::of(&office.stage, 1).await?;
+    let colleagues: Vec<Value> = (4..=25).map(|number| json!({"user": format!("colleague{number}")})).collect();
+    backend.done("POST", "/v1/users/import", Some(json!({"users": colleagues}))).await?;
+    let victims = ["alice", "bob"];
+    let mut owners = Vec::new();
+    for user in victims {
+        let mailbox = json!({"address": format!("{user}@bell.example")});
+        backend.done("PUT", &format!("/v1/users/{user}/mail-address"), Some(mailbox)).await?;
+        owners.push(office.come(address(1), "own-phone", &password(user, PASSWORD)).await?.0);
+    }
+    // The clocks of nodes may differ by a second, so a device of the last second counts as the intruder's.
+    let known_ms = unix_ms();
+    until("the owners' devices are older than the attack", async || Ok(unix_ms() > known_ms + 1_000)).await?;
+    let attacker = address(30);
+    let mut stolen = Vec::new();
+    for user in victims {
+        let (session, hello) = office.come(attacker, "a-machine", &password(user, PASSWORD)).await?;
+        ensure!(hello["type"] == "hello", "{hello}");
+        stolen.push(session);
+    }
+    office.attack(&[attacker]).await?;
+    until("the address is blocked", async || Ok(office.blocked().await? == 1)).await?;
+
+    for (user, mut session) in victims.into_iter().zip(stolen) {
+        while !matches!(session.hear().await?, RawHeard::Closed(_)) {}
+        // The block spares known devices, so the account must have forgotten this one by now.
+        let (_, answer) = office.come(attacker, "a-machine", &password(user, PASSWORD)).await?;
+        ensure!(answer["name"] == "address_blocked", "the intruder comes back as {user}: {answer}");
+    }
+    for user in victims {
+        until("the owner is told", async || {
+            let mut mails = mail.addressed_texts().into_iter();
+            Ok(mails.any(|(to, text)| to.contains(&format!("{user}@")) && text.contains("A safety notice")))
+        })
+        .await?;
+    }
+    for owner in &mut owners {
+        let body = json!({"kind": "text", "text": "Still here"});
+        let send = json!({"id": 2, "type": "send", "to": {"user": "clara"}, "client_msg_id": uuid::Uuid::now_v7(), "body": body});
+        let mut answer = ask(owner, send).await?;
+        while answer["re"] != 2 {
+            answer = owner.frame().await?;
+        }
+        ensure!(answer["type"] == "ack", "{answer}");
+    }
     Ok(())
 }
 

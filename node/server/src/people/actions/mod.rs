@@ -76,8 +76,11 @@ impl ActionRunner {
             _ if undo => format!("{reason}: this cannot be undone"),
             ActionWork::Evict(intrusions) => {
                 let measures = self.devices_of(&intrusions).await?;
+                // A blocked address admits known devices. So the accounts forget these first: otherwise a client that
+                // reconnects at once would still be known.
+                let forgotten = self.secure_accounts(&measures, context, (&reason, &by)).await;
                 self.contain(&measures, 1, (&reason, &by), false).await?;
-                self.secure_accounts(&measures, context, (&reason, &by)).await?;
+                forgotten?;
                 self.verify(check, &measures).await?;
                 format!(
                     "{reason}: {} devices of {} users are out, and no longer known",
