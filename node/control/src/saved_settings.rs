@@ -77,6 +77,7 @@ const SYSTEM_BUNDLES: [&str; 5] = [
 ];
 /// A node does not start with a certificate and a key that do not belong together.
 const CLIENT_PAIR: [&str; 2] = ["client.certificate", "client.private_key"];
+const GUARD_USERS: &str = "client.guard_users";
 /// The directory of the saved files, beside the configuration that names them.
 const DIR: &str = "settings";
 
@@ -194,6 +195,11 @@ impl SavedSettings {
         if !fresh.client.listen.ip().is_loopback() {
             remove(&mut old, "client.tls");
             remove(&mut old, "client.local_pages");
+        }
+        // The new cluster serves the apps of the old one, which may not work with this guard.
+        if fresh.client.guard_users {
+            let saved = remove(&mut old, GUARD_USERS);
+            insert(&mut old, GUARD_USERS, saved.unwrap_or(Value::Boolean(false)));
         }
         let mut left_out = Vec::from_iter(self.name_saved_files(&mut old));
         let mut taken = Table::new();
@@ -441,6 +447,14 @@ mail = ["oncall@example.org"]
         let carried = carried.unwrap();
         let config = NodeConfig::read(&carried.config, path).unwrap();
         (saved, carried, config)
+    }
+
+    #[test]
+    fn a_restore_does_not_switch_on_the_guard_of_users() {
+        let (saved, ..) = carried_over("[rates]\nlogins_per_ip = 7\n");
+        let path = Path::new("/new/campanile.toml");
+        let carried = saved.carry_over("[client]\nguard_users = true\n", path, true).unwrap();
+        assert!(!NodeConfig::read(&carried.config, path).unwrap().client.guard_users);
     }
 
     #[test]

@@ -161,6 +161,9 @@ pub struct ListenerSection {
     pub local_pages: bool,
     /// Zero: as many as memory and open files allow.
     pub max_connections: u32,
+    /// An app's default for strangers applies to groups too, and a push token has one owner. Off unless `cluster init`
+    /// or an operator has set it, because both rules break some apps for earlier releases.
+    pub guard_users: bool,
 }
 
 /// Whether a connection of a proxy begins with the client's address, in a header of the PROXY protocol.

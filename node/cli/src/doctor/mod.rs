@@ -141,6 +141,7 @@ pub(super) async fn examine(path: &Path) -> Result<Examination, CommandFailure> 
     findings.extend(proxies::judge_rates(&config));
     findings.extend(Box::pin(scanner::examine(&config.scan)).await);
     findings.extend(secrets::judge_guard(&config));
+    findings.extend(secrets::judge_guard_of_users(&config));
     findings.extend(copies::judge_leaving(peers.unwrap_or_default(), &shown));
     findings.extend(resources(&config, node.as_ref(), pid));
     findings.extend(disk(&config, node.as_ref(), now_ms).await);

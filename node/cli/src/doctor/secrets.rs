@@ -20,6 +20,15 @@ pub(super) fn judge_guard(config: &NodeConfig) -> Option<Finding> {
     (!config.admin.guard_accounts).then(|| Finding::warning("accounts", found, next))
 }
 
+/// Clusters from before this setting keep their apps working until an operator sets it.
+pub(super) fn judge_guard_of_users(config: &NodeConfig) -> Option<Finding> {
+    let found = "a phone that was handed on may get its former user's notifications, and an app's setting for \
+                 strangers does not apply to groups";
+    let next =
+        "check your apps, set [client] guard_users = true on all nodes, and restart them (docs/operate/upgrade.md)";
+    (!config.client.guard_users).then(|| Finding::warning("users", found, next))
+}
+
 /// All files that only the node's user may read.
 fn secret_files(config: &NodeConfig) -> Vec<&Path> {
     let keys = &config.keys;

@@ -179,6 +179,7 @@ fn build(
         members: members.collect(),
         client_tls: joined.client_tls,
         guard_accounts: joined.guard_accounts,
+        guard_users: joined.guard_users,
         level: None,
         copies: chat::limits::REPLICAS_DEFAULT,
         zone,

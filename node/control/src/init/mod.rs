@@ -319,6 +319,7 @@ fn build_node(
         members: (1..).zip(&plan.addresses).map(|(id, at)| (id, at.peer.to_string(), at.client.to_string())).collect(),
         client_tls: plan.client_tls,
         guard_accounts: true,
+        guard_users: true,
         level: Some(plan.level),
         copies: plan.copies,
         zone: "",

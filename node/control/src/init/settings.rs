@@ -17,6 +17,7 @@ pub(super) struct InitSettings<'a> {
     pub(super) members: Vec<(NodeId, String, String)>,
     pub(super) client_tls: bool,
     pub(super) guard_accounts: bool,
+    pub(super) guard_users: bool,
     /// The feature level of a new cluster. `None` for an existing one.
     pub(super) level: Option<u16>,
     /// The number of copies of each shard in a new cluster.
@@ -51,6 +52,7 @@ pub(super) fn render(settings: &InitSettings<'_>) -> String {
     let Addresses { client, peer, admin } = addresses;
     let tls = if settings.client_tls { "" } else { "tls = false\n" };
     let guard = if settings.guard_accounts { "guard_accounts = true\n" } else { "" };
+    let guard_users = if settings.guard_users { "guard_users = true\n" } else { "" };
     let made_by = if settings.joined { "node join" } else { "cluster init" };
     let joined = if settings.joined { "joined = true\n" } else { "" };
     let level = settings.level.map_or_else(String::new, |level| format!("level = {level}\n"));
@@ -82,7 +84,7 @@ members = [
 listen = "{client}"
 {tls}certificate = {certificate}
 private_key = {private_key}
-
+{guard_users}
 [peer]
 listen = "{peer}"
 certificate = {certificate}
@@ -118,6 +120,7 @@ mod tests {
             members: vec![(1, text.to_owned(), text.to_owned())],
             client_tls: true,
             guard_accounts: true,
+            guard_users: true,
             level: None,
             copies: REPLICAS_DEFAULT,
             zone: text,

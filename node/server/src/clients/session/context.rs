@@ -33,7 +33,7 @@ use super::work::TaskInput;
 use super::{SessionActor, WorkerContext, calls, ephemeral, login, resume};
 use crate::clients::services::Services;
 use crate::clients::waits;
-use crate::messaging::conversation::{RequestOrder, first_unknown_user};
+use crate::messaging::conversation::{ConversationKey, RequestOrder, first_refusing_user, first_unknown_user};
 use crate::messaging::delivery::live::LiveDelivery;
 use crate::messaging::delivery::{Listener, LocalDelivery};
 use crate::messaging::directory::{ConnectionSlot, UserSlot};
@@ -395,6 +395,13 @@ impl SessionContext {
                 let found = first_unknown_user(reader.cluster, reader.caller.app.clone(), users);
                 let found = within_deadline(async { Ok(found.await.ok().flatten()) });
                 self.spawn_then(found, move |core, _, user| core.send_unknown_user(re, user.ok().flatten()));
+            }
+            SessionEffect::FindRefusingUser { re, group, users } => {
+                let group = ConversationKey { app: reader.caller.app.clone(), conversation: group };
+                let actor = reader.caller.user.clone();
+                let found = first_refusing_user(reader.cluster, group, actor, users, self.services.guards_users);
+                let found = within_deadline(async { Ok(Box::pin(found).await) });
+                self.spawn_then(found, move |core, _, user| core.send_refusing_user(re, user.ok().flatten()));
             }
             SessionEffect::FetchPreview { re, url } => {
                 let fetched = async move { reader.services.link_previews.get(&reader.caller, url).await };

@@ -99,11 +99,12 @@ async fn take_over(reader: &SessionReader, target: &Value) -> Result<Option<Vec<
     // Apps register at each start, which need not wait for every shard.
     let found = if is_repeated { found.unwrap_or_default() } else { found? };
     let address_of_user = owners::address_of_user(target);
+    // Apps for earlier releases register one token for several accounts, and do not say so.
+    let is_shared = target[SHARED] == true || !reader.services.guards_users;
     for (address, owners) in found.into_iter().flat_map(|of_shard| addresses.iter().zip(of_shard)) {
         let is_of_user = address_of_user == Some(*address);
         for owner in owners {
-            let stays =
-                if owner.user == *user { is_of_user || owner.device == *reader.device } else { target[SHARED] == true };
+            let stays = if owner.user == *user { is_of_user || owner.device == *reader.device } else { is_shared };
             if !stays {
                 let end = UserCommand::SetPush { device: owner.device, target: None };
                 propose_for(cluster, app, &owner.user, end).await?;

@@ -1,5 +1,7 @@
 //! The parts of an admission to a group that other shards know: blocks, the rule for strangers, and locked accounts.
 
+use std::collections::HashSet;
+
 use chat::app::is_system;
 use chat::command::ConversationAction;
 use chat::containment::Contained;
@@ -8,12 +10,18 @@ use chat::event::Role;
 use chat::ids::{ConversationId, ShardId, UserId};
 use chat::state::{apps, containment, query};
 use cluster::{Cluster, ShardView};
-use futures_util::future::try_join_all;
+use futures_util::future::{join_all, try_join_all};
 use node_base::clock::unix_ms;
 use node_base::fresh_read::read_fresh;
 use storage::StorageError;
+use tokio::sync::OnceCell;
 
-use super::{ActionFailure, ConversationKey, checks};
+use super::checks::{self, StrangerRule};
+use super::{ActionFailure, ConversationKey};
+
+const NOT_ACCEPTED: ActionFailure = ActionFailure::Rejected(ErrorCode::NotAccepted);
+/// Groups of two users that are examined for one in which they know each other.
+const COMMON_GROUPS: usize = 32;
 
 pub(super) fn needs_check(actor: &UserId, action: &ConversationAction) -> bool {
     !is_system(actor) && !action.added_users().is_empty()
@@ -25,13 +33,29 @@ pub(super) async fn check(
     key: &ConversationKey,
     actor: &UserId,
     action: &ConversationAction,
+    guards_users: bool,
 ) -> Result<(), ActionFailure> {
     if let ConversationAction::Join { invite: Some(code), .. } = action {
         return check_invite(cluster, key, code).await;
     }
     let makes_owner = matches!(action, ConversationAction::SetRole { role: Role::Owner, .. });
-    let checks = action.added_users().iter().map(|user| check_accepts(cluster, key, actor, user, makes_owner));
-    try_join_all(checks).await.map(drop)
+    let addition = Addition { cluster, group: key, actor, guards_users, groups_of_actor: OnceCell::new() };
+    try_join_all(action.added_users().iter().map(|user| addition.check_accepts(user, makes_owner))).await.map(drop)
+}
+
+/// The first of the users whom `actor` cannot add to the group. A block counts like any other reason: if only the
+/// others were named, the missing name would give it away.
+pub(crate) async fn first_refusing_user(
+    cluster: Cluster,
+    group: ConversationKey,
+    actor: UserId,
+    users: Vec<UserId>,
+    guards_users: bool,
+) -> Option<UserId> {
+    let addition =
+        Addition { cluster: &cluster, group: &group, actor: &actor, guards_users, groups_of_actor: OnceCell::new() };
+    let answers = join_all(users.iter().map(|user| addition.check_accepts(user, false))).await;
+    users.into_iter().zip(answers).find(|(_, answer)| *answer == Err(NOT_ACCEPTED)).map(|(user, _)| user)
 }
 
 async fn read<T>(
@@ -42,43 +66,82 @@ async fn read<T>(
     read_fresh(cluster, shard, read).await.or(Err(ActionFailure::Unavailable))
 }
 
-/// Who cannot write to a user cannot put her into a group either. Groups that they share stay.
-async fn check_accepts(
-    cluster: &Cluster,
-    group: &ConversationKey,
-    actor: &UserId,
-    user: &UserId,
-    makes_owner: bool,
-) -> Result<(), ActionFailure> {
-    let app = &group.app;
-    let private = ConversationId::private(actor.clone(), user.clone());
-    let of_pair = |view: &ShardView| {
-        let is_blocked = query::pair(view, app, &private).map(|pair| pair.blocked_by.iter().any(|(by, _)| by == user));
-        let has_written = query::conversation(view, app, &private)?.is_some();
-        Ok((is_blocked?, has_written))
-    };
-    let accepted = match read(cluster, cluster.conversation_shard(app, &private), of_pair).await? {
-        // An owner cannot leave.
-        (true, _) if makes_owner => return Err(ActionFailure::Rejected(ErrorCode::NotAccepted)),
-        (true, _) => Err(ActionFailure::Rejected(ErrorCode::NotAccepted)),
-        (false, true) => Ok(()),
-        (false, false) => {
-            let key = ConversationKey { app: app.clone(), conversation: private };
-            checks::check_peer_accepts(cluster.clone(), key, actor.clone(), user.clone(), false).await
+/// A user's request to put others into a group.
+struct Addition<'a> {
+    cluster: &'a Cluster,
+    group: &'a ConversationKey,
+    actor: &'a UserId,
+    /// The app's default for strangers applies to groups.
+    guards_users: bool,
+    /// Read once for all users of the request.
+    groups_of_actor: OnceCell<HashSet<ConversationId>>,
+}
+
+impl Addition<'_> {
+    /// A block and the rule for strangers keep the actor from adding the user. Groups that they share stay.
+    async fn check_accepts(&self, user: &UserId, makes_owner: bool) -> Result<(), ActionFailure> {
+        let cluster = self.cluster;
+        let ConversationKey { app, conversation: group } = self.group;
+        let private = ConversationId::private(self.actor.clone(), user.clone());
+        let of_pair = |view: &ShardView| {
+            let is_blocked =
+                query::pair(view, app, &private).map(|pair| pair.blocked_by.iter().any(|(by, _)| by == user));
+            let has_written = query::conversation(view, app, &private)?.is_some();
+            Ok((is_blocked?, has_written))
+        };
+        let accepted = match read(cluster, cluster.conversation_shard(app, &private), of_pair).await? {
+            // An owner cannot leave.
+            (true, _) if makes_owner => return Err(NOT_ACCEPTED),
+            (true, _) => Err(NOT_ACCEPTED),
+            (false, true) => Ok(()),
+            (false, false) => self.check_stranger(user, private).await,
+        };
+        if !matches!(accepted, Err(ActionFailure::Rejected(_))) {
+            return accepted;
         }
-    };
-    if !matches!(accepted, Err(ActionFailure::Rejected(_))) {
-        return accepted;
+        // A repetition, or a list that names a member, adds nobody.
+        let is_member = |view: &ShardView| {
+            let is_writer = query::is_live_writer(view, app, group, user)?;
+            Ok(!is_writer && query::member(view, app, group, user)?.is_some())
+        };
+        if read(cluster, cluster.conversation_shard(app, group), is_member).await? { Ok(()) } else { accepted }
     }
-    // A repetition, or a list that names a member, adds nobody.
-    let is_member = |view: &ShardView| {
-        let is_writer = query::is_live_writer(view, app, &group.conversation, user)?;
-        Ok(!is_writer && query::member(view, app, &group.conversation, user)?.is_some())
-    };
-    if read(cluster, cluster.conversation_shard(app, &group.conversation), is_member).await? {
-        Ok(())
-    } else {
-        accepted
+
+    async fn check_stranger(&self, user: &UserId, private: ConversationId) -> Result<(), ActionFailure> {
+        let key = ConversationKey { app: self.group.app.clone(), conversation: private };
+        let rule = checks::refusal_of_stranger(self.cluster.clone(), key, self.actor.clone(), user.clone(), false);
+        let is_refused = match rule.await? {
+            None => false,
+            Some(StrangerRule::OwnChoice) => true,
+            Some(StrangerRule::AppDefault) => self.guards_users && !Box::pin(self.shares_group(user)).await?,
+        };
+        if is_refused { Err(NOT_ACCEPTED) } else { Ok(()) }
+    }
+
+    /// Live rooms and groups that a search finds do not count: a stranger could join one to reach all its members.
+    async fn shares_group(&self, user: &UserId) -> Result<bool, ActionFailure> {
+        let app = &self.group.app;
+        let own = self.groups_of_actor.get_or_try_init(|| self.groups_of(self.actor)).await?;
+        let others = self.groups_of(user).await?;
+        for group in others.intersection(own).take(COMMON_GROUPS) {
+            // The lists follow the groups with a delay.
+            let counts = |view: &ShardView| {
+                let is_member = |who: &UserId| query::member(view, app, group, who).map(|member| member.is_some());
+                let is_crowd = query::is_findable(view, app, group)? || query::live_room(view, app, group)?.is_some();
+                Ok(!is_crowd && is_member(self.actor)? && is_member(user)?)
+            };
+            if read(self.cluster, self.cluster.conversation_shard(app, group), counts).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    async fn groups_of(&self, user: &UserId) -> Result<HashSet<ConversationId>, ActionFailure> {
+        let app = &self.group.app;
+        let list = |home: &ShardView| query::shown_list(home, app, user);
+        let list = read(self.cluster, self.cluster.home_shard(app, user), list).await?;
+        Ok(list.into_iter().filter(|conversation| matches!(conversation, ConversationId::Group(_))).collect())
     }
 }
 

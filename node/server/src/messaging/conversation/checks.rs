@@ -75,28 +75,50 @@ pub(super) async fn check_peer_accepts(
     peer: UserId,
     is_contact_request: bool,
 ) -> Result<(), ActionFailure> {
+    match refusal_of_stranger(cluster, key, user, peer, is_contact_request).await? {
+        Some(_) => Err(ActionFailure::Rejected(ErrorCode::NotAccepted)),
+        None => Ok(()),
+    }
+}
+
+/// The setting that keeps a stranger away from a user.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum StrangerRule {
+    OwnChoice,
+    AppDefault,
+}
+
+/// The setting by which the peer refuses `user`, if there is one. Fails if the peer has no account.
+pub(super) async fn refusal_of_stranger(
+    cluster: Cluster,
+    key: ConversationKey,
+    user: UserId,
+    peer: UserId,
+    is_contact_request: bool,
+) -> Result<Option<StrangerRule>, ActionFailure> {
     let ConversationKey { app, conversation } = key;
     if is_system(&peer) {
         let meta = cluster.view(ShardId::META).ok_or(ActionFailure::Internal)?;
         let is_open = chat::state::apps::has_inbox(&meta, &app).map_err(read_failure)?;
-        return if is_open { Ok(()) } else { Err(ActionFailure::Rejected(ErrorCode::UserNotFound)) };
+        return if is_open { Ok(None) } else { Err(ActionFailure::Rejected(ErrorCode::UserNotFound)) };
     }
     users_exist(cluster.clone(), app.clone(), vec![peer.clone()]).await?;
     let kind = cluster.reading(cluster.home_shard(&app, &user), |own| query::account_kind(own, &app, &user)).await;
     if is_system(&user) || kind.ok_or(ActionFailure::Internal)?.map_err(read_failure)?.works_for_app() {
-        return Ok(());
+        return Ok(None);
     }
     let home = cluster.home_shard(&app, &peer);
     let settings = cluster.reading(home, |home| query::item(home, &app, &peer, &ItemKey::Settings)).await;
-    let strangers = match settings.ok_or(ActionFailure::Internal)?.map_err(read_failure)? {
-        Some(ItemValue::Settings(settings)) => settings.strangers,
+    let (strangers, rule) = match settings.ok_or(ActionFailure::Internal)?.map_err(read_failure)? {
+        Some(ItemValue::Settings(settings)) => (settings.strangers, StrangerRule::OwnChoice),
         // Users without the setting have the default of the app.
-        _ => apps::record(&cluster, &app)
-            .map_err(read_failure)?
-            .map_or_else(Strangers::default, |app| app.settings.strangers),
+        _ => {
+            let record = apps::record(&cluster, &app).map_err(read_failure)?;
+            (record.map_or_else(Strangers::default, |app| app.settings.strangers), StrangerRule::AppDefault)
+        }
     };
     if user == peer || strangers == Strangers::Welcome || is_contact_request && strangers == Strangers::MayAsk {
-        return Ok(());
+        return Ok(None);
     }
     let shard = cluster.conversation_shard(&app, &conversation);
     barrier(&cluster, shard).await?;
@@ -104,9 +126,9 @@ pub(super) async fn check_peer_accepts(
     let pair = pair.ok_or(ActionFailure::Internal)?.map_err(read_failure)?;
     // The receiver of a contact request may answer with a request of their own.
     if pair.since_ms.is_some() || is_contact_request && pair.asked_by.as_ref() == Some(&peer) {
-        return Ok(());
+        return Ok(None);
     }
-    Err(ActionFailure::Rejected(ErrorCode::NotAccepted))
+    Ok(Some(rule))
 }
 
 /// Finds the message at `seq`. If it is missing, it may be about to be applied here, so it is read again after a

@@ -45,6 +45,7 @@ use crate::messaging::rates::RateLimits;
 use crate::messaging::shard_level;
 use crate::messaging::usage::MessageCounter;
 use crate::poll_eagerly::poll_eagerly;
+pub(crate) use admission::first_refusing_user;
 pub(crate) use attach::FileResolver;
 pub(crate) use checks::first_unknown_user;
 pub(crate) use message::{
@@ -72,6 +73,9 @@ pub(crate) trait Registry: Send + Sync {
     fn is_current(&self, key: &ConversationKey, generation: u64) -> bool;
 
     fn message_counter(&self, app: &AppId) -> Arc<MessageCounter>;
+
+    /// `[client] guard_users`.
+    fn guards_users(&self) -> bool;
 }
 
 pub(crate) struct ConversationActor {
@@ -117,6 +121,7 @@ impl ConversationActor {
             history: history.clone(),
             rates,
             live_rate: live_rate::LiveRate::default(),
+            guards_users: registry.guards_users(),
             key: key.clone(),
         };
         Self {

@@ -98,6 +98,7 @@ pub(super) struct MessagePreparer {
     pub(super) history: HistoryReader,
     pub(super) rates: Arc<RateLimits>,
     pub(super) live_rate: LiveRate,
+    pub(super) guards_users: bool,
     pub(super) key: ConversationKey,
 }
 
@@ -128,7 +129,8 @@ impl MessagePreparer {
         // Whom a backend puts into a group is the app's decision, in whichever user's name it acts.
         if admission::needs_check(&actor, &action)
             && !is_backend_session(order.session)
-            && let Err(failure) = Box::pin(admission::check(&self.cluster, &self.key, &actor, &action)).await
+            && let Err(failure) =
+                Box::pin(admission::check(&self.cluster, &self.key, &actor, &action, self.guards_users)).await
         {
             return PreparedRequest::Answer(reply, Err(failure));
         }

@@ -35,6 +35,7 @@ pub struct ConversationRegistry {
     rates: Arc<RateLimits>,
     files: FileService,
     filters: MessageFilters,
+    guards_users: bool,
     usage: Arc<UsageCounts>,
     cluster: StartedCluster,
     conversations: Mutex<HashMap<ConversationKey, RegisteredActor>>,
@@ -56,7 +57,7 @@ impl ConversationRegistry {
         arbiters: Vec<ArbiterHandle>,
         sealer: BodySealer,
         rates: Arc<RateLimits>,
-        (files, filters): (FileService, MessageFilters),
+        (files, filters, guards_users): (FileService, MessageFilters, bool),
         usage: Arc<UsageCounts>,
         cluster: StartedCluster,
         max_connections: usize,
@@ -68,6 +69,7 @@ impl ConversationRegistry {
             rates,
             files,
             filters,
+            guards_users,
             usage,
             cluster,
             conversations: Mutex::default(),
@@ -159,6 +161,10 @@ impl ConversationRegistry {
 impl Registry for ConversationRegistry {
     fn message_counter(&self, app: &AppId) -> Arc<MessageCounter> {
         self.usage.message_counter(app)
+    }
+
+    fn guards_users(&self) -> bool {
+        self.guards_users
     }
 
     fn release(&self, key: &ConversationKey, generation: u64) {

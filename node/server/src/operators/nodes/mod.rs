@@ -65,6 +65,7 @@ pub struct NodesService {
     token_file: PathBuf,
     client_tls: bool,
     guard_accounts: bool,
+    guard_users: bool,
     /// This node's own admin listener.
     admin: String,
     losses: AcceptedLosses,
@@ -89,6 +90,7 @@ impl NodesService {
             token_file: config.admin.token_file.clone(),
             client_tls: config.client.tls,
             guard_accounts: config.admin.guard_accounts,
+            guard_users: config.client.guard_users,
             admin: config.admin_address(),
             losses: AcceptedLosses::default(),
         }
@@ -185,6 +187,7 @@ impl NodesService {
             members: members.collect(),
             client_tls: self.client_tls,
             guard_accounts: self.guard_accounts,
+            guard_users: self.guard_users,
             cluster_key: self.cluster_key.reveal(),
             vault: self.vault.contents().reveal(),
             ca_key: Zeroizing::new(authority.private_key()),

@@ -159,6 +159,7 @@ impl NodeListeners {
             page_url: config.page_url(),
             // A developer may type the login by hand.
             login_timeout_ms: if config.client.local_pages { 120_000 } else { chat::limits::LOGIN_TIMEOUT_MS },
+            guards_users: config.client.guard_users,
             serves_clients: Box::new(move || node.serves_clients()),
         });
         replicas.key_sync.subscribe(services.link_previews.clone());

@@ -162,7 +162,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let reads = security.backend_reads().clone();
     let filters = MessageFilters::new(started_cluster.clone(), outbound.clone(), WordSealer::new(&keys.cluster), reads);
     let usage = Arc::new(UsageCounts::open(&config.node.data_dir, config.node.id, &keys.cluster));
-    let before = (files.clone(), filters.clone());
+    let before = (files.clone(), filters.clone(), config.client.guard_users);
     let directory = ConversationRegistry::new(
         arbiters,
         sealer,

@@ -1,9 +1,11 @@
 //! The parts of an admission that other shards know. `chat/src/state/groups/admission_tests.rs` has those of the group's own.
 
 use anyhow::{Result, ensure};
+use node_control::local::LocalCluster;
 use serde_json::{Value, json};
-use tests::TestStage;
+use tests::cli::campanile;
 use tests::http::HttpBackend;
+use tests::{TestStage, until};
 use uuid::Uuid;
 
 use super::{DoorUser, block, staff};
@@ -113,4 +115,73 @@ async fn who_is_blocked_makes_no_member_of_a_writer_and_no_owner_of_a_member() -
         ensure!(eve.asks(request.clone()).await?["name"] == "not_accepted", "{request}");
     }
     eve.does(role(shared, "admin")).await.map(drop)
+}
+
+/// How a user stands to the teacher, and whether the teacher can add her without `[client] guard_users` and with it.
+const PUPILS: [(&str, [bool; 2]); 6] = [
+    ("in-class", [true, true]),
+    ("stranger", [true, false]),
+    ("in-findable", [true, false]),
+    ("in-live-room", [true, false]),
+    ("own-choice", [false, false]),
+    ("blocking", [false, false]),
+];
+
+/// Gives each of [`PUPILS`] her relation to the teacher, whose app takes no strangers.
+async fn teacher_of_pupils(stage: &TestStage) -> Result<DoorUser> {
+    let mut teacher = DoorUser::new(stage, "teacher").await?;
+    for (name, _) in PUPILS {
+        let mut pupil = DoorUser::new(stage, name).await?;
+        if name == "stranger" {
+            continue;
+        }
+        let group = teacher.creates("public", &[name]).await?;
+        match name {
+            "in-findable" => {
+                teacher.does(json!({"type": "change_group", "group": group, "change": {"findable": true}})).await?
+            }
+            "in-live-room" => teacher.does(json!({"type": "set_live", "group": group})).await?,
+            "own-choice" => pupil.does(json!({"type": "set_settings", "settings": {"strangers": "may_ask"}})).await?,
+            "blocking" => pupil.does(json!({"type": "block", "user": "teacher"})).await?,
+            _ => Value::Null,
+        };
+        for user in [&mut teacher, &mut pupil] {
+            until("the group is in the user's list", async || {
+                Ok(user.does(json!({"type": "conversations"})).await?.to_string().contains(&group.to_string()))
+            })
+            .await?;
+        }
+    }
+    staff(stage, "app set main --strangers may-ask").await?;
+    Ok(teacher)
+}
+
+#[tokio::test]
+async fn an_apps_default_for_strangers_applies_to_groups_only_with_the_guard_and_the_refusal_names_the_user()
+-> Result<()> {
+    for is_guarded in [false, true] {
+        let dir = tempfile::tempdir()?;
+        let cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 2, 0)?;
+        if !is_guarded {
+            let config = cluster.dir().join("node-1/campanile.toml");
+            std::fs::write(&config, std::fs::read_to_string(&config)?.replace("guard_users = true\n", ""))?;
+        }
+        let stage = TestStage::of(cluster, dir).await?;
+        let doctor = campanile(&["doctor", "--config", &stage.config_file(1)]).await?;
+        ensure!(doctor.out.contains("guard_users") != is_guarded, "{doctor:?}");
+        let mut teacher = teacher_of_pupils(&stage).await?;
+        for (name, accepts) in PUPILS {
+            let members = if name == "in-class" { vec![name] } else { vec!["in-class", name] };
+            let create = json!({"type": "create_group", "group": Uuid::now_v7(), "name": "Maths", "members": members});
+            let invite = json!({"type": "invite", "group": teacher.creates("work", &[]).await?, "users": members});
+            for request in [create, invite] {
+                let answer = teacher.asks(request).await?;
+                let is_named = answer["name"] == "not_accepted"
+                    && answer["message"] == format!("user {name} does not accept being added by you");
+                let is_expected = if accepts[usize::from(is_guarded)] { answer["type"] == "ack" } else { is_named };
+                ensure!(is_expected, "{name}, guarded: {is_guarded}: {answer}");
+            }
+        }
+    }
+    Ok(())
 }

@@ -173,6 +173,12 @@ pub(super) enum SessionEffect {
         re: u64,
         users: Vec<UserId>,
     },
+    /// Find the user who cannot be added to the group. The result arrives in `send_refusing_user`.
+    FindRefusingUser {
+        re: u64,
+        group: ConversationId,
+        users: Vec<UserId>,
+    },
     LoggedOut,
 }
 

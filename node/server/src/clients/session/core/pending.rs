@@ -449,6 +449,10 @@ impl SessionCore {
                     self.pending_refusals += 1;
                     self.effects.push(SessionEffect::FindUnknownUser { re, users: new_members });
                 }
+                Err(ActionFailure::Rejected(ErrorCode::NotAccepted)) if !new_members.is_empty() => {
+                    self.pending_refusals += 1;
+                    self.effects.push(SessionEffect::FindRefusingUser { re, group: conversation, users: new_members });
+                }
                 Err(failure) => self.send_failure(re, conversation, failure),
             }
         }

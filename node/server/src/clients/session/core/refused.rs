@@ -93,6 +93,13 @@ impl SessionCore {
         self.send_error(Some(re), ErrorCode::UserNotFound, &message, None);
     }
 
+    /// Names one user only, and no reason: a block looks like a refusal of strangers.
+    pub(in crate::clients::session) fn send_refusing_user(&mut self, re: u64, user: Option<UserId>) {
+        self.pending_refusals -= 1;
+        let who = user.map_or_else(|| "one of the users".to_owned(), |user| format!("user {user}"));
+        self.send_error(Some(re), ErrorCode::NotAccepted, &format!("{who} does not accept being added by you"), None);
+    }
+
     /// Rejects an action that containment forbids, with the remaining time if it is known.
     pub(super) fn refuse_contained(
         &mut self,
