@@ -53,9 +53,8 @@ impl ReadPerson {
         match account {
             ListedAccount::None => Ok(PlannedChange::Create),
             ListedAccount::SameAddress(_) if self.has_id_of_address || self.has_id_of_name => Ok(PlannedChange::Keep),
-            ListedAccount::SameAddress(existing) => Err(format!(
-                "user {existing} has this mail address: write {existing} for the same person, or give {user} another address"
-            )),
+            // An id of its own says that this is another person, such as a second child with a parent's address.
+            ListedAccount::SameAddress(_) => Ok(PlannedChange::Create),
             ListedAccount::Erased => Err(format!(
                 "user {user} was erased, and the id cannot be used again: add another one in a column \"user\""
             )),

@@ -66,6 +66,14 @@ pub struct ListedUserResult {
     /// `account_exists` if the user has an account with a password.
     #[serde(default)]
     pub problem: Option<ListedUserProblem>,
+    /// The account got a mail address that another one has too.
+    #[serde(default)]
+    pub warning: Option<String>,
+}
+
+/// The warning for an account that gets the mail address of `holder`.
+pub fn shared_address_warning(holder: &UserId) -> String {
+    format!("user {holder} has this mail address too, so it is no login name: both log in with their user ids")
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]

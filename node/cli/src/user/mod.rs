@@ -65,13 +65,16 @@ pub(super) async fn add(
         users: vec![ListedUser { user: user.clone(), name, mail_address, password: new.password.clone() }],
         must_change: Vec::new(),
     };
+    let mut warning = None;
     // An import would complete an account that exists. The other request refuses it, and says why.
     if is_named
         && matches!(admin.compare_users(&app, &list).await?[..], [ListedAccount::None | ListedAccount::SameAddress(_)])
     {
-        let imported = admin.import_users(&app, &list).await?;
-        if let Some(problem) = imported.results.into_iter().find_map(|result| result.problem) {
-            return Err(CommandFailure::new(Code::UserList, Exit::Failed, problem.message));
+        for result in admin.import_users(&app, &list).await?.results {
+            if let Some(problem) = result.problem {
+                return Err(CommandFailure::new(Code::UserList, Exit::Failed, problem.message));
+            }
+            warning = result.warning;
         }
     } else if let Err(error) = admin.add_user(&new).await {
         let exists =
@@ -83,6 +86,9 @@ pub(super) async fn add(
         } else {
             failure
         });
+    }
+    if let Some(warning) = warning {
+        crate::shared::output::eprint(format!("warning: {warning}"));
     }
     at.print(&json!({ "app": app, "user": user, "created": true }), || {
         format!("user {user} of app {app} can log in\nnext: log in on the chat page, or campanile tail --help")

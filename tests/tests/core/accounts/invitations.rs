@@ -166,33 +166,6 @@ async fn staff_sees_the_groups_of_each_invitation_and_the_invitations_of_each_gr
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_way_to_set_an_address_notices_that_it_is_taken() -> Result<()> {
-    let stage = TestStage::start(1, 2).await?;
-    let backend = HttpBackend::of(&stage, 1).await?;
-    let import = async |users: Value| backend.done("POST", "/v1/users/import", Some(json!({"users": users}))).await;
-    let taken = "Anna.Lind@bell.example";
-    import(json!([{"user": "anna", "password": PASSWORD, "mail_address": taken.to_lowercase()}, {"user": "ben"}]))
-        .await?;
-    backend.refused("PUT", "/v1/users/ben/mail-address", Some(json!({"address": taken})), 409, "id_conflict").await?;
-    let results = import(json!([
-        {"user": "new", "mail_address": taken}, {"user": "ben", "mail_address": taken},
-        {"user": "first", "password": PASSWORD, "mail_address": "a@bell.example"}, {"user": "second", "mail_address": "a@bell.example"},
-        // Accounts that only tokens open may share one.
-        {"user": "mother", "mail_address": "family@bell.example"}, {"user": "son", "mail_address": "family@bell.example"},
-    ]));
-    let results = results.await?["results"].take();
-    let refused: Vec<bool> =
-        results.as_array().into_iter().flatten().map(|it| it["problem"]["name"] == "id_conflict").collect();
-    assert_eq!(refused, [true, true, false, true, false, false], "{results}");
-    let file = stage.cluster.dir().join("staff.csv");
-    std::fs::write(&file, format!("name,mail\nAnna Lind,{taken}\n"))?;
-    staff(&stage, &format!("user import {} --yes", file.display())).await?;
-    backend.refused("GET", "/v1/users/anna.lind", None, 404, "user_not_found").await?;
-    assert_eq!(login(&stage, 1, "phone", password(taken, PASSWORD)).await?.1["user"], "anna");
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn of_twenty_who_race_for_one_use_through_a_leaders_death_one_gets_an_account() -> Result<()> {
     let mut stage = TestStage::start(3, 2).await?;
     let secret = secret_in(text(&staff(&stage, "invitation add").await?["link"])?)?;

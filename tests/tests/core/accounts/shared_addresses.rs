@@ -8,7 +8,6 @@ use tests::http::HttpBackend;
 use tests::logins::{ask, login, password};
 
 use super::invitations::staff;
-use super::second_factor::text;
 
 const PASSWORD: &str = "correct horse";
 
@@ -30,8 +29,8 @@ async fn a_backend_and_staff_are_warned_of_a_shared_address_and_it_opens_no_acco
     ensure!(results.iter().all(|result| result["created"] == true), "{imported}");
     let warned: Vec<bool> = results.iter().map(|result| is_warning(&result["warning"].to_string())).collect();
     assert_eq!(warned, [false, true, false, false, false], "{imported}");
-    let set = backend.done("PUT", "/v1/users/third/mail-address", Some(json!({"address": parent}))).await?;
-    ensure!(is_warning(text(&set["warning"])?), "{set}");
+    backend.done("PUT", "/v1/users/third/mail-address", Some(json!({"address": parent}))).await?;
+    assert_eq!(backend.get("/v1/users/third").await?["has_mail_address"], true);
 
     let config = stage.config_file(1);
     let list = stage.cluster.dir().join("children.csv").display().to_string();

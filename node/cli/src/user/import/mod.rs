@@ -130,8 +130,11 @@ async fn import(
             progress.write(&progress_text(done, total, started), Instant::now());
         }
     };
-    let ImportEnd { outcomes, error } = transfer::import(admin, &report.app, &list, show).await;
+    let ImportEnd { outcomes, warnings, error } = transfer::import(admin, &report.app, &list, show).await;
     drop(progress);
+    for (place, warning) in warnings {
+        report.users[places[place]].user.warning = Some(warning);
+    }
     for (place, outcome) in places.into_iter().zip(outcomes) {
         report.enter(place, outcome);
     }

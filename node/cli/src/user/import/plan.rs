@@ -5,7 +5,7 @@ use chat::limits;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_control::client::{AdminClient, AdminError};
 use node_control::spreadsheets::{PlannedChange, ReadPerson};
-use node_control::users::{ListedAccount, ListedUser, UserList};
+use node_control::users::{ListedAccount, ListedUser, UserList, shared_address_warning};
 
 use super::core::{IdSource, Person, RowNote};
 use super::transfer::{AT_ONCE, batches};
@@ -16,6 +16,8 @@ pub(super) struct PlannedUser {
     pub(super) change: PlannedChange,
     /// The account has one already.
     pub(super) has_password: bool,
+    /// Another account has the mail address too.
+    pub(super) warning: Option<String>,
 }
 
 impl From<&Person> for ListedUser {
@@ -61,10 +63,13 @@ pub(super) async fn plan(
         let has_password = matches!(account, ListedAccount::Exists { has_password: true, .. });
         match ReadPerson::from(&person).change(account.clone(), makes_passwords) {
             Ok(change) => {
-                if let ListedAccount::SameAddress(holder) = account {
-                    person.user = holder;
+                let mut warning = None;
+                match account {
+                    ListedAccount::SameAddress(holder) if change == PlannedChange::Keep => person.user = holder,
+                    ListedAccount::SameAddress(holder) => warning = Some(shared_address_warning(&holder)),
+                    _ => {}
                 }
-                planned.push(PlannedUser { person, change, has_password });
+                planned.push(PlannedUser { person, change, has_password, warning });
             }
             Err(text) => problems.push(RowNote { row: person.row, text }),
         }

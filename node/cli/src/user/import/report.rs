@@ -13,7 +13,7 @@ use super::transfer::ImportOutcome;
 use super::{RowNote, UserImportArgs};
 use crate::shared::at::AdminTarget;
 use crate::shared::files::load_config;
-use crate::shared::output::{print, print_json, table};
+use crate::shared::output::{eprint, print, print_json, table};
 use crate::shared::when::span;
 use crate::{Code, CommandFailure, Exit};
 
@@ -224,6 +224,9 @@ impl ImportReport {
         } else if !self.dry_run {
             print(self.result());
         }
+        for line in notes("warning:", &self.warnings()) {
+            eprint(line);
+        }
         let problems = &self.list.problems;
         if problems.is_empty() {
             return Ok(());
@@ -240,6 +243,11 @@ impl ImportReport {
             .fold(failure, |failure, RowNote { row, text }| failure.detail(format!("row {row}: {text}")));
         Err(failure
             .next("correct these rows in the list, and run the same command again: it adds only what is missing"))
+    }
+
+    fn warnings(&self) -> Vec<RowNote> {
+        let warned = self.users.iter().filter(|user| user.result != UserResult::Failed).map(|user| &user.user);
+        warned.filter_map(|user| Some(RowNote { row: user.person.row, text: user.warning.clone()? })).collect()
     }
 
     fn result(&self) -> String {
@@ -304,6 +312,7 @@ impl ImportReport {
             "passwords_file": self.passwords,
             "users": users,
             "remarks": notes(&self.list.remarks),
+            "warnings": notes(&self.warnings()),
             "problems": notes(&self.list.problems),
         })
     }

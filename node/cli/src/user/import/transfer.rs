@@ -35,6 +35,8 @@ pub(super) enum ImportOutcome {
 /// The outcomes in the order of the list, and the error that ended the import early.
 pub(super) struct ImportEnd {
     pub(super) outcomes: Vec<Option<ImportOutcome>>,
+    /// The node's warnings, each with its user's place in the list.
+    pub(super) warnings: Vec<(usize, String)>,
     pub(super) error: Option<AdminError>,
 }
 
@@ -66,6 +68,7 @@ pub(super) async fn import(
     let patient = admin.patient();
     let mut outcomes = vec![None; list.len()];
     let mut waiting: Vec<usize> = (0..list.len()).collect();
+    let mut warnings = Vec::new();
     let mut error = None;
     for attempt in 1..=ATTEMPTS {
         let users: Vec<ListedUser> = waiting.iter().map(|place| list[*place].clone()).collect();
@@ -89,6 +92,7 @@ pub(super) async fn import(
                     for (place, result) in own.iter().zip(results) {
                         let is_temporary = result.problem.as_ref().is_some_and(|problem| problem.retryable);
                         outcomes[*place] = Some(outcome(result.created, result.problem, attempt));
+                        warnings.extend(result.warning.map(|warning| (*place, warning)));
                         failed.extend(is_temporary.then_some(*place));
                     }
                 }
@@ -96,7 +100,7 @@ pub(super) async fn import(
                     failed.extend(own);
                     error = Some(problem);
                 }
-                Err(problem) => return ImportEnd { outcomes, error: Some(problem) },
+                Err(problem) => return ImportEnd { outcomes, warnings, error: Some(problem) },
             }
             show(outcomes.iter().flatten().count());
         }
@@ -109,7 +113,7 @@ pub(super) async fn import(
             sleep(RETRY_AFTER).await;
         }
     }
-    ImportEnd { outcomes, error }
+    ImportEnd { outcomes, warnings, error }
 }
 
 fn outcome(created: bool, problem: Option<ListedUserProblem>, attempt: u32) -> ImportOutcome {

@@ -148,12 +148,6 @@ pub(super) fn check_kind(kind: AccountKind) -> Result<AccountKind, ApiProblem> {
     }
 }
 
-pub(super) fn address_taken(field: &str, holder: &UserId) -> ApiProblem {
-    let message =
-        format!("{field}: user {holder} has this mail address, and a shared one would log in to neither account");
-    ApiProblem::new(ErrorCode::IdConflict, message)
-}
-
 /// Sets the kind of an account. Messages of staff and bots do not count as spam. They reach users who accept no strangers, and these
 /// accounts can have more connections. A limited account reaches only them and the members of its groups. Its sessions
 /// end when it becomes or stops being one.
@@ -179,6 +173,7 @@ pub(crate) struct NewMailAddress {
 }
 
 /// Sets a user's mail address. The service sends notices about the safety of the account, and reminders of missed messages if the app uses them. The address is stored sealed.
+/// An address that several accounts have logs in to none of them. So confirm an address that a user has typed.
 #[utoipa::path(tag = "users", params(("user" = UserName, Path)), request_body = NewMailAddress, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[put("/users/{user}/mail-address")]
 pub(super) async fn set_mail_address(
@@ -188,14 +183,20 @@ pub(super) async fn set_mail_address(
 ) -> Result<web::Json<Done>, ApiProblem> {
     let user = user.into_inner();
     let address = body.into_inner().address;
-    if let Some(new) = address.as_deref().and_then(|text| node_base::mail_address::read(text).ok())
-        && let Some(holder) =
-            Box::pin(call.services().access.other_holder(&call.app.user(user.clone()), new.as_ref())).await?
-    {
-        return Err(address_taken("address", &holder));
-    }
+    let holder = match address.as_deref().and_then(|text| node_base::mail_address::read(text).ok()) {
+        Some(new) => Box::pin(call.services().access.other_holder(&call.app.user(user.clone()), new.as_ref())).await?,
+        None => None,
+    };
     let address = address.map(|text| seal_address(&call, &user, "address", &text)).transpose()?;
     call.write_audit_record("api.user.mail_address", &format!("user={user}")).await?;
     let duplicate = store_address(&call, &user, address).await?;
+    if holder.is_some() {
+        let app = call.app.as_str();
+        tracing::warn!(
+            event = "mail_address_shared",
+            app,
+            "an account got another one's mail address: neither logs in with it"
+        );
+    }
     Ok(web::Json(Done { seq: None, duplicate }))
 }

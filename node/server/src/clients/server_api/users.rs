@@ -18,6 +18,7 @@ use futures_util::future::join_all;
 use node_auth::registration::{self, RegistrationError};
 use node_auth::{AccountStatus, account_status, foreign};
 use node_base::apps::quota;
+use node_control::users::shared_address_warning;
 use serde::{Deserialize, Serialize};
 use storage::{StorageError, TextKind, Texts};
 use utoipa::{IntoParams, ToSchema};
@@ -28,7 +29,7 @@ use super::forms::UserName;
 use super::input::{JsonBody, Parameters};
 use super::passwords::seal_password;
 use super::problem::{ApiProblem, ProblemBody, Refusals};
-use super::profiles::{address_taken, check_kind, seal_address, seal_profile};
+use super::profiles::{check_kind, seal_address, seal_profile};
 use crate::people::search::{AddressWish, FoundUser, FoundUsers, Match, SearchQuery, SearchScope};
 
 /// Users to create. Some may exist already.
@@ -76,6 +77,9 @@ pub(crate) struct ImportResult {
     created: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) problem: Option<ProblemBody>,
+    /// The account got a mail address that another one has too, so neither logs in with it. In words for people.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    warning: Option<String>,
 }
 
 /// Creates accounts, and returns a result for each. It is safe to repeat. A user who has an account already gets the error
@@ -149,6 +153,7 @@ async fn import_user(
     address_holder: Option<&UserId>,
 ) -> ImportResult {
     let user = new.user.clone();
+    let mut warning = None;
     let result = async {
         let id = id.map_err(|error| ApiProblem::new(ErrorCode::InvalidField, format!("user: {error}")))?;
         let has_password = new.password.is_some() || new.password_hash.is_some();
@@ -161,9 +166,6 @@ async fn import_user(
             Some(text) => Some(seal_address(call, &id, "mail_address", text)?),
             None => None,
         };
-        if let Some(holder) = address_holder {
-            return Err(address_taken("mail_address", holder));
-        }
         let is_new = existing.is_none();
         if let Some(kind) = new.kind.map(check_kind).transpose()?.filter(|_| !is_new)
             && call.read_home(&id, |home| query::account_kind(home, &call.app, &id)).await? != kind
@@ -178,26 +180,29 @@ async fn import_user(
             None => return Err(ApiProblem::new(ErrorCode::LimitReached, "the app's limit for users is reached")),
         };
         // Also for an account that exists: the first import may have ended before this.
-        set_missing_details(call, &id, is_new, profile, address).await?;
+        if set_missing_details(call, &id, is_new, profile, address).await? {
+            warning = address_holder.map(shared_address_warning);
+        }
         let duplicate = result?;
         Ok(duplicate)
     };
-    match result.await {
-        Ok(duplicate) => ImportResult { user, created: !duplicate, problem: None },
-        Err(problem) => ImportResult { user, created: false, problem: Some(ApiProblem::to_body(&problem)) },
+    let result = result.await;
+    match result {
+        Ok(duplicate) => ImportResult { user, created: !duplicate, problem: None, warning },
+        Err(problem) => ImportResult { user, created: false, problem: Some(ApiProblem::to_body(&problem)), warning },
     }
 }
 
-/// Sets name and mail address where the user has none.
+/// Sets name and mail address where the user has none. Returns true if it has set the address.
 async fn set_missing_details(
     call: &ApiCall,
     user: &UserId,
     is_new: bool,
     profile: Option<Profile<SealedText>>,
     address: Option<SealedText>,
-) -> Result<(), ApiProblem> {
+) -> Result<bool, ApiProblem> {
     if profile.is_none() && address.is_none() {
-        return Ok(());
+        return Ok(false);
     }
     let stored = |view: &ShardView| {
         let profile = query::item(view, &call.app, user, &ItemKey::Profile);
@@ -207,10 +212,9 @@ async fn set_missing_details(
     if let Some(profile) = profile.filter(|_| !has_profile) {
         call.change_user(user.clone(), UserCommand::SetProfile { profile }).await?;
     }
-    if let Some(address) = address.filter(|_| !has_address) {
-        super::profiles::store_address(call, user, Some(address)).await?;
-    }
-    Ok(())
+    let Some(address) = address.filter(|_| !has_address) else { return Ok(false) };
+    super::profiles::store_address(call, user, Some(address)).await?;
+    Ok(true)
 }
 
 async fn create_account(call: &ApiCall, user: UserId, new: ImportedUser) -> Result<bool, ApiProblem> {

@@ -114,7 +114,9 @@ fn plan(list: ReadList, accounts: Vec<ListedAccount>, makes_passwords: bool) -> 
         };
         let mut user = json!({ "row": row, "result": result, "listed": listed, "password_made": is_made });
         if let Some(holder) = holder {
-            user["listed"]["user"] = json!(holder);
+            if change == PlannedChange::Keep {
+                user["listed"]["user"] = json!(holder);
+            }
             user["holder"] = json!(holder);
         }
         users.push(user);

@@ -131,12 +131,16 @@ impl AccountAccess {
         former: Option<String>,
         new: Option<String>,
     ) -> Result<(), ErrorCode> {
+        // An address that a backend has given to several accounts has no owner, but is taken all the same.
         if let Some(new) = &new
-            && self.is_limited(identity).await?
+            && Box::pin(self.other_holder(identity, new)).await?.is_some()
         {
-            // A visitor who has lost the cookie gives the same address again.
-            Box::pin(self.other_holder(identity, new)).await?.map_or(Ok(()), |_| Err(ErrorCode::AccountExists))?;
-        } else if let Some(new) = &new {
+            return Err(ErrorCode::AccountExists);
+        }
+        // A visitor who has lost the cookie gives the same address again.
+        if let Some(new) = &new
+            && !self.is_limited(identity).await?
+        {
             // An address that two accounts have logs in to neither.
             match Box::pin(self.0.user_search.owner_of_mail_address(&identity.app, &new.to_lowercase())).await {
                 Ok(Some(owner)) if owner != identity.user => return Err(ErrorCode::AccountExists),

@@ -81,7 +81,7 @@ impl AccountAccess {
         Ok(sealed.map(|sealed| self.0.texts.open(app, user, TextKind::MailAddress, &sealed)))
     }
 
-    /// The account that keeps this one from having the address.
+    /// Another account that has the address, if sharing it would cost one of the two its login by address.
     pub(crate) async fn other_holder(&self, identity: &Identity, address: &str) -> Result<Option<UserId>, ErrorCode> {
         let Identity { app, user } = identity;
         let account = self.read_home(identity, |home| query::account(home, app, user)).await?;

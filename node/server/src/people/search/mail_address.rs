@@ -48,8 +48,8 @@ impl UserSearch {
         }
     }
 
-    /// For each wish, another active account that has its address. An address that two accounts have logs in to neither.
-    /// So accounts may share one only while neither has a password.
+    /// For each wish, another active account that has its address. An address that two accounts have logs in to neither,
+    /// which matters only if one of them has a password.
     pub(crate) async fn other_holders(
         &self,
         app: &AppId,
@@ -73,9 +73,7 @@ impl UserSearch {
             let other = same().find(|holder| *has_password || holder.has_password).map(|holder| holder.user.clone());
             // Who has the address already keeps it.
             let other = other.filter(|_| same().all(|holder| holder.user != *user));
-            if other.is_none() {
-                holders.push(AddressWish { user: user.clone(), address, has_password: *has_password });
-            }
+            holders.push(AddressWish { user: user.clone(), address, has_password: *has_password });
             others.push(other);
         }
         Ok(others)

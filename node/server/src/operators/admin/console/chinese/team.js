@@ -38,6 +38,9 @@ export const ofTeam = {
     "任何拥有该域名邮箱的人都能创建账号。需要配置邮件服务器。",
   "Open, and listed for all colleagues": "公开，并向所有同事列出",
   "User {holder} has this mail address.": "用户 {holder} 已使用此邮箱。",
+  "User {holder} has this mail address too. Both log in with their user ids.":
+    "用户 {holder} 也使用此邮箱。两人均需使用用户 ID 登录。",
+  "Rows with a shared mail address": "共用邮箱的行",
   "Find a group": "查找群组",
   "Incoming webhooks": "传入 Webhook",
   "Let a tool post here": "允许工具在此发消息",

@@ -29,7 +29,7 @@ export function addPerson(app, changed) {
   /** @param {Record<string, string>} values @param {HTMLFormElement} form */
   async function run(values, form) {
     const { listed, result, holder } = await preview(at, values);
-    if (holder) throw new Error(t("User {holder} has this mail address.", { holder }));
+    if (holder && result !== "new") throw new Error(t("User {holder} has this mail address.", { holder }));
     if (listed.user !== unfinished) {
       const exists = new Error(t("The user id {user} is taken. If this is another person, enter another id.", listed));
       if (result !== "new") throw exists;
@@ -40,6 +40,10 @@ export function addPerson(app, changed) {
     const secret = firstPassword(await ask("POST", `${at}/users/${part(listed.user)}/password/reset`, {}));
     unfinished = "";
     secret.prepend(make("h3", null, t("{who} can log in", { who: called(listed) })));
+    if (holder) {
+      const warning = t("User {holder} has this mail address too. Both log in with their user ids.", { holder });
+      secret.append(make("p", null, warning));
+    }
     // Earlier passwords stay on the screen, because they cannot be shown again.
     shown.prepend(secret);
     form.querySelector("input")?.focus();

@@ -6,6 +6,7 @@
  * @property {"new" | "incomplete" | "kept" | "created" | "completed" | "failed"} result As `campanile user import --json` names it.
  * @property {{ user: string, name?: string, mail_address?: string, password?: string }} listed
  * @property {boolean} password_made
+ * @property {string} [holder] The account that has the mail address already.
  * @property {boolean} [wasSent] An earlier attempt may have succeeded.
  */
 

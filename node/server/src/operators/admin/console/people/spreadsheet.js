@@ -40,6 +40,12 @@ function report({ layout, users, problems, remarks }) {
     one.mail_address,
     badge(RESULTS[result][0], RESULTS[result][1]),
   ]);
+  const shared = users
+    .filter(({ holder, result }) => holder && result !== "kept")
+    .map(({ row, holder = "" }) => ({
+      row,
+      text: t("User {holder} has this mail address too. Both log in with their user ids.", { holder }),
+    }));
   const headings = [t("Row"), t("User id"), t("Full name"), t("Mail address"), t("State")];
   const more = t("{n} more", { n: number(rows.length - ROWS_SHOWN) });
   return [
@@ -52,6 +58,7 @@ function report({ layout, users, problems, remarks }) {
     rows.length > ROWS_SHOWN && fold(more, table(more, headings, rows.slice(ROWS_SHOWN))),
     notes(t("These rows cannot be added. Correct them, and read the file again."), problems, "gaps"),
     notes(t("Rows that are left out"), remarks, "effects"),
+    notes(t("Rows with a shared mail address"), shared, "effects"),
   ].filter((one) => one instanceof Node);
 }
 
