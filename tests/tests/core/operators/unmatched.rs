@@ -72,8 +72,9 @@ async fn commands_name_the_nearest_value() -> Result<()> {
 
     let file = stage.cluster.dir().join("words").display().to_string();
     std::fs::write(&file, "\u{feff}darn, heck\r\"drat\";\r")?;
-    let set = warns(&["filter", "words", "main", "mild", &file, "--action", "mask", "--config", &config], "line 1");
-    ensure!(set.await?.contains("3 words: \"darn\", \"heck\", \"drat\""));
+    let set =
+        warns(&["filter", "words", "main", "mild", &file, "--action", "mask", "--config", &config], "line 1").await;
+    ensure!(set?.contains("3 words: \"darn\", \"heck\", \"drat\""));
     assert_eq!(done(&with_config("filter test main darn-heck-drat", &config)).await?.trim(), "mask: ****-****-****");
     Ok(())
 }
