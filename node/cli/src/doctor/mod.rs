@@ -18,6 +18,7 @@ mod resources;
 mod running;
 mod scanner;
 mod secrets;
+mod settings;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -33,7 +34,7 @@ use serde_json::json;
 
 use super::top::answers::NodeAnswers;
 use crate::shared::admin::{TOKEN_ADVICE, client_from_config};
-use crate::shared::files::load_config;
+use crate::shared::files::load_config_with_warnings;
 use crate::shared::output::{print, print_json};
 use crate::{Code, CommandFailure, Exit};
 use disk::SpaceFacts;
@@ -103,7 +104,7 @@ pub(crate) async fn run(args: DoctorArgs, server: crate::Server) -> Result<(), C
 
 /// Runs all checks. Fails only without a valid configuration.
 pub(super) async fn examine(path: &Path) -> Result<Examination, CommandFailure> {
-    let config = load_config(path)?;
+    let (config, warnings) = load_config_with_warnings(path)?;
     let shown = shell_quoted(path.display());
     let addresses = network::listeners(&config).map(|(_, listen)| listen.ip());
     let foreign: Vec<_> = addresses.into_iter().filter(|ip| !machine::is_local_address(*ip)).collect();
@@ -125,7 +126,9 @@ pub(super) async fn examine(path: &Path) -> Result<Examination, CommandFailure> 
     if node.is_some() {
         findings.extend(Box::pin(identities::examine(path, &shown)).await);
         findings.extend(Box::pin(deferred::examine(path, &shown)).await);
+        findings.extend(Box::pin(settings::examine_apps(path, &config)).await);
     }
+    findings.extend(settings::judge(&warnings));
     let time_source = clock::detect_time_source().await;
     findings.extend(clock::judge(time_source, node.as_ref().map(|answers| &answers.status.cluster.clock)));
     let ports = PortFacts {
