@@ -26,7 +26,7 @@ mod tests {
 
     fn warnings_of(options: &str) -> Vec<String> {
         let line = format!("search --config c {options}");
-        let matches = SearchArgs::augment_args(Command::new("search")).try_get_matches_from(line.split(' ')).unwrap();
+        let matches = SearchArgs::augment_args(Command::default()).try_get_matches_from(line.split(' ')).unwrap();
         warnings(&SearchArgs::from_arg_matches(&matches).unwrap())
     }
 

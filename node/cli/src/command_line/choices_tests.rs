@@ -13,7 +13,7 @@ fn arguments(command: &Command, path: &str, found: &mut Vec<(String, Arg)>) {
 
 /// The error of the argument's parser, if it refuses the value.
 fn refusal(argument: &Arg, value: &str) -> Option<String> {
-    let alone = Command::new("alone").arg(Arg::new("value").value_parser(argument.get_value_parser().clone()));
+    let alone = Command::default().arg(Arg::new("value").value_parser(argument.get_value_parser().clone()));
     alone.try_get_matches_from(["alone", value]).err().map(|error| error.to_string())
 }
 

@@ -4,6 +4,7 @@ use chat::ids::KeyId;
 use chat::staff::StaffRole;
 use clap::{Args, Subcommand};
 
+use crate::shared::arguments::parse_staff_role;
 use crate::shared::at::AdminTarget;
 
 /// The caller's own account, and a proof of its second factor.
@@ -64,7 +65,7 @@ Examples:
         #[command(flatten)]
         at: AdminTarget,
         /// A role; may be given several times. The roles replace the present ones
-        #[arg(long = "role", value_name = "ROLE", required_unless_present = "none")]
+        #[arg(long = "role", value_name = "ROLE", required_unless_present = "none", value_parser = parse_staff_role)]
         roles: Vec<StaffRole>,
         /// Require it for no role
         #[arg(long, conflicts_with = "roles")]
