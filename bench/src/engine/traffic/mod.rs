@@ -70,6 +70,7 @@ pub(crate) struct Traffic {
     pub(crate) violations: Vec<String>,
     pub(crate) errors: BTreeMap<String, u64>,
     pub(crate) effects: Effects,
+    /// Memberships that have begun since the worker last added them to those of all workers.
     pub(crate) joined: u64,
     /// Messages that are acked and delivered to all members.
     pub(crate) finished: u64,

@@ -170,7 +170,7 @@ impl<P: Protocol> LoadWorker<P> {
         for ask in std::mem::take(&mut self.traffic.effects.declined) {
             self.asked.remove(&ask);
         }
-        self.channels.shared.joined.store(self.traffic.joined, Ordering::Relaxed);
+        self.channels.shared.joined.fetch_add(std::mem::take(&mut self.traffic.joined), Ordering::Relaxed);
     }
 
     fn on_ready(&mut self, user: u32, now_us: u64) {
