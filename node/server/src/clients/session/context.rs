@@ -391,6 +391,17 @@ impl SessionContext {
                 let timer = tokio::time::sleep(Duration::from_millis(after_ms));
                 self.spawn_then(timer, move |core, now, ()| core.stream_timer_ended(now, id));
             }
+            SessionEffect::FetchPreview { re, url } => {
+                let fetched = async move { reader.services.link_previews.get(&reader.caller, url).await };
+                self.spawn_then(fetched, move |core, _, fetched| core.preview_fetched(re, fetched));
+            }
+            effect => self.run_refusal_effect(reader, effect),
+        }
+    }
+
+    /// Runs an effect that reads the details of a refusal.
+    fn run_refusal_effect(self: &Rc<Self>, reader: SessionReader, effect: SessionEffect) {
+        match effect {
             SessionEffect::FindUnknownUser { re, users } => {
                 let found = first_unknown_user(reader.cluster, reader.caller.app.clone(), users);
                 let found = within_deadline(async { Ok(found.await.ok().flatten()) });
@@ -402,10 +413,6 @@ impl SessionContext {
                 let found = first_refusing_user(reader.cluster, group, actor, users, self.services.guards_users);
                 let found = within_deadline(async { Ok(Box::pin(found).await) });
                 self.spawn_then(found, move |core, _, user| core.send_refusing_user(re, user.ok().flatten()));
-            }
-            SessionEffect::FetchPreview { re, url } => {
-                let fetched = async move { reader.services.link_previews.get(&reader.caller, url).await };
-                self.spawn_then(fetched, move |core, _, fetched| core.preview_fetched(re, fetched));
             }
             SessionEffect::ReadWaitTime(refused) => {
                 let cluster = self.services.cluster.clone();
