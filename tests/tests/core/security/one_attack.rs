@@ -188,11 +188,21 @@ async fn an_intruder_in_two_of_25_accounts_is_put_out_without_approval_and_the_o
     office.attack(&[attacker]).await?;
     until("the address is blocked", async || Ok(office.blocked().await? == 1)).await?;
 
-    for (user, mut session) in victims.into_iter().zip(stolen) {
-        while !matches!(session.hear().await?, RawHeard::Closed(_)) {}
-        // The block spares known devices, so the account must have forgotten this one by now.
-        let (_, answer) = office.come(attacker, "a-machine", &password(user, PASSWORD)).await?;
-        ensure!(answer["name"] == "address_blocked", "the intruder comes back as {user}: {answer}");
+    // The block ends the sessions, but admits the devices until the accounts have forgotten them.
+    for (user, session) in victims.into_iter().zip(stolen) {
+        let mut session = Some(session);
+        until("the intruder, who reconnects each time, is refused", async || {
+            if let Some(mut open) = session.take() {
+                while !matches!(open.hear().await?, RawHeard::Closed(_)) {}
+            }
+            // The address is slowed, too.
+            let Ok((raw, answer)) = office.come(attacker, "a-machine", &password(user, PASSWORD)).await else {
+                return Ok(false);
+            };
+            session = (answer["type"] == "hello").then_some(raw);
+            Ok(answer["name"] == "address_blocked")
+        })
+        .await?;
     }
     for user in victims {
         until("the owner is told", async || {

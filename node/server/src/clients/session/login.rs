@@ -392,12 +392,13 @@ pub(super) async fn remove_push_target(services: Arc<Services>, caller: Caller, 
 
 /// Records the device, and the place of its login. The login does not wait for it, because the list of devices is only
 /// for display. A device that was recorded a moment ago is not written again: after the failure of a node all its users
-/// log in elsewhere.
+/// log in elsewhere. `seen_revoked_ms`: the newest revocation that the login has seen.
 pub(super) async fn record_device(
     services: Arc<Services>,
     identity: Identity,
     device: Device,
     place: Option<String>,
+    seen_revoked_ms: u64,
     now_ms: u64,
 ) {
     if let Err(error) = registration::claim_existing(&services.cluster, &identity.app, &identity.user).await {
@@ -411,6 +412,10 @@ pub(super) async fn record_device(
         (recorded, query::device_place(view, &app, &user, &id).ok().flatten())
     });
     let (recorded, recorded_place) = recorded.await.unwrap_or_default();
+    // The device was put out during this login. A record of the login would make it a known device again.
+    if recorded.as_ref().is_some_and(|recorded| recorded.revoked_ms > seen_revoked_ms) {
+        return;
+    }
     let seal = |kind, text: &str| services.texts.seal(&app, &user, kind, text);
     let platform = seal(TextKind::Platform(&device.id), &device.platform);
     let name = seal(TextKind::DeviceName(&device.id), &device.name);

@@ -127,7 +127,7 @@ impl SessionContext {
 
     fn logged_in(self: &Rc<Self>, re: u64, completed: CompletedLogin, device: Device) {
         let CompletedLogin { login, slot, limits, kind, is_new_device: first_sync, stay } = completed;
-        let Login { identity, token, .. } = login;
+        let Login { identity, token, seen_revoked_ms, .. } = login;
         let flags = if kind.works_for_app() { Flags::default().with(Flag::Exempt) } else { Flags::default() };
         let expires_ms = token.as_ref().map(|token| token.expires_ms);
         let token = Cell::new(token.as_ref().map(HolderToken::of));
@@ -149,7 +149,15 @@ impl SessionContext {
         let platform = device.platform.clone();
         self.services.presence.send(PresenceInput::LoggedIn { session, key, platform });
         let place = self.services.detector.place(self.connection.client.ip);
-        actix::spawn(login::record_device(self.services.clone(), identity.clone().into(), device, place, unix_ms()));
+        let services = self.services.clone();
+        actix::spawn(login::record_device(
+            services,
+            identity.clone().into(),
+            device,
+            place,
+            seen_revoked_ms,
+            unix_ms(),
+        ));
         tracing::debug!(event = "session_began", session = %self.id.simple(), "user logged in");
         let open_sessions = slot.user_connections();
         let opened = signals::of_user(Kind::SessionOpened, &identity, self.connection.client.ip);
