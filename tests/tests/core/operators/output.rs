@@ -60,13 +60,8 @@ fn program() -> Result<Command> {
 
 /// Each row's first word, and the rest of it.
 fn rows(table: &str) -> impl Iterator<Item = (&str, &str)> {
-    let rows = table
-        .lines()
-        .filter(|line| !line.is_empty() && !line.starts_with('#'));
-    rows.map(|row| {
-        row.split_once(' ')
-            .map_or((row, ""), |(kind, rest)| (kind, rest.trim_start()))
-    })
+    let rows = table.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+    rows.map(|row| row.split_once(' ').map_or((row, ""), |(kind, rest)| (kind, rest.trim_start())))
 }
 
 /// The node that the rows ask, the directory in which they run, and the values of their `$NAME`s.
@@ -79,14 +74,8 @@ struct Scene {
 
 impl Scene {
     async fn start() -> Result<Self> {
-        let stage =
-            TestStage::configured(1, 1, "\n[outbound]\nprivate = [\"127.0.0.1/32\"]\n").await?;
-        let dir = stage
-            .cluster
-            .dir()
-            .parent()
-            .context("the stage's directory")?
-            .to_owned();
+        let stage = TestStage::configured(1, 1, "\n[outbound]\nprivate = [\"127.0.0.1/32\"]\n").await?;
+        let dir = stage.cluster.dir().parent().context("the stage's directory")?.to_owned();
         for (sample, to) in [
             ("mattermost.jsonl", "mattermost/import.jsonl"),
             ("telegram.json", "telegram/result.json"),
@@ -95,45 +84,24 @@ impl Scene {
         ] {
             write(&dir.join(to), &read(&format!("{SAMPLES}/{sample}")))?;
         }
-        for (file, list) in serde_json::from_str::<BTreeMap<String, Value>>(&read(&format!(
-            "{SAMPLES}/slack.json"
-        )))? {
+        for (file, list) in serde_json::from_str::<BTreeMap<String, Value>>(&read(&format!("{SAMPLES}/slack.json")))? {
             write(&dir.join("slack").join(file), &list.to_string())?;
         }
         let client = stage.cluster.config(1)?.client.listen;
-        let values = [
-            ("CLIENT", client.to_string()),
-            ("PORT", LocalCluster::free_port(1)?.to_string()),
-        ];
+        let values = [("CLIENT", client.to_string()), ("PORT", LocalCluster::free_port(1)?.to_string())];
         let values = values.map(|(name, value)| (name.to_owned(), value)).into();
         let (alice, _) = stage.connect("alice", &[1]).await?;
-        Ok(Self {
-            stage,
-            dir,
-            values,
-            alice,
-        })
+        Ok(Self { stage, dir, values, alice })
     }
 
     fn fill(&self, text: &str) -> String {
-        self.values
-            .iter()
-            .fold(text.to_owned(), |text, (name, value)| {
-                text.replace(&format!("${name}"), value)
-            })
+        self.values.iter().fold(text.to_owned(), |text, (name, value)| text.replace(&format!("${name}"), value))
     }
 
     fn spawn(&self, line: &str, out: Stdio) -> Result<Child> {
         let mut command = program()?;
-        command
-            .args(self.fill(line).split_whitespace())
-            .env("CAMPANILE_CONFIG", self.stage.config_file(1));
-        Ok(command
-            .current_dir(&self.dir)
-            .stdin(Stdio::piped())
-            .stdout(out)
-            .stderr(Stdio::piped())
-            .spawn()?)
+        command.args(self.fill(line).split_whitespace()).env("CAMPANILE_CONFIG", self.stage.config_file(1));
+        Ok(command.current_dir(&self.dir).stdin(Stdio::piped()).stdout(out).stderr(Stdio::piped()).spawn()?)
     }
 
     /// Runs a command to its end, and acts as the authenticator app of one that asks for it.
@@ -144,13 +112,10 @@ impl Scene {
         let listen = async {
             let mut err = String::new();
             while let Some(line) = errors.next_line().await? {
-                if let Some(key) = line
-                    .split_once("type this key into it: ")
-                    .and_then(|(_, key)| CodeSecret::parse(key))
+                if let Some(key) =
+                    line.split_once("type this key into it: ").and_then(|(_, key)| CodeSecret::parse(key))
                 {
-                    input
-                        .write_all(format!("{}\n", key.code_at(unix_ms())).as_bytes())
-                        .await?;
+                    input.write_all(format!("{}\n", key.code_at(unix_ms())).as_bytes()).await?;
                 }
                 err += &format!("{line}\n");
             }
@@ -158,19 +123,13 @@ impl Scene {
         };
         let both = async { tokio::try_join!(listen, child.wait_with_output()) };
         let (err, output) = timeout(DEADLINE, both).await.context("it does not end")??;
-        Ok(CommandEnd {
-            code: output.status.code(),
-            out: String::from_utf8(output.stdout)?,
-            err,
-        })
+        Ok(CommandEnd { code: output.status.code(), out: String::from_utf8(output.stdout)?, err })
     }
 
     /// A command without an end finds its output full only when it has something to print.
     async fn keep_chatting(&self) -> Result<CommandEnd> {
         loop {
-            self.alice
-                .send_text(Target::User(user("bob")), "hello")
-                .await?;
+            self.alice.send_text(Target::User(user("bob")), "hello").await?;
             breath().await;
         }
     }
@@ -180,20 +139,10 @@ impl Scene {
         let (line, wanted) = row.split_once(" => ").unwrap_or((row, ""));
         let ended = self.run(line, Stdio::piped()).await?;
         ensure!(ended.code == Some(0), "{ended:?}");
-        for (name, pointer) in wanted
-            .split_whitespace()
-            .filter_map(|wanted| wanted.split_once('='))
-        {
+        for (name, pointer) in wanted.split_whitespace().filter_map(|wanted| wanted.split_once('=')) {
             let result: Value = serde_json::from_str(&ended.out)?;
-            let value = result
-                .pointer(pointer)
-                .with_context(|| format!("{pointer} in {result}"))?;
-            self.values.insert(
-                name.to_owned(),
-                value
-                    .as_str()
-                    .map_or_else(|| value.to_string(), str::to_owned),
-            );
+            let value = result.pointer(pointer).with_context(|| format!("{pointer} in {result}"))?;
+            self.values.insert(name.to_owned(), value.as_str().map_or_else(|| value.to_string(), str::to_owned));
         }
         Ok(())
     }
@@ -214,26 +163,16 @@ impl Scene {
             _ => self.run(row, sink.open()?).await?,
         };
         let is_lost = ended.err.contains(LOST);
-        let is_done =
-            is_lost && ended.err.contains("was carried out") && ended.err.contains("\nnext: ");
+        let is_done = is_lost && ended.err.contains("was carried out") && ended.err.contains("\nnext: ");
         let is_right = match (kind, sink) {
             ("reads" | "follows", Sink::Closed) => ended.code == Some(0) && !is_lost,
             ("reads" | "follows", Sink::Full) => ended.code == Some(1) && is_lost && !is_done,
             ("finds", _) => {
-                let has_verdict = ended
-                    .err
-                    .lines()
-                    .any(|line| line.starts_with("error[") && !line.starts_with(LOST));
-                ended.code.is_some_and(|code| code != 0)
-                    && has_verdict
-                    && is_lost == (sink == Sink::Full)
+                let has_verdict = ended.err.lines().any(|line| line.starts_with("error[") && !line.starts_with(LOST));
+                ended.code.is_some_and(|code| code != 0) && has_verdict && is_lost == (sink == Sink::Full)
             }
-            ("changes", _) => {
-                ended.code == Some(1) && is_done && ended.err.contains("only its output is lost")
-            }
-            ("once", _) => {
-                ended.code == Some(1) && is_done && ended.err.contains("cannot be shown again")
-            }
+            ("changes", _) => ended.code == Some(1) && is_done && ended.err.contains("only its output is lost"),
+            ("once", _) => ended.code == Some(1) && is_done && ended.err.contains("cannot be shown again"),
             _ => bail!("there is no such kind of row"),
         };
         ensure!(is_right, "{ended:?}");
@@ -285,16 +224,10 @@ async fn each_command_has_a_row() -> Result<()> {
         }
         commands += 1;
         let name = page.file_stem().context("a name")?.to_string_lossy();
-        let is_its_row = |row: &String| {
-            row.match_indices(' ')
-                .any(|(end, _)| row[..end].replace(' ', "-") == name)
-        };
+        let is_its_row = |row: &String| row.match_indices(' ').any(|(end, _)| row[..end].replace(' ', "-") == name);
         ensure!(rows.iter().any(is_its_row), "{name} needs a row in {TABLE}");
     }
-    ensure!(
-        commands > 200,
-        "the pages are written in another way than this test reads"
-    );
+    ensure!(commands > 200, "the pages are written in another way than this test reads");
     Ok(())
 }
 
@@ -302,16 +235,11 @@ async fn each_command_has_a_row() -> Result<()> {
 async fn tail_ends_with_its_reader_before_the_next_message() -> Result<()> {
     let scene = Scene::start().await?;
     let _bob = scene.stage.connect("bob", &[1]).await?;
-    let line = "tail --url wss://$CLIENT --ca cluster/ca.pem --user bob --app-key cluster/apps/main.key --last 1 --json";
-    scene
-        .alice
-        .send_text(Target::User(user("bob")), "the word")
-        .await?;
+    let line =
+        "tail --url wss://$CLIENT --ca cluster/ca.pem --user bob --app-key cluster/apps/main.key --last 1 --json";
+    scene.alice.send_text(Target::User(user("bob")), "the word").await?;
     let mut tail = scene.spawn(line, Stdio::piped())?;
-    let first = BufReader::new(tail.stdout.take().context("its output")?)
-        .lines()
-        .next_line()
-        .await?;
+    let first = BufReader::new(tail.stdout.take().context("its output")?).lines().next_line().await?;
     ensure!(first.is_some_and(|first| first.contains("the word")));
     ensure!(timeout(DEADLINE, tail.wait()).await??.success());
     Ok(())
@@ -320,18 +248,9 @@ async fn tail_ends_with_its_reader_before_the_next_message() -> Result<()> {
 #[tokio::test]
 async fn exit_codes_do_not_depend_on_standard_error() -> Result<()> {
     for sink in [Sink::Full, Sink::Closed] {
-        for (line, code) in [
-            ("start", 2),
-            ("config check missing.toml", 3),
-            ("config default", 1),
-        ] {
+        for (line, code) in [("start", 2), ("config check missing.toml", 3), ("config default", 1)] {
             let mut command = program()?;
-            let ended = command
-                .args(line.split(' '))
-                .stdout(Sink::Full.open()?)
-                .stderr(sink.open()?)
-                .status()
-                .await?;
+            let ended = command.args(line.split(' ')).stdout(Sink::Full.open()?).stderr(sink.open()?).status().await?;
             ensure!(ended.code() == Some(code), "{line}, {sink:?}: {ended}");
         }
     }
@@ -339,10 +258,7 @@ async fn exit_codes_do_not_depend_on_standard_error() -> Result<()> {
 }
 
 /// Starts the command once with each broken output, and waits for `is_serving` before it stops it.
-async fn serves_and_stops(
-    arguments: &[&str],
-    is_serving: impl AsyncFn() -> Result<bool>,
-) -> Result<()> {
+async fn serves_and_stops(arguments: &[&str], is_serving: impl AsyncFn() -> Result<bool>) -> Result<()> {
     let (_reader, stuck) = stuck_pipe()?;
     for (name, out, warning) in [
         ("full", Sink::Full.open()?, "No space left"),
@@ -350,23 +266,14 @@ async fn serves_and_stops(
         ("stuck", stuck.into(), "nobody reads it"),
     ] {
         let errors = tempfile::NamedTempFile::new()?;
-        let mut server = program()?
-            .args(arguments)
-            .stdout(out)
-            .stderr(errors.reopen()?)
-            .spawn()?;
+        let mut server = program()?.args(arguments).stdout(out).stderr(errors.reopen()?).spawn()?;
         until(name, async || {
             let has_warned = fs::read_to_string(errors.path())?.contains(warning);
             Ok(server.try_wait()?.is_some() || has_warned && is_serving().await?)
         })
         .await?;
-        let pid = server
-            .id()
-            .and_then(|id| Pid::from_raw(id.try_into().ok()?));
-        kill_process(
-            pid.with_context(|| format!("it has ended with its output {name}"))?,
-            Signal::TERM,
-        )?;
+        let pid = server.id().and_then(|id| Pid::from_raw(id.try_into().ok()?));
+        kill_process(pid.with_context(|| format!("it has ended with its output {name}"))?, Signal::TERM)?;
         let ended = timeout(DEADLINE, server.wait()).await.context(name)??;
         ensure!(ended.success(), "{name}: {ended}");
     }
@@ -379,25 +286,9 @@ async fn stores_a_message(dir: &Path) -> Result<bool> {
         return Ok(false);
     };
     let mut send = program()?;
-    send.args([
-        "send",
-        "--url",
-        &cluster.client_url(1)?,
-        "--user",
-        "alice",
-        "--to",
-        "bob",
-        "hello",
-    ]);
-    send.arg("--ca")
-        .arg(dir.join("ca.pem"))
-        .arg("--app-key")
-        .arg(dir.join("apps/main.key"));
-    let is_ready = cluster
-        .admin(1)?
-        .ready()
-        .await
-        .is_ok_and(|readiness| readiness.ready);
+    send.args(["send", "--url", &cluster.client_url(1)?, "--user", "alice", "--to", "bob", "hello"]);
+    send.arg("--ca").arg(dir.join("ca.pem")).arg("--app-key").arg(dir.join("apps/main.key"));
+    let is_ready = cluster.admin(1)?.ready().await.is_ok_and(|readiness| readiness.ready);
     Ok(is_ready && send.output().await?.status.success())
 }
 
@@ -405,17 +296,8 @@ async fn stores_a_message(dir: &Path) -> Result<bool> {
 async fn dev_serves_without_its_output() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let port = (LocalCluster::free_port(1)? + 11).to_string();
-    let dev = [
-        "dev",
-        "--dir",
-        &dir.path().display().to_string(),
-        "--port",
-        &port,
-    ];
-    serves_and_stops(&dev, async || {
-        stores_a_message(&dir.path().join("cluster")).await
-    })
-    .await
+    let dev = ["dev", "--dir", &dir.path().display().to_string(), "--port", &port];
+    serves_and_stops(&dev, async || stores_a_message(&dir.path().join("cluster")).await).await
 }
 
 #[tokio::test]
@@ -429,9 +311,7 @@ async fn the_demo_serves_without_its_output_and_refuses_a_second_one() -> Result
         if !stores_a_message(&home).await? {
             return Ok(false);
         }
-        refused(&demo, 1, "campanile demo runs already")
-            .await
-            .map(|()| true)
+        refused(&demo, 1, "campanile demo runs already").await.map(|()| true)
     };
     serves_and_stops(&demo, is_serving).await
 }
@@ -441,11 +321,7 @@ async fn a_second_start_of_a_node_is_not_taken_for_the_first() -> Result<()> {
     let stage = TestStage::start(1, 1).await?;
     let mut second = LocalCluster::open(stage.cluster.dir())?;
     second.start(1)?;
-    let error = second
-        .wait_ready(1, DEADLINE)
-        .await
-        .err()
-        .context("the first one has answered for it")?;
+    let error = second.wait_ready(1, DEADLINE).await.err().context("the first one has answered for it")?;
     ensure!(error.to_string().contains("node 1 runs already"), "{error}");
     Ok(())
 }
