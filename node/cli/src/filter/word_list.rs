@@ -50,6 +50,8 @@ impl WordList {
             }
             if let Some(entry) = entries.iter().find(|entry| entry.contains('"')) {
                 marked.get_or_insert_with(|| format!("line {number}: {entry} matches only with its quotation marks"));
+            } else if let Some(entry) = entries.iter().find(|entry| has_list_syntax(entry)) {
+                marked.get_or_insert_with(|| format!("line {number}: {entry:?} matches only with all its signs"));
             }
             words.extend(entries);
         }
@@ -73,6 +75,11 @@ fn trim(text: &str) -> &str {
 /// True for the rest of an emoticon such as `;)` or `;D`. As a word, it would match many harmless messages.
 fn is_fragment(entry: &str) -> bool {
     entry.len() == 1 || entry.bytes().all(|byte| byte.is_ascii_punctuation()) && !entry.contains(SEPARATORS)
+}
+
+/// True for a bullet, a comment behind a word, or the signs of a list in a program.
+fn has_list_syntax(entry: &str) -> bool {
+    ["- ", "* ", "• ", "['"].iter().any(|sign| entry.starts_with(sign)) || entry.contains(" #") || entry.contains('|')
 }
 
 fn entries(line: &str) -> Vec<String> {
@@ -149,6 +156,9 @@ mod tests {
         ];
         assert_eq!(list.warnings, expected);
         assert_eq!(WordList::parse("\"darn").warnings, ["line 1: \"darn matches only with its quotation marks"]);
+        for line in ["darn # mild", "darn|heck", "- darn", "['darn']"] {
+            assert_eq!(WordList::parse(line).warnings, [format!("line 1: {line:?} matches only with all its signs")]);
+        }
         assert_eq!(WordList::parse("# later").warnings, ["it has no words"]);
         assert!(list.summary().starts_with("11 words: \"darn\", \"well\", ") && list.summary().ends_with("\"ij\", …"));
     }

@@ -210,10 +210,9 @@ impl ImportReport {
     }
 
     pub(super) fn question(&self) -> String {
-        format!(
-            "\nUser ids cannot be changed later. Import {}? (yes) ",
-            counted(self.count(UserResult::Planned), "user")
-        )
+        let warnings: String = notes("warning:", &self.warnings()).into_iter().map(|line| line + "\n").collect();
+        let users = counted(self.count(UserResult::Planned), "user");
+        format!("\n{warnings}User ids cannot be changed later. Import {users}? (yes) ")
     }
 
     /// Prints the result. Fails if there are rows that were not imported.

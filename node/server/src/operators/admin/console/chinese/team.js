@@ -38,6 +38,7 @@ export const ofTeam = {
     "任何拥有该域名邮箱的人都能创建账号。需要配置邮件服务器。",
   "Open, and listed for all colleagues": "公开，并向所有同事列出",
   "User {holder} has this mail address.": "用户 {holder} 已使用此邮箱。",
+  "Press the button again to add the person anyway.": "如仍要添加此人，请再次点击按钮。",
   "User {holder} has this mail address too. Both log in with their user ids.":
     "用户 {holder} 也使用此邮箱。两人均需使用用户 ID 登录。",
   "Rows with a shared mail address": "共用邮箱的行",

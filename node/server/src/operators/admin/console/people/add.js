@@ -26,10 +26,17 @@ export function addPerson(app, changed) {
   const shown = make("div", { "aria-live": "polite" });
   /** The account that this form has made, but which has no password yet. The next press continues with it. */
   let unfinished = "";
+  /** The two accounts of the last warning. Sharing an address takes away the holder's login by it, so it needs a second press. */
+  let warned = "";
   /** @param {Record<string, string>} values @param {HTMLFormElement} form */
   async function run(values, form) {
     const { listed, result, holder } = await preview(at, values);
     if (holder && result !== "new") throw new Error(t("User {holder} has this mail address.", { holder }));
+    if (holder && warned !== `${listed.user} ${holder}`) {
+      warned = `${listed.user} ${holder}`;
+      const warning = t("User {holder} has this mail address too. Both log in with their user ids.", { holder });
+      throw new Error(`${warning} ${t("Press the button again to add the person anyway.")}`);
+    }
     if (listed.user !== unfinished) {
       const exists = new Error(t("The user id {user} is taken. If this is another person, enter another id.", listed));
       if (result !== "new") throw exists;
@@ -40,10 +47,6 @@ export function addPerson(app, changed) {
     const secret = firstPassword(await ask("POST", `${at}/users/${part(listed.user)}/password/reset`, {}));
     unfinished = "";
     secret.prepend(make("h3", null, t("{who} can log in", { who: called(listed) })));
-    if (holder) {
-      const warning = t("User {holder} has this mail address too. Both log in with their user ids.", { holder });
-      secret.append(make("p", null, warning));
-    }
     // Earlier passwords stay on the screen, because they cannot be shown again.
     shown.prepend(secret);
     form.querySelector("input")?.focus();
