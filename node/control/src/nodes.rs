@@ -84,9 +84,9 @@ pub struct Joined {
     /// `[admin] guard_accounts`.
     #[serde(default)]
     pub guard_accounts: bool,
-    /// `[client] guard_users`.
+    /// `[client] guard_users`. Earlier releases do not send it.
     #[serde(default)]
-    pub guard_users: bool,
+    pub guard_users: Option<bool>,
     pub cluster_key: Zeroizing<String>,
     /// Keys of users, as `storage::vault::VaultContents` encodes them.
     pub vault: Zeroizing<String>,

@@ -198,7 +198,8 @@ impl SavedSettings {
         }
         // The new cluster serves the apps of the old one, which may not work with this guard.
         if fresh.client.guard_users {
-            let saved = remove(&mut old, GUARD_USERS);
+            let default = value(&old, "admin.guard_accounts").cloned();
+            let saved = remove(&mut old, GUARD_USERS).or(default);
             insert(&mut old, GUARD_USERS, saved.unwrap_or(Value::Boolean(false)));
         }
         let mut left_out = Vec::from_iter(self.name_saved_files(&mut old));
@@ -453,7 +454,7 @@ mail = ["oncall@example.org"]
     fn a_restore_does_not_switch_on_the_guard_of_users() {
         let (saved, ..) = carried_over("[rates]\nlogins_per_ip = 7\n");
         let path = Path::new("/new/campanile.toml");
-        let carried = saved.carry_over("[client]\nguard_users = true\n", path, true).unwrap();
+        let carried = saved.carry_over("[admin]\nguard_accounts = true\n", path, true).unwrap();
         assert!(!NodeConfig::read(&carried.config, path).unwrap().client.guard_users);
     }
 

@@ -161,8 +161,8 @@ pub struct ListenerSection {
     pub local_pages: bool,
     /// Zero: as many as memory and open files allow.
     pub max_connections: u32,
-    /// An app's default for strangers applies to groups too, and a push token has one owner. Off unless `cluster init`
-    /// or an operator has set it, because both rules break some apps for earlier releases.
+    /// An app's default for strangers applies to groups too, and a push token has one owner. Both rules break some apps
+    /// for earlier releases. Unless it is set, it follows `[admin] guard_accounts`, which new clusters have.
     pub guard_users: bool,
 }
 

@@ -179,7 +179,7 @@ fn build(
         members: members.collect(),
         client_tls: joined.client_tls,
         guard_accounts: joined.guard_accounts,
-        guard_users: joined.guard_users,
+        guard_users: joined.guard_users.unwrap_or(joined.guard_accounts),
         level: None,
         copies: chat::limits::REPLICAS_DEFAULT,
         zone,

@@ -52,7 +52,12 @@ pub(super) fn render(settings: &InitSettings<'_>) -> String {
     let Addresses { client, peer, admin } = addresses;
     let tls = if settings.client_tls { "" } else { "tls = false\n" };
     let guard = if settings.guard_accounts { "guard_accounts = true\n" } else { "" };
-    let guard_users = if settings.guard_users { "guard_users = true\n" } else { "" };
+    // The last release refuses this key, so it is only written where its default is wrong.
+    let guard_users = if settings.guard_users == settings.guard_accounts {
+        String::new()
+    } else {
+        format!("guard_users = {}\n", settings.guard_users)
+    };
     let made_by = if settings.joined { "node join" } else { "cluster init" };
     let joined = if settings.joined { "joined = true\n" } else { "" };
     let level = settings.level.map_or_else(String::new, |level| format!("level = {level}\n"));

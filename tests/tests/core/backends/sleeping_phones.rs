@@ -109,7 +109,7 @@ async fn without_the_guard_several_accounts_keep_one_token() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 2, 0)?;
     let config = cluster.dir().join("node-1/campanile.toml");
-    let earlier = std::fs::read_to_string(&config)?.replace("guard_users = true\n", "");
+    let earlier = std::fs::read_to_string(&config)?.replace("guard_accounts = true\n", "");
     std::fs::write(&config, format!("{earlier}{}", service.settings()))?;
     let stage = TestStage::of(cluster, dir).await?;
     let url = format!("http://127.0.0.1:{}/push", service.port);

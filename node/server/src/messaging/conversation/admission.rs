@@ -7,6 +7,7 @@ use chat::command::ConversationAction;
 use chat::containment::Contained;
 use chat::errors::ErrorCode;
 use chat::event::Role;
+use chat::group::JoinMode;
 use chat::ids::{ConversationId, ShardId, UserId};
 use chat::state::{apps, containment, query};
 use cluster::{Cluster, ShardView};
@@ -118,7 +119,7 @@ impl Addition<'_> {
         if is_refused { Err(NOT_ACCEPTED) } else { Ok(()) }
     }
 
-    /// Live rooms and groups that a search finds do not count: a stranger could join one to reach all its members.
+    /// Groups that anybody can join do not count: a stranger could join one to reach all its members.
     async fn shares_group(&self, user: &UserId) -> Result<bool, ActionFailure> {
         let app = &self.group.app;
         let own = self.groups_of_actor.get_or_try_init(|| self.groups_of(self.actor)).await?;
@@ -127,8 +128,8 @@ impl Addition<'_> {
             // The lists follow the groups with a delay.
             let counts = |view: &ShardView| {
                 let is_member = |who: &UserId| query::member(view, app, group, who).map(|member| member.is_some());
-                let is_crowd = query::is_findable(view, app, group)? || query::live_room(view, app, group)?.is_some();
-                Ok(!is_crowd && is_member(self.actor)? && is_member(user)?)
+                let is_closed = query::group_settings(view, app, group)?.is_some_and(|of| of.join != JoinMode::Open);
+                Ok(is_closed && is_member(self.actor)? && is_member(user)?)
             };
             if read(self.cluster, self.cluster.conversation_shard(app, group), counts).await? {
                 return Ok(true);

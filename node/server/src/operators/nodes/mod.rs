@@ -187,7 +187,7 @@ impl NodesService {
             members: members.collect(),
             client_tls: self.client_tls,
             guard_accounts: self.guard_accounts,
-            guard_users: self.guard_users,
+            guard_users: Some(self.guard_users),
             cluster_key: self.cluster_key.reveal(),
             vault: self.vault.contents().reveal(),
             ca_key: Zeroizing::new(authority.private_key()),

@@ -118,9 +118,10 @@ async fn who_is_blocked_makes_no_member_of_a_writer_and_no_owner_of_a_member() -
 }
 
 /// How a user stands to the teacher, and whether the teacher can add her without `[client] guard_users` and with it.
-const PUPILS: [(&str, [bool; 2]); 6] = [
+const PUPILS: [(&str, [bool; 2]); 7] = [
     ("in-class", [true, true]),
     ("stranger", [true, false]),
+    ("in-open-group", [true, false]),
     ("in-findable", [true, false]),
     ("in-live-room", [true, false]),
     ("own-choice", [false, false]),
@@ -135,7 +136,7 @@ async fn teacher_of_pupils(stage: &TestStage) -> Result<DoorUser> {
         if name == "stranger" {
             continue;
         }
-        let group = teacher.creates("public", &[name]).await?;
+        let group = teacher.creates(if name == "in-class" { "work" } else { "public" }, &[name]).await?;
         match name {
             "in-findable" => {
                 teacher.does(json!({"type": "change_group", "group": group, "change": {"findable": true}})).await?
@@ -164,7 +165,7 @@ async fn an_apps_default_for_strangers_applies_to_groups_only_with_the_guard_and
         let cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 2, 0)?;
         if !is_guarded {
             let config = cluster.dir().join("node-1/campanile.toml");
-            std::fs::write(&config, std::fs::read_to_string(&config)?.replace("guard_users = true\n", ""))?;
+            std::fs::write(&config, std::fs::read_to_string(&config)?.replace("guard_accounts = true\n", ""))?;
         }
         let stage = TestStage::of(cluster, dir).await?;
         let doctor = campanile(&["doctor", "--config", &stage.config_file(1)]).await?;
