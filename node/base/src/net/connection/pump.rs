@@ -215,8 +215,9 @@ impl ActorFuture<Pump> for QueueDrain {
         task: &mut Context<'_>,
     ) -> Poll<()> {
         let (taken, notify_session) = pump.queue.take(now_ms(), task.waker());
-        for frame in taken.frames {
-            pump.write(frame, ctx);
+        // A client that has closed may not read any more, and would never get to the confirmation behind these frames.
+        if pump.queue.input_end() != Some(InputEnd::Closed) {
+            taken.frames.into_iter().for_each(|frame| pump.write(frame, ctx));
         }
         if taken.ping {
             ctx.ping(b"");

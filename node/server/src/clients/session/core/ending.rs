@@ -20,6 +20,9 @@ impl SessionCore {
         if self.is_closing() {
             return self.effects.extend(has_left.then_some(SessionEffect::Stop));
         }
+        let known = self.last_refused;
+        self.last_refused =
+            self.pending.newest_missing().map(|id| known.filter(|(other, _)| *other == id).unwrap_or((id, now_ms)));
         if end.is_none() && !self.is_logging_out {
             return;
         }
@@ -31,10 +34,13 @@ impl SessionCore {
         if is_busy && now_ms < due_ms {
             return;
         }
+        // The client has long had an older refusal, and may have given that message up.
+        let has_unread_refusal =
+            self.last_refused.is_some_and(|(_, at_ms)| at_ms + 2 * limits::REQUEST_TIMEOUT_MS > due_ms);
         match end {
             _ if self.is_logging_out => self.close(now_ms, CloseCode::LoggedOut),
             // A confirmation would say that all was carried out.
-            Some(InputEnd::Closed) if is_busy => self.close(now_ms, CloseCode::Overloaded),
+            Some(InputEnd::Closed) if is_busy || has_unread_refusal => self.close(now_ms, CloseCode::Overloaded),
             Some(InputEnd::TooLarge) => {
                 let message = format!("at most {} bytes in {} fragments", limits::FRAME_BYTES, limits::FRAME_FRAGMENTS);
                 self.send_error(None, ErrorCode::FrameTooLarge, &message, None);
@@ -105,6 +111,18 @@ mod tests {
         assert_eq!(core.effects(), []);
         core.check_end(5 + limits::REQUEST_TIMEOUT_MS, Some(InputEnd::Closed));
         assert_eq!(core.effects(), [SessionEffect::Close(CloseCode::Overloaded)]);
+    }
+
+    #[test]
+    fn a_close_is_not_confirmed_if_a_message_was_just_refused_for_now() {
+        let unconfirmed = SessionEffect::Close(CloseCode::Overloaded);
+        for (closed_ms, last) in [(1, unconfirmed), (limits::REQUEST_TIMEOUT_MS, SessionEffect::Stop)] {
+            let mut core = ready();
+            core.rate_limited(&send_frame(7), 100);
+            core.check_end(0, None);
+            core.check_end(closed_ms, Some(InputEnd::Closed));
+            assert_eq!(take_effects(&mut core).1, [last]);
+        }
     }
 
     #[test]

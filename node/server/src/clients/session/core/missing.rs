@@ -25,6 +25,10 @@ impl MissingMessages {
         self.0.push_back(id);
     }
 
+    pub(super) fn newest(&self) -> Option<ClientMsgId> {
+        self.0.back().copied()
+    }
+
     /// The message was sent again, or it is stored after all.
     pub(super) fn remove(&mut self, id: ClientMsgId) {
         self.0.retain(|missing| *missing != id);

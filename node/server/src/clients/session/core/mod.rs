@@ -26,7 +26,7 @@ use chat::event::{Mentions, Receipt};
 use chat::ids::{AppId, ClientMsgId, ConversationId, GroupId, NodeId, UserId};
 use chat::limits;
 use chat::parse::edit_mentions;
-use chat::render::parse_frame;
+use chat::render::{frame_message, parse_frame};
 use chat::wire::{
     Appearance, CallSupport, ClientFrame, Credentials, Device, FactorProof, Limits, Position, RecentConversation,
     Request, ServerFrame, Token,
@@ -286,6 +286,8 @@ pub(super) struct SessionCore {
     is_logging_out: bool,
     /// No further request will come. The session ends at this time at the latest.
     end_due_ms: Option<u64>,
+    /// The last message that was refused for now and not sent again, and since when.
+    last_refused: Option<(ClientMsgId, u64)>,
     /// Size of the outgoing queue. The shell sets it before every input, and each written frame adds to it.
     queued_bytes: usize,
     pending_pages: VecDeque<(u64, PageRead)>,
@@ -343,6 +345,7 @@ impl SessionCore {
             bad_frames: 0,
             is_logging_out: false,
             end_due_ms: None,
+            last_refused: None,
             queued_bytes: 0,
             pending_pages: VecDeque::new(),
             read_in_flight: false,
@@ -430,7 +433,10 @@ impl SessionCore {
                 self.send_error(Some(re), ErrorCode::NotLoggedIn, "log in first", None);
                 self.close(now_ms, CloseCode::LoginFailed);
             }
-            (SessionPhase::LoggingIn, _) => self.out_of_order(re, "wait for the answer to the login"),
+            (SessionPhase::LoggingIn, _) => {
+                self.pending.mark_missing(frame_message(text));
+                self.out_of_order(re, "wait for the answer to the login");
+            }
             (_, request) if self.only_logs_out && !matches!(request, Request::Logout) => {
                 self.out_of_order(re, "this session only takes `logout`");
             }

@@ -138,6 +138,10 @@ impl PendingRequests {
         self.missing.remove(id);
     }
 
+    pub(super) fn newest_missing(&self) -> Option<ClientMsgId> {
+        self.missing.newest()
+    }
+
     pub(super) fn has_missing(&self) -> bool {
         !self.missing.is_empty()
     }
