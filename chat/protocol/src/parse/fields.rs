@@ -24,7 +24,8 @@ impl FieldReader for Fields {
     /// Treats `null` as a missing field.
     fn optional<T: DeserializeOwned + 'static>(&mut self, field: &'static str) -> Result<Option<T>, Problem> {
         let Some(value) = self.0.remove(field).filter(|value| !value.is_null()) else { return Ok(None) };
-        mend::deserialize(value).map(Some).map_err(|error| invalid_field(field, TypeId::of::<T>(), &error))
+        let is_list = value.is_array();
+        mend::deserialize(value).map(Some).map_err(|error| invalid_field(field, TypeId::of::<T>(), is_list, &error))
     }
 
     fn message_query(&mut self) -> Result<MessageQuery, Problem> {
@@ -41,9 +42,13 @@ impl FieldReader for Fields {
     }
 }
 
-fn invalid_field(field: &'static str, field_type: TypeId, error: &serde_json::Error) -> Problem {
+fn invalid_field(field: &'static str, field_type: TypeId, is_list: bool, error: &serde_json::Error) -> Problem {
     let message = match (form_of_secret(field_type), example(field_type)) {
         (Some(form), _) => form.to_owned(),
+        // serde takes the entries of a list for an object's fields, and names the first of them.
+        (None, Some(example)) if is_list && example.starts_with('{') => {
+            format!("expected an object, not a list; for example {example}")
+        }
         (None, Some(example)) => format!("{}; for example {example}", plain_error(&error.to_string())),
         (None, None) => plain_error(&error.to_string()),
     };

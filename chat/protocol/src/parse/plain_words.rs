@@ -80,7 +80,8 @@ pub fn plain_error(message: &str) -> String {
 
 fn found_kind(found: &str) -> &'static str {
     match found.split([' ', '`']).next() {
-        Some("integer" | "floating") => "a number",
+        Some("integer") => "a number",
+        Some("floating") => "a number with a fraction",
         Some("string" | "character") => "a text",
         Some("boolean") => "`true` or `false`",
         Some("null" | "unit" | "Option") => "`null`",
