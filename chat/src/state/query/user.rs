@@ -214,6 +214,9 @@ impl ItemPages {
                 items.push(Item { version, key, value });
             }
         }
+        if let Some(index) = self.open.iter().position(|listing| listing.reached == after) {
+            self.open.remove(index);
+        }
         if !more {
             // A removal may have been forgotten during the listing. Then the next request gets `reset`.
             let version = begun_at.filter(|begun_at| *begun_at < head.forgotten).unwrap_or(head.version);
