@@ -1,5 +1,6 @@
 //! Ctrl-C never costs the figures of a load. During the load it ends the sending, and the checks follow. After that it
-//! ends all waiting, and the report follows. Before the first load, or once more, it ends the program.
+//! ends all waiting, and the report follows. Before the first load, or once more, it ends the program. SIGTERM
+//! is a Ctrl-C that skips the checks.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,6 +12,8 @@ use crate::progress::Progress;
 
 /// As shells report a program that Ctrl-C has ended.
 pub const EXIT_CODE: u8 = 130;
+/// As shells report a program that SIGTERM has ended.
+const TERMINATED: i32 = 143;
 /// The reason for work that Ctrl-C has ended.
 pub(crate) const REASON: &str = "interrupted";
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -22,13 +25,18 @@ static IS_URGENT: AtomicBool = AtomicBool::new(false);
 
 pub fn listen() -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
-    let mut signals = runtime.block_on(async { signal(SignalKind::interrupt()) })?;
+    let mut interrupt = runtime.block_on(async { signal(SignalKind::interrupt()) })?;
+    let mut terminate = runtime.block_on(async { signal(SignalKind::terminate()) })?;
     std::thread::Builder::new().name("interrupt".to_owned()).spawn(move || {
-        while runtime.block_on(signals.recv()).is_some() {
+        loop {
+            let is_terminated = runtime.block_on(async {
+                tokio::select! { _ = interrupt.recv() => false, _ = terminate.recv() => true }
+            });
             if !HAS_FIGURES.load(Ordering::Relaxed) || is_urgent() {
-                std::process::exit(EXIT_CODE.into());
+                std::process::exit(if is_terminated { TERMINATED } else { EXIT_CODE.into() });
             }
-            let is_waiting = !IS_LOADING.load(Ordering::Relaxed);
+            // Whatever sends SIGTERM may kill the program soon.
+            let is_waiting = is_terminated || !IS_LOADING.load(Ordering::Relaxed);
             let urgent = HAS_COME.swap(true, Ordering::Relaxed) || is_waiting;
             IS_URGENT.store(urgent, Ordering::Relaxed);
             Progress::Lines.print_line(match urgent {

@@ -32,6 +32,9 @@ pub(super) fn check(command: &str, arguments: &ArgMatches) -> Result<(), BenchFa
         return Ok(());
     }
     let cluster = ClusterArgs::from_arg_matches(arguments).context("cannot read the targets")?;
+    if let Some(gone) = cluster.server_pid.iter().find(|server| !Path::new(&format!("/proc/{}", server.pid)).exists()) {
+        return Err(anyhow!("--server-pid: there is no process {} on this machine", gone.pid).into());
+    }
     let target = ClusterAccess::new(cluster.target()?).map_err(anyhow::Error::from)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(anyhow::Error::from)?;
     let mut errors = runtime.block_on(try_nodes(&target));
