@@ -52,6 +52,7 @@ async fn a_node_whose_log_is_blocked_closed_or_full_chats_and_stops_in_order() -
         })
         .await?;
         let mut alice = stage.logged_in("alice", "phone", 1).await?;
+        ask(&mut alice, 3, json!({"type": "resume"})).await?;
         drop(stage.logged_in("bob", "phone", 1).await?);
         let body = json!({"kind": "text", "text": name});
         let send = json!({"type": "send", "to": {"user": "bob"}, "client_msg_id": uuid::Uuid::now_v7(), "body": body});
@@ -70,7 +71,7 @@ async fn a_node_whose_log_is_blocked_closed_or_full_chats_and_stops_in_order() -
         ensure!(second == Some(1), "{name}: a start that fails ends with {second:?}");
 
         kill_process(Pid::from_child(&node), Signal::TERM)?;
-        ensure!(alice.frame().await?["type"] == "goaway", "{name}");
+        while alice.frame().await.context(name)?["type"] != "goaway" {}
         drop(alice);
         let code = exit_code(&mut node).await?;
         ensure!(code == Some(0), "{name}: {code:?}");
