@@ -284,7 +284,7 @@ class _Problem(TypedDict):
     retryable: bool
     """The same request can succeed later."""
     trace_id: str
-    """The id of the request in the node's log."""
+    """The id of the request in the node's log. Refusals are logged only at the level `debug`."""
 
 
 class Problem(_Problem, total=False):
@@ -301,6 +301,8 @@ class _ImportResult(TypedDict):
 
 class ImportResult(_ImportResult, total=False):
     problem: Problem
+    warning: str
+    """The account got a mail address that another one has too, so neither logs in with it. In words for people."""
 
 
 class Imported(TypedDict):
