@@ -189,18 +189,17 @@ impl SavedSettings {
         let unusable =
             |error: toml::de::Error| ConfigError::Read { path: path.to_owned(), source: io::Error::other(error) };
         let mut old: Table = self.config.parse().map_err(unusable)?;
+        // The new cluster serves the apps of the old one, which may not work with this guard.
+        let guard = value(&old, GUARD_USERS).or_else(|| value(&old, "admin.guard_accounts"));
+        if fresh.client.guard_users && guard.and_then(Value::as_bool) != Some(true) {
+            insert(&mut old, GUARD_USERS, Value::Boolean(false));
+        }
         for key in OWN {
             remove(&mut old, key);
         }
         if !fresh.client.listen.ip().is_loopback() {
             remove(&mut old, "client.tls");
             remove(&mut old, "client.local_pages");
-        }
-        // The new cluster serves the apps of the old one, which may not work with this guard.
-        if fresh.client.guard_users {
-            let default = value(&old, "admin.guard_accounts").cloned();
-            let saved = remove(&mut old, GUARD_USERS).or(default);
-            insert(&mut old, GUARD_USERS, saved.unwrap_or(Value::Boolean(false)));
         }
         let mut left_out = Vec::from_iter(self.name_saved_files(&mut old));
         let mut taken = Table::new();
