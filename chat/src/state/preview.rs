@@ -18,7 +18,31 @@ pub fn may_end_consent(command: &UserCommand) -> bool {
             RightCommand::Ask { right: Right::Scope(_), verified: true, .. }
                 | RightCommand::Move { to: RequestState::Verified, .. }
         ),
-        _ => false,
+        UserCommand::CreateAccount { .. }
+        | UserCommand::SetPassword { .. }
+        | UserCommand::SeeDevice { .. }
+        | UserCommand::RevokeLogins { .. }
+        | UserCommand::SeeUser { .. }
+        | UserCommand::SetPrivacy { .. }
+        | UserCommand::SetProfile { .. }
+        | UserCommand::SetSettings { .. }
+        | UserCommand::DescribeContact { .. }
+        | UserCommand::Mark { .. }
+        | UserCommand::SetActive { .. }
+        | UserCommand::BeginSession { .. }
+        | UserCommand::SetMailAddress { .. }
+        | UserCommand::Erase { .. }
+        | UserCommand::SetKind { .. }
+        | UserCommand::BeginSessionOn { .. }
+        | UserCommand::SetPush { .. }
+        | UserCommand::Mailed { .. }
+        | UserCommand::Login { .. }
+        | UserCommand::SetReadPrivacy { .. }
+        | UserCommand::Later { .. }
+        | UserCommand::Arrange { .. }
+        | UserCommand::SetPicture { .. } => false,
+        #[cfg(feature = "latest")]
+        UserCommand::IndexPush { .. } | UserCommand::CreateAccountWith { .. } => false,
     }
 }
 
