@@ -345,23 +345,33 @@ pub enum ConfigError {
 impl NodeConfig {
     /// Reads `path`. Environment variables of this process override it.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
+        Self::load_with_warnings(path).map(|(config, _)| config)
+    }
+
+    /// As [`Self::load`], with a warning for each value that can match nothing. Earlier releases took these values, so
+    /// they do not keep a node from starting.
+    pub fn load_with_warnings(path: &Path) -> Result<(Self, Vec<ConfigProblem>), ConfigError> {
         let text = read_text(path).map_err(|source| ConfigError::Read { path: path.to_owned(), source })?;
-        Self::read(&text, path)
+        Self::read_with_warnings(&text, path)
     }
 
     /// Reads a text as if it were in the file `path`.
     pub fn read(text: &str, path: &Path) -> Result<Self, ConfigError> {
+        Self::read_with_warnings(text, path).map(|(config, _)| config)
+    }
+
+    fn read_with_warnings(text: &str, path: &Path) -> Result<(Self, Vec<ConfigProblem>), ConfigError> {
         let environment = std::env::vars_os()
             .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
             .collect();
         let base = path.parent().unwrap_or(Path::new(""));
-        Self::parse(text, &environment, base)
+        parse::parse_with_warnings(text, &environment, base)
             .map_err(|problems| ConfigError::Invalid { path: path.to_owned(), problems })
     }
 
     /// Parses a document. Relative paths in it start at `base`.
     pub fn parse(text: &str, environment: &BTreeMap<String, String>, base: &Path) -> Result<Self, Vec<ConfigProblem>> {
-        parse::parse(text, environment, base)
+        parse::parse_with_warnings(text, environment, base).map(|(config, _)| config)
     }
 
     /// Checks that the files in the configuration exist and are usable, without opening the data.

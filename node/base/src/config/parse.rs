@@ -8,38 +8,16 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use security::data::nearest::{did_you_mean, nearest};
-use security::text_files::read_text;
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
 use super::document::{self, MAX_PROBLEMS, WrongEntry};
 use super::problem::{ConfigProblem, ProblemLocation};
 use super::values::log_filter;
-use super::{ConfigError, DEFAULT, NodeConfig, rules};
+use super::{DEFAULT, NodeConfig, rules};
 
 /// Environment variables that set keys: `CAMPANILE_SECTION__KEY`.
 const PREFIX: &str = "CAMPANILE_";
-
-pub(super) fn parse(
-    text: &str,
-    environment: &BTreeMap<String, String>,
-    base: &Path,
-) -> Result<NodeConfig, Vec<ConfigProblem>> {
-    parse_with_warnings(text, environment, base).map(|(config, _)| config)
-}
-
-impl NodeConfig {
-    /// As [`Self::load`], with a warning for each value that can match nothing. Earlier releases took these values, so
-    /// they do not keep a node from starting.
-    pub fn load_with_warnings(path: &Path) -> Result<(Self, Vec<ConfigProblem>), ConfigError> {
-        let text = read_text(path).map_err(|source| ConfigError::Read { path: path.to_owned(), source })?;
-        let environment = std::env::vars_os()
-            .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
-            .collect();
-        parse_with_warnings(&text, &environment, path.parent().unwrap_or(Path::new("")))
-            .map_err(|problems| ConfigError::Invalid { path: path.to_owned(), problems })
-    }
-}
 
 impl ConfigProblem {
     /// Logs a warning of [`NodeConfig::load_with_warnings`]. The filter lets it pass, whatever its level is.
@@ -48,7 +26,7 @@ impl ConfigProblem {
     }
 }
 
-fn parse_with_warnings(
+pub(super) fn parse_with_warnings(
     text: &str,
     environment: &BTreeMap<String, String>,
     base: &Path,
