@@ -11,6 +11,7 @@ pub mod clamd;
 pub mod clock;
 pub mod config;
 pub mod connection_limit;
+pub mod descriptor;
 pub mod drill;
 pub mod fair_limit;
 pub mod fold;

@@ -2,31 +2,28 @@
 //! only lines.
 
 use std::collections::VecDeque;
-use std::fs::File;
-use std::io::{self, ErrorKind, Write};
-use std::os::fd::AsFd;
+use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 
+use crate::descriptor;
+
 /// Lines beyond this size are dropped.
 const QUEUE_BYTES: usize = 4 << 20;
 /// The longest wait for the reader at the end of the process.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
-/// The pause of the thread after a non-blocking pipe was full.
-const FULL_PAUSE: Duration = Duration::from_millis(20);
 
 static LOG: LineQueue = LineQueue::new();
 static IS_STARTED: AtomicBool = AtomicBool::new(false);
 
-/// Starts the thread. It has its own descriptor, so it never holds the lock of [`io::stderr`] while it waits.
+/// Starts the thread. It writes to the descriptor directly, so it never holds the lock of [`io::stderr`] while it waits.
 pub fn start() -> io::Result<()> {
-    let mut output = File::from(io::stderr().as_fd().try_clone_to_owned()?);
-    std::thread::Builder::new().name("log".to_owned()).spawn(move || {
+    std::thread::Builder::new().name("log".to_owned()).spawn(|| {
         let mut reported = 0;
         loop {
-            if LOG.write_next(&mut output) && dropped_lines() > reported {
+            if LOG.write_next(|line| descriptor::write_all(io::stderr(), line, None)) && dropped_lines() > reported {
                 let lines = dropped_lines() - reported;
                 reported += lines;
                 tracing::warn!(target: "node::log", event = "log_lines_dropped", lines, "the log could not be written");
@@ -102,12 +99,12 @@ impl LineQueue {
     }
 
     /// Waits for a line, and writes it. Returns true if that worked, and no other line waits.
-    fn write_next(&self, output: &mut impl Write) -> bool {
+    fn write_next(&self, write: impl FnOnce(&[u8]) -> io::Result<()>) -> bool {
         let mut waiting = self.waiting.lock();
         self.changed.wait_while(&mut waiting, |waiting| waiting.lines.is_empty());
         let line = waiting.lines.pop_front().unwrap_or_default();
         drop(waiting);
-        let is_written = write_line(output, &line).is_ok();
+        let is_written = write(&line).is_ok();
         self.dropped.fetch_add(u64::from(!is_written), Ordering::Relaxed);
         let mut waiting = self.waiting.lock();
         waiting.bytes -= line.len();
@@ -118,20 +115,6 @@ impl LineQueue {
     fn wait_until_empty(&self, timeout: Duration) {
         self.changed.wait_while_for(&mut self.waiting.lock(), |waiting| waiting.bytes > 0, timeout);
     }
-}
-
-/// Another process may have made the pipe non-blocking. That must not cut lines in two.
-fn write_line(output: &mut impl Write, mut line: &[u8]) -> io::Result<()> {
-    while !line.is_empty() {
-        match output.write(line) {
-            Ok(0) => return Err(ErrorKind::WriteZero.into()),
-            Ok(written) => line = &line[written..],
-            Err(error) if error.kind() == ErrorKind::Interrupted => {}
-            Err(error) if error.kind() == ErrorKind::WouldBlock => std::thread::sleep(FULL_PAUSE),
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]
@@ -147,9 +130,9 @@ mod tests {
         queue.push(b"last\n", usize::MAX);
         queue.wait_until_empty(Duration::ZERO);
         let mut written = Vec::new();
-        assert!(!queue.write_next(&mut written));
-        assert!(!queue.write_next(&mut [0_u8; 0].as_mut_slice()), "the disk is full");
-        assert!(queue.write_next(&mut written));
+        assert!(!queue.write_next(|line| written.write_all(line)));
+        assert!(!queue.write_next(|_| Err(io::ErrorKind::StorageFull.into())));
+        assert!(queue.write_next(|line| written.write_all(line)));
         assert_eq!((written.as_slice(), queue.dropped.load(Ordering::Relaxed)), (&b"one\nlast\n"[..], 2));
         assert_eq!(queue.waiting.lock().bytes, 0);
     }

@@ -8,17 +8,16 @@ use std::io::{self, IsTerminal, Write};
 use std::os::fd::AsFd;
 use std::sync::OnceLock;
 
+use node_base::descriptor;
 use node_control::exit::Exit;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::io::{Errno, retry_on_intr};
+use rustix::io::retry_on_intr;
 use serde::Serialize;
 
 use crate::{Code, CommandFailure};
 
 /// Time for which a command that serves waits for the reader of its output.
 const READER_TIMEOUT: Timespec = Timespec { tv_sec: 1, tv_nsec: 0 };
-/// A pipe that has any room takes this much without waiting (Linux's `PIPE_BUF`).
-const PIPE_BYTES: usize = 4_096;
 
 static ROLE: OnceLock<OutputRole> = OnceLock::new();
 /// The first failed write to standard output.
@@ -128,25 +127,8 @@ fn note_loss(written: io::Result<()>) {
     }
 }
 
-/// Bypasses the standard library, which hides a descriptor that is not open for writing, and gives up on one that the
-/// parent has made non-blocking.
-fn write_all(stream: impl AsFd, mut bytes: &[u8]) -> io::Result<()> {
-    let serves = *role() == OutputRole::Serves;
-    let mut must_wait = serves;
-    while !bytes.is_empty() {
-        let timeout = serves.then_some(&READER_TIMEOUT);
-        if must_wait && retry_on_intr(|| poll(&mut [PollFd::new(&stream, PollFlags::OUT)], timeout))? == 0 {
-            return Err(io::Error::new(io::ErrorKind::TimedOut, "nobody reads it"));
-        }
-        let part = if serves { &bytes[..bytes.len().min(PIPE_BYTES)] } else { bytes };
-        match retry_on_intr(|| rustix::io::write(&stream, part)) {
-            Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-            Ok(written) => bytes = &bytes[written..],
-            Err(Errno::AGAIN) => must_wait = true,
-            Err(error) => return Err(error.into()),
-        }
-    }
-    Ok(())
+fn write_all(stream: impl AsFd, bytes: &[u8]) -> io::Result<()> {
+    descriptor::write_all(stream, bytes, (*role() == OutputRole::Serves).then_some(&READER_TIMEOUT))
 }
 
 /// Prints a value as indented JSON.
@@ -287,16 +269,6 @@ mod tests {
         assert!(json.contains("\\u009b") && !json.chars().any(|c| is_terminal_control(c) && c != '\n'), "{json}");
         assert_eq!(serde_json::from_str::<String>(&json).unwrap(), name, "for programs it is the same");
         assert_eq!(table(&[vec!["a\nb\u{9b}".into(), "c".into()]]), "a\\nb\\u{9b}  c");
-    }
-
-    #[test]
-    fn a_pipe_that_does_not_block_gets_all_of_a_long_result() {
-        let (reader, writer) = io::pipe().unwrap();
-        rustix::io::ioctl_fionbio(&writer, true).unwrap();
-        let result = "0123456789".repeat(100_000);
-        let reading = std::thread::spawn(move || io::read_to_string(reader).unwrap());
-        write_all(writer, result.as_bytes()).unwrap();
-        assert!(reading.join().unwrap() == result);
     }
 
     #[test]

@@ -210,7 +210,6 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
         "its callers wait on their own thread for a program they started, each with a deadline",
     ),
     ("node/server/src/run/start/supervisor.rs", "thread::sleep", "a thread of its own that tells systemd now and then"),
-    ("node/base/src/log_output.rs", "thread::sleep", "a thread of its own that waits for room in a pipe"),
     ("node/cli/src/node/start.rs", "thread::sleep", "a thread of its own that waits for the end of the process"),
 ];
 
