@@ -13,8 +13,7 @@ use node_base::quoting::shell_quoted;
 
 pub(crate) fn run(path: &Path, as_json: bool) -> Result<(), CommandFailure> {
     let config = load_config(path)?;
-    logging::start(&config.log)
-        .map_err(|error| CommandFailure::new(Code::Node, Exit::Failed, "cannot start the log").because(&error))?;
+    logging::start(&config.log)?;
     let opened = Engine::open_compacted(config.storage_options(&load_keys(&config)?), Compaction::Now);
     let (engine, compacted) = opened.map_err(|error| failure(&error))?;
     engine.close();

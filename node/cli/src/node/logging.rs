@@ -4,12 +4,14 @@ use std::io::{self, IsTerminal};
 
 use tracing_subscriber::EnvFilter;
 
+use crate::{Code, CommandFailure, Exit};
 use node_base::config::{LogFormat, LogSection};
 use node_base::log_level;
 use node_base::log_output::{self, LogWriter};
 
-pub(super) fn start(config: &LogSection) -> io::Result<()> {
-    log_output::start()?;
+pub(super) fn start(config: &LogSection) -> Result<(), CommandFailure> {
+    log_output::start()
+        .map_err(|error| CommandFailure::new(Code::Node, Exit::Failed, "cannot start the log").because(&error))?;
     // The configuration was checked, so the filter is valid.
     let filter = EnvFilter::try_new(&config.level).unwrap_or_else(|_| EnvFilter::new("info"));
     let json = match config.format {

@@ -27,8 +27,7 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
             .fold(failure, CommandFailure::detail)
             .next(format!("campanile config check {}", shell_quoted(path.display()))));
     }
-    logging::start(&config.log)
-        .map_err(|error| CommandFailure::new(Code::Node, Exit::Failed, "cannot start the log").because(&error))?;
+    logging::start(&config.log)?;
     warnings.iter().for_each(ConfigProblem::log);
     if exit_with_stdin {
         std::thread::Builder::new().name("stdin-watch".to_owned()).spawn(end_with_stdin).map_err(|error| {
