@@ -1,18 +1,17 @@
 //! Service level objectives: `ack_p99<50ms`, `acked_rate>10000`, `lost==0`. They are parsed before a run and evaluated
 //! after it.
 
-mod nearest;
 #[cfg(test)]
 mod tests;
 
 use std::fmt;
 use std::str::FromStr;
 
+use security::data::nearest::nearest;
+
 use crate::summary::figures::{Figure, Unit, all};
 use crate::summary::latency::QUANTILES;
 use crate::summary::{SloResult, Summary};
-
-pub use nearest::nearest;
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Slo {
@@ -46,8 +45,8 @@ const COMPARISONS: [(&str, GoalRelation); 6] = [
 pub enum SloError {
     #[error("`{0}` has no comparison: write it like ack_p99<50ms, acked_rate>=10000 or lost==0")]
     Comparison(String),
-    #[error("there is no figure `{name}`; the nearest is `{nearest}`. All of them: {}", names().join(", "))]
-    Figure { name: String, nearest: String },
+    #[error("there is no figure `{name}`{hint}. All of them: {}", names().join(", "))]
+    Figure { name: String, hint: String },
     #[error("`{value}` is not a value of {of}, which is measured in {}", unit_names(*unit))]
     Value { value: String, of: String, unit: Unit },
 }
@@ -107,9 +106,10 @@ impl FromStr for Slo {
 }
 
 fn unknown(name: &str) -> SloError {
-    let names = all().into_iter().map(|figure| figure.name);
-    let nearest = nearest(name, names).unwrap_or_default();
-    SloError::Figure { name: name.to_owned(), nearest }
+    let figures = all();
+    let names: Vec<&str> = figures.iter().map(|figure| figure.name.as_str()).collect();
+    let hint = nearest(name, &names).map(|near| format!("; the nearest is `{near}`")).unwrap_or_default();
+    SloError::Figure { name: name.to_owned(), hint }
 }
 
 /// Parses a number with a suffix into the unit itself. `None` if it is invalid or negative.

@@ -5,11 +5,10 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use security::data::nearest::nearest;
 use security::data::{Millis, position};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
-
-use crate::slo::nearest;
 
 /// A problem and its position. Lines and columns begin at 1; columns count characters.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -82,8 +81,8 @@ impl<'a, 'd> ScenarioTable<'a, 'd> {
         for (key, _) in self.table.iter().filter(|(key, _)| !self.known.contains(&key.get_ref().as_ref())) {
             let name = key.get_ref();
             let within = &self.within;
-            let nearest = nearest(name, self.known.iter().map(|known| (*known).to_owned())).unwrap_or_default();
-            let message = format!("unknown key `{name}`{within}; the nearest is `{nearest}`");
+            let hint = nearest(name, &self.known).map(|near| format!("; the nearest is `{near}`")).unwrap_or_default();
+            let message = format!("unknown key `{name}`{within}{hint}");
             self.problems.push(ScenarioProblem::new(self.text, key.span().start, message));
         }
         self.problems.sort_by_key(|problem| (problem.line, problem.column));
