@@ -198,11 +198,11 @@ impl ItemPages {
         limit: usize,
     ) -> Result<Items, V::Error> {
         let head: ItemsHead = load(view, &key::user_items_head(app, user))?.unwrap_or_default();
-        let continued = self.open.iter().find(|listing| listing.reached == after).map(|listing| listing.begun_at);
+        let continued = self.open.iter().position(|listing| listing.reached == after);
         // A version above the current one is from before a restore.
         let reset = after > 0 && continued.is_none() && (after < head.forgotten || after > head.version);
         let after = if reset { 0 } else { after };
-        let begun_at = if after == 0 { Some(head.version) } else { continued };
+        let begun_at = if after == 0 { Some(head.version) } else { continued.map(|index| self.open[index].begun_at) };
         let from = key::user_change(app, user, after);
         let mut records = view.scan(&key::user_changes(app, user), Some(&from), limit.saturating_add(1))?;
         let more = records.len() > limit;
@@ -214,7 +214,8 @@ impl ItemPages {
                 items.push(Item { version, key, value });
             }
         }
-        if let Some(index) = self.open.iter().position(|listing| listing.reached == after) {
+        // A read that fails is repeated, so the listing stays until here.
+        if let Some(index) = continued {
             self.open.remove(index);
         }
         if !more {
