@@ -124,7 +124,7 @@ impl Handler<Inbound> for SessionActor {
         match inbound {
             Inbound::Text(text) => match self.0.check_rate() {
                 Ok(()) => self.0.step(|core, now| core.on_text(now, &text)),
-                Err(early) => self.0.step(|core, _| core.rate_limited(&text, early.retry_after_ms)),
+                Err(early) => self.0.step(|core, now| core.rate_limited(now, &text, early.retry_after_ms)),
             },
             Inbound::Unsupported => self.0.step(|core, now| core.unsupported(now)),
             Inbound::Malformed(why) => self.0.step(|core, now| core.malformed(now, &why)),

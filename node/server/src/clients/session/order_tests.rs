@@ -208,7 +208,7 @@ impl World {
         let action = ConversationAction::send(ClientMsgId(Uuid::from_u128(number)), body, None);
         let behind = self.in_flight.range(..number).next_back().filter(|_| self.resends);
         let behind = behind.map(|number| ClientMsgId(Uuid::from_u128(*number)));
-        if self.pending.misses_predecessor(&action, behind) {
+        if self.pending.misses_predecessor(self.now_ms, &action, behind) {
             self.failed.insert(number);
             return;
         }

@@ -20,9 +20,6 @@ impl SessionCore {
         if self.is_closing() {
             return self.effects.extend(has_left.then_some(SessionEffect::Stop));
         }
-        let known = self.last_refused;
-        self.last_refused =
-            self.pending.newest_missing().map(|id| known.filter(|(other, _)| *other == id).unwrap_or((id, now_ms)));
         if end.is_none() && !self.is_logging_out {
             return;
         }
@@ -36,7 +33,7 @@ impl SessionCore {
         }
         // The client has long had an older refusal, and may have given that message up.
         let has_unread_refusal =
-            self.last_refused.is_some_and(|(_, at_ms)| at_ms + 2 * limits::REQUEST_TIMEOUT_MS > due_ms);
+            self.pending.last_refused_ms().is_some_and(|at_ms| at_ms + 2 * limits::REQUEST_TIMEOUT_MS > due_ms);
         match end {
             _ if self.is_logging_out => self.close(now_ms, CloseCode::LoggedOut),
             // A confirmation would say that all was carried out.
@@ -118,11 +115,21 @@ mod tests {
         let unconfirmed = SessionEffect::Close(CloseCode::Overloaded);
         for (closed_ms, last) in [(1, unconfirmed), (limits::REQUEST_TIMEOUT_MS, SessionEffect::Stop)] {
             let mut core = ready();
-            core.rate_limited(&send_frame(7), 100);
-            core.check_end(0, None);
+            core.rate_limited(0, &send_frame(7), 100);
             core.check_end(closed_ms, Some(InputEnd::Closed));
             assert_eq!(take_effects(&mut core).1, [last]);
         }
+    }
+
+    #[test]
+    fn a_message_that_is_refused_again_counts_from_its_last_refusal() {
+        let mut core = ready();
+        for now_ms in [0, limits::REQUEST_TIMEOUT_MS] {
+            core.rate_limited(now_ms, &send_frame(7), 100);
+            core.check_end(now_ms, None);
+        }
+        core.check_end(limits::REQUEST_TIMEOUT_MS + 1, Some(InputEnd::Closed));
+        assert_eq!(take_effects(&mut core).1, [SessionEffect::Close(CloseCode::Overloaded)]);
     }
 
     #[test]

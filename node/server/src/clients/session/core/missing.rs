@@ -9,33 +9,39 @@ use chat::limits;
 /// The newest is last. The limit equals the number of requests that a client may have in flight, so every id that the
 /// client can still name is here.
 #[derive(Debug, Default)]
-pub(super) struct MissingMessages(VecDeque<ClientMsgId>);
+pub(super) struct MissingMessages(VecDeque<MissingMessage>);
+
+#[derive(Debug)]
+struct MissingMessage {
+    id: ClientMsgId,
+    refused_ms: u64,
+}
 
 impl MissingMessages {
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(super) fn add(&mut self, id: Option<ClientMsgId>) {
+    pub(super) fn add(&mut self, now_ms: u64, id: Option<ClientMsgId>) {
         let Some(id) = id else { return };
         self.remove(id);
         if self.0.len() == limits::SESSION_IN_FLIGHT {
             self.0.pop_front();
         }
-        self.0.push_back(id);
+        self.0.push_back(MissingMessage { id, refused_ms: now_ms });
     }
 
-    pub(super) fn newest(&self) -> Option<ClientMsgId> {
-        self.0.back().copied()
+    pub(super) fn last_refused_ms(&self) -> Option<u64> {
+        self.0.back().map(|missing| missing.refused_ms)
     }
 
     /// The message was sent again, or it is stored after all.
     pub(super) fn remove(&mut self, id: ClientMsgId) {
-        self.0.retain(|missing| *missing != id);
+        self.0.retain(|missing| missing.id != id);
     }
 
     pub(super) fn contains(&self, after: Option<ClientMsgId>) -> bool {
-        after.is_some_and(|after| self.0.contains(&after))
+        after.is_some_and(|after| self.0.iter().any(|missing| missing.id == after))
     }
 }
 
@@ -97,7 +103,7 @@ mod tests {
     #[test]
     fn a_message_that_was_never_looked_at_is_missing_too() {
         let mut core = live(0);
-        core.rate_limited(&frame(10, None), 70);
+        core.rate_limited(0, &frame(10, None), 70);
         assert_eq!(take_effects(&mut core).0, ["error:rate_limited"]);
         assert_eq!(send(&mut core, 11, Some(10)), rejected());
         // The event shows that the message was stored after all.
@@ -112,7 +118,7 @@ mod tests {
     fn as_many_are_remembered_as_a_client_may_have_unanswered() {
         let mut missing = MissingMessages::default();
         let ids: Vec<_> = (0..=limits::SESSION_IN_FLIGHT as u64).map(|n| ClientMsgId(id(n))).collect();
-        ids.iter().for_each(|id| missing.add(Some(*id)));
+        ids.iter().for_each(|id| missing.add(0, Some(*id)));
         assert!(!missing.contains(Some(ids[0])) && ids[1..].iter().all(|id| missing.contains(Some(*id))));
     }
 }

@@ -286,8 +286,6 @@ pub(super) struct SessionCore {
     is_logging_out: bool,
     /// No further request will come. The session ends at this time at the latest.
     end_due_ms: Option<u64>,
-    /// The last message that was refused for now and not sent again, and since when.
-    last_refused: Option<(ClientMsgId, u64)>,
     /// Size of the outgoing queue. The shell sets it before every input, and each written frame adds to it.
     queued_bytes: usize,
     pending_pages: VecDeque<(u64, PageRead)>,
@@ -345,7 +343,6 @@ impl SessionCore {
             bad_frames: 0,
             is_logging_out: false,
             end_due_ms: None,
-            last_refused: None,
             queued_bytes: 0,
             pending_pages: VecDeque::new(),
             read_in_flight: false,
@@ -434,7 +431,7 @@ impl SessionCore {
                 self.close(now_ms, CloseCode::LoginFailed);
             }
             (SessionPhase::LoggingIn, _) => {
-                self.pending.mark_missing(frame_message(text));
+                self.pending.mark_missing(now_ms, frame_message(text));
                 self.out_of_order(re, "wait for the answer to the login");
             }
             (_, request) if self.only_logs_out && !matches!(request, Request::Logout) => {
@@ -480,7 +477,7 @@ impl SessionCore {
             Ok(Route::Room(request)) => self.request_room(re, request),
             Ok(Route::LinkPreview(url)) => self.request_preview(re, url),
             Ok(route) if self.in_flight() >= limits::SESSION_IN_FLIGHT => {
-                self.pending.mark_missing(route.message());
+                self.pending.mark_missing(now_ms, route.message());
                 self.send_error(Some(re), ErrorCode::TooManyInFlight, ErrorCode::TooManyInFlight.message(), None);
             }
             Ok(Route::Conversation(conversation, mut action)) => {
@@ -513,7 +510,7 @@ impl SessionCore {
         if let Some(code) = self.restraint.forbids(&conversation, &action) {
             return self.refuse_contained(now_ms, re, code, Some(&conversation));
         }
-        if self.pending.misses_predecessor(&action, predecessor) {
+        if self.pending.misses_predecessor(now_ms, &action, predecessor) {
             return self.send_failure(re, conversation, ActionFailure::Rejected(ErrorCode::PredecessorMissing));
         }
         if let ConversationAction::Send { client_msg_id, .. } = &action {

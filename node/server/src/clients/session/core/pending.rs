@@ -118,19 +118,20 @@ impl PendingRequests {
     /// Returns true if the predecessor is missing. Then the client has to send this message again too.
     pub(in crate::clients::session) fn misses_predecessor(
         &mut self,
+        now_ms: u64,
         action: &ConversationAction,
         predecessor: Option<ClientMsgId>,
     ) -> bool {
         let is_missing = self.missing.contains(predecessor);
         if is_missing {
-            self.missing.add(message_id(action));
+            self.missing.add(now_ms, message_id(action));
         }
         is_missing
     }
 
     /// A message was rejected for now, before it got here.
-    pub(in crate::clients::session) fn mark_missing(&mut self, id: Option<ClientMsgId>) {
-        self.missing.add(id);
+    pub(in crate::clients::session) fn mark_missing(&mut self, now_ms: u64, id: Option<ClientMsgId>) {
+        self.missing.add(now_ms, id);
     }
 
     /// The message is stored, whatever answer its request got.
@@ -138,8 +139,9 @@ impl PendingRequests {
         self.missing.remove(id);
     }
 
-    pub(super) fn newest_missing(&self) -> Option<ClientMsgId> {
-        self.missing.newest()
+    /// The time of the last refusal whose message was not sent again.
+    pub(super) fn last_refused_ms(&self) -> Option<u64> {
+        self.missing.last_refused_ms()
     }
 
     pub(super) fn has_missing(&self) -> bool {
@@ -312,7 +314,7 @@ impl PendingRequests {
         let has_leader = answer.map_or_else(ActionFailure::is_decided, |_| true);
         let answer = answer.map_err(|failure| hide_group_existence(&action, or_unknown(failure, maybe_happened)));
         if answer.is_err_and(|failure| !failure.is_decided()) {
-            self.missing.add(message_id(&action));
+            self.missing.add(now_ms, message_id(&action));
         }
         let took_ms = now_ms.saturating_sub(since_ms);
         let new_members = match action {
@@ -392,7 +394,7 @@ impl PendingRequests {
     /// Rejects a request that is not in flight.
     fn refuse(&mut self, now_ms: u64, index: usize, failure: ActionFailure) -> SettledRequest {
         let PendingRequest { re, conversation, action, maybe_happened, since_ms, .. } = self.requests.remove(index);
-        self.missing.add(message_id(&action));
+        self.missing.add(now_ms, message_id(&action));
         let answer = Err(if maybe_happened { ActionFailure::Unknown } else { failure });
         SettledRequest { re, conversation, answer, took_ms: now_ms.saturating_sub(since_ms), new_members: Vec::new() }
     }

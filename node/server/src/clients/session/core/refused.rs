@@ -38,10 +38,10 @@ impl SessionCore {
     }
 
     /// Rejects a request that exceeds the rate limit.
-    pub(in crate::clients::session) fn rate_limited(&mut self, text: &str, retry_after_ms: u64) {
+    pub(in crate::clients::session) fn rate_limited(&mut self, now_ms: u64, text: &str, retry_after_ms: u64) {
         if !self.is_closing() {
             let re = frame_id(text);
-            self.pending.mark_missing(frame_message(text));
+            self.pending.mark_missing(now_ms, frame_message(text));
             self.send_error(re, ErrorCode::RateLimited, "too many requests", Some(retry_after_ms));
         }
     }

@@ -21,7 +21,7 @@ impl SessionCore {
             return self.dispatch(now_ms, re, request, edited_mentions);
         }
         if self.in_flight() >= limits::SESSION_IN_FLIGHT {
-            return self.refuse_screened(re, &request, ErrorCode::TooManyInFlight);
+            return self.refuse_screened(now_ms, re, &request, ErrorCode::TooManyInFlight);
         }
         self.screening.push_back(ScreenedRequest { re, request, edited_mentions });
         if self.screening.len() == 1 {
@@ -52,15 +52,15 @@ impl SessionCore {
             // The login may have been revoked meanwhile.
             _ if self.is_closing() => {}
             Ok(request) => self.dispatch(now_ms, re, request, edited_mentions),
-            Err(code) => self.refuse_screened(re, &request, code),
+            Err(code) => self.refuse_screened(now_ms, re, &request, code),
         }
     }
 
-    fn refuse_screened(&mut self, re: u64, request: &Request, code: ErrorCode) {
+    fn refuse_screened(&mut self, now_ms: u64, re: u64, request: &Request, code: ErrorCode) {
         if let Request::Send { client_msg_id, .. } = request
             && code.retryable()
         {
-            self.pending.mark_missing(Some(*client_msg_id));
+            self.pending.mark_missing(now_ms, Some(*client_msg_id));
         }
         let message = if code == ErrorCode::Forbidden { "a limited account cannot do this" } else { code.message() };
         self.send_error(Some(re), code, message, None);
