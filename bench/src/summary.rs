@@ -40,7 +40,7 @@ pub struct Summary {
     pub scenario: ScenarioInfo,
     pub window: MeasuredWindow,
     pub counts: WindowCounts,
-    /// What happened during the measured window, per second.
+    /// The events of the measured window, per second.
     pub rates: WindowRates,
     /// By name, see [`latency::NAMES`].
     pub latencies: BTreeMap<String, LatencySummary>,

@@ -26,7 +26,7 @@ pub struct LoadSecond {
 /// The result of a worker, or of all.
 #[derive(Debug, Clone, Default)]
 pub struct LoadOutcome {
-    /// What happened during the measured window.
+    /// The counts of the measured window.
     pub counters: LoadCounters,
     /// Of the messages that were due in the window: those that were sent, and the recipients of the acked ones. Their
     /// acks and deliveries are counted in `latencies`.

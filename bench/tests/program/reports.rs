@@ -1,4 +1,4 @@
-//! What was measured is reported, whatever becomes of the nodes and of the output.
+//! The bench reports its measurements, also if the nodes or the output fail.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Lines};

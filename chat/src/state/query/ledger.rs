@@ -37,6 +37,9 @@ pub fn ledger<V: View>(view: &V, after: u64, limit: usize) -> Result<LedgerPage,
 }
 
 /// The last `limit` users and apps that were erased, the newest first.
+///
+/// Neither of its two ways is enough alone. The index is not ordered by time, so it would have to be read for all
+/// erasures. The ledger would be read to its beginning, with all withdrawals, if it has fewer than `limit` erasures.
 pub fn last_erased<V: View>(view: &V, limit: usize) -> Result<Vec<Subject>, V::Error> {
     // The index by subject begins with the withdrawals. A few erasures are found there without reading any of those.
     let last_withdrawal = key::ledger_place(Subject { app: Subject::WITHDRAWALS, user: Some(u64::MAX) });

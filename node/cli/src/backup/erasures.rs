@@ -15,7 +15,7 @@ use storage::vault::VaultContents;
 /// Number of accounts that are read at once.
 const ACCOUNTS_PER_READ: usize = 1_000;
 
-/// What a restore repeats: one command for each user, with its shard.
+/// The commands that a restore repeats: one for each user, with its shard.
 #[derive(Debug, Default)]
 pub(super) struct RepeatedErasures {
     pub(super) erasures: Vec<(ShardId, Command)>,

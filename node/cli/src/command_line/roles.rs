@@ -1,4 +1,4 @@
-//! What each command does besides printing. That decides what happens when its output cannot be written.
+//! The role of each command, which decides what happens when its output cannot be written.
 
 use clap::ArgMatches;
 use clap::parser::ValueSource;

@@ -1,7 +1,7 @@
 //! All output to the terminal. Control characters in it are escaped, so that text of users cannot control the terminal.
 //!
-//! Printing never fails for its caller, so no command is cut off halfway by its output. What a failed write means is
-//! decided here, by the command's [`OutputRole`]. Failed writes to standard error cost only their lines.
+//! Printing never fails for its caller, so no command is cut off halfway by its output. The command's
+//! [`OutputRole`] decides the meaning of a failed write. Failed writes to standard error cost only their lines.
 
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
@@ -23,13 +23,13 @@ static ROLE: OnceLock<OutputRole> = OnceLock::new();
 /// The first failed write to standard output.
 static LOSS: OnceLock<io::Error> = OnceLock::new();
 
-/// What a command does besides printing.
+/// A command's effect besides its output.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) enum OutputRole {
-    /// Nothing, so a closed pipe is no error. It still runs to its end, because its exit code may be a verdict.
+    /// It has none, so a closed pipe is no error. It still runs to its end, because its exit code may be a verdict.
     #[default]
     Reads,
-    /// Nothing, but it has no end of its own. It ends as soon as its reader has gone.
+    /// It has none, and no end of its own. It ends as soon as its reader has gone.
     Follows,
     /// It changes something. It fails if its result is lost in any way.
     Changes { command: String },

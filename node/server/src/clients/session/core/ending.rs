@@ -9,7 +9,7 @@ use super::{SessionCore, SessionEffect, SessionPhase};
 impl SessionCore {
     pub(super) fn log_out(&mut self, now_ms: u64) {
         self.is_logging_out = true;
-        // What still waits there came after the logout.
+        // The requests that still wait there came after the logout.
         self.screening.clear();
         self.check_end(now_ms, None);
     }
