@@ -15,7 +15,7 @@ pub fn write_all(stream: impl AsFd, mut bytes: &[u8], timeout: Option<&Timespec>
     let mut must_wait = timeout.is_some();
     while !bytes.is_empty() {
         if must_wait && retry_on_intr(|| poll(&mut [PollFd::new(&stream, PollFlags::OUT)], timeout))? == 0 {
-            return Err(io::Error::new(io::ErrorKind::TimedOut, "nobody reads it"));
+            return Err(io::Error::new(io::ErrorKind::TimedOut, "timed out waiting for the reader"));
         }
         let part = if timeout.is_some() { &bytes[..bytes.len().min(PIPE_BYTES)] } else { bytes };
         match retry_on_intr(|| rustix::io::write(&stream, part)) {

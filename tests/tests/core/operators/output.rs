@@ -263,7 +263,7 @@ async fn serves_and_stops(arguments: &[&str], is_serving: impl AsyncFn() -> Resu
     for (name, out, warning) in [
         ("full", Sink::Full.open()?, "No space left"),
         ("closed", Sink::Closed.open()?, ""),
-        ("stuck", stuck.into(), "nobody reads it"),
+        ("stuck", stuck.into(), "timed out waiting for the reader"),
     ] {
         let errors = tempfile::NamedTempFile::new()?;
         let mut server = program()?.args(arguments).stdout(out).stderr(errors.reopen()?).spawn()?;
