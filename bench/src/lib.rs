@@ -7,6 +7,7 @@ pub mod beside;
 pub mod budget;
 pub mod capacity;
 pub mod check;
+pub mod cli;
 pub mod compare;
 pub mod corpus;
 pub mod crowds;

@@ -2,12 +2,10 @@
 
 use std::process::ExitCode;
 
-mod cli;
-
 /// As in a node, whose storage code fills the histories of `years`.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    cli::main()
+    bench::cli::main()
 }

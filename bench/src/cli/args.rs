@@ -30,7 +30,7 @@ pub(super) fn rate(text: &str) -> Result<f64, String> {
 }
 
 pub(super) fn payload(text: &str) -> Result<usize, String> {
-    let least = bench::protocol::NUMBER_DIGITS;
+    let least = crate::protocol::NUMBER_DIGITS;
     let most = chat::limits::TEXT_BYTES;
     let bytes = text.parse().ok().filter(|bytes| (least..=most).contains(bytes));
     bytes.ok_or_else(|| format!("expected {least} to {most} bytes: a message carries its number"))
@@ -42,10 +42,10 @@ pub(super) fn workers(text: &str) -> Result<usize, String> {
 }
 
 /// `NAME=PID`.
-pub(super) fn process(text: &str) -> Result<bench::usage::WatchedProcess, String> {
+pub(super) fn process(text: &str) -> Result<crate::usage::WatchedProcess, String> {
     let wrong = || "expected NAME=PID, such as node-1=4711".to_owned();
     let (name, pid) = text.split_once('=').ok_or_else(wrong)?;
-    Ok(bench::usage::WatchedProcess { name: name.to_owned(), pid: pid.parse().map_err(|_| wrong())? })
+    Ok(crate::usage::WatchedProcess { name: name.to_owned(), pid: pid.parse().map_err(|_| wrong())? })
 }
 
 #[cfg(test)]

@@ -1,13 +1,13 @@
 //! `campanile-bench bans`.
 
-use bench::barrier;
-use bench::spawn::Spawned;
-use bench::target::ClusterAccess;
-use bench::unfinished::with_stop;
 use clap::Args;
 
 use super::cluster::ClusterArgs;
 use super::outcome::{BenchFailure, ShownFigures, conclude};
+use crate::barrier;
+use crate::spawn::Spawned;
+use crate::target::ClusterAccess;
+use crate::unfinished::with_stop;
 
 #[derive(Args)]
 pub(super) struct BansArgs {

@@ -2,14 +2,6 @@
 
 use std::time::Duration;
 
-use bench::capacity::{Bounds, Capacity, CapacitySearch, CapacityStep};
-use bench::engine::{Load, Loop};
-use bench::interrupt;
-use bench::progress::Progress;
-use bench::run::subject::SystemUnderTest;
-use bench::run::summarize::summarize;
-use bench::slo;
-use bench::summary::Summary;
 use clap::Args;
 use serde_json::json;
 
@@ -17,6 +9,14 @@ use super::args;
 use super::common::CommonArgs;
 use super::groups::GroupsArgs;
 use super::outcome::{BenchFailure, print};
+use crate::capacity::{Bounds, Capacity, CapacitySearch, CapacityStep};
+use crate::engine::{Load, Loop};
+use crate::interrupt;
+use crate::progress::Progress;
+use crate::run::subject::SystemUnderTest;
+use crate::run::summarize::summarize;
+use crate::slo;
+use crate::summary::Summary;
 
 /// A rate holds only if this share of it is acked.
 const KEPT: f64 = 0.98;

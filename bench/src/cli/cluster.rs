@@ -3,14 +3,14 @@
 use std::path::PathBuf;
 
 use anyhow::Context;
-use bench::spawn::SpawnOptions;
-use bench::target::{TargetOptions, has_tls};
-use bench::usage::WatchedProcess;
 use chat::ids::AppId;
 use clap::Args;
 use node_control::client::AdminClient;
 
 use super::args;
+use crate::spawn::SpawnOptions;
+use crate::target::{TargetOptions, has_tls};
+use crate::usage::WatchedProcess;
 
 #[derive(Args)]
 pub(super) struct ClusterArgs {

@@ -4,18 +4,6 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::Context;
-use bench::engine::{Load, Loop};
-use bench::progress::Progress;
-use bench::report::{self, ReportWriteError, terminal};
-use bench::run::failover::Kills;
-use bench::run::subject::SystemUnderTest;
-use bench::run::summarize::summarize;
-use bench::run::{RunError, RunPlan};
-use bench::slo::{self, Slo};
-use bench::summary::Summary;
-use bench::systems::{Clients, RivalSystem};
-use bench::workload::Shape;
-use bench::{beside, budget, files, interrupt};
 use clap::{ArgGroup, Args, ValueEnum};
 use serde_json::{Value, json};
 
@@ -23,6 +11,18 @@ use super::args;
 use super::cluster::ClusterArgs;
 use super::outcome::{BenchFailure, print};
 use super::pace::PaceArgs;
+use crate::engine::{Load, Loop};
+use crate::progress::Progress;
+use crate::report::{self, ReportWriteError, terminal};
+use crate::run::failover::Kills;
+use crate::run::subject::SystemUnderTest;
+use crate::run::summarize::summarize;
+use crate::run::{RunError, RunPlan};
+use crate::slo::{self, Slo};
+use crate::summary::Summary;
+use crate::systems::{Clients, RivalSystem};
+use crate::workload::Shape;
+use crate::{beside, budget, files, interrupt};
 
 #[derive(Args)]
 #[command(group = ArgGroup::new("others").args(["system", "beside"]).multiple(true))]

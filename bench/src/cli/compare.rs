@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 
 use anyhow::Context;
-use bench::compare::compare;
-use bench::report::{terminal, write_all};
-use bench::summary::Summary;
 use clap::Args;
 
 use super::outcome::{BenchFailure, print};
+use crate::compare::compare;
+use crate::report::{terminal, write_all};
+use crate::summary::Summary;
 
 #[derive(Args)]
 pub(super) struct Compare {

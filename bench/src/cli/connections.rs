@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bench::engine::{Load, LoadPhase, Loop};
-use bench::workload::{GroupShape, Shape};
 use clap::Args;
 use serde_json::json;
 
@@ -12,6 +10,8 @@ use super::args;
 use super::common::CommonArgs;
 use super::outcome::BenchFailure;
 use super::pace::PaceArgs;
+use crate::engine::{Load, LoadPhase, Loop};
+use crate::workload::{GroupShape, Shape};
 
 /// Members of each group of the probe.
 const PROBE_MEMBERS: u32 = 10;

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use bench::corpus::{self, Score};
 use clap::Args;
 use security::detect::Ruleset;
 
 use super::outcome::{BenchFailure, print};
+use crate::corpus::{self, Score};
 
 #[derive(Args)]
 pub(super) struct CorpusArgs {

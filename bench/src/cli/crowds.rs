@@ -1,13 +1,13 @@
 //! `campanile-bench crowds`.
 
-use bench::crowds;
-use bench::progress::Progress;
-use bench::spawn::{SpawnOptions, Spawned};
-use bench::unfinished::with_stop;
 use clap::Args;
 
 use super::args;
 use super::outcome::{BenchFailure, ShownFigures, conclude, lines};
+use crate::crowds;
+use crate::progress::Progress;
+use crate::spawn::{SpawnOptions, Spawned};
+use crate::unfinished::with_stop;
 
 #[derive(Args)]
 pub(super) struct Crowds {

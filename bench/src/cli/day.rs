@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use anyhow::anyhow;
-use bench::day::{self, DayClient, DayOptions};
-use bench::spawn::{SpawnOptions, Spawned};
-use bench::unfinished::with_stop;
 use clap::Args;
 
 use super::args;
 use super::outcome::{BenchFailure, ShownFigures, conclude};
+use crate::day::{self, DayClient, DayOptions};
+use crate::spawn::{SpawnOptions, Spawned};
+use crate::unfinished::with_stop;
 
 /// Starts its own cluster.
 #[derive(Args)]

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use bench::run::failover::{FailureKind, leaders, rolling};
 use clap::Args;
 use serde_json::json;
 
@@ -10,7 +9,8 @@ use super::args;
 use super::common::CommonArgs;
 use super::groups::GroupsArgs;
 use super::outcome::BenchFailure;
-use bench::engine::{Load, Loop};
+use crate::engine::{Load, Loop};
+use crate::run::failover::{FailureKind, leaders, rolling};
 
 #[derive(Args)]
 pub(super) struct FailoverArgs {

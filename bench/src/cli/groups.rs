@@ -1,8 +1,9 @@
 //! Groups whose members do not overlap: the workload of several commands.
 
-use bench::workload::Shape;
 use clap::Args;
 use serde_json::{Value, json};
+
+use crate::workload::Shape;
 
 #[derive(Args)]
 pub(super) struct GroupsArgs {

@@ -3,14 +3,6 @@
 
 use std::time::Duration;
 
-use bench::engine::{Load, Loop};
-use bench::files;
-use bench::progress::Progress;
-use bench::run::RunError;
-use bench::run::growth::up_and_down;
-use bench::run::subject::SystemUnderTest;
-use bench::run::summarize::summarize;
-use bench::spawn::SpawnOptions;
 use clap::Args;
 use serde_json::json;
 
@@ -18,6 +10,14 @@ use super::args;
 use super::common::CommonArgs;
 use super::groups::GroupsArgs;
 use super::outcome::BenchFailure;
+use crate::engine::{Load, Loop};
+use crate::files;
+use crate::progress::Progress;
+use crate::run::RunError;
+use crate::run::growth::up_and_down;
+use crate::run::subject::SystemUnderTest;
+use crate::run::summarize::summarize;
+use crate::spawn::SpawnOptions;
 
 #[derive(Args)]
 pub(super) struct GrowthArgs {

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use bench::idle;
 use clap::Args;
 
 use super::args;
 use super::outcome::{BenchFailure, ShownFigures, conclude, lines};
+use crate::idle;
 
 /// Starts its own clusters, side by side.
 #[derive(Args)]

@@ -4,13 +4,13 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use bench::live::{self, LiveFigures, SaleOptions, VIEWERS_PER_PROCESS};
-use bench::progress::Progress;
 use chat::limits::{LIVE_RATE, LIVE_RATE_MAX, NODES_MAX};
 use clap::{Args, value_parser};
 
 use super::args;
 use super::outcome::{BenchFailure, print};
+use crate::live::{self, LiveFigures, SaleOptions, VIEWERS_PER_PROCESS};
+use crate::progress::Progress;
 
 /// A node delays an address that opens more than 250 connections a second.
 const ARRIVALS_PER_NODE_AND_S: f64 = 120.0;
@@ -66,7 +66,7 @@ impl LiveArgs {
         ensure!(nodes >= NODES_MIN, "a node is killed, so --spawn must be at least {NODES_MIN}");
         // Nodes and generators inherit the limit.
         let most_viewers = viewers.min(VIEWERS_PER_PROCESS).max(viewers / u32::from(nodes - 1));
-        bench::files::raise_limit(most_viewers + u32::from(writers)).map_err(anyhow::Error::msg)?;
+        crate::files::raise_limit(most_viewers + u32::from(writers)).map_err(anyhow::Error::msg)?;
         if beside_nats {
             let found = Command::new("nats-server").arg("--version").output();
             found.context("cannot run nats-server, which bench/systems/install.sh installs")?;

@@ -1,6 +1,5 @@
 //! `campanile-bench group`, `private` and `community`: loads on one kind of conversation.
 
-use bench::workload::Shape;
 use clap::Args;
 use serde_json::json;
 
@@ -8,6 +7,7 @@ use super::common::CommonArgs;
 use super::groups::{GroupsArgs, check_senders};
 use super::outcome::BenchFailure;
 use super::pace::PaceArgs;
+use crate::workload::Shape;
 
 #[derive(Args)]
 pub(super) struct GroupArgs {

@@ -165,7 +165,8 @@ fn with_headings(cli: Command) -> Command {
     cli.help_template(template)
 }
 
-pub(crate) fn main() -> ExitCode {
+/// Runs the command that the arguments of this process name.
+pub fn main() -> ExitCode {
     outcome::exit(run())
 }
 
@@ -206,13 +207,13 @@ fn run() -> Result<u8, BenchFailure> {
         BenchCommand::Corpus(corpus) => corpus.run(),
         BenchCommand::Crowds(crowds) => crowds.run(),
         BenchCommand::Live(live) => live.run(),
-        BenchCommand::LiveViewers => bench::live::serve_viewers().map(|()| 0).map_err(BenchFailure::from),
+        BenchCommand::LiveViewers => crate::live::serve_viewers().map(|()| 0).map_err(BenchFailure::from),
         BenchCommand::Retries(retries) => retries.run(),
         BenchCommand::Simulate(simulate) => simulate.run(),
         BenchCommand::Idle(idle) => idle.run(),
         BenchCommand::Logins(logins) => logins.run(),
         BenchCommand::People(people) => people.run(),
-        BenchCommand::LoadShare => bench::run::processes::serve().map(|()| 0).map_err(BenchFailure::from),
+        BenchCommand::LoadShare => crate::run::processes::serve().map(|()| 0).map_err(BenchFailure::from),
         BenchCommand::BareServer { address } => bare_server(address),
         BenchCommand::Replay(replay) => replay.run(),
         BenchCommand::Compare(compare) => compare.run(),
@@ -221,7 +222,7 @@ fn run() -> Result<u8, BenchFailure> {
 }
 
 fn bare_server(address: std::net::SocketAddr) -> Result<u8, BenchFailure> {
-    bench::systems::serve_bare(address).map_err(anyhow::Error::from)?;
+    crate::systems::serve_bare(address).map_err(anyhow::Error::from)?;
     Ok(0)
 }
 

@@ -4,9 +4,10 @@ use std::io::{self, ErrorKind, Write};
 use std::process::ExitCode;
 use std::sync::OnceLock;
 
-use bench::progress::Progress;
-use bench::unfinished::{self, Figures};
 use serde_json::Value;
+
+use crate::progress::Progress;
+use crate::unfinished::{self, Figures};
 
 /// The first failure of standard output. It counts only at the end, so that the files of a run are still written.
 static PRINT_ERROR: OnceLock<io::Error> = OnceLock::new();

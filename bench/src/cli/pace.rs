@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use bench::engine::{Load, Loop};
 use clap::Args;
 
 use super::args;
+use crate::engine::{Load, Loop};
 
 #[derive(Args)]
 pub(super) struct PaceArgs {

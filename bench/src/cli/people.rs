@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use bench::people::{self, PeopleSizes};
-use bench::progress::Progress;
-use bench::spawn::{SpawnOptions, Spawned};
-use bench::unfinished::with_stop;
 use clap::Args;
 
 use super::args;
 use super::outcome::{BenchFailure, ShownFigures, conclude};
+use crate::people::{self, PeopleSizes};
+use crate::progress::Progress;
+use crate::spawn::{SpawnOptions, Spawned};
+use crate::unfinished::with_stop;
 
 #[derive(Args)]
 pub(super) struct PeopleArgs {

@@ -5,15 +5,15 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
-use bench::progress::Progress;
-use bench::reach::{self, ReachError};
-use bench::report;
-use bench::target::ClusterAccess;
 use clap::{ArgMatches, FromArgMatches};
 use futures_util::future::{join, join_all};
 
 use super::cluster::ClusterArgs;
 use super::outcome::BenchFailure;
+use crate::progress::Progress;
+use crate::reach::{self, ReachError};
+use crate::report;
+use crate::target::ClusterAccess;
 
 type PlaceCheck = fn(&Path) -> io::Result<()>;
 

@@ -4,15 +4,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
-use bench::interrupt;
-use bench::plan::ReplayPace;
-use bench::progress::Progress;
-use bench::replay::{self, ReplayError, ReplayOptions, ReplayTarget};
-use bench::report::ReplayReport;
 use clap::Args;
 
 use super::cluster::ClusterArgs;
 use super::outcome::{BenchFailure, print};
+use crate::interrupt;
+use crate::plan::ReplayPace;
+use crate::progress::Progress;
+use crate::replay::{self, ReplayError, ReplayOptions, ReplayTarget};
+use crate::report::ReplayReport;
 
 #[derive(Args)]
 pub(super) struct ReplayArgs {

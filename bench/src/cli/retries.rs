@@ -1,12 +1,12 @@
 //! `campanile-bench retries`.
 
-use bench::progress::Progress;
-use bench::retries;
-use bench::spawn::{SpawnOptions, Spawned};
-use bench::unfinished::with_stop;
 use clap::Args;
 
 use super::outcome::{BenchFailure, ShownFigures, conclude};
+use crate::progress::Progress;
+use crate::retries;
+use crate::spawn::{SpawnOptions, Spawned};
+use crate::unfinished::with_stop;
 
 #[derive(Args)]
 pub(super) struct RetriesArgs {

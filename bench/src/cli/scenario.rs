@@ -4,14 +4,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
-use bench::engine::{Load, LoadPhase};
-use bench::run::failover::{FailureKind, KillVictim, Kills, PlannedKill};
-use bench::slo::Slo;
-use bench::workload::scenario::{self, LoadScenario};
 use clap::Args;
 
 use super::common::CommonArgs;
 use super::outcome::BenchFailure;
+use crate::engine::{Load, LoadPhase};
+use crate::run::failover::{FailureKind, KillVictim, Kills, PlannedKill};
+use crate::slo::Slo;
+use crate::workload::scenario::{self, LoadScenario};
 
 #[derive(Args)]
 pub(super) struct ScenarioArgs {

@@ -1,10 +1,10 @@
 //! `campanile-bench simulate`.
 
-use bench::progress::Progress;
-use bench::simulate;
 use clap::Args;
 
 use super::outcome::{BenchFailure, print};
+use crate::progress::Progress;
+use crate::simulate;
 
 #[derive(Args)]
 pub(super) struct Simulate {

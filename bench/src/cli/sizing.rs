@@ -1,6 +1,5 @@
 //! `campanile-bench sizing`: the number of nodes that a load needs.
 
-use bench::sizing::{Crowd, Machine, MeasuredCosts, lacking, nodes_for};
 use chat::limits::NODES_MAX;
 use clap::Args;
 use node_base::config::NodeConfig;
@@ -8,6 +7,7 @@ use node_base::connection_limit::{ConnectionLimit, IDLE_CONNECTION_BYTES, own_me
 use serde_json::json;
 
 use super::outcome::{BenchFailure, print};
+use crate::sizing::{Crowd, Machine, MeasuredCosts, lacking, nodes_for};
 
 /// Needs no cluster. The default costs are fitted to runs of `day --client page` on three nodes that share two cores. Replace
 /// them with those of your own machines.

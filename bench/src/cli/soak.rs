@@ -1,11 +1,11 @@
 //! `campanile-bench soak`.
 
-use bench::progress::Progress;
-use bench::soak::{self, Flat, SoakOptions};
 use clap::Args;
 
 use super::args;
 use super::outcome::{BenchFailure, ShownFigures, conclude, lines};
+use crate::progress::Progress;
+use crate::soak::{self, Flat, SoakOptions};
 
 /// Starts its own cluster, which keeps only the newest messages.
 #[derive(Args)]

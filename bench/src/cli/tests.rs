@@ -1,6 +1,5 @@
-use bench::plan::ReplayPace;
-
 use super::*;
+use crate::plan::ReplayPace;
 
 #[test]
 fn the_help_lists_each_command_once_and_the_loads_first() {

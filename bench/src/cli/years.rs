@@ -4,13 +4,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::anyhow;
-use bench::progress::Progress;
-use bench::years::{self, YearsOptions, YearsStep};
 use chat::level;
 use clap::{Args, value_parser};
 
 use super::args;
 use super::outcome::{BenchFailure, print};
+use crate::progress::Progress;
+use crate::years::{self, YearsOptions, YearsStep};
 
 #[derive(Args)]
 pub(super) struct YearsArgs {
