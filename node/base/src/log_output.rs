@@ -18,7 +18,7 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 static LOG: LineQueue = LineQueue::new();
 static IS_STARTED: AtomicBool = AtomicBool::new(false);
 
-/// Starts the thread. It writes to the descriptor directly, so it never holds the lock of [`io::stderr`] while it waits.
+/// Starts the thread. It uses the descriptor itself, so it never holds the lock of [`io::stderr`] while it waits.
 pub fn start() -> io::Result<()> {
     std::thread::Builder::new().name("log".to_owned()).spawn(|| {
         let mut reported = 0;
