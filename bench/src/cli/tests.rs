@@ -24,7 +24,7 @@ fn the_command_line_is_consistent() {
         panic!("a replay")
     };
     assert!(replay.cluster.target().is_err(), "a cluster must be named");
-    assert!(BenchCli::try_parse_from(["b", "replay", "logs", "--target", "wss://a:1"]).is_err(), "a CA must be named");
+    assert!(BenchCli::try_parse_from(["b", "replay", "logs", "--target", "wss://a:1"]).is_err(), "a key must be named");
     let kill = ["b", "replay", "logs", "--spawn", "3", "--kill-leader-at", "50%", "--speed", "60"];
     let BenchCommand::Replay(replay) = BenchCli::try_parse_from(kill).map(|cli| cli.command).unwrap() else {
         panic!("a replay")
