@@ -44,7 +44,7 @@ export class Connector {
 
   /** @param {string} tab @param {AskFrame} frame */
   ask(tab, frame) {
-    this.#input(() => this.link.ask(tab, frame));
+    this.#input((now) => this.link.ask(tab, frame, now));
   }
 
   /** The connection may be gone without a word. */

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { Link } from "../src/core/link.js";
 import { Login } from "../src/credentials.js";
@@ -7,6 +8,8 @@ import { memoryStorage } from "../src/storage.js";
 
 const limits = { frame_bytes: 65_536, in_flight: 64, heartbeat_ms: 20_000 };
 const MINUTE_MS = 60_000;
+const PATIENCE = JSON.parse(readFileSync(new URL("patience.json", import.meta.url), "utf8"));
+const urlsOf = (length) => Array.from({ length }, (_, at) => `ws://${at}`);
 
 /** A link whose service answers as the test says. `does()` is what the link wants done, frames as objects. */
 function scripted(options = {}) {
@@ -154,7 +157,7 @@ test("names as many positions as a frame holds, the first ones", () => {
 test("gives requests ids of their own, and no more at once than the service takes", () => {
   const { link, does, logIn } = scripted();
   logIn(0);
-  for (let id = 1; id <= 100; id += 1) link.ask(id % 2 ? "odd" : "even", { id, type: "devices" });
+  for (let id = 1; id <= 100; id += 1) link.ask(id % 2 ? "odd" : "even", { id, type: "devices" }, 0);
   const frames = does();
   assert.equal(frames.length, limits.in_flight - 2);
   assert.equal(new Set(frames.map(({ id }) => id)).size, frames.length);
@@ -167,7 +170,7 @@ test("gives requests ids of their own, and no more at once than the service take
 test("answers a frame that is too large itself, as the service would end the connection", () => {
   const { link, does, logIn } = scripted();
   logIn(0);
-  link.ask("", { id: 3, type: "signal", to: { user: "bob" }, body: "é".repeat(40_000) });
+  link.ask("", { id: 3, type: "signal", to: { user: "bob" }, body: "é".repeat(40_000) }, 0);
   const [{ answer }] = does();
   assert.equal(answer.name, "frame_too_large");
   assert.equal(answer.re, 3);
@@ -221,12 +224,121 @@ test("woken while online, it finds out whether the connection lives", () => {
   assert.equal(state(does()).status, "recovering");
 });
 
-test("after goaway it comes back when told", () => {
-  const { link, does, logIn } = scripted({ random: () => 0 });
+test("after goaway it goes to another node when told, without waiting for the close", () => {
+  const { link, does, logIn } = scripted({ urls: urlsOf(2), random: () => 0 });
   logIn(0);
   link.received({ type: "goaway", reconnect_after_ms: 700 }, 100);
-  link.closed(4000, 100);
   assert.equal(state(does()).retryAt, 800);
+  link.tick(800);
+  assert.ok(does().some(({ open }) => open === "ws://1"));
+});
+
+/** Lets the timer fire once, and returns the time. */
+function pass(link) {
+  const now = link.wakeAt();
+  link.tick(now);
+  return now;
+}
+
+for (const { addresses, silences, ...waits } of PATIENCE.cases) {
+  test(`with ${addresses} addresses and after ${silences} silences, it waits as all clients do`, () => {
+    const { link, does, hello } = scripted({ urls: urlsOf(addresses) });
+    link.start(0);
+    link.credentials({ token: "t" }, 0);
+    let now = 0;
+    for (let silence = 0; silence < silences; silence += 1) {
+      pass(link);
+      now = pass(link);
+    }
+    const open_ms = link.wakeAt() - now;
+    link.opened(now);
+    const login_ms = link.wakeAt() - now;
+    link.received(hello(sent(does(), "login").id), now);
+    link.received({ type: "resumed", re: sent(does(), "resume").id, conversations: [] }, now);
+    link.ask("tab", { id: 1, type: "devices" }, now);
+    const pingedAt = pass(link);
+    sent(does(), "ping");
+    // The request takes a millisecond on a slow link.
+    const pong_ms = pass(link) - pingedAt - 1;
+    assert.equal(state(does()).status, "recovering");
+    assert.deepEqual({ answer_ms: pingedAt - now, pong_ms, open_ms, login_ms }, waits);
+  });
+}
+
+test("further requests do not put off leaving a silent node, which is then tried last", () => {
+  const { link, does, logIn } = scripted({ urls: urlsOf(3), random: () => 0 });
+  logIn(0);
+  for (let now = 0; now <= 4_100; now += 100) {
+    link.ask("tab", { id: now, type: "devices" }, now);
+    link.tick(now);
+  }
+  for (let step = 0; step < 5; step += 1) pass(link);
+  const opened = does().flatMap(({ open }) => open ?? []);
+  assert.deepEqual(opened, ["ws://1", "ws://2", "ws://0"]);
+});
+
+test("a slow request stays on a node that answers pings, and the pings end with it", () => {
+  const { link, does, logIn } = scripted({ urls: urlsOf(3) });
+  logIn(0);
+  link.ask("tab", { id: 1, type: "devices" }, 0);
+  const { id } = sent(does(), "devices");
+  for (const now of [2_000, 4_000, 6_000, 8_000]) {
+    assert.equal(pass(link), now);
+    link.received({ type: "pong", re: sent(does(), "ping").id }, now);
+  }
+  link.received({ type: "devices", re: id }, 9_000);
+  assert.equal(link.wakeAt(), 9_000 + limits.heartbeat_ms);
+});
+
+test("a large request and a page of history get time to travel", () => {
+  for (const [frame, seconds] of [
+    [{ type: "send", body: "x".repeat(48_000) }, 7],
+    [{ type: "history" }, 8],
+  ]) {
+    const { link, logIn } = scripted({ urls: urlsOf(3) });
+    logIn(0);
+    link.ask("tab", { id: 1, ...frame }, 0);
+    pass(link);
+    assert.equal(Math.floor(link.wakeAt() / 1_000), seconds);
+  }
+});
+
+test("a page that stood still reads what has arrived before it gives up, but only once", () => {
+  for (const isAlive of [true, false]) {
+    const { link, does, logIn } = scripted({ urls: urlsOf(3) });
+    logIn(0);
+    link.ask("tab", { id: 1, type: "devices" }, 0);
+    pass(link);
+    link.tick(MINUTE_MS);
+    if (isAlive) link.received({ type: "pong", re: sent(does(), "ping").id }, MINUTE_MS);
+    link.tick(2 * MINUTE_MS);
+    assert.equal(wants(does(), "shut"), !isAlive);
+  }
+});
+
+test("longer waits last while they are needed", () => {
+  for (const [pongMs, answerMs] of [
+    [100, 2_000],
+    [3_000, 4_000],
+  ]) {
+    const { link, does, logInAgain } = scripted({ urls: urlsOf(3) });
+    link.start(0);
+    link.credentials({ token: "t" }, 0);
+    for (let step = 0; step < 3; step += 1) pass(link);
+    logInAgain(link.wakeAt());
+    const now = pass(link) + pongMs;
+    link.received({ type: "pong", re: sent(does(), "ping").id }, now);
+    link.ask("tab", { id: 1, type: "devices" }, now);
+    assert.equal(link.wakeAt() - now, answerMs);
+  }
+});
+
+test("a login with a password is not hurried", () => {
+  const { link } = scripted({ urls: urlsOf(3) });
+  link.start(0);
+  link.credentials({ password: { app: "main", user: "alice", password: "p" } }, 0);
+  link.opened(0);
+  assert.equal(link.wakeAt(), 15_000);
 });
 
 test("renews a token before it ends, on the same connection", () => {
@@ -353,7 +465,7 @@ test("tells a tab that joins what comes next in each conversation", () => {
 
 test("an older node gets one request for a preview, since it ends connections over frames that it does not know", () => {
   const { link, does, logIn, logInAgain } = scripted();
-  const ask = (id, type) => link.ask("tab", { id, type, url: "https://example.org/" });
+  const ask = (id, type) => link.ask("tab", { id, type, url: "https://example.org/" }, 0);
   logIn(0);
   ask(1, "link_preview");
   ask(2, "link_preview");
@@ -378,7 +490,7 @@ test("an older node gets one request for a preview, since it ends connections ov
 
 test("each newer type of request is tried alone, until the node has answered it", () => {
   const { link, does, logIn } = scripted();
-  const ask = (id, type) => link.ask("tab", { id, type });
+  const ask = (id, type) => link.ask("tab", { id, type }, 0);
   logIn(0);
   ask(1, "search");
   ask(2, "later");

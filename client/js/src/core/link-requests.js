@@ -3,6 +3,11 @@
 /** Requests that an older node does not have, and about which `hello` says nothing. */
 const NEWER =
   /^(link_preview|search|find_groups|schedule|remind|(withdraw_)?later|saved?|vote|arrange|\w+_(poll|picture|folder|factors?|room|live))$/;
+/** Requests whose answers can have hundreds of kilobytes. */
+const PAGES = /history|conversations|search|pins/;
+/** A slow mobile link, of 128 kbit/s, and the longest time that a frame is granted on it. */
+const BYTES_PER_MS = 16;
+const TRANSIT_MS = 4_000;
 
 /**
  * The requests of all tabs on their way through one connection: in order, numbered anew, no more at once than the service takes.
@@ -10,7 +15,7 @@ const NEWER =
 export class Requests {
   /** @type {{ tab: string, frame: AskFrame }[]} */
   #waiting = [];
-  /** By the id on the connection. @type {Map<number, { tab: string, id: number }>} */
+  /** By the id on the connection. @type {Map<number, { tab: string, frame: AskFrame }>} */
   #inFlight = new Map();
   #nextId = 1;
   /** Pings and new tokens go past this row. */
@@ -42,11 +47,23 @@ export class Requests {
     const [request] = this.#waiting.splice(place, 1);
     const id = this.takeId();
     if (isInDoubt(request.frame)) this.probe = { id, type: request.frame.type };
-    this.#inFlight.set(id, { tab: request.tab, id: request.frame.id });
+    this.#inFlight.set(id, request);
     return { ...request.frame, id };
   }
 
-  /** Whose request this was, and its id there. @param {number} re @param {TellFrame} answer */
+  isWaiting() {
+    return this.#inFlight.size > 0;
+  }
+
+  /** How long a large frame may hold up a pong. A WebSocket shows nothing of a frame before it is whole. */
+  transitMs() {
+    const times = [...this.#inFlight.values()].map(({ frame }) =>
+      PAGES.test(frame.type) ? TRANSIT_MS : Math.floor(JSON.stringify(frame).length / BYTES_PER_MS),
+    );
+    return Math.min(Math.max(0, ...times), TRANSIT_MS);
+  }
+
+  /** Whose request this was, with its id there. @param {number} re @param {TellFrame} answer */
   answered(re, answer) {
     const request = this.#inFlight.get(re);
     this.#inFlight.delete(re);

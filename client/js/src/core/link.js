@@ -2,6 +2,7 @@
 /** @import { Challenge, Credentials, Device, Hello, Refusal, Refused, Resumed, State } from "./link-types.js" */
 import { refusalOf } from "./link-ends.js";
 import { Live } from "./link-live.js";
+import { Patience } from "./link-patience.js";
 import { Requests } from "./link-requests.js";
 
 const FIRST_WAIT_MS = 500;
@@ -12,7 +13,11 @@ const CREDENTIALS_MS = 30_000;
 const OPEN_MS = 10_000;
 const ANSWER_MS = 15_000;
 const PROOF_MS = 55_000;
-const PONG_MS = 5_000;
+/** What is left for an attempt to connect when the page wakes. */
+const WOKEN_MS = 5_000;
+/** A timer that is so late shows that the page stood still. What has arrived meanwhile gets some time to be read. */
+const LATE_MS = 250;
+const READ_MS = 1_000;
 /** A token is renewed so long before it ends, but not before four fifths of its life are over, and not all the time. */
 const RENEW_MS = 60_000;
 const RENEW_AGAIN_MS = 10_000;
@@ -65,12 +70,12 @@ export class Link {
   #reason = "";
   /** The id of the login, resume, ping or refresh that has no answer yet. */
   #asked = { phase: 0, ping: 0, refresh: 0 };
-  #heardAt = 0;
+  #pingedAt = 0;
+  /** The deadline was put off for a late timer. That is done once, because all timers of a hidden page are late. */
+  #isPutOff = false;
   #onlineAt = 0;
   /** @type {Refusal | undefined} */
   #refusal;
-  /** @type {number | undefined} */
-  #goawayMs;
   /** @type {Hello | undefined} */
   #session;
   /** How far the service's clock is ahead of this one. */
@@ -79,10 +84,12 @@ export class Link {
   #early = [];
   #requests = new Requests();
   #live = new Live();
+  #patience;
 
   /** @param {LinkOptions} options */
   constructor(options) {
     this.options = options;
+    this.#patience = new Patience(options.urls.length);
     this.address = Math.floor(options.random() * options.urls.length);
   }
 
@@ -105,10 +112,10 @@ export class Link {
     this.#attempt(now);
   }
 
-  /** @param {string} tab @param {AskFrame} frame */
-  ask(tab, frame) {
+  /** @param {string} tab @param {AskFrame} frame @param {number} now */
+  ask(tab, frame, now) {
     this.#requests.push(tab, frame);
-    this.#pump();
+    this.#pump(now);
   }
 
   /** Without any the user has to enter a password. @param {Credentials | undefined} credentials @param {number} now */
@@ -143,10 +150,6 @@ export class Link {
   /** @param {number} code @param {number} now */
   closed(code, now) {
     const refusal = this.#refusal;
-    if (this.#goawayMs !== undefined) {
-      this.#failures = 0;
-      return this.#lost("the node is stopping", now, this.#goawayMs);
-    }
     // Some runtimes report 1002 by themselves, such as for a proxy's 502.
     const final = (code >= 4500 && code < 5000) || code === 1007 || code === 4004;
     if (final && !refusal?.retryable) return this.#end(refusal ?? refusalOf(code));
@@ -164,7 +167,7 @@ export class Link {
   wake(now) {
     if (this.#phase === "waiting") this.#attempt(now);
     else if (this.#phase === "online") this.#ping(now);
-    else if (this.#phase !== "idle") this.#deadline = Math.min(this.#deadline, now + PONG_MS);
+    else if (this.#phase !== "idle") this.#deadline = Math.min(this.#deadline, now + WOKEN_MS);
   }
 
   wakeAt() {
@@ -180,21 +183,30 @@ export class Link {
     if (now < this.#deadline) return;
     if (this.#phase === "waiting") this.#attempt(now);
     else if (this.#phase === "online" && !this.#asked.ping) this.#ping(now);
-    else this.#lost("the service does not answer", now);
+    else if (now > this.#deadline + LATE_MS && !this.#isPutOff) {
+      this.#isPutOff = true;
+      this.#deadline = now + READ_MS;
+    } else {
+      this.#patience.ranOut();
+      this.#lost("the service does not answer", now);
+    }
   }
 
   /** @param {TellFrame} frame @param {number} now */
   received(frame, now) {
-    this.#heardAt = now;
     if (this.#phase === "online") {
+      this.#patience.heard(now, this.#asked.ping && now - this.#pingedAt);
       this.#asked.ping = 0;
-      this.#deadline = now + this.#heartbeatMs();
+      this.#enter("online", now + this.#heartbeatMs());
     }
     if ("re" in frame && frame.re) this.#answered(frame, frame.re, now);
-    else if (frame.type === "goaway") this.#goawayMs = frame.reconnect_after_ms;
-    else if (frame.type === "error") this.#refused(frame, now);
+    else if (frame.type === "goaway") {
+      this.#failures = 0;
+      this.#lost("the node is stopping", now, frame.reconnect_after_ms);
+    } else if (frame.type === "error") this.#refused(frame, now);
     else if (this.#phase === "online") this.#push(frame);
     else this.#early.push(frame);
+    this.#pump(now);
   }
 
   /** An error that names no request. @param {Refusal} refusal @param {number} now */
@@ -219,10 +231,8 @@ export class Link {
       else this.#renewAt = now + RENEW_AGAIN_MS;
     } else {
       const request = this.#requests.answered(re, frame);
-      if (request) {
-        this.#effects.push({ answer: /** @type {TellFrame} */ ({ ...frame, re: request.id }), tab: request.tab });
-        this.#pump();
-      }
+      if (!request) return;
+      this.#effects.push({ answer: /** @type {TellFrame} */ ({ ...frame, re: request.frame.id }), tab: request.tab });
     }
   }
 
@@ -243,9 +253,8 @@ export class Link {
 
   /** @param {number} now */
   #open(now) {
-    this.#enter("opening", now + OPEN_MS);
+    this.#enter("opening", now + this.#patience.stepMs(2, OPEN_MS));
     this.#refusal = undefined;
-    this.#goawayMs = undefined;
     this.#early = [];
     this.#asked = { phase: 0, ping: 0, refresh: 0 };
     this.#effects.push({ open: this.#url() });
@@ -259,9 +268,11 @@ export class Link {
   /** @param {number} now @param {string} [proof] */
   #login(now, proof) {
     if (!this.#credentials) return;
-    this.#enter("login", now + ANSWER_MS);
     const { device, stay, threads, toLogOut } = this.options;
     const { factor, ...auth } = this.#credentials;
+    // A password takes the node time to check, and some logins work only once.
+    const isRepeatable = ("token" in auth || "stay" in auth) && !factor && !proof;
+    this.#enter("login", now + (isRepeatable ? this.#patience.stepMs(3, ANSWER_MS) : ANSWER_MS));
     // A second factor and a provider's ticket are not good for the next connection, so that one needs a secret.
     const asksToStay = factor || "provider" in auth || (stay && ("password" in auth || "new_password" in auth));
     this.#asked.phase = this.#transmit({
@@ -320,7 +331,7 @@ export class Link {
     this.#requests.limit = hello.limits.in_flight - 2;
     this.#accepted(hello.expires_ms, now);
     if (guest || toLogOut) return this.#online(this.#live.resumed(), now);
-    this.#enter("resuming", now + ANSWER_MS);
+    this.#enter("resuming", now + this.#patience.stepMs(4, ANSWER_MS));
     const have = fitting(this.options.positions(hello.epoch, now), hello.limits);
     this.#asked.phase = this.#transmit({ type: "resume", have, items: true, since_ms: this.options.since() });
   }
@@ -341,12 +352,12 @@ export class Link {
     if (!this.#session) return;
     this.#enter("online", now + this.#heartbeatMs());
     this.#onlineAt = now;
+    this.#patience.connected(now);
     this.#live.follow(resumed);
     const { app, node, epoch } = this.#session;
     this.#effects.push({ state: { status: "online", app, node, epoch } });
     this.#effects.push({ up: this.#session, resumed, clockOffsetMs: this.#clockOffsetMs, url: this.#url() });
     for (const frame of this.#early.splice(0)) this.#push(frame);
-    this.#pump();
   }
 
   #heartbeatMs() {
@@ -357,7 +368,8 @@ export class Link {
   #ping(now) {
     if (this.#asked.ping) return;
     this.#asked.ping = this.#transmit({ type: "ping" });
-    this.#deadline = now + PONG_MS;
+    this.#pingedAt = now;
+    this.#deadline = now + this.#patience.pongMs(this.#requests.isWaiting()) + this.#requests.transitMs();
   }
 
   /** Another attempt follows. @param {string} reason @param {number} now */
@@ -390,17 +402,19 @@ export class Link {
     this.#requests.clear();
   }
 
-  /** Sends the requests that may be sent now. */
-  #pump() {
+  /** Sends the requests that may be sent now. If the node is silent while one waits, it is pinged. @param {number} now */
+  #pump(now) {
     if (this.#phase !== "online") return;
     for (let frame = this.#requests.next(); frame; frame = this.#requests.next()) {
       const text = JSON.stringify(frame);
       const isTooLarge = byteLength(text) > (this.#session?.limits.frame_bytes ?? 65_536);
       const isUnknown = this.#requests.knows.get(frame.type) === false;
-      if (isTooLarge) this.#answered(tooLarge(frame.id), frame.id, this.#heardAt);
-      else if (isUnknown) this.#answered(unknownType(frame.id), frame.id, this.#heardAt);
+      if (isTooLarge) this.#answered(tooLarge(frame.id), frame.id, now);
+      else if (isUnknown) this.#answered(unknownType(frame.id), frame.id, now);
       else this.#effects.push({ transmit: text });
     }
+    if (!this.#requests.isWaiting() || this.#asked.ping) return;
+    this.#deadline = Math.min(this.#deadline, now + this.#patience.answerMs());
   }
 
   /** A frame of the connection's own. @param {{ type: string } & Record<string, unknown>} frame @returns {number} its id */
@@ -414,6 +428,7 @@ export class Link {
   #enter(phase, deadline) {
     this.#phase = phase;
     this.#deadline = deadline;
+    this.#isPutOff = false;
   }
 }
 

@@ -61,6 +61,7 @@ function start(t, conditions, options) {
   const { fetch } = globalThis;
   globalThis.fetch = async (url, { headers, body }) => {
     const response = (status, value) => ({ status, text: async () => JSON.stringify(value) });
+    if (network.isSilent) await new Promise(() => {});
     if (!network.hasHttp) throw new TypeError("fetch failed");
     if (url.endsWith("open")) return response(200, network.refusal ?? { connection: "1.a" });
     if (network.statuses.length) return response(network.statuses.pop(), {});
@@ -113,6 +114,23 @@ for (const [sockets, withinMs] of Object.entries({ refused: 500, ignored: 3_500,
     assert.deepEqual(await pass(600_000), ["polling", "socket"]);
   });
 }
+
+for (const sockets of ["ignored", "muted"]) {
+  test(`it polls while sockets are ${sockets}, although it leaves each of several addresses early`, async (t) => {
+    const urls = ["ws://127.0.0.1:1/v1/connect", "ws://127.0.0.1:2/v1/connect"];
+    assert.deepEqual(await start(t, { sockets }, { urls }).pass(8_000), ["polling"]);
+  });
+}
+
+test("it leaves a node that falls silent while it polls", async (t) => {
+  const urls = ["ws://127.0.0.1:1/v1/connect", "ws://127.0.0.1:2/v1/connect"];
+  const { network, connector, pass } = start(t, { sockets: "refused" }, { urls });
+  await pass(500);
+  network.isSilent = true;
+  connector.ask("tab", { id: 1, type: "devices" });
+  await pass(4_200);
+  assert.equal(connector.state.status, "recovering");
+});
 
 test("a node that was down does not make it poll", async (t) => {
   const { network, pass } = start(t, { sockets: "refused", hasHttp: false });

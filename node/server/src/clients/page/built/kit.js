@@ -1,4 +1,4 @@
-import "./page/kit-C6JFPZG3.js";
-import "./page/chunk-MEQZ7WTO.js";
-import "./page/chunk-QRQGIG7Z.js";
+import "./page/kit-ID4OCNFD.js";
+import "./page/chunk-4UGAL3A5.js";
+import "./page/chunk-73UFGF4F.js";
 import "./page/chunk-IMDCOXNH.js";
