@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { followEvents } from "./events.js";
 import { Files } from "./files.js";
-import { createExchange, createRequest } from "./http.js";
+import { createExchange } from "./http.js";
+import { Nodes } from "./nodes.js";
 import { isRepeatable, waitMs } from "./repeat.js";
 import { Slots } from "./slots.js";
 import { fileStore } from "./store.js";
@@ -44,8 +45,7 @@ const PAGED = /** @type {const} */ ({
 
 /** The part of `Server` that talks to nodes: requests with their repeats, pages, files and events. */
 export class ApiBase {
-  #urls;
-  #turn = 0;
+  #nodes;
   #slots = new Slots(REQUESTS_MAX);
   #exchange;
   #files;
@@ -59,13 +59,13 @@ export class ApiBase {
    * @param {number} [options.giveUpAfterMs] When a request is no longer repeated, counted from when it has a connection. 30 s if it is missing.
    */
   constructor({ url, apiKey, caFile, giveUpAfterMs = 30_000 }) {
-    this.#urls = [url].flat().map(root);
-    if (this.#urls.length === 0) throw new TypeError("url: there is none");
+    const urls = [url].flat().map(root);
+    if (urls.length === 0) throw new TypeError("url: there is none");
     if (!/^[\x21-\x7e]+$/.test(apiKey ?? ""))
       throw new TypeError("apiKey: expected cak_…, without spaces or line ends");
-    const request = createRequest(caFile === undefined ? undefined : readFileSync(caFile));
-    this.#exchange = createExchange({ apiKey, request });
-    this.#files = new Files({ request, urls: this.#urls.map((one) => one.replace(/\/v1$/, "")), giveUpAfterMs });
+    this.#nodes = new Nodes(urls, caFile === undefined ? undefined : readFileSync(caFile));
+    this.#exchange = createExchange({ apiKey, nodes: this.#nodes });
+    this.#files = new Files({ nodes: this.#nodes, giveUpAfterMs });
     this.#giveUpAfterMs = giveUpAfterMs;
   }
 
@@ -111,10 +111,11 @@ export class ApiBase {
   async #request(name, parameters, signal) {
     const { body, ...rest } = /** @type {Record<string, any>} */ (parameters ?? {});
     const [method, template] = name.split(" ");
-    const path = filled(template, rest);
+    const path = `/v1${filled(template, rest)}`;
     // A request that waits for events says how long, in seconds.
     const answerMs = template === "/users/import" ? IMPORT_MS_MAX : ANSWER_MS_MAX;
-    const timeoutMs = answerMs + 1_000 * (Number(rest.wait) || 0);
+    const quietMs = 1_000 * (Number(rest.wait) || 0);
+    const timeoutMs = answerMs + quietMs;
     const mayRepeat = isRepeatable(name, body);
     /** @type {number | undefined} */
     let end;
@@ -123,9 +124,9 @@ export class ApiBase {
     };
     let isUnsure = false;
     for (let attempt = 1; ; attempt += 1) {
+      const url = this.#nodes.current();
       try {
-        const url = this.#urls[this.#turn % this.#urls.length];
-        return await this.#exchange(url, { method, path, body, timeoutMs, signal, onConnection });
+        return await this.#exchange(url, { method, path, body, timeoutMs, quietMs, signal, onConnection });
       } catch (thrown) {
         const error = /** @type {ServiceError} */ (thrown);
         // What was wanted is so: by others, or by an attempt that got no answer.
@@ -137,7 +138,7 @@ export class ApiBase {
         // The refusal of a later attempt does not tell what an unanswered one did.
         if (isUnsure) error.effect = "unknown";
         // Also if this request ends here: the next one goes to another node.
-        this.#turn += 1;
+        this.#nodes.leave(url);
         if (wait === undefined || signal?.aborted || Date.now() + wait > /** @type {any} */ (end)) throw error;
         await new Promise((resolve) => setTimeout(resolve, wait));
       }
@@ -199,13 +200,13 @@ export class ApiBase {
   }
 }
 
-/** The address with `/v1`, however it was written. @param {string} url */
+/** The address without `/v1`, however it was written. @param {string} url */
 function root(url) {
   const parsed = URL.canParse(url) ? new URL(url) : undefined;
   if (!parsed || !["http:", "https:"].includes(parsed.protocol)) {
     throw new TypeError(`url: expected https://HOST:PORT, not ${JSON.stringify(url)}`);
   }
-  return `${parsed.origin}${parsed.pathname.replace(/\/(v1\/?)?$/, "")}/v1`;
+  return `${parsed.origin}${parsed.pathname.replace(/\/(v1\/?)?$/, "")}`;
 }
 
 /** Puts parameters into a path, and those that it does not name behind it. @param {string} template @param {Record<string, any>} parameters */

@@ -10,8 +10,8 @@ import { describeDevice } from "./device.js";
 import { Files } from "./files.js";
 import { Handling } from "./handling.js";
 import { currentMessage } from "./history.js";
-import { createRequest } from "./http.js";
 import { Message } from "./message.js";
+import { Nodes } from "./nodes.js";
 import { isQuestion, settleQuestion } from "./question.js";
 import { restrictedBySeq } from "./restrictions.js";
 import { Saving } from "./saving.js";
@@ -261,9 +261,9 @@ export class Bot {
   /** @param {AbortSignal} signal */
   #createFiles(signal) {
     const { url, caFile } = this.#options;
-    const request = createRequest(caFile === undefined ? undefined : readFileSync(caFile));
     const urls = url.map((one) => one.replace(/^ws/, "http").replace(/\/v1\/connect$/, ""));
-    return new Files({ request, urls, giveUpAfterMs: FILE_GIVE_UP_MS, signal });
+    const nodes = new Nodes(urls, caFile === undefined ? undefined : readFileSync(caFile));
+    return new Files({ nodes, giveUpAfterMs: FILE_GIVE_UP_MS, signal });
   }
 
   /**

@@ -1,7 +1,7 @@
 /** @import { IncomingMessage, RequestOptions } from "node:http" */
 /** @import { Target } from "./download.js" */
 /** @import { FileSource, Source } from "./file-source.js" */
-/** @import { Request } from "./http.js" */
+/** @import { Nodes } from "./nodes.js" */
 import { setTimeout as sleep } from "node:timers/promises";
 import { download, fileIn } from "./download.js";
 import { ServiceError } from "./errors.js";
@@ -40,22 +40,19 @@ const PASSING_STATUSES = new Set([408, 409, 423, 425, 429, 460]);
 
 /** Brings files to the service by tus 1.0 (https://tus.io/protocols/resumable-upload) and fetches them, however often the way breaks. */
 export class Files {
-  #request;
-  #urls;
+  #nodes;
   #giveUpAfterMs;
   #signal;
-  #turn = 0;
+  #lastUrl = "";
 
   /**
    * @param {object} options
-   * @param {Request} options.request
-   * @param {string[]} options.urls Of the nodes, without `/v1`.
+   * @param {Nodes} options.nodes
    * @param {number} options.giveUpAfterMs How long it is tried again while nothing moves.
    * @param {AbortSignal} [options.signal] Ends everything.
    */
-  constructor({ request, urls, giveUpAfterMs, signal }) {
-    this.#request = request;
-    this.#urls = urls;
+  constructor({ nodes, giveUpAfterMs, signal }) {
+    this.#nodes = nodes;
     this.#giveUpAfterMs = giveUpAfterMs;
     this.#signal = signal;
   }
@@ -219,11 +216,12 @@ export class Files {
 
   /** The beginning of a good answer. @param {string} path @param {RequestOptions} options @param {Uint8Array} [content] */
   #ask(path, options, content) {
-    const url = this.#urls[this.#turn % this.#urls.length] + path;
+    const url = this.#nodes.current();
     const headers = { ...options.headers, ...(content && { "content-length": content.length }) };
+    this.#lastUrl = url;
     return /** @type {Promise<IncomingMessage>} */ (
       new Promise((resolve, reject) => {
-        const asked = this.#request(url, { ...options, headers, signal: this.#signal }, (answer) => {
+        const asked = this.#nodes.request(url, { ...options, path, headers, signal: this.#signal }, (answer) => {
           const status = answer.statusCode ?? 0;
           if (status < 300) return resolve(answer);
           answer
@@ -251,7 +249,7 @@ export class Files {
         if (attempt === 1) end = Date.now() + this.#giveUpAfterMs;
         const pause = pauseMs(error, attempt, Math.random());
         if (!passes(error) || this.#signal?.aborted || Date.now() + pause > end) throw error;
-        this.#turn += 1;
+        this.#nodes.leave(this.#lastUrl);
         await sleep(pause, undefined, { signal: this.#signal });
       },
     };

@@ -13,6 +13,7 @@ const CONNECTIONS_MAX = 64;
  * @property {string} path Behind the address, with the query.
  * @property {unknown} [body] Sent as JSON.
  * @property {number} timeoutMs Counts from when the request has a connection.
+ * @property {number} [quietMs] For so long the node is meant to say nothing.
  * @property {AbortSignal} [signal]
  * @property {() => void} [onConnection] Called when the request has a connection.
  */
@@ -35,18 +36,18 @@ export function createRequest(ca) {
 /**
  * One HTTP exchange with one node: resolves to the JSON of the answer, rejects with a `ServiceError`.
  *
- * @param {{ apiKey: string, request: Request }} options
+ * @param {{ apiKey: string, nodes: import("./nodes.js").Nodes }} options
  * @returns {(url: string, ask: Ask) => Promise<any>}
  */
-export function createExchange({ apiKey, request }) {
-  return (url, { method, path, body, timeoutMs, signal, onConnection }) => {
+export function createExchange({ apiKey, nodes }) {
+  return (url, { method, path, body, timeoutMs, quietMs, signal, onConnection }) => {
     const content = body === undefined ? undefined : Buffer.from(JSON.stringify(body, wellFormed));
     const headers = {
       authorization: `Bearer ${apiKey}`,
       ...(content && { "content-type": "application/json", "content-length": content.length }),
     };
     return new Promise((resolve, reject) => {
-      const sent = request(url + path, { method, headers, signal }, (answer) => {
+      const sent = nodes.request(url, { path, method, headers, signal, quietMs }, (answer) => {
         /** @type {Buffer[]} */
         const parts = [];
         answer.on("data", (part) => parts.push(part));

@@ -59,16 +59,16 @@ class ApiBase:
 
         ``ca_file`` is the cluster's ``ca.pem``, if it has certificates of its own.
         """
-        self._urls = [_root(one) for one in ([url] if isinstance(url, str) else url)]
-        if not self._urls:
+        urls = [_root(one) for one in ([url] if isinstance(url, str) else url)]
+        if not urls:
             raise ValueError("url: there is none")
         if not isinstance(api_key, str) or not re.fullmatch(r"[\x21-\x7e]+", api_key):
             raise ValueError("api_key: expected cak_…, without spaces or line ends")
-        self._turn = 0
         self._give_up_after = give_up_after_seconds
-        connections = Connections(ssl.create_default_context(cafile=ca_file))
+        connections = Connections(urls, ssl.create_default_context(cafile=ca_file))
+        self._nodes = connections.nodes
         self._exchange = Exchange(api_key, connections)
-        self._files = Files(self._urls, connections, give_up_after_seconds)
+        self._files = Files(connections, give_up_after_seconds)
 
     def request(self, name: str, /, *, body: Any = None, **parameters: Any) -> Any:
         """Any request of the API: ``server.request("PUT /users/{user}/child", user="alice", body={"child": True})``."""
@@ -76,14 +76,14 @@ class ApiBase:
         path = filled(template, parameters)
         # A request that waits for events says how long, in seconds.
         timeout = _IMPORT_SECONDS_MAX if template == "/users/import" else _ANSWER_SECONDS_MAX
-        timeout += float(parameters.get("wait") or 0)
+        quiet = float(parameters.get("wait") or 0)
         may_repeat = is_repeatable(method, template, body)
         end = time.monotonic() + self._give_up_after
         attempt, unsure = 1, False
         while True:
+            url = self._nodes.current()
             try:
-                url = self._urls[self._turn % len(self._urls)]
-                return self._exchange.ask(url, method, path, body, timeout)
+                return self._exchange.ask(url, method, path, body, timeout=timeout + quiet, quiet=quiet)
             except ServiceError as error:
                 # What was wanted is so: by others, or by an attempt that got no answer.
                 gone = unsure and method == "DELETE" and error.status == 404
@@ -95,7 +95,7 @@ class ApiBase:
                     # The refusal of a later attempt does not tell what an unanswered one did.
                     error.effect = "unknown"
                 # Also if this request ends here: the next one goes to another node.
-                self._turn += 1
+                self._nodes.leave(url)
                 if wait is None or time.monotonic() + wait > end:
                     raise
             attempt += 1

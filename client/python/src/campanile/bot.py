@@ -145,7 +145,7 @@ class Bot:
         )
         self._link = Link(self._urls, self._tls, self._login, self._resume, self._following.push, user=self.user)
         urls = [re.sub("^ws", "http", url).removesuffix("/connect") for url in self._urls]
-        self._files = BotFiles(Files(urls, Connections(self._tls), _FILE_GIVE_UP_SECONDS), self.request)
+        self._files = BotFiles(Files(Connections(urls, self._tls), _FILE_GIVE_UP_SECONDS), self.request)
         linked = asyncio.create_task(self._link.run())
         stopping = asyncio.create_task(self._stopping.wait())
         try:

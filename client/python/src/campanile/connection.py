@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import hashlib
 import itertools
 import json
 import ssl
+import time
 from collections.abc import Callable
-from typing import Any
+from typing import Any, cast
 from urllib.parse import urlsplit
 
 from websockets.asyncio.client import ClientConnection, connect
@@ -17,6 +19,7 @@ from websockets.typing import Subprotocol
 
 from .errors import ServiceError
 from .exchange import to_json
+from .patience import Patience, Silence
 
 Frame = dict[str, Any]
 
@@ -29,26 +32,58 @@ _IN_FLIGHT_MAX = 64
 _NEWER_REQUESTS = frozenset(["search", "vote", "get_poll", "close_poll"])
 
 
+class _Socket(ClientConnection):
+    """Tells of all bytes, so that a large frame on a slow link is a sign of life before it is whole."""
+
+    on_bytes: Callable[[], None] | None = None
+
+    def data_received(self, data: bytes) -> None:
+        if self.on_bytes:
+            self.on_bytes()
+        super().data_received(data)
+
+
 class Connection:
     """Logged in. ``on_push`` gets ``resumed`` and every frame that answers nothing, in order, and must not wait."""
 
-    def __init__(self, socket: ClientConnection, on_push: Callable[[Frame], None]) -> None:
+    def __init__(self, socket: _Socket, on_push: Callable[[Frame], None], patience: Patience) -> None:
         self._socket = socket
         self._on_push = on_push
         self._ids = itertools.count(1)
         self._answers: dict[int, asyncio.Future[Frame]] = {}
         self._newer: list[int] = []
         self._room = asyncio.Semaphore(_IN_FLIGHT_MAX)
+        # The size of each request without an answer, by its id.
+        self._sizes: dict[int, int] = {}
+        self._silence = Silence(patience, time.monotonic())
+        self._asked = asyncio.Event()
+        # Why this side has ended the connection.
+        self._left: Frame | None = None
+        socket.on_bytes = lambda: self._silence.heard(time.monotonic())
+        self._watcher = asyncio.create_task(self._watch())
         self._reader = asyncio.create_task(self._read())
 
     @classmethod
     async def open(
-        cls, url: str, tls: ssl.SSLContext | None, login: Frame, on_push: Callable[[Frame], None]
+        cls,
+        url: str,
+        tls: ssl.SSLContext | None,
+        login: Frame,
+        on_push: Callable[[Frame], None],
+        patience: Patience | None = None,
     ) -> tuple[Connection, Frame]:
         """The connection, and the node's ``hello``."""
+        patience = patience or Patience(1)
         try:
             socket = await connect(
-                url, ssl=tls, subprotocols=[_SUBPROTOCOL], max_size=_FRAME_BYTES_MAX, compression=None
+                url,
+                ssl=tls,
+                subprotocols=[_SUBPROTOCOL],
+                max_size=_FRAME_BYTES_MAX,
+                compression=None,
+                open_timeout=patience.open_seconds(),
+                ping_interval=None,
+                create_connection=_Socket,
             )
         except InvalidStatus as error:
             raise _refused(error) from error
@@ -56,8 +91,10 @@ class Connection:
             # Of `websockets`: the system's settings name a SOCKS proxy.
             raise _lost("this machine has a SOCKS proxy: run pip install python-socks[asyncio]", final=True) from error
         except (OSError, WebSocketException, asyncio.TimeoutError) as error:
+            if isinstance(error, (TimeoutError, asyncio.TimeoutError)):
+                patience.ran_out()
             raise _lost(f"no node could be reached at {url}: {error!r}", isinstance(error, ssl.SSLError)) from error
-        connection = cls(socket, on_push)
+        connection = cls(cast(_Socket, socket), on_push, patience)
         try:
             return connection, await connection._login(login)
         except BaseException:
@@ -82,12 +119,18 @@ class Connection:
             if frame["type"] in _NEWER_REQUESTS:
                 self._newer.append(number)
             try:
-                await self._socket.send(to_json({**frame, "id": number}).decode())
+                content = to_json({**frame, "id": number})
+                self._sizes[number] = len(content)
+                if len(self._sizes) == 1:
+                    self._silence.asked(time.monotonic())
+                    self._asked.set()
+                await self._socket.send(content.decode())
                 return await answer
             except ConnectionClosed as error:
                 raise self._ended() from error
             finally:
                 self._answers.pop(number, None)
+                self._sizes.pop(number, None)
 
     async def ended(self) -> ServiceError:
         """Waits for the end of the connection, and says why it is."""
@@ -99,10 +142,34 @@ class Connection:
         await self._socket.close()
         await asyncio.wait([self._reader])
 
+    async def _watch(self) -> None:
+        """Pings a silent node, and leaves it if that brings no sign of life. A WebSocket's ping needs no login."""
+        while not self._reader.done():
+            largest = max(self._sizes.values(), default=0)
+            step = self._silence.check(time.monotonic(), largest)
+            if step == "leave":
+                self._leave({"message": "the node does not answer"})
+                return
+            self._asked.clear()
+            # Sending the ping waits while the node reads nothing, so it has the same deadline.
+            with contextlib.suppress(asyncio.TimeoutError, ConnectionClosed):
+                seconds = self._silence.look_at(largest) - time.monotonic()
+                await asyncio.wait_for(self._ping() if step == "ping" else self._asked.wait(), seconds)
+
+    async def _ping(self) -> None:
+        await (await self._socket.ping())
+
+    def _leave(self, why: Frame) -> None:
+        """Without the closing handshake, which a silent node would not answer."""
+        self._left = {"name": "connection_lost", "retryable": True, **why}
+        self._socket.transport.abort()
+
     async def _read(self) -> None:
         try:
             async for text in self._socket:
                 frame = json.loads(text)
+                if frame["type"] == "goaway":
+                    self._leave({"message": "the node is stopping", "retry_after_ms": frame["reconnect_after_ms"]})
                 answer = self._answers.get(self._answered(frame))
                 if answer is None or frame["type"] == "resumed":
                     self._on_push(frame)
@@ -115,6 +182,7 @@ class Connection:
         except ConnectionClosed:
             pass
         finally:
+            self._watcher.cancel()
             for answer in self._answers.values():
                 if not answer.done():
                     answer.set_exception(self._ended())
@@ -129,6 +197,8 @@ class Connection:
         return number
 
     def _ended(self) -> ServiceError:
+        if self._left:
+            return ServiceError(self._left)
         code, reason = self._socket.protocol.close_code, self._socket.protocol.close_reason
         # docs/reference/errors.md: after these, the same attempt fails again.
         final = code is not None and (4500 <= code < 5000 or code in (1002, 1007))

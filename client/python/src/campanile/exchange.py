@@ -10,12 +10,13 @@ import selectors
 import socket
 import ssl
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 from uuid import UUID
 
 from .errors import ServiceError
+from .nodes import Nodes, new_connection
 
 # Nodes close a connection that was idle for 75 s: it is not used any more before that.
 _IDLE_SECONDS_MAX = 60.0
@@ -35,13 +36,13 @@ class Exchange:
         self._headers = {"Authorization": f"Bearer {api_key}"}
         self._connections = connections
 
-    def ask(self, url: str, method: str, path: str, body: Any, timeout: float) -> Any:
+    def ask(self, url: str, method: str, path: str, body: Any, *, timeout: float, quiet: float) -> Any:
         """The JSON of the answer. ``path`` is what follows ``url``."""
         content, headers = None, self._headers
         if body is not None:
             content, headers = to_json(body), {**headers, "Content-Type": "application/json"}
         path = urlsplit(url).path + path
-        asked = self._connections.ask(url, method, path, headers=headers, content=content, timeout=timeout)
+        asked = self._connections.ask(url, method, path, headers=headers, content=content, timeout=timeout, quiet=quiet)
         with asked as response:
             answer = response.read()
         return read_answer(response.status, answer)
@@ -50,7 +51,9 @@ class Exchange:
 class Connections:
     """HTTP connections that stay open. Any number of threads may use them at once."""
 
-    def __init__(self, tls: ssl.SSLContext) -> None:
+    def __init__(self, urls: Sequence[str], tls: ssl.SSLContext) -> None:
+        """``urls`` are the nodes' addresses with ``/v1``."""
+        self.nodes = Nodes(urls, tls)
         self._tls = tls
         self._idle: list[_Idle] = []
         self._busy: set[http.client.HTTPConnection] = set()
@@ -63,15 +66,27 @@ class Connections:
 
     @contextlib.contextmanager
     def ask(
-        self, url: str, method: str, path: str, *, headers: Mapping[str, str], content: bytes | None, timeout: float
+        self,
+        url: str,
+        method: str,
+        path: str,
+        *,
+        headers: Mapping[str, str],
+        content: bytes | None,
+        timeout: float,
+        quiet: float = 0,
     ) -> Iterator[http.client.HTTPResponse]:
-        """The answer, which is to be read to its end. ``url`` names the node alone."""
+        """The answer, which is to be read to its end. ``url`` names the node alone.
+
+        For ``quiet`` seconds the node is meant to say nothing.
+        """
         connection = self._connection(url, timeout)
         self._busy.add(connection)
         try:
-            connection.request(method, path, content, dict(headers))
-            response = connection.getresponse()
-            yield response
+            with self.nodes.watching(url, connection.sock, quiet) as watch:
+                connection.request(method, path, content, dict(headers))
+                response = watch.response = connection.getresponse()
+                yield response
         except (OSError, http.client.HTTPException) as error:
             connection.close()
             refusal = {"name": "connection_lost", "message": f"no answer came: {error!r}", "retryable": True}
@@ -101,14 +116,7 @@ class Connections:
         return self._connect(url, timeout)
 
     def _connect(self, url: str, timeout: float) -> http.client.HTTPConnection:
-        address = urlsplit(url)
-        host = address.hostname or ""
-        if address.scheme == "https":
-            connection: http.client.HTTPConnection = http.client.HTTPSConnection(
-                host, address.port, timeout=timeout, context=self._tls
-            )
-        else:
-            connection = http.client.HTTPConnection(host, address.port, timeout=timeout)
+        connection = new_connection(url, self._tls, self.nodes.connect_seconds(url, timeout))
         try:
             connection.connect()
         except ssl.SSLCertVerificationError as error:
@@ -117,11 +125,14 @@ class Connections:
             )
             raise ServiceError({"name": "connection_failed", "message": message, "effect": "none"}) from error
         except OSError as error:
+            if isinstance(error, socket.timeout):
+                self.nodes.avoid(url)
             # What never reached a node did nothing. A name that does not resolve will not resolve in a moment either.
             unknown = isinstance(error, socket.gaierror) and error.errno != socket.EAI_AGAIN
             message = f"no node could be reached at {url}: {error}"
             refusal = {"name": "connection_failed", "message": message, "effect": "none", "retryable": not unknown}
             raise ServiceError(refusal) from error
+        connection.sock.settimeout(timeout)
         return connection
 
 

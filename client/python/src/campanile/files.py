@@ -6,7 +6,7 @@ import contextlib
 import random
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Literal, Union
 from urllib.parse import urlsplit
 
@@ -40,12 +40,12 @@ _PASSING = frozenset([408, 409, 423, 425, 429, 460])
 class Files:
     """Sends by tus 1.0: https://tus.io/protocols/resumable-upload. Any number of threads may use it at once.
 
-    ``urls`` are the nodes' addresses with ``/v1``. It is tried for ``give_up_after`` seconds while nothing moves.
+    It is tried for ``give_up_after`` seconds while nothing moves.
     """
 
-    def __init__(self, urls: Sequence[str], connections: Connections, give_up_after: float) -> None:
-        self._urls, self._connections, self._give_up_after = urls, connections, give_up_after
-        self._turn = 0
+    def __init__(self, connections: Connections, give_up_after: float) -> None:
+        self._connections, self._give_up_after = connections, give_up_after
+        self._last_url = ""
         self._stopped = threading.Event()
 
     def stop(self) -> None:
@@ -116,7 +116,7 @@ class Files:
                     piece_bytes = _SMALL_PIECE_BYTES
                 else:
                     patience.wait(error)
-                    self._turn += 1
+                    self._connections.nodes.leave(self._last_url)
                 offset = None
                 continue
             if offset > arrived:
@@ -160,7 +160,7 @@ class Files:
 
     def _place(self, path: str) -> tuple[str, str]:
         """Any node is good for an address."""
-        url = self._urls[self._turn % len(self._urls)]
+        url = self._last_url = self._connections.nodes.current()
         return url, urlsplit(url).path.removesuffix("/v1") + path
 
     def _pieces(self, locate: Callable[[], str], size: int, on_progress: Progress) -> Iterator[bytes]:
@@ -180,7 +180,7 @@ class Files:
                     raise ServiceError({"name": "connection_lost", "message": "the file broke off", "retryable": True})
             except ServiceError as error:
                 patience.wait(error)
-                self._turn += 1
+                self._connections.nodes.leave(self._last_url)
 
     def _pull(self, path: str, received: int) -> Iterator[bytes]:
         url, path = self._place(path)

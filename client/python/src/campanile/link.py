@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import itertools
 import logging
 import random
 import ssl
@@ -12,6 +13,7 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 
 from .connection import Connection, Frame
 from .errors import ServiceError
+from .patience import Patience
 
 _log = logging.getLogger("campanile")
 
@@ -48,11 +50,12 @@ class Link:
     async def run(self) -> None:
         """Ends with a :class:`ServiceError` once another attempt would fail the same way."""
         failures = 0
-        while True:
+        patience = Patience(len(self._urls))
+        # The node that was left comes last.
+        for url in itertools.cycle(self._urls):
             try:
-                url = self._urls[failures % len(self._urls)]
                 tls = self._tls if url.startswith("wss") else None
-                connection, hello = await Connection.open(url, tls, await self._login(), self._push)
+                connection, hello = await Connection.open(url, tls, await self._login(), self._push, patience)
                 self._clock_offset_ms = hello["time_ms"] - time.time() * 1_000
                 try:
                     await self._resume(connection, hello)
