@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use campanile_core::backoff::{Backoff, Random};
 use campanile_core::event::ClientEvent;
+use campanile_core::liveness::Liveness;
 use campanile_core::requests::{Failure, Message};
 use campanile_core::session::{Session, Stats};
 use campanile_core::standing::LastingEffect;
@@ -20,11 +21,13 @@ use tokio::time::{Instant, Sleep};
 use crate::call_signals::{SeatSignal, SignalReaders};
 use crate::error::ConnectError;
 use crate::options::{Auth, ClientOptions};
-use crate::socket::{Incoming, Rotation, Socket};
+use crate::socket::{DialError, Incoming, Rotation, Socket};
 
 /// Limits of the pause between two connection attempts, in milliseconds.
 const RECONNECT_BASE_MS: u64 = 100;
 const RECONNECT_CAP_MS: u64 = 10_000;
+/// A short `connect_timeout` does not shorten an attempt below this.
+const FIRST_DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// After a connection that lasted this long, the next pause is short again.
 const GOOD_CONNECTION_MS: u64 = 5_000;
 /// Maximum number of refreshed tokens in a row that are refused as expired or revoked.
@@ -50,7 +53,7 @@ pub(crate) enum Command {
     PasswordChanged(String),
 }
 
-type Dialing = Pin<Box<dyn Future<Output = Result<(Box<Socket>, Credentials), String>> + Send>>;
+type Dialing = Pin<Box<dyn Future<Output = Result<(Box<Socket>, Credentials), DialError>> + Send>>;
 
 enum Link {
     Waiting(Pin<Box<Sleep>>),
@@ -69,7 +72,7 @@ enum Wake {
 
 enum LinkEvent {
     WaitOver,
-    Dialed(Result<(Box<Socket>, Credentials), String>),
+    Dialed(Result<(Box<Socket>, Credentials), DialError>),
     Incoming(Incoming),
 }
 
@@ -130,6 +133,7 @@ impl Connection {
         core.stay = options.stay || options.factor.is_some();
         core.factor = options.factor.take();
         core.threads = options.threads;
+        core.liveness = Liveness::new(options.urls.len());
         Self {
             core,
             link: Link::wait(0),
@@ -267,7 +271,11 @@ impl Connection {
                 self.credentials = Some(credentials.clone());
                 self.core.connected(credentials, self.options.device.clone(), millis(self.started));
             }
-            LinkEvent::Dialed(Err(why)) => self.on_disconnected(None, why),
+            LinkEvent::Dialed(Err(DialError::Failed(why))) => self.on_disconnected(None, why),
+            LinkEvent::Dialed(Err(DialError::Silent(why))) => {
+                self.core.liveness.ran_out();
+                self.on_disconnected(None, why);
+            }
             LinkEvent::Incoming(incoming) => self.on_incoming(incoming),
         }
     }
@@ -296,12 +304,17 @@ impl Connection {
         let tls = self.options.tls.clone();
         let auth = self.options.auth.clone();
         let encoding = self.options.encoding;
+        let mut timeout = Duration::from_millis(self.core.liveness.open_ms());
+        if self.first_login.is_some() {
+            // The attempt ends before `connect` does, so that the error names the address.
+            timeout = timeout.min(FIRST_DIAL_TIMEOUT.max(self.options.connect_timeout / 2));
+        }
         Box::pin(async move {
             let credentials = match auth {
                 Auth::Fixed(credentials) => credentials,
-                Auth::Refreshed(provider) => provider().await?,
+                Auth::Refreshed(provider) => provider().await.map_err(DialError::Failed)?,
             };
-            Ok((Box::new(Socket::open(&endpoint, &tls, encoding).await?), credentials))
+            Ok((Box::new(Socket::open(&endpoint, &tls, encoding, timeout).await?), credentials))
         })
     }
 

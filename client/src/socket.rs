@@ -1,14 +1,16 @@
 //! One WebSocket, with TLS unless the node is on this machine. Reading and writing do not block each other.
 
 use std::collections::VecDeque;
+use std::io;
 use std::net::IpAddr;
-use std::task::Poll;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::{Sink, StreamExt};
 use protocol::{limits, wire};
 use rustls_pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_tungstenite::WebSocketStream;
@@ -20,8 +22,6 @@ use tokio_tungstenite::tungstenite::{Error as WsError, Message, Utf8Bytes};
 use crate::error::ConnectError;
 use crate::options::{Encoding, Tls};
 
-/// Timeout for opening a connection, including the TLS and WebSocket handshakes.
-const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Buffers are small because one process may hold thousands of clients.
 const BUFFER_BYTES: usize = 4 * 1024;
 
@@ -60,11 +60,17 @@ impl Endpoint {
     }
 }
 
+/// The reason why no connection was opened.
+pub(crate) enum DialError {
+    Failed(String),
+    Silent(String),
+}
+
 /// Input from the node.
 #[derive(Debug)]
 pub(crate) enum Incoming {
     Text(Utf8Bytes),
-    /// A ping, a pong or another frame without content. It shows that the node is alive.
+    /// A ping, a pong or a part of a frame. It shows that the node is alive.
     Alive,
     Closed {
         code: Option<u16>,
@@ -77,18 +83,54 @@ trait Bytes: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Bytes for T {}
 
+/// Notes that bytes arrive, so that a large frame on a slow link is a sign of life before it is whole.
+struct Watched {
+    bytes: Box<dyn Bytes>,
+    has_read: bool,
+}
+
+impl AsyncRead for Watched {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let read = Pin::new(&mut self.bytes).poll_read(cx, buffer);
+        self.has_read |= read.is_ready();
+        read
+    }
+}
+
+impl AsyncWrite for Watched {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &[u8]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.bytes).poll_write(cx, buffer)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.bytes).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.bytes).poll_shutdown(cx)
+    }
+}
+
 pub(crate) struct Socket {
-    stream: WebSocketStream<Box<dyn Bytes>>,
+    stream: WebSocketStream<Watched>,
     encoding: Encoding,
     outgoing: VecDeque<Message>,
     flushed: bool,
 }
 
 impl Socket {
-    pub(crate) async fn open(endpoint: &Endpoint, tls: &Tls, encoding: Encoding) -> Result<Self, String> {
-        match tokio::time::timeout(DIAL_TIMEOUT, Self::handshake(endpoint, tls, encoding)).await {
-            Ok(opened) => opened,
-            Err(_) => Err(format!("{} did not respond within {} s", endpoint.url, DIAL_TIMEOUT.as_secs())),
+    /// `timeout` includes the TLS and WebSocket handshakes.
+    pub(crate) async fn open(
+        endpoint: &Endpoint,
+        tls: &Tls,
+        encoding: Encoding,
+        timeout: Duration,
+    ) -> Result<Self, DialError> {
+        match tokio::time::timeout(timeout, Self::handshake(endpoint, tls, encoding)).await {
+            Ok(opened) => opened.map_err(DialError::Failed),
+            Err(_) => {
+                Err(DialError::Silent(format!("{} did not respond within {} s", endpoint.url, timeout.as_secs())))
+            }
         }
     }
 
@@ -121,6 +163,7 @@ impl Socket {
             .write_buffer_size(BUFFER_BYTES)
             .max_message_size(Some(limits::SERVER_FRAME_BYTES))
             .max_frame_size(Some(limits::SERVER_FRAME_BYTES));
+        let bytes = Watched { bytes, has_read: false };
         let (stream, _) = tokio_tungstenite::client_async_with_config(request, bytes, Some(config))
             .await
             .map_err(|e| context("WebSocket handshake failed with", &e))?;
@@ -148,13 +191,15 @@ impl Socket {
             if !read {
                 return Poll::Pending;
             }
-            self.stream.poll_next_unpin(cx).map(incoming)
+            let next = self.stream.poll_next_unpin(cx).map(incoming);
+            let has_read = std::mem::take(&mut self.stream.get_mut().has_read);
+            if next.is_pending() && has_read { Poll::Ready(Incoming::Alive) } else { next }
         })
         .await
     }
 
-    fn poll_write(&mut self, cx: &mut std::task::Context<'_>) -> Poll<Result<(), WsError>> {
-        let mut stream = std::pin::Pin::new(&mut self.stream);
+    fn poll_write(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), WsError>> {
+        let mut stream = Pin::new(&mut self.stream);
         while !self.outgoing.is_empty() {
             std::task::ready!(stream.as_mut().poll_ready(cx))?;
             if let Some(message) = self.outgoing.pop_front() {

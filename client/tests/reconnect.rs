@@ -74,6 +74,21 @@ async fn a_send_survives_cuts_and_refusals_under_one_id_and_events_come_once() {
 }
 
 #[tokio::test]
+async fn a_node_that_is_silent_or_says_goaway_is_left_for_another_one() {
+    for fate in [Fate::Freeze, Fate::Goaway] {
+        let doubles = double::start_several(2).await;
+        // The first node would do the same again.
+        doubles[0].state.lock().unwrap().fates = [fate; 100].into();
+        let urls = doubles.iter().map(|double| double.url.clone()).collect();
+        let patient = Duration::from_secs(180);
+        let both = ClientOptions { urls, connect_timeout: patient, request_timeout: patient, ..options(&doubles[0]) };
+        let (client, _events) = Client::connect(both).await.unwrap();
+        let sent = client.send_text(group(), "one").await.unwrap();
+        assert_eq!((sent.seq, doubles[1].state.lock().unwrap().log.len()), (1, 1), "{fate:?}");
+    }
+}
+
+#[tokio::test]
 async fn events_the_node_forgot_are_read_from_history() {
     let double = double::start().await;
     double.state.lock().unwrap().withheld = (2..=9).collect();

@@ -1,12 +1,13 @@
 //! The client's decisions, without a socket, a clock or random numbers. Every input comes with the time of the client's
 //! clock in milliseconds, and the results are [`Effect`]s.
 //!
-//! The Rust client runs [`Core`]. The client for phones uses its parts: [`requests`], [`delivery`] and [`backoff`].
-//! Programs use one of these clients: only what they export of this crate is a stable interface.
+//! The Rust client runs [`Core`]. The client for phones uses its parts: [`requests`], [`delivery`], [`liveness`] and
+//! [`backoff`]. Programs use one of these clients: only what they export of this crate is a stable interface.
 
 pub mod backoff;
 pub mod delivery;
 pub mod event;
+pub mod liveness;
 pub mod raw;
 pub mod requests;
 pub mod session;
@@ -20,6 +21,7 @@ use protocol::wire::{
 };
 
 use self::delivery::{Delivery, Page};
+use self::liveness::{LOGIN_MS, Liveness};
 use self::requests::{Failure, Message, Pending, Requests, Settled};
 use self::standing::{LastingEffect, LastingRequests};
 use crate::event::ClientEvent;
@@ -27,8 +29,10 @@ use crate::session::{Session, Stats};
 
 /// Requests that may wait for the connection or the window. Further callers are blocked.
 const WAITING_REQUESTS: usize = 128;
-/// A connection without a response for this long is considered dead.
+/// A node that answers pings, but not a request for this long, is left.
 const ANSWER_TIMEOUT_MS: u64 = limits::REQUEST_TIMEOUT_MS + 5_000;
+/// Nodes send pings, so a healthy connection is never silent for this long, and an idle client sends none.
+const IDLE_MS: u64 = limits::HEARTBEAT_MS + 5_000;
 /// Size limit for the positions in a `resume`. Conversations beyond it are read from the history.
 const RESUME_BYTES: usize = limits::FRAME_BYTES - 1_024;
 
@@ -71,11 +75,15 @@ pub struct Core<T> {
     lasting_requests: LastingRequests,
     effects: VecDeque<Effect<T>>,
     session: Option<Session>,
-    /// The time of the last input from the node.
-    last_input_ms: u64,
+    /// The time at which the login or the resume has taken too long.
+    step_deadline_ms: u64,
+    /// The time of the first request after the last input. Its caller may give up before the node is pinged.
+    unheard_since_ms: Option<u64>,
     /// The time at which the client must leave the node.
     leave_ms: Option<u64>,
     connections: u64,
+    /// Assumes several addresses, unless the shell replaces it.
+    pub liveness: Liveness,
     /// Asks for a secret for later logins.
     pub stay: bool,
     /// Says at each login that the program shows threads.
@@ -94,7 +102,9 @@ impl<T> Core<T> {
             lasting_requests: LastingRequests::default(),
             effects: VecDeque::new(),
             session: None,
-            last_input_ms: 0,
+            step_deadline_ms: 0,
+            unheard_since_ms: None,
+            liveness: Liveness::new(2),
             leave_ms: None,
             connections: 0,
             stay: false,
@@ -155,7 +165,11 @@ impl<T> Core<T> {
                 auth,
                 Credentials::Password { .. } | Credentials::NewPassword { .. } | Credentials::Provider { .. }
             );
-        self.last_input_ms = now_ms;
+        // A password takes the node time to check, and some logins work only once.
+        let is_repeatable = matches!(auth, Credentials::Token(_) | Credentials::Stay { .. })
+            && self.factor.is_none()
+            && proof.is_none();
+        self.step_deadline_ms = now_ms + if is_repeatable { self.liveness.login_ms() } else { LOGIN_MS };
         self.leave_ms = None;
         self.phase = Phase::LoggingIn { id };
         let threads = self.threads;
@@ -197,9 +211,13 @@ impl<T> Core<T> {
         self.delivery.add_notice(ClientEvent::Closed { code, why: why.to_owned() });
     }
 
-    /// The node has sent something, possibly only a ping.
+    /// The node has sent something, possibly only a ping or a part of a frame.
     pub fn on_input(&mut self, now_ms: u64) {
-        self.last_input_ms = now_ms;
+        self.unheard_since_ms = None;
+        match self.phase {
+            Phase::Online => self.liveness.heard(now_ms),
+            _ => self.step_deadline_ms = self.step_deadline_ms.max(now_ms + self.liveness.login_ms()),
+        }
     }
 
     /// Receives a frame from the node.
@@ -252,10 +270,12 @@ impl<T> Core<T> {
             ServerFrame::Signal { conversation, from, body } => {
                 self.delivery.add_notice(ClientEvent::Signal { conversation, from, body });
             }
-            ServerFrame::Hello { re, .. } if self.phase == (Phase::LoggingIn { id: re }) => self.on_hello(frame),
+            ServerFrame::Hello { re, .. } if self.phase == (Phase::LoggingIn { id: re }) => {
+                self.on_hello(frame, now_ms)
+            }
             ServerFrame::Resumed { re, conversations } if self.phase == (Phase::Resuming { id: re }) => {
                 conversations.into_iter().for_each(|resumption| self.delivery.resumed(resumption));
-                self.on_resumed();
+                self.on_resumed(now_ms);
             }
             ServerFrame::Error { re: Some(re), error } => self.on_error(re, error, now_ms, random),
             ServerFrame::Error { re: None, error } => self.effects.push_back(Effect::Abandon(describe(&error))),
@@ -274,9 +294,7 @@ impl<T> Core<T> {
         for (purpose, failure) in self.requests.expire(now_ms) {
             self.answer(purpose, Err(failure));
         }
-        if self.phase != Phase::Offline
-            && let Some((_, why)) = self.connection_deadline().filter(|(at_ms, _)| *at_ms <= now_ms)
-        {
+        if let Some(why) = self.check_node(now_ms) {
             self.leave_ms = None;
             self.effects.push_back(Effect::Abandon(why.to_owned()));
         }
@@ -285,9 +303,10 @@ impl<T> Core<T> {
 
     /// The time at which [`Self::tick`] must be called next.
     pub fn next_wakeup_ms(&self) -> Option<u64> {
-        let connection = (self.phase != Phase::Offline).then(|| self.connection_deadline()).flatten();
+        let silence = (self.phase != Phase::Offline).then(|| self.silence_due_ms());
+        let connection = silence.and(self.connection_deadline());
         let requests = self.requests.next_wakeup_ms(self.phase == Phase::Online);
-        connection.map(|(at_ms, _)| at_ms).into_iter().chain(requests).min()
+        connection.map(|(at_ms, _)| at_ms).into_iter().chain(silence).chain(requests).min()
     }
 
     pub fn stats(&self) -> Stats {
@@ -300,17 +319,51 @@ impl<T> Core<T> {
         }
     }
 
-    /// The time at which this connection is given up unless something happens, with the reason.
-    fn connection_deadline(&self) -> Option<(u64, &'static str)> {
-        let silent = (self.last_input_ms + limits::HEARTBEAT_TIMEOUT_MS, "no data from the node");
-        let login = (self.phase != Phase::Online)
-            .then_some((self.last_input_ms + ANSWER_TIMEOUT_MS, "no response to login or resume"));
-        let answer = self.requests.oldest_flight_ms().map(|at| (at + ANSWER_TIMEOUT_MS, "no response to a request"));
-        let leave = self.leave_ms.map(|at| (at, "the node asked the client to leave"));
-        [Some(silent), login, answer, leave].into_iter().flatten().min()
+    /// Pings the node if that is due. Returns the reason if the node is to be left.
+    fn check_node(&mut self, now_ms: u64) -> Option<&'static str> {
+        if self.phase == Phase::Offline {
+            return None;
+        }
+        if let Some((_, why)) = self.connection_deadline().filter(|(at_ms, _)| *at_ms <= now_ms) {
+            return Some(why);
+        }
+        if now_ms < self.silence_due_ms() {
+            return None;
+        }
+        if self.phase != Phase::Online {
+            self.liveness.ran_out();
+            return Some("no response to login or resume");
+        }
+        // A client that does not read cannot know whether the node is silent.
+        if self.congested() {
+            self.on_input(now_ms);
+            return None;
+        }
+        let waiting_bytes = self.requests.flying().map(|pending| pending.json.len()).max();
+        if self.liveness.ping(waiting_bytes.or(self.unheard_since_ms.map(|_| 0)), now_ms) {
+            let id = self.take_id();
+            self.transmit(&ClientFrame { id, request: Request::Ping });
+        }
+        self.liveness.gives_up(now_ms).then_some("no data from the node")
     }
 
-    fn on_hello(&mut self, frame: ServerFrame) {
+    /// The time at which a silent node is pinged or left.
+    fn silence_due_ms(&self) -> u64 {
+        if self.phase != Phase::Online {
+            return self.step_deadline_ms;
+        }
+        let asked_ms = self.requests.oldest_flight_ms().into_iter().chain(self.unheard_since_ms).min();
+        self.liveness.due_ms(asked_ms, IDLE_MS)
+    }
+
+    /// The time at which this connection is given up although the node is alive, with the reason.
+    fn connection_deadline(&self) -> Option<(u64, &'static str)> {
+        let answer = self.requests.oldest_flight_ms().map(|at| (at + ANSWER_TIMEOUT_MS, "no response to a request"));
+        let leave = self.leave_ms.map(|at| (at, "the node asked the client to leave"));
+        answer.into_iter().chain(leave).min()
+    }
+
+    fn on_hello(&mut self, frame: ServerFrame, now_ms: u64) {
         let ServerFrame::Hello { user, app, session, cluster, node, epoch, limits, stay, .. } = frame else { return };
         self.requests.set_window(limits.in_flight);
         if self.session.as_ref().is_some_and(|old| old.epoch != epoch) {
@@ -319,11 +372,13 @@ impl<T> Core<T> {
         self.session = Some(Session { user, app, session, cluster, node, epoch, limits, stay });
         let id = self.take_id();
         self.phase = Phase::Resuming { id };
+        self.step_deadline_ms = now_ms + self.liveness.resume_ms();
         let have = bounded_positions(self.delivery.positions());
         self.transmit(&ClientFrame { id, request: Request::Resume { have, items: false, since_ms: None } });
     }
 
-    fn on_resumed(&mut self) {
+    fn on_resumed(&mut self, now_ms: u64) {
+        self.liveness.connected(now_ms);
         self.phase = Phase::Online;
         self.connections += 1;
         if self.connections > 1 {
@@ -398,6 +453,7 @@ impl<T> Core<T> {
         }
         while let Some(text) = self.requests.transmit(self.next_id, now_ms) {
             self.next_id += 1;
+            self.unheard_since_ms.get_or_insert(now_ms);
             self.effects.push_back(Effect::Transmit(text));
         }
     }

@@ -275,6 +275,11 @@ impl<P> Requests<P> {
         self.flight.values().map(|f| f.since_ms).min()
     }
 
+    /// The requests in flight.
+    pub fn flying(&self) -> impl Iterator<Item = &Pending<P>> {
+        self.flight.values().map(|flight| &flight.pending)
+    }
+
     /// The time at which [`Self::expire`], or with `online` also [`Self::transmit`], must be called next.
     pub fn next_wakeup_ms(&self, online: bool) -> Option<u64> {
         let has_capacity = online && self.flight.len() < self.window;

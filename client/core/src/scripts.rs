@@ -98,6 +98,7 @@ impl ScriptRun {
             let named = frame["re"].as_str().map(|name| self.variables[name].clone());
             frame["re"] = named.unwrap_or_else(|| self.last_request_id.clone());
         }
+        self.core.on_input(self.now_ms);
         self.core.on_frame(from(frame), self.now_ms, 0);
     }
 

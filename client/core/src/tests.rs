@@ -76,15 +76,18 @@ fn hello(re: u64, epoch: u32) -> ServerFrame {
     }
 }
 
-/// Connects, logs in and resumes. Returns the positions in the core's `resume`, and the frames that follow.
-fn go_online(core: &mut Core<Ticket>, epoch: u32, now_ms: u64) -> (Vec<Position>, Vec<ClientFrame>) {
-    let device = Device {
+fn device() -> Device {
+    Device {
         id: DeviceId::new("d").unwrap(),
         platform: "test".into(),
         name: String::new(),
         features: Default::default(),
-    };
-    core.connected(Credentials::Token("t".into()), device, now_ms);
+    }
+}
+
+/// Connects, logs in and resumes. Returns the positions in the core's `resume`, and the frames that follow.
+fn go_online(core: &mut Core<Ticket>, epoch: u32, now_ms: u64) -> (Vec<Position>, Vec<ClientFrame>) {
+    core.connected(Credentials::Token("t".into()), device(), now_ms);
     let login = frames(core);
     assert!(matches!(&login[..], [ClientFrame { request: Request::Login { .. }, .. }]));
     core.on_frame(hello(login[0].id, epoch), now_ms, 0);
@@ -169,10 +172,62 @@ fn a_gap_asks_for_history_and_a_lost_connection_forgets_that_request() {
 }
 
 #[test]
-fn a_silent_node_is_given_up_and_a_leaving_one_is_left() {
+fn a_silent_node_is_left_within_seconds_even_if_the_caller_has_given_up() {
+    for deadline_ms in [500, 30_000] {
+        let mut core = Core::new(vec![]);
+        go_online(&mut core, 1, 0);
+        core.request(encode(&send_request(7)), None, Purpose::Caller("ann", None), deadline_ms, true, 0);
+        let mut ping_ms = None;
+        let left_ms = loop {
+            let now_ms = core.next_wakeup_ms().unwrap();
+            core.tick(now_ms);
+            match std::iter::from_fn(|| core.poll_effect()).last() {
+                Some(Effect::Abandon(_)) => break now_ms,
+                Some(Effect::Transmit(text)) if text.contains("ping") => ping_ms = Some(now_ms),
+                _ => {}
+            }
+        };
+        assert_eq!(ping_ms, Some(2_000));
+        assert!((4_000..4_100).contains(&left_ms), "{left_ms}");
+    }
+}
+
+#[test]
+fn a_slow_request_stays_on_a_node_that_answers_pings() {
+    let mut core = Core::new(vec![]);
+    core.request(encode(&send_request(7)), None, Purpose::Caller("ann", None), 30_000, true, 0);
+    let (_, sent) = go_online(&mut core, 1, 0);
+    for now_ms in [2_000, 4_000, 6_000, 8_000] {
+        assert_eq!(core.next_wakeup_ms(), Some(now_ms));
+        core.tick(now_ms);
+        let ping = frames(&mut core).remove(0);
+        assert_eq!(ping.request, Request::Ping);
+        core.on_input(now_ms);
+        core.on_frame(ServerFrame::Pong { re: ping.id }, now_ms, 0);
+    }
+    core.on_input(9_000);
+    core.on_frame(ack(sent[0].id, 1), 9_000, 0);
+    assert!(matches!(core.poll_effect(), Some(Effect::Answer("ann", Ok(_)))));
+    assert_eq!(core.next_wakeup_ms(), Some(9_000 + IDLE_MS));
+}
+
+#[test]
+fn a_silent_login_is_given_up_and_later_ones_get_more_time() {
+    let mut core = Core::<Ticket>::new(vec![]);
+    for wait_ms in [6_000, 6_000, 12_000, 15_000] {
+        core.connected(Credentials::Token("t".into()), device(), 0);
+        frames(&mut core);
+        assert_eq!(core.next_wakeup_ms(), Some(wait_ms));
+        core.tick(wait_ms);
+        assert!(matches!(core.poll_effect(), Some(Effect::Abandon(_))));
+        core.disconnected("silent");
+    }
+}
+
+#[test]
+fn a_leaving_node_is_left() {
     let mut core = Core::<Ticket>::new(vec![]);
     go_online(&mut core, 1, 0);
-    assert_eq!(core.next_wakeup_ms(), Some(limits::HEARTBEAT_TIMEOUT_MS));
     core.on_frame(ServerFrame::Goaway { reconnect_after_ms: 50 }, 0, 0);
     assert_eq!(core.next_wakeup_ms(), Some(50));
     core.tick(49);

@@ -33,6 +33,10 @@ pub(crate) enum Fate {
     Cut,
     Refuse(ErrorCode),
     Close(u16),
+    /// The connection stays open, and nothing more is read or sent.
+    Freeze,
+    /// The node sends `goaway`, and leaves the connection open.
+    Goaway,
 }
 
 #[derive(Default)]
@@ -65,6 +69,11 @@ pub(crate) fn conversation() -> ConversationId {
 }
 
 pub(crate) async fn start() -> Double {
+    start_several(1).await.remove(0)
+}
+
+/// They have the same certificate, and nothing else in common.
+pub(crate) async fn start_several(count: usize) -> Vec<Double> {
     let key = rcgen::generate_simple_self_signed(vec!["127.0.0.1".to_owned()]).unwrap();
     let tls = Tls::from_ca_pem(key.cert.pem().as_bytes()).unwrap();
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
@@ -76,6 +85,14 @@ pub(crate) async fn start() -> Double {
         .with_single_cert(vec![key.cert.der().clone()], private)
         .unwrap();
     let acceptor = TlsAcceptor::from(Arc::new(config));
+    let mut doubles = Vec::new();
+    for _ in 0..count {
+        doubles.push(listen(acceptor.clone(), tls.clone()).await);
+    }
+    doubles
+}
+
+async fn listen(acceptor: TlsAcceptor, tls: Tls) -> Double {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("wss://{}", listener.local_addr().unwrap());
     let state = Arc::new(Mutex::new(State::default()));
@@ -111,6 +128,7 @@ async fn serve(tcp: TcpStream, acceptor: TlsAcceptor, state: Arc<Mutex<State>>) 
                 }
             }
             Answers::Cut => return None,
+            Answers::Freeze => return std::future::pending().await,
             Answers::Close(code) => {
                 let frame = CloseFrame { code: code.into(), reason: "told to".into() };
                 stream.close(Some(frame)).await.ok()?;
@@ -126,6 +144,7 @@ async fn push(stream: &mut Stream, frame: &ServerFrame) -> Option<()> {
 
 enum Answers {
     Frames(Vec<ServerFrame>),
+    Freeze,
     Cut,
     Close(u16),
 }
@@ -183,6 +202,8 @@ fn send(state: &mut State, re: u64, id: ClientMsgId, content: EventContent) -> A
     let fate = state.fates.pop_front().unwrap_or(Fate::Ack);
     match fate {
         Fate::Cut => return Answers::Cut,
+        Fate::Freeze => return Answers::Freeze,
+        Fate::Goaway => return Answers::Frames(vec![ServerFrame::Goaway { reconnect_after_ms: 0 }]),
         Fate::Close(code) => return Answers::Close(code),
         Fate::Refuse(code) => {
             state.missing.push(id);
