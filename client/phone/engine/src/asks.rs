@@ -29,6 +29,8 @@ const WAITING_REQUESTS: usize = 1_000;
 const ADDED_BYTES: usize = 64;
 /// Repeating these would mislead, or fail although the first attempt has succeeded.
 const NOT_REPEATED: [&str; 5] = ["signal", "stream", "typing", "change_factors", "change_password"];
+/// Parts of the types of requests whose answers can have hundreds of kilobytes.
+const PAGES: [&str; 4] = ["history", "conversations", "search", "pins"];
 
 /// Who gets the answer.
 #[derive(Debug, PartialEq)]
@@ -180,6 +182,20 @@ impl Asks {
         for (ask, failure) in self.requests.expire(shell.now_ms) {
             self.fail(ask, failure);
         }
+    }
+
+    /// When the oldest request without an answer was sent.
+    pub(crate) fn asked_ms(&self) -> Option<u64> {
+        self.requests.oldest_flight_ms()
+    }
+
+    /// The size of the largest frame that may be on its way. A shell tells nothing of a frame before it is whole.
+    pub(crate) fn waiting_bytes(&self) -> Option<usize> {
+        let bytes = |pending: &Pending<Ask>| {
+            let kind = text(&pending.purpose.frame, "type");
+            if PAGES.iter().any(|page| kind.contains(page)) { limits::HISTORY_PAGE_BYTES } else { pending.json.len() }
+        };
+        self.requests.flying().map(bytes).max()
     }
 
     /// When a request without an answer shows that the connection is useless, even if pings are answered.

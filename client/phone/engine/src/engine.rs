@@ -217,7 +217,7 @@ impl Engine {
     }
 
     fn tick(&mut self) {
-        self.link.tick(&mut self.shell);
+        self.link.tick(&self.asks, &mut self.shell);
         if self.link.is_online() && self.asks.stalled_ms() <= self.shell.now_ms {
             self.link.lost("the service does not answer a request", 0, &mut self.shell);
         }
@@ -229,8 +229,12 @@ impl Engine {
     fn wake_at(&self) -> Option<u64> {
         let is_online = self.link.is_online();
         let uploads_ms = if is_online { self.uploads.wake_ms() } else { NEVER };
-        let first_ms =
-            self.link.wake_ms().min(self.asks.wake_ms(is_online)).min(uploads_ms).min(self.calls.wake_ms(is_online));
+        let first_ms = self
+            .link
+            .wake_ms(&self.asks)
+            .min(self.asks.wake_ms(is_online))
+            .min(uploads_ms)
+            .min(self.calls.wake_ms(is_online));
         (first_ms != NEVER).then(|| self.shell.wall_at(first_ms)).into_iter().chain(self.views.wake_at_ms()).min()
     }
 

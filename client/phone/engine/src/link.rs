@@ -5,12 +5,13 @@ mod logouts;
 use std::collections::{BTreeMap, VecDeque};
 
 use campanile_core::backoff::jittered;
+use campanile_core::liveness::{LOGIN_MS, Liveness, OPEN_MS};
 use protocol::limits;
 use protocol::wire::SUBPROTOCOL;
 use serde_json::{Value, json};
 
 use self::logouts::OpenLogout;
-use crate::asks::proof_for;
+use crate::asks::{Asks, proof_for};
 use crate::device::DeviceRecord;
 use crate::error::{ChatError, logged_out};
 use crate::input::{text, without_nulls};
@@ -24,10 +25,7 @@ const LONGEST_PAUSE_MS: u64 = 30_000;
 const STABLE_MS: u64 = 10_000;
 const TOKEN_MS: u64 = 30_000;
 const DESCRIBE_MS: u64 = 10_000;
-const OPEN_MS: u64 = 10_000;
-const ANSWER_MS: u64 = 15_000;
 const PROOF_MS: u64 = 55_000;
-const PONG_MS: u64 = 5_000;
 /// Frames that may arrive before the answer to `resume`.
 const EARLY_FRAMES: usize = 10_000;
 /// A longer device field is left out, so that all of them fit into the login's frame.
@@ -87,6 +85,7 @@ pub(crate) struct Link {
     phase: Phase,
     /// When the phase ends by itself.
     deadline_ms: u64,
+    liveness: Liveness,
     login: Login,
     tokens: Tokens,
     /// The service has answered an inquiry since the last `connect` or login.
@@ -111,9 +110,7 @@ pub(crate) struct Link {
 struct Attempt {
     /// An error that named no request. It explains the close code that follows.
     refusal: Value,
-    goaway_ms: Option<u64>,
     early: Vec<Value>,
-    is_pinging: bool,
     refresh_id: Option<u64>,
     has_proved: bool,
     inquiry: Option<TokenInquiry>,
@@ -125,6 +122,7 @@ impl Link {
     pub(crate) fn new(options: EngineOptions, device: DeviceRecord, random: u64) -> Self {
         Self {
             address: random as usize % options.urls.len(),
+            liveness: Liveness::new(options.urls.len()),
             options,
             login: if device.token.is_some() { Login::Token } else { Login::Stored },
             device,
@@ -177,7 +175,7 @@ impl Link {
                 self.begin(shell);
             }
             Phase::Pausing => self.begin(shell),
-            Phase::Online { .. } => self.ping(shell),
+            Phase::Online { .. } => self.ping(None, shell),
             // The attempt has its own deadline.
             _ => {}
         }
@@ -277,7 +275,7 @@ impl Link {
         features.retain(|name, value| allowed.contains(&name.as_str()) && value.len() <= FEATURE_BYTES);
         self.features = features;
         self.socket = Some(shell.take_id());
-        self.enter(Phase::Opening, shell.now_ms + OPEN_MS);
+        self.enter(Phase::Opening, shell.now_ms + self.liveness.open_ms());
         let url = &self.url().socket;
         shell.effects.push(json!({"type": "open_socket", "socket": self.socket, "url": url, "protocol": SUBPROTOCOL}));
     }
@@ -314,8 +312,14 @@ impl Link {
         frame["proof"] = json!(proof);
         let id = self.ask(frame, shell);
         self.attempt.has_proved = proof.is_some();
-        // The step's time is from before the work for the proof.
-        self.enter(Phase::LoggingIn { id }, shell.now_ms + if proof.is_some() { PROOF_MS } else { ANSWER_MS });
+        let wait_ms = match proof {
+            // The step's time is from before the work for the proof.
+            Some(_) => PROOF_MS,
+            // A password takes the node time to check, and some logins work only once.
+            None if self.login.is_entered() => LOGIN_MS,
+            None => self.liveness.login_ms(),
+        };
+        self.enter(Phase::LoggingIn { id }, shell.now_ms + wait_ms);
     }
 
     pub(crate) fn on_text(&mut self, json: &str, shell: &mut Shell) {
@@ -323,14 +327,16 @@ impl Link {
             return self.lost("the service sent something that is no frame", 0, shell);
         };
         if self.is_online() {
-            self.attempt.is_pinging = false;
-            self.deadline_ms = shell.now_ms + self.heartbeat_ms();
+            self.liveness.heard(shell.now_ms);
         }
         if let Some(re) = frame["re"].as_u64() {
             return self.on_answer(re, frame, shell);
         }
         match text(&frame, "type") {
-            "goaway" => self.attempt.goaway_ms = frame["reconnect_after_ms"].as_u64(),
+            "goaway" => {
+                self.failures = 0;
+                self.lost("the node is stopping", frame["reconnect_after_ms"].as_u64().unwrap_or(0), shell);
+            }
             "error" => self.attempt.refusal = frame,
             _ if self.is_online() => self.news.push_back(LinkNews::Pushed(frame)),
             _ if self.attempt.early.len() < EARLY_FRAMES => self.attempt.early.push(frame),
@@ -439,11 +445,12 @@ impl Link {
             })
             .collect();
         let id = self.ask(json!({"type": "resume", "have": have, "items": true, "since_ms": self.resumed_ms}), shell);
-        self.enter(Phase::Resuming { id }, shell.now_ms + ANSWER_MS);
+        self.enter(Phase::Resuming { id }, shell.now_ms + self.liveness.resume_ms());
     }
 
     fn on_resumed(&mut self, resumed: Value, shell: &Shell) {
-        self.enter(Phase::Online { since_ms: shell.now_ms }, shell.now_ms + self.heartbeat_ms());
+        self.enter(Phase::Online { since_ms: shell.now_ms }, NEVER);
+        self.liveness.connected(shell.now_ms);
         self.resumed_ms = self.hello["time_ms"].as_u64();
         let offset_ms = self.service_ms(shell).wrapping_sub(shell.wall_ms).cast_signed();
         self.state = json!({"status": "online", "clockOffset": offset_ms});
@@ -471,10 +478,6 @@ impl Link {
         if code == 4003 {
             self.tokens.current = None;
         }
-        if let Some(pause_ms) = self.attempt.goaway_ms {
-            self.failures = 0;
-            return self.lost("the node is stopping", pause_ms, shell);
-        }
         let reason = reason.filter(|reason| !reason.is_empty()).unwrap_or(format!("the connection was lost ({code})"));
         self.lost(
             refusal["message"].as_str().unwrap_or(&reason),
@@ -483,33 +486,44 @@ impl Link {
         );
     }
 
-    pub(crate) fn wake_ms(&self) -> u64 {
-        self.deadline_ms.min(self.tokens.renew_ms.filter(|_| self.is_online()).unwrap_or(NEVER))
+    pub(crate) fn wake_ms(&self, asks: &Asks) -> u64 {
+        self.due_ms(asks).min(self.tokens.renew_ms.filter(|_| self.is_online()).unwrap_or(NEVER))
     }
 
-    pub(crate) fn tick(&mut self, shell: &mut Shell) {
+    fn due_ms(&self, asks: &Asks) -> u64 {
+        if self.is_online() { self.liveness.due_ms(asks.asked_ms(), self.heartbeat_ms()) } else { self.deadline_ms }
+    }
+
+    pub(crate) fn tick(&mut self, asks: &Asks, shell: &mut Shell) {
         if self.is_online() && self.tokens.renew_ms.take_if(|at_ms| *at_ms <= shell.now_ms).is_some() {
             shell.effects.push(json!({"type": "get_token"}));
         }
         match self.phase {
-            _ if shell.now_ms < self.deadline_ms => {}
+            _ if shell.now_ms < self.due_ms(asks) => {}
             Phase::Pausing => self.begin(shell),
             Phase::GettingToken => self.on_token_failed("the app does not answer", false, shell),
             // A login without the app's package could be refused for good.
             Phase::Describing => self.lost("the app does not describe the device", 0, shell),
-            Phase::Online { .. } if !self.attempt.is_pinging => self.ping(shell),
-            _ => self.lost("the service does not answer", 0, shell),
+            Phase::Online { .. } => {
+                self.ping(asks.waiting_bytes(), shell);
+                if self.liveness.gives_up(shell.now_ms) {
+                    self.lost("the service does not answer", 0, shell);
+                }
+            }
+            _ => {
+                self.liveness.ran_out();
+                self.lost("the service does not answer", 0, shell);
+            }
         }
     }
 
     fn heartbeat_ms(&self) -> u64 {
-        self.hello["limits"]["heartbeat_ms"].as_u64().unwrap_or(ANSWER_MS)
+        self.hello["limits"]["heartbeat_ms"].as_u64().unwrap_or(limits::HEARTBEAT_MS)
     }
 
-    fn ping(&mut self, shell: &mut Shell) {
-        if !std::mem::replace(&mut self.attempt.is_pinging, true) {
+    fn ping(&mut self, waiting_bytes: Option<usize>, shell: &mut Shell) {
+        if self.liveness.ping(waiting_bytes, shell.now_ms) {
             self.ask(json!({"type": "ping"}), shell);
-            self.deadline_ms = shell.now_ms + PONG_MS;
         }
     }
 

@@ -1,10 +1,11 @@
 //! Logouts that the service has not heard of (ADR 163). Until it does, it notifies the device. So the next client of the
 //! app logs in as that device, only to log out, before its own login.
 
+use campanile_core::liveness::LOGIN_MS;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{ANSWER_MS, Link, Phase};
+use super::{Link, Phase};
 use crate::device::DeviceRecord;
 use crate::input::text;
 use crate::login::Login;
@@ -75,7 +76,7 @@ impl Link {
     pub(super) fn on_logout_answer(&mut self, answer: &Value, shell: &mut Shell) {
         if answer["type"] == "hello" {
             let id = self.ask(json!({"type": "logout"}), shell);
-            return self.enter(Phase::LoggingIn { id }, shell.now_ms + ANSWER_MS);
+            return self.enter(Phase::LoggingIn { id }, shell.now_ms + LOGIN_MS);
         }
         let Some(mut note) = self.attempt.logout.take() else { return };
         self.has_completed_logout |= answer["type"] != "error" && note.user == self.options.user.as_str();

@@ -9,12 +9,15 @@ use crate::phone::{Phone, START_MS, hello, refusal};
 #[test]
 fn a_silent_node_is_left_and_the_next_one_gets_the_same_message() {
     let mut phone = Phone::online([].into());
+    phone.serve();
     phone.send("hi");
     let first = phone.take("send");
     let url = phone.socket["url"].clone();
+    phone.serve();
     phone.take("ping");
+    assert_eq!(phone.now_ms, START_MS + 2_000);
     phone.take("close_socket");
-    assert_eq!(phone.now_ms, START_MS + 25_000);
+    assert_eq!((phone.now_ms - START_MS) / 1_000, 4);
     // The old socket no longer counts, whatever it says.
     phone.close(4507);
     assert_eq!(phone.view("connection")["status"], "recovering");
@@ -23,6 +26,25 @@ fn a_silent_node_is_left_and_the_next_one_gets_the_same_message() {
     assert_ne!(phone.socket["url"], url);
     assert_eq!(phone.take("send")["client_msg_id"], first["client_msg_id"]);
     assert!(!phone.has("send"));
+}
+
+#[test]
+fn an_idle_phone_pings_only_at_the_heartbeat() {
+    let mut phone = Phone::online([].into());
+    phone.serve();
+    phone.take("ping");
+    assert_eq!(phone.now_ms, START_MS + 20_000);
+    phone.take("close_socket");
+    assert_eq!(phone.now_ms, START_MS + 25_000);
+}
+
+#[test]
+fn after_goaway_the_next_node_is_tried_at_once() {
+    let mut phone = Phone::online([].into());
+    let url = phone.socket["url"].clone();
+    phone.push(json!({"type": "goaway", "reconnect_after_ms": 0}));
+    phone.dial();
+    assert!(phone.socket["url"] != url && phone.now_ms <= START_MS + 500);
 }
 
 #[test]
@@ -41,6 +63,7 @@ fn a_token_is_renewed_by_the_clock_of_the_service() {
     let mut hello = hello();
     hello["expires_ms"] = json!(hello["time_ms"].as_u64().unwrap() + 15_000);
     phone.log_in(hello);
+    phone.serve();
     let login_ms = phone.now_ms;
     phone.take("get_token");
     assert_eq!(phone.now_ms, login_ms + 12_000);
