@@ -121,8 +121,9 @@ impl FileService {
             return Some(true);
         }
         let mut reader = self.sealed_reader(file, copies.all()).ok()?;
-        for number in 0..copies.longest().facts.size.div_ceil(FILE_PART_BYTES as u64) {
-            if reader.part(number).await.is_none() {
+        let parts = copies.longest().facts.size.div_ceil(FILE_PART_BYTES as u64);
+        for number in 0..parts {
+            if reader.part(number, parts).await.is_none() {
                 return has_all_nodes().then_some(false);
             }
         }

@@ -72,7 +72,7 @@ impl FileService {
                 facts.size.div_ceil(FILE_PART_BYTES as u64)
             };
             for number in 0..part_count {
-                let Some(part) = parts.part(number).await else { return };
+                let Some(part) = parts.part(number, part_count).await else { return };
                 if sender.send(frame(part.bytes())).await.is_err() {
                     return;
                 }

@@ -4,7 +4,8 @@
 //! - `plan`: rules for making and removing copies.
 //! - `naming`: stores the references from messages to files.
 //! - `upload`, `reading`: receive and read the bytes of files, part by part. `buffers`: shares the memory for this.
-//! - `threads`: the threads for this. `turns`: allows one upload request for a file at a time.
+//! - `window`: moves parts between nodes, several at a time.
+//! - `threads`: the threads for parts. `turns`: allows one upload request for a file at a time.
 //! - `limits`, `reservations`: the space that a user and an app may take.
 //! - `address`: addresses for uploads and downloads. `rights`: access to files.
 //! - `bucket`, `offload`: the operator's S3 store. `copying`: copies for backups. `importing`: imported files.
@@ -43,6 +44,7 @@ mod sweeping;
 mod threads;
 mod turns;
 mod upload;
+mod window;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -53,17 +55,17 @@ use std::time::Duration;
 use chat::errors::ErrorCode;
 use chat::ids::NodeId;
 use chat::level;
-use chat::limits::{FILE_PARTS_AT_ONCE, PEER_TIMEOUT_MS};
+use chat::limits::PEER_TIMEOUT_MS;
 use cluster::Cluster;
 use cluster::pending_calls::Questions;
-use futures_util::future::join_all;
+use futures_util::FutureExt;
+use futures_util::future::{OptionFuture, join_all};
 use node_auth::UnknownKeys;
 use node_base::started_cluster::StartedCluster;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use storage::files::FileStore;
 use storage::{ClusterKey, WordSealer};
-use tokio::sync::Semaphore;
 
 use crate::peers::Topic;
 pub(crate) use address::{AddressHolder, DownloadGrant, Grant, HolderToken, OpenedAddress, UploadGrant};
@@ -87,6 +89,7 @@ pub(crate) use sweeping::run as sweep;
 use threads::FileThreads;
 use turns::{ActiveUploads, UploadWriters};
 pub(crate) use upload::Upload;
+use window::{ArrivedParts, PartLink, PartWindows, SendRequest};
 
 /// True if this node's disk has space for new files.
 pub(crate) type HasSpace = Box<dyn Fn() -> bool + Send + Sync>;
@@ -126,8 +129,8 @@ struct ServiceInner {
     cluster: StartedCluster,
     pending_calls: Questions<FileResponse>,
     addresses: WordSealer,
-    /// Limits the number of parts in memory.
-    part_permits: Arc<Semaphore>,
+    windows: PartWindows,
+    arrived_parts: ArrivedParts,
     upload_buffers: UploadBuffers,
     threads: FileThreads,
     has_space: HasSpace,
@@ -164,7 +167,8 @@ impl FileService {
             cluster,
             pending_calls: Questions::default(),
             addresses: WordSealer::new(key),
-            part_permits: Arc::new(Semaphore::new(FILE_PARTS_AT_ONCE)),
+            windows: PartWindows::default(),
+            arrived_parts: ArrivedParts::default(),
             upload_buffers: UploadBuffers::default(),
             threads,
             has_space,
@@ -220,6 +224,16 @@ impl FileService {
             self.0.bypassed.lock().remove(&node);
         }
         ask(request).await.ok()
+    }
+
+    /// Returns the way on which parts travel to and from a node, which may be this one.
+    fn link(&self, node: NodeId) -> PartLink {
+        let files = self.clone();
+        let send: SendRequest = Arc::new(move |request| {
+            let files = files.clone();
+            async move { files.request(node, request).await }.boxed()
+        });
+        self.0.windows.link(node, self.cluster().is_ok_and(|cluster| cluster.node() == node), send)
     }
 
     pub(crate) fn on_lost(&self, node: NodeId) {
@@ -337,7 +351,9 @@ impl FileService {
             FilesMessage::Ask { number, question } => {
                 let Some((cluster, runtime)) = self.0.cluster.with_runtime().cloned() else { return };
                 let files = self.clone();
+                let turn = matches!(question, FileRequest::Put { .. }).then(|| self.0.arrived_parts.next_turn(from));
                 runtime.spawn(async move {
+                    let _turn = OptionFuture::from(turn).await;
                     let answer = files.handle_request(from, question).await;
                     // Ignore errors: the caller has a timeout.
                     let _ = cluster.send_message(from, Topic::Files.encode(&FilesMessage::Answer { number, answer }));

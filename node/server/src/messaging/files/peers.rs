@@ -184,8 +184,8 @@ pub(super) struct RequestContext {
 
 /// After a start the directories are read from the disk. A response contains as many as can be read in this time.
 const READ_TIME_LIMIT: Duration = Duration::from_secs(1);
-/// A response with complete files ends behind the file that exceeds this size.
-const WHOLE_FILES_BYTES: usize = 1024 * 1024;
+/// A response with complete files ends behind the file that exceeds this size. Heartbeats queue behind it.
+const WHOLE_FILES_BYTES: usize = 192 * 1024;
 /// Maximum number of names that a node of the first release with files accepts.
 const MAX_NAMES_SHOWN: usize = 1_000;
 

@@ -11,7 +11,8 @@ use storage::files::{FileSealer, SEALED_PART_BYTES, SealedPart};
 use uuid::Uuid;
 
 use super::finding::{FoundCopies, unless_missing};
-use super::peers::{FileRequest, FileResponse, FileStatus};
+use super::peers::FileStatus;
+use super::window::PartReader;
 use super::{FileFailure, FileService};
 
 const PART: u64 = FILE_PART_BYTES as u64;
@@ -25,6 +26,8 @@ pub(super) struct SealedReader {
     file: Uuid,
     /// Nodes that have the parts, the best one first.
     homes: Vec<NodeId>,
+    /// Reads from the node that had the last part.
+    source: Option<PartReader>,
     /// Parts that were read from the bucket in advance, with the number of the first one.
     bucket_buffer: (u64, Bytes),
 }
@@ -57,20 +60,21 @@ impl FileService {
         let here = seen.iter().filter(|(_, seen)| seen.facts.is_whole && !seen.facts.in_bucket);
         let mut homes: Vec<NodeId> = here.map(|(node, _)| *node).collect();
         homes.sort_by_key(|node| *node != own);
-        Ok(SealedReader { files: self.clone(), file, homes, bucket_buffer: (0, Bytes::new()) })
+        Ok(SealedReader { files: self.clone(), file, homes, source: None, bucket_buffer: (0, Bytes::new()) })
     }
 }
 
 impl SealedReader {
-    pub(super) async fn part(&mut self, number: u64) -> Option<SealedPart> {
-        if let Some(part) = self.part_from_nodes(number).await {
+    /// Returns a part. The caller will want the following ones too, up to but without `end`.
+    pub(super) async fn part(&mut self, number: u64, end: u64) -> Option<SealedPart> {
+        if let Some(part) = self.part_from_nodes(number, end).await {
             return Some(part);
         }
         if !self.homes.is_empty() {
             // Copies move when nodes join or leave.
             let seen = self.files.find_copies(self.file, |_| true).await;
             self.homes = self.files.sealed_reader(self.file, seen.as_ref().map_or(&[], FoundCopies::all)).ok()?.homes;
-            if let Some(part) = self.part_from_nodes(number).await {
+            if let Some(part) = self.part_from_nodes(number, end).await {
                 return Some(part);
             }
         }
@@ -78,13 +82,15 @@ impl SealedReader {
         self.part_from_bucket(number).await
     }
 
-    async fn part_from_nodes(&mut self, number: u64) -> Option<SealedPart> {
+    async fn part_from_nodes(&mut self, number: u64, end: u64) -> Option<SealedPart> {
         for index in 0..self.homes.len() {
-            let _permit = self.files.0.part_permits.acquire().await.ok()?;
-            let request = FileRequest::Part { file: self.file, number };
-            if let Some(FileResponse::Part(Some(part))) = self.files.request(self.homes[index], request).await {
+            let home = self.homes[index];
+            let source = self.source.take().filter(|source| source.node() == home);
+            let mut source = source.unwrap_or_else(|| self.files.link(home).reader(self.file));
+            if let Some(part) = source.part(number, end).await {
                 // Asks this node first for the next part.
                 self.homes.swap(0, index);
+                self.source = Some(source);
                 return Some(part);
             }
         }
@@ -109,8 +115,8 @@ impl SealedReader {
 }
 
 impl FileReader {
-    async fn part(&mut self, number: u64) -> Result<Vec<u8>, FileFailure> {
-        let part = self.parts.part(number).await.ok_or(FileFailure::Unavailable)?;
+    async fn part(&mut self, number: u64, end: u64) -> Result<Vec<u8>, FileFailure> {
+        let part = self.parts.part(number, end).await.ok_or(FileFailure::Unavailable)?;
         let sealer = self.sealer.clone();
         let plain = self.parts.files.0.threads.run(move || sealer.open(number, &part)).await;
         plain.and_then(Result::ok).ok_or(FileFailure::Unavailable)
@@ -118,7 +124,7 @@ impl FileReader {
 
     /// Returns the first part.
     pub(crate) async fn first_part(&mut self) -> Result<Vec<u8>, FileFailure> {
-        if self.key.size == 0 { Ok(Vec::new()) } else { self.part(0).await }
+        if self.key.size == 0 { Ok(Vec::new()) } else { self.part(0, 1).await }
     }
 
     /// Returns the bytes `from..to` as a stream.
@@ -128,7 +134,7 @@ impl FileReader {
             if at >= to {
                 return None;
             }
-            let Ok(plain) = reader.part(at / PART).await else {
+            let Ok(plain) = reader.part(at / PART, to.div_ceil(PART)).await else {
                 return Some((Err(io::Error::other("the file cannot be read to its end")), None));
             };
             let piece = Bytes::from(plain);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat::ids::NodeId;
+use storage::files::WholeFile;
 use uuid::Uuid;
 
 use super::FileService;
@@ -15,6 +16,8 @@ use super::sweeping::blocking;
 
 /// Maximum number of files in one request.
 const FILES_AT_ONCE: usize = 1_000;
+/// Files are collected until they have this size, and then stored with one sync.
+const SYNCED_BYTES: usize = 1024 * 1024;
 
 impl FileService {
     /// Copies small files of the compared directory to this node, and removes their steps. Returns their number. All
@@ -40,11 +43,10 @@ impl FileService {
     /// Adds the copied files to `copied`. Ends early if the other node or this disk fails.
     async fn copy_from(&self, from: NodeId, batch: u8, mut files: &[Uuid], copied: &mut BTreeSet<Uuid>) {
         while !files.is_empty() && self.takes_files() {
-            let wanted = files[..files.len().min(FILES_AT_ONCE)].to_vec();
-            let Some(FileResponse::Whole { files: found, read }) = self.request(from, FileRequest::Whole(wanted)).await
-            else {
+            let found = self.collect_from(from, &mut files).await;
+            if found.is_empty() {
                 return;
-            };
+            }
             let ids: Vec<Uuid> = found.iter().map(|whole| whole.file).collect();
             let store = self.0.store.clone();
             // Not on the threads for files: uploads and downloads would wait for the sync.
@@ -53,11 +55,23 @@ impl FileService {
                 return;
             }
             copied.extend(ids);
-            if read == 0 {
-                return;
-            }
-            files = files.get(read..).unwrap_or_default();
         }
+    }
+
+    /// Fetches the first of `files`, and removes them there. If the node fails, it removes all.
+    async fn collect_from(&self, from: NodeId, files: &mut &[Uuid]) -> Vec<WholeFile> {
+        let mut collected = Vec::new();
+        while !files.is_empty() && collected.iter().map(WholeFile::size_hint).sum::<usize>() < SYNCED_BYTES {
+            let wanted = files[..files.len().min(FILES_AT_ONCE)].to_vec();
+            *files = match self.request(from, FileRequest::Whole(wanted)).await {
+                Some(FileResponse::Whole { files: found, read }) if read > 0 => {
+                    collected.extend(found);
+                    files.get(read..).unwrap_or_default()
+                }
+                _ => &[],
+            };
+        }
+        collected
     }
 }
 

@@ -18,6 +18,7 @@ const WRITERS_MAX: usize = 100_000;
 pub(super) struct ActiveUploads(Mutex<HashMap<Uuid, Vec<Arc<watch::Sender<bool>>>>>);
 
 /// Held while a request receives bytes of a file.
+#[derive(Clone)]
 pub(crate) struct UploadTurn(watch::Receiver<bool>);
 
 impl ActiveUploads {

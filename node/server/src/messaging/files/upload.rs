@@ -11,7 +11,7 @@ use chat::ids::NodeId;
 use chat::level;
 use chat::limits::{FILE_COPIES, FILE_PART_BYTES};
 use futures_util::future::join_all;
-use storage::files::{FileFacts, FileSealer, PartFor, PartWritten};
+use storage::files::{FileFacts, FileSealer, PartFor};
 use uuid::Uuid;
 
 use super::address::UploadGrant;
@@ -20,6 +20,7 @@ use super::finding::FoundCopies;
 use super::naming::HOME_TIMEOUT;
 use super::peers::{FileRequest, FileResponse, FileStatus};
 use super::turns::UploadTurn;
+use super::window::{PartWriter, PutFailure};
 use super::{FileFailure, FileService, RESPONSE_TIMEOUT};
 
 const PART: u64 = FILE_PART_BYTES as u64;
@@ -33,9 +34,9 @@ pub(crate) struct Upload {
     files: FileService,
     grant: UploadGrant,
     sealer: FileSealer,
-    /// Nodes that have everything that was written so far.
-    homes: Vec<NodeId>,
-    /// Number of bytes that were written.
+    /// Nodes that have everything that was written so far, or to which it is on its way.
+    homes: Vec<PartWriter>,
+    /// Number of bytes that were sent to the homes. They have all of them after [`Self::settle`].
     written: u64,
     /// The incomplete part, from its beginning.
     tail: Vec<u8>,
@@ -90,7 +91,8 @@ impl FileService {
         let facts = longest.facts.clone();
         let sealer = FileSealer::new(grant.file, &grant.key);
         let is_level = |(node, seen): &(NodeId, FileStatus)| (seen.received_bytes() == written).then_some(*node);
-        let homes = seen.all().iter().filter_map(is_level).collect();
+        let writer = |node| self.link(node).writer(grant.file, Some(turn.clone()));
+        let homes = seen.all().iter().filter_map(is_level).map(writer).collect();
         let mut upload = Upload { files: self.clone(), grant, sealer, homes, written, tail: Vec::new(), facts, turn };
         upload.complete_copies(seen.all()).await;
         Ok(upload)
@@ -119,21 +121,20 @@ impl Upload {
 
     /// Reads the last part if it is incomplete.
     async fn last_part(&self) -> Result<Vec<u8>, FileFailure> {
-        let home = self.homes.first().copied().ok_or(FileFailure::Unavailable)?;
-        self.read(home, self.written / PART).await
+        let home = self.homes.first().ok_or(FileFailure::Unavailable)?.node();
+        let number = self.written / PART;
+        let part = self.files.link(home).reader(self.grant.file).part(number, number + 1).await;
+        self.sealer.open(number, &part.ok_or(FileFailure::Unavailable)?).map_err(|_| FileFailure::Missing)
     }
 
-    async fn read(&self, node: NodeId, number: u64) -> Result<Vec<u8>, FileFailure> {
-        match self.files.request(node, FileRequest::Part { file: self.grant.file, number }).await {
-            Some(FileResponse::Part(Some(part))) => self.sealer.open(number, &part).map_err(|_| FileFailure::Missing),
-            _ => Err(FileFailure::Unavailable),
-        }
+    fn is_home(&self, node: NodeId) -> bool {
+        self.homes.iter().any(|home| home.node() == node)
     }
 
     /// Copies missing bytes to nodes that lack them, as long as there are too few copies.
     async fn complete_copies(&mut self, seen: &[(NodeId, FileStatus)]) {
         for (node, seen) in seen {
-            if self.homes.len() < FILE_COPIES && !self.homes.contains(node) {
+            if self.homes.len() < FILE_COPIES && !self.is_home(*node) {
                 self.copy_to(*node, seen.length).await;
             }
         }
@@ -141,12 +142,12 @@ impl Upload {
 
     /// Copies the rest of the file to a node that has `from` bytes of it.
     async fn copy_to(&mut self, node: NodeId, from: u64) {
-        let Some(source) = self.homes.first().copied() else { return };
+        let Some(source) = self.homes.first().map(PartWriter::node) else { return };
         let file = self.grant.file;
         let facts = self.facts.clone();
         let written = self.written;
         if self.files.copy(file, &facts, (source, node), (from, written)).await {
-            self.homes.push(node);
+            self.homes.push(self.files.link(node).writer(file, Some(self.turn.clone())));
         }
     }
 
@@ -163,9 +164,7 @@ impl Upload {
 
     /// Writes the incomplete part and frees its memory. It is read again when more bytes arrive.
     pub(crate) async fn release_buffer(&mut self, _hand: BufferPermit) -> Result<(), FileFailure> {
-        if self.offset() > self.written {
-            self.store(PartFor::Growth).await?;
-        }
+        self.flush().await?;
         self.tail = Vec::new();
         Ok(())
     }
@@ -191,6 +190,8 @@ impl Upload {
                 self.tail = Vec::new();
                 is_stored = true;
                 if self.written.is_multiple_of(PARTS_BETWEEN_CHECKS * PART) {
+                    // The check counts what is on the disks.
+                    self.settle().await?;
                     self.files.check_app_space(&self.grant, self.written, RECHECK_TIMEOUT).await?;
                 }
             }
@@ -203,50 +204,48 @@ impl Upload {
         if self.offset() > self.written {
             self.store(PartFor::Growth).await?;
         }
-        Ok(())
+        self.settle().await
     }
 
     /// Truncates the file to `offset` bytes, where `end` is its last incomplete part.
     pub(crate) async fn truncate(&mut self, offset: u64, end: Vec<u8>) -> Result<(), FileFailure> {
+        self.settle().await?;
         self.written = offset / PART * PART;
         self.tail = end;
-        self.store(PartFor::Cut).await
+        self.store(PartFor::Cut).await?;
+        self.settle().await
     }
 
-    /// Writes the last part to all homes.
+    /// Sends the last part to all homes.
     async fn store(&mut self, purpose: PartFor) -> Result<(), FileFailure> {
-        let _permit = self.files.0.part_permits.clone().acquire_owned().await.map_err(|_| FileFailure::Unavailable)?;
         let at = self.written / PART * PART;
         let sealer = self.sealer.clone();
         let tail = std::mem::take(&mut self.tail);
         let sealed = self.files.0.threads.run(move || (sealer.seal(at / PART, &tail), tail)).await;
         let part;
         (part, self.tail) = sealed.ok_or(FileFailure::Unavailable)?;
-        let files = &self.files;
-        let file = self.grant.file;
-        let put = async |node| {
-            let request = FileRequest::Put { file, at, part: part.clone(), why: purpose };
-            (node, files.request(node, request).await)
-        };
-        let mut homes = Vec::new();
-        let mut other_length = None;
-        for (node, answer) in join_all(self.homes.iter().map(|node| put(*node))).await {
-            match answer {
-                Some(FileResponse::Written(PartWritten::Until(_))) => homes.push(node),
-                // Another request writes the file at the same time.
-                Some(FileResponse::Written(PartWritten::Elsewhere(there))) => other_length = Some(there),
-                _ => tracing::debug!(node, "a node has stopped storing a file"),
-            }
-        }
-        if let Some(there) = other_length {
-            return Err(FileFailure::Elsewhere(there));
-        }
-        if homes.is_empty() {
-            return Err(FileFailure::Unavailable);
-        }
-        self.homes = homes;
+        let results = join_all(self.homes.iter_mut().map(|home| home.put(at, part.clone(), purpose))).await;
+        self.keep_homes(&results)?;
         self.written = at + self.tail.len() as u64;
         Ok(())
+    }
+
+    /// Waits until the homes have written all parts.
+    async fn settle(&mut self) -> Result<(), FileFailure> {
+        let results = join_all(self.homes.iter_mut().map(PartWriter::settle)).await;
+        self.keep_homes(&results)
+    }
+
+    /// Goes on without the homes that have failed. There is one result for each.
+    fn keep_homes(&mut self, results: &[Result<(), PutFailure>]) -> Result<(), FileFailure> {
+        for (home, result) in std::mem::take(&mut self.homes).into_iter().zip(results) {
+            match result {
+                Ok(()) => self.homes.push(home),
+                Err(PutFailure::Elsewhere(there)) => return Err(FileFailure::Elsewhere(*there)),
+                Err(PutFailure::Stopped) => tracing::debug!(node = home.node(), "a node has stopped storing a file"),
+            }
+        }
+        if self.homes.is_empty() { Err(FileFailure::Unavailable) } else { Ok(()) }
     }
 
     /// Completes the upload. Returns when enough nodes have stored the whole file. Nodes that leave the cluster do not
@@ -259,15 +258,15 @@ impl Upload {
         let file = self.grant.file;
         let members = self.files.members()?;
         for node in members.ranked(file) {
-            let homes = self.homes.iter().filter(|home| members.is_active(**home)).count();
-            if homes < members.copies() && !self.homes.contains(&node) {
+            let homes = self.homes.iter().filter(|home| members.is_active(home.node())).count();
+            if homes < members.copies() && !self.is_home(node) {
                 let there = self.files.inspect(node, file).await.flatten();
                 self.copy_to(node, there.map_or(0, |there| there.length)).await;
             }
         }
-        let finished = self.homes.iter().map(async |node| {
-            let answer = self.files.request(*node, FileRequest::Finish(file)).await;
-            matches!(answer, Some(FileResponse::Done(true))) && members.is_active(*node)
+        let finished = self.homes.iter().map(async |home| {
+            let answer = self.files.request(home.node(), FileRequest::Finish(file)).await;
+            matches!(answer, Some(FileResponse::Done(true))) && members.is_active(home.node())
         });
         let durable = join_all(finished).await.into_iter().filter(|durable| *durable).count();
         if durable < members.copies() { Err(FileFailure::Unavailable) } else { Ok(()) }
@@ -291,18 +290,15 @@ impl FileService {
         if facts.in_bucket {
             return matches!(self.request(target, FileRequest::Offloaded(file)).await, Some(FileResponse::Done(true)));
         }
-        for number in from / PART..to.div_ceil(PART) {
-            let Ok(_permit) = self.0.part_permits.acquire().await else { return false };
-            let Some(FileResponse::Part(Some(part))) = self.request(source, FileRequest::Part { file, number }).await
-            else {
-                return false;
-            };
-            let request = FileRequest::Put { file, at: number * PART, part, why: PartFor::Growth };
-            let put = self.request(target, request).await;
-            if !matches!(put, Some(FileResponse::Written(PartWritten::Until(_)))) {
+        let mut reader = self.link(source).reader(file);
+        let mut writer = self.link(target).writer(file, None);
+        let end = to.div_ceil(PART);
+        for number in from / PART..end {
+            let Some(part) = reader.part(number, end).await else { return false };
+            if writer.put(number * PART, part, PartFor::Growth).await.is_err() {
                 return false;
             }
         }
-        true
+        writer.settle().await.is_ok()
     }
 }
