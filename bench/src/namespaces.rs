@@ -55,6 +55,21 @@ impl NodeNetworks {
         (1..=self.nodes).map(|node| Ipv4Addr::new(10, 77, self.subnet, node).into()).collect()
     }
 
+    /// This process's address on the bridge.
+    pub fn own_address(&self) -> IpAddr {
+        Ipv4Addr::new(10, 77, self.subnet, 254).into()
+    }
+
+    /// The name of a node's namespace. Its device is `eth0`.
+    pub fn namespace(&self, node: NodeId) -> String {
+        format!("{}-{node}", self.name)
+    }
+
+    /// The name of the namespace with the bridge `br0`. The port of node 1 is `v1`.
+    pub fn hub(&self) -> String {
+        format!("{}-hub", self.name)
+    }
+
     /// Writes a program to `dir` that runs `campanile` in its node's namespace. It finds the node by its last argument,
     /// the path of the configuration.
     pub fn launcher(&self, dir: &Path) -> io::Result<PathBuf> {

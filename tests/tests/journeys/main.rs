@@ -9,6 +9,13 @@ mod backends {
     mod scim;
 }
 
+mod hosts {
+    mod half_failures;
+    mod network;
+    mod thin_link;
+    mod traffic;
+}
+
 mod imports {
     mod large_export;
     mod synapse;
