@@ -122,6 +122,7 @@ fn dispatch(command: CliCommand, server: Server) -> Result<(), CommandFailure> {
         CliCommand::Node(NodeCommand::Trust(args)) => block_on(node::trust::trust(args)),
         CliCommand::Cluster(ClusterSubcommand::Authority(args)) => cluster::authority::authority(&args),
         CliCommand::Node(NodeCommand::ConfirmTime { at, yes }) => block_on(node::clock::confirm_time(&at, yes)),
+        CliCommand::Node(NodeCommand::AcceptLoss { at, yes }) => block_on(node::loss::accept(&at, yes)),
         CliCommand::Node(NodeCommand::Health(args)) => block_on(node::health::run(args)),
         CliCommand::Node(NodeCommand::Resume { at }) => block_on(node::duty::resume(&at)),
         CliCommand::Cluster(ClusterSubcommand::Init(args)) => cluster::init::run(args),

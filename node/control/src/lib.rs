@@ -20,6 +20,7 @@ pub mod event_types;
 pub mod exit;
 pub mod files;
 pub mod filters;
+pub mod fitness;
 pub mod identities;
 pub mod imports;
 pub mod incidents;

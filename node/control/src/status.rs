@@ -2,7 +2,7 @@
 
 use chat::ids::{AppId, ShardId, UserId};
 pub use cluster::DiskSpace;
-use cluster::{ClockState, ClusterStatus};
+use cluster::{ClockState, ClusterStatus, ShardStatus};
 use node_auth::password::PasswordsState;
 use security::addresses::SharedAddress;
 use serde::{Deserialize, Serialize};
@@ -10,6 +10,7 @@ use zeroize::Zeroizing;
 
 use crate::damage::KnownDamage;
 use crate::files::FileCounts;
+use crate::fitness::{FaultKind, NodeFault, lags};
 
 /// `GET /v1/status`: the cluster as this node sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,40 +92,100 @@ pub struct Readiness {
 }
 
 /// A replica counts as caught up if it is at most this many entries behind its log: it applies them within moments.
-pub const CAUGHT_UP_ENTRIES: u64 = 1_000;
+const CAUGHT_UP_ENTRIES: u64 = 1_000;
 
-impl Readiness {
+/// The answers of both `/readyz`.
+///
+/// On the clients' port, a node counts as ready unless another one is a better choice. So what all nodes have in common
+/// is no reason there: a shard that has lost its majority, or disks that fill up everywhere. If every node answered 503
+/// then, a load balancer would serve no client, although most conversations work.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Assessment {
+    /// The answer of the admin listener.
+    pub readiness: Readiness,
+    /// The answer on the clients' port.
+    pub is_good_choice: bool,
+}
+
+impl Assessment {
     /// Evaluates the state of a node.
     pub fn of(cluster: &ClusterStatus, storage_failed: Option<&str>) -> Self {
-        let mut reasons: Vec<String> = storage_failed.map(|why| format!("storage failed: {why}")).into_iter().collect();
-        reasons.extend(cluster.isolation());
+        // The metadata shard has a leader wherever a majority of the nodes is reached.
+        let is_led = cluster.shards.iter().any(|shard| shard.shard == ShardId::META && shard.leader.is_some());
+        let readiness = Readiness { ready: true, reasons: Vec::new(), warnings: Vec::new() };
+        let mut this = Self { readiness, is_good_choice: is_led };
+        this.own_faults(storage_failed.map(|why| format!("storage failed: {why}")));
+        this.assess_fitness(cluster);
+        this.own_faults(cluster.isolation());
+        this.own_faults(cluster.shards.iter().filter_map(replica_fault));
         for shard in &cluster.shards {
-            let name = shard_name(shard.shard);
-            if let Some(why) = &shard.failed {
-                reasons.push(format!("{name} failed: {why}"));
-            } else if let Some(index) = shard.diverged {
-                reasons.push(format!("{name} differs from the other replicas since entry {index}"));
-            } else if !shard.held {
-                // Other nodes have it.
-            } else if shard.applied + CAUGHT_UP_ENTRIES < shard.last {
-                reasons.push(format!("{name} is not caught up: {} of {} entries", shard.applied, shard.last));
-            } else if shard.applied == 0 {
-                reasons.push(format!("{name} has applied nothing yet"));
+            let Some(damage) = KnownDamage::of_shard(shard) else { continue };
+            match damage.stops_shard {
+                true if shard.voters.len() > 1 => this.own_faults([damage.advice()]),
+                // No node is a better choice for a shard that only this one has.
+                true => this.shared_faults([damage.advice()]),
+                false => this.readiness.warnings.push(damage.advice()),
             }
         }
-        let mut warnings = Vec::new();
-        for damage in cluster.shards.iter().filter_map(KnownDamage::of_shard) {
-            if damage.stops_shard { &mut reasons } else { &mut warnings }.push(damage.advice());
+        match cluster.is_mostly_stopped() {
+            true => this.shared_faults(cluster.stopped_writes()),
+            false => this.readiness.warnings.extend(cluster.stopped_writes()),
         }
-        let stopped = if cluster.is_mostly_stopped() { &mut reasons } else { &mut warnings };
-        stopped.extend(cluster.stopped_writes());
-        let clock = match cluster.clock.state {
+        match cluster.clock.state {
             // The other nodes have the right time.
-            ClockState::Off => &mut reasons,
-            ClockState::Right | ClockState::Apart | ClockState::Jumped => &mut warnings,
-        };
-        clock.extend(cluster.clock.complaint());
-        Self { ready: reasons.is_empty(), reasons, warnings }
+            ClockState::Off => this.own_faults(cluster.clock.complaint()),
+            ClockState::Right | ClockState::Apart | ClockState::Jumped => {
+                this.readiness.warnings.extend(cluster.clock.complaint());
+            }
+        }
+        this
+    }
+
+    fn assess_fitness(&mut self, cluster: &ClusterStatus) {
+        let drains = cluster.own().is_some_and(|own| own.drains);
+        // Leaders of earlier releases report no lag, and the node must get ready beside them.
+        let lacks_entries = lags(cluster, cluster.node).any(|entries| entries != Some(0));
+        for fault in NodeFault::all(cluster) {
+            let is_own = fault.node == cluster.node;
+            match fault.kind {
+                FaultKind::Unfit(_) if is_own && drains => self.own_faults([fault.advice()]),
+                // Otherwise a rolling restart would stop the next node while shards depend on it.
+                FaultKind::CatchingUp if is_own && lacks_entries => self.own_faults([fault.what]),
+                FaultKind::CatchingUp => {}
+                FaultKind::Unfit(_) | FaultKind::BrokenLink { .. } | FaultKind::SlowLink { .. } => {
+                    self.readiness.warnings.push(fault.advice());
+                }
+            }
+        }
+    }
+
+    /// Adds reasons for which another node is a better choice.
+    pub fn own_faults(&mut self, reasons: impl IntoIterator<Item = String>) {
+        for reason in reasons {
+            self.is_good_choice = false;
+            self.shared_faults([reason]);
+        }
+    }
+
+    /// Adds reasons that all nodes may have in common.
+    pub fn shared_faults(&mut self, reasons: impl IntoIterator<Item = String>) {
+        self.readiness.reasons.extend(reasons);
+        self.readiness.ready = self.readiness.reasons.is_empty();
+    }
+}
+
+fn replica_fault(shard: &ShardStatus) -> Option<String> {
+    let name = shard_name(shard.shard);
+    if let Some(why) = &shard.failed {
+        Some(format!("{name} failed: {why}"))
+    } else if let Some(index) = shard.diverged {
+        Some(format!("{name} differs from the other replicas since entry {index}"))
+    } else if !shard.held {
+        None
+    } else if shard.applied + CAUGHT_UP_ENTRIES < shard.last {
+        Some(format!("{name} is not caught up: {} of {} entries", shard.applied, shard.last))
+    } else {
+        (shard.applied == 0).then(|| format!("{name} has applied nothing yet"))
     }
 }
 
@@ -221,7 +282,7 @@ pub fn metrics_token(admin_token: &str) -> Zeroizing<String> {
 
 #[cfg(test)]
 mod tests {
-    use cluster::ShardStatus;
+    use cluster::{PeerStatus, ReplicaLag};
 
     use super::*;
 
@@ -242,6 +303,7 @@ mod tests {
             integrity: cluster::Integrity::default(),
             purged: 0,
             snapshots: 0,
+            lag: Vec::new(),
         }
     }
 
@@ -263,15 +325,15 @@ mod tests {
     fn a_node_is_ready_when_every_shard_is_led_and_applied() {
         let good = cluster(vec![shard(0, Some(2), 5, 5), shard(1, Some(1), 7, 9)]);
         let ready = Readiness { ready: true, reasons: Vec::new(), warnings: Vec::new() };
-        assert_eq!(Readiness::of(&good, None), ready);
+        assert_eq!(Assessment::of(&good, None).readiness, ready);
     }
 
     #[test]
     fn a_node_that_can_write_to_most_shards_stays_in_service_and_names_the_others() {
         let led = |dead: &[u16]| (0..5).map(|id| shard(id, (!dead.contains(&id)).then_some(2), 5, 5)).collect();
-        let few = Readiness::of(&cluster(led(&[2, 4])), None);
+        let few = Assessment::of(&cluster(led(&[2, 4])), None).readiness;
         assert!(few.ready && few.warnings[0].starts_with("2 of 5 shards take no writes (2, 4): "), "{few:?}");
-        let most = Readiness::of(&cluster(led(&[1, 2, 4])), None);
+        let most = Assessment::of(&cluster(led(&[1, 2, 4])), None).readiness;
         assert!(!most.ready && most.warnings.is_empty() && most.reasons.len() == 1, "{most:?}");
     }
 
@@ -280,7 +342,7 @@ mod tests {
         let mut status = cluster(vec![shard(0, Some(2), 5, 5)]);
         let mut with = |state| {
             status.clock = cluster::ClockStatus { state, ahead_ms: 400 * 86_400_000, ..Default::default() };
-            let Readiness { ready, reasons, warnings } = Readiness::of(&status, None);
+            let Readiness { ready, reasons, warnings } = Assessment::of(&status, None).readiness;
             (ready, reasons.len(), warnings.len())
         };
         assert_eq!(with(ClockState::Off), (false, 1, 0));
@@ -295,7 +357,7 @@ mod tests {
         diverged.diverged = Some(40);
         let bad =
             cluster(vec![shard(0, None, 5, 5), shard(1, Some(1), 7, 7_000), shard(2, Some(1), 0, 0), failed, diverged]);
-        let readiness = Readiness::of(&bad, Some("fsync"));
+        let readiness = Assessment::of(&bad, Some("fsync")).readiness;
         assert!(!readiness.ready);
         assert_eq!(
             readiness.reasons,
@@ -308,5 +370,48 @@ mod tests {
                 "shard meta takes no writes: a leader is being elected, or too few voters answer",
             ]
         );
+    }
+
+    fn is_good_choice(cluster: &ClusterStatus) -> bool {
+        Assessment::of(cluster, None).is_good_choice
+    }
+
+    #[test]
+    fn shards_that_lack_their_majority_everywhere_take_no_node_out_of_service() {
+        assert!(is_good_choice(&cluster(vec![shard(0, Some(2), 5, 5), shard(1, None, 7, 7), shard(2, None, 7, 7)])));
+        assert!(!is_good_choice(&cluster(vec![shard(0, None, 5, 5), shard(1, Some(1), 7, 7)])), "cut off");
+        assert!(!is_good_choice(&cluster(Vec::new())), "not started");
+    }
+
+    #[test]
+    fn a_node_that_is_behind_the_others_is_a_worse_choice_than_they_are() {
+        let with = |replica| is_good_choice(&cluster(vec![shard(0, Some(2), 5, 5), replica]));
+        assert!(!with(shard(1, Some(2), 7, 7_000)));
+        assert!(!with(ShardStatus { failed: Some("disk".into()), ..shard(1, Some(2), 7, 7) }));
+    }
+
+    #[test]
+    fn a_node_that_cannot_apply_entries_serves_on_only_if_no_other_has_the_shard() {
+        let mut stalled = cluster(vec![shard(0, Some(1), 5, 5), shard(1, Some(1), 7, 8)]);
+        stalled.shards[1].integrity = cluster::Integrity { stalled: true, pending: 1, ..Default::default() };
+        stalled.shards[1].voters = vec![1];
+        assert!(is_good_choice(&stalled));
+        stalled.shards[1].voters = vec![1, 2, 3];
+        assert!(!is_good_choice(&stalled));
+    }
+
+    #[test]
+    fn a_node_is_not_ready_after_its_start_while_a_leader_says_that_it_lacks_entries() {
+        let is_ready = |catching_up, lag: &[Option<u64>]| {
+            let mut status = cluster(vec![shard(0, Some(2), 5, 5)]);
+            status.peers = vec![PeerStatus { node: 1, connected: true, catching_up, ..PeerStatus::default() }];
+            status.shards[0].lag = lag.iter().map(|entries| ReplicaLag { node: 1, entries: *entries }).collect();
+            let assessment = Assessment::of(&status, None);
+            assert_eq!(assessment.is_good_choice, assessment.readiness.ready);
+            assessment.readiness.ready
+        };
+        assert!(!is_ready(true, &[Some(31)]) && !is_ready(true, &[None]));
+        assert!(is_ready(false, &[Some(31)]), "every follower lags a little under load");
+        assert!(is_ready(true, &[]), "the leader runs an earlier release");
     }
 }

@@ -60,6 +60,27 @@ tests:
               description: Only 1 of the nodes can be reached. No message can be stored until a majority runs.
               runbook: docs/operate/alerts.md#campanilemajoritydown
 
+  - name: a disk hangs, a link breaks, another one breaks for a moment, and a node is founded a second time
+    interval: 1m
+    input_series:
+      - { series: 'campanile_node_unfit{job="campanile", instance="a", node="3", cause="disk"}', values: '1x10' }
+      - { series: 'campanile_node_unfit{job="campanile", instance="c", node="3", cause="disk"}', values: '1x10' }
+      - { series: 'campanile_node_unfit{job="campanile", instance="b", node="2", cause="other_history"}', values: '_x5 1x5' }
+      - { series: 'campanile_link_broken{job="campanile", instance="a", from="1", to="3"}', values: '1x10' }
+      - { series: 'campanile_link_broken{job="campanile", instance="b", from="1", to="3"}', values: '1x10' }
+      - { series: 'campanile_link_broken{job="campanile", instance="b", from="2", to="3"}', values: '1 1 stale' }
+    promql_expr_test:
+      - { eval_time: 1m, expr: 'ALERTS{alertstate="firing"}', exp_samples: [] }
+      - eval_time: 5m
+        expr: count by (alertname, severity, node, cause, from, to) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - { labels: '{alertname="CampanileNodeUnfit", severity="warning", node="3", cause="disk"}', value: 1 }
+          - { labels: '{alertname="CampanileOtherHistory", severity="critical", node="2"}', value: 1 }
+          - { labels: '{alertname="CampanileLinkBroken", severity="warning", from="1", to="3"}', value: 1 }
+      - eval_time: 9m
+        expr: count(ALERTS{alertname="CampanileNodeUnfit"})
+        exp_samples: [{ labels: '{}', value: 1 }]
+
   - name: two of five nodes die at once, one shard loses its majority, and the disks of another one are full
     interval: 1m
     input_series:

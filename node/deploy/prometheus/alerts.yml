@@ -50,6 +50,29 @@ groups:
           summary: Node {{ $labels.instance }} reaches no majority of the nodes
           description: The other nodes run, but the network between them and this node is broken. Its clients can store nothing.
           runbook: docs/operate/alerts.md#campanilenodecutoff
+      - alert: CampanileNodeUnfit
+        expr: max by (job, node, cause) (campanile_node_unfit{cause!="other_history"}) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.node }} is unfit ({{ $labels.cause }})
+          description: It runs, but does not do its work. One more fault can stop writes.
+          runbook: docs/operate/alerts.md#campanilenodeunfit
+      - alert: CampanileOtherHistory
+        expr: max by (job, node) (campanile_node_unfit{cause="other_history"}) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The data of node {{ $labels.node }} has another history than that of other nodes
+          description: Each side may have the only copy of messages. Delete no data directory until you have chosen a history.
+          runbook: docs/operate/alerts.md#campanileotherhistory
+      - alert: CampanileLinkBroken
+        expr: max by (job, from, to) (campanile_link_broken) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.from }} does not reach node {{ $labels.to }}
+          description: Both nodes run. One more fault can stop writes.
+          runbook: docs/operate/alerts.md#campanilelinkbroken
       - alert: CampanileNodeRestarts
         expr: resets(campanile_uptime_seconds[1h]) >= 3
         labels: { severity: warning }

@@ -109,7 +109,7 @@ pub(crate) struct StatusArgs {
     /// Also compute and compare the digests of the replicas' states
     #[arg(long)]
     pub(crate) digests: bool,
-    /// Wait until every shard and file has all its copies
+    /// Wait until every shard and file has all its copies, and all nodes are fit and reach each other
     #[arg(long)]
     pub(crate) wait: bool,
     /// Print JSON

@@ -2,16 +2,20 @@
 //! side.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use chat::ids::{NodeId, ShardId};
 use chat::limits::CLOCK_APART_MS;
-use cluster::{ClusterStatus, DiskSpace, Integrity, OtherClock, ShardDigest};
+use cluster::{ClusterStatus, DiskSpace, Integrity, OtherClock, ShardDigest, ShardStatus};
+use futures_util::future::join_all;
 use node_control::client::{AdminClient, AdminError};
 use node_control::damage::KnownDamage;
 use node_control::deferred::DeferredWait;
 use node_control::files::{ClusterFiles, FileCounts};
+use node_control::fitness::{FaultKind, NodeFault};
 use node_control::status::{NodeStatus, StorageStatus, shard_name};
 use serde::Serialize;
+use tokio::sync::watch;
 
 use super::args::StatusArgs;
 use crate::CommandFailure;
@@ -22,6 +26,9 @@ use crate::shared::copies::{self, files_missing};
 use crate::shared::output::{bytes, pluralize, print_result, table};
 use crate::shared::when::span;
 
+/// Time that the other nodes have once one has answered. That one knows what is wrong with them.
+const STRAGGLER_TIMEOUT: Duration = Duration::from_secs(3);
+
 /// The answer of one node.
 #[derive(Debug, Serialize)]
 struct NodeAnswer {
@@ -29,7 +36,7 @@ struct NodeAnswer {
     admin: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     status: Option<NodeStatus>,
-    /// Files of the whole cluster. Only the first node that answers is asked.
+    /// Files of the whole cluster. Only one node is asked.
     #[serde(skip_serializing_if = "Option::is_none")]
     cluster_files: Option<ClusterFiles>,
     /// Overdue deferred work of the whole cluster, from the same node.
@@ -48,20 +55,19 @@ pub(crate) async fn run(args: StatusArgs) -> Result<(), CommandFailure> {
         let next_hint = format!("campanile cluster status{} shows details", node_options(&args.node));
         copies::wait(&mut ClusterNodes::new(targets.clone()), &next_hint).await?;
     }
-    let mut answers: Vec<NodeAnswer> = Vec::new();
-    let mut last_error = None;
-    for (admin, client) in targets {
-        let (mut answer, error) = ask(admin, &client, args.digests).await;
-        if answer.status.is_some() && answers.iter().all(|answer| answer.status.is_none()) {
-            // An earlier release does not have this request.
-            answer.cluster_files = client.cluster_files().await.ok();
-            // Without a majority the request would only delay the status.
-            if answer.status.as_ref().is_some_and(|status| status.cluster.stopped_writes().is_none()) {
-                answer.deferred_waiting = waiting_work(&client).await;
-            }
+    let has_answer = watch::Sender::new(false);
+    let asked = targets.iter().map(|(admin, client)| ask(admin.clone(), client, args.digests, &has_answer));
+    let (mut answers, errors): (Vec<NodeAnswer>, Vec<_>) = join_all(asked).await.into_iter().unzip();
+    let last_error = errors.into_iter().fold(None, more_telling);
+    if let Some(index) = best_informed(&answers) {
+        let client = &targets[index].1;
+        let answer = &mut answers[index];
+        // An earlier release does not have this request.
+        answer.cluster_files = client.cluster_files().await.ok();
+        // Without a majority, or on an unfit node, the request would only delay the status.
+        if answer.status.as_ref().is_some_and(|status| is_fit(status) && status.cluster.stopped_writes().is_none()) {
+            answer.deferred_waiting = waiting_work(client).await;
         }
-        answers.push(answer);
-        last_error = more_telling(last_error, error);
     }
     if let (true, Some(error)) = (answers.iter().all(|answer| answer.status.is_none()), last_error) {
         return Err(admin_failure(&error));
@@ -69,7 +75,27 @@ pub(crate) async fn run(args: StatusArgs) -> Result<(), CommandFailure> {
     print_result(args.json, &answers, || format!("{}\n{}", report(&answers), next(&args, &answers)))
 }
 
-async fn ask(admin: String, client: &AdminClient, with_digests: bool) -> (NodeAnswer, Option<AdminError>) {
+fn is_fit(status: &NodeStatus) -> bool {
+    status.cluster.own().is_none_or(|own| own.unfit.is_none())
+}
+
+/// The answer whose view of the cluster is shown: the first of a fit node, or else the first.
+fn best_informed(answers: &[NodeAnswer]) -> Option<usize> {
+    let fit = answers.iter().position(|answer| answer.status.as_ref().is_some_and(is_fit));
+    fit.or_else(|| answers.iter().position(|answer| answer.status.is_some()))
+}
+
+async fn ask(
+    admin: String,
+    client: &AdminClient,
+    with_digests: bool,
+    has_answer: &watch::Sender<bool>,
+) -> (NodeAnswer, Option<AdminError>) {
+    let address = admin.trim_start_matches("https://").to_owned();
+    let is_late = async {
+        let _ = has_answer.subscribe().wait_for(|has_answer| *has_answer).await;
+        tokio::time::sleep(STRAGGLER_TIMEOUT).await;
+    };
     let mut answer = NodeAnswer {
         admin,
         status: None,
@@ -79,7 +105,11 @@ async fn ask(admin: String, client: &AdminClient, with_digests: bool) -> (NodeAn
         error: None,
     };
     let result = async {
-        answer.status = Some(client.status().await?);
+        answer.status = Some(tokio::select! {
+            status = client.status() => status?,
+            () = is_late => return Err(AdminError::Timeout { address, within: STRAGGLER_TIMEOUT }),
+        });
+        has_answer.send_replace(true);
         if with_digests {
             answer.digests = Some(client.digests().await?);
         }
@@ -95,7 +125,7 @@ fn report(answers: &[NodeAnswer]) -> String {
     let mut parts = Vec::new();
     let answered: Vec<(&NodeAnswer, &NodeStatus)> =
         answers.iter().filter_map(|answer| Some((answer, answer.status.as_ref()?))).collect();
-    if let Some((_, first)) = answered.first() {
+    if let Some(first) = best_informed(answers).and_then(|index| answers[index].status.as_ref()) {
         let cluster = &first.cluster;
         parts.push(format!(
             "cluster {}, as node {} sees it (campanile {}), feature level {}{}{}",
@@ -108,7 +138,8 @@ fn report(answers: &[NodeAnswer]) -> String {
         ));
         parts.extend(cluster.stopped_writes().map(|why| format!("NO WRITES: {why}")));
         parts.push(nodes(answers, first));
-        parts.push(shards(&answered));
+        parts.extend(fault_lines(answers));
+        parts.push(shards(&answered, first));
         parts.extend(clocks(&answered));
         parts.extend(answers.iter().flat_map(|answer| wait_lines(&answer.deferred_waiting, "")));
         parts.extend(damage(&answered));
@@ -148,6 +179,7 @@ fn nodes(answers: &[NodeAnswer], seen_by: &NodeStatus) -> String {
             answers.iter().filter_map(|a| a.status.as_ref()).find(|status| status.cluster.node == peer.node);
         let disk_space = own_status.map_or(DiskSpace::Ample, |status| status.storage.room);
         let reachable = match (peer.connected, disk_space, peer.leaving) {
+            (true, DiskSpace::Ample | DiskSpace::Low, _) if peer.unfit.is_some() => "yes, unfit",
             (true, DiskSpace::Full, _) => "yes, disk full",
             (true, DiskSpace::Tight, _) => "yes, disk nearly full",
             (true, _, true) => "yes, drained",
@@ -173,20 +205,58 @@ fn nodes(answers: &[NodeAnswer], seen_by: &NodeStatus) -> String {
     table(&rows) + &refused.collect::<String>() + &silent.collect::<String>()
 }
 
-/// Shards as the first node sees them, and the lag of each node's replica behind the furthest one.
-fn shards(answered: &[(&NodeAnswer, &NodeStatus)]) -> String {
+/// The faults that any of the nodes knows of, the most severe first. A node that was asked speaks for itself.
+fn faults(answers: &[NodeAnswer]) -> Vec<NodeFault> {
+    let views = || answers.iter().filter_map(|answer| Some(&answer.status.as_ref()?.cluster));
+    let mut faults = BTreeMap::new();
+    for view in views() {
+        let is_told = |fault: &NodeFault| fault.node == view.node || views().all(|other| other.node != fault.node);
+        for fault in NodeFault::all(view).into_iter().filter(is_told) {
+            faults.entry((fault.kind, fault.node)).or_insert(fault);
+        }
+    }
+    faults.into_values().collect()
+}
+
+fn fault_lines(answers: &[NodeAnswer]) -> Option<String> {
+    let line = |fault: NodeFault| match fault.kind {
+        FaultKind::Unfit(_) => format!("UNFIT: {}", fault.what),
+        FaultKind::BrokenLink { .. } | FaultKind::SlowLink { .. } => format!("LINK: {}", fault.what),
+        FaultKind::CatchingUp => fault.what,
+    };
+    let lines: Vec<String> = faults(answers).into_iter().map(line).collect();
+    (!lines.is_empty()).then(|| lines.join("\n"))
+}
+
+/// Shards as one node sees them, and the lag of each replica.
+fn shards(answered: &[(&NodeAnswer, &NodeStatus)], seen_by: &NodeStatus) -> String {
+    let shards = &seen_by.cluster.shards;
+    let asked: BTreeMap<NodeId, &NodeStatus> =
+        answered.iter().map(|(_, status)| (status.cluster.node, *status)).collect();
+    let reported = shards.iter().flat_map(|shard| &shard.lag).map(|lag| lag.node);
+    let nodes: BTreeSet<NodeId> = reported.chain(asked.keys().copied()).collect();
     let mut head = ["shard", "leader", "term", "applied"].map(str::to_owned).to_vec();
-    head.extend(answered.iter().map(|(_, status)| format!("lag on {}", status.cluster.node)));
+    head.extend(nodes.iter().map(|node| format!("lag on {node}")));
     let mut rows = vec![head];
-    for shard in &answered[0].1.cluster.shards {
-        let applied: Vec<Option<u64>> = answered.iter().map(|(_, status)| applied(status, shard.shard)).collect();
-        let furthest = applied.iter().flatten().max().copied().unwrap_or(0).max(shard.last);
+    for shard in shards {
+        let applied_on = |node: &NodeId| applied(asked.get(node)?, shard.shard);
+        let furthest = asked.keys().filter_map(applied_on).max().unwrap_or(0).max(shard.last);
         let leader = shard.leader.map_or_else(|| "none".to_owned(), |node| node.to_string());
         let mut row = vec![shard.shard.to_string(), leader, shard.term.to_string(), furthest.to_string()];
-        row.extend(applied.iter().map(|at| at.map_or_else(|| "?".to_owned(), |at| (furthest - at).to_string())));
+        row.extend(nodes.iter().map(|node| lag_cell(shard, *node, applied_on(node).map(|at| furthest - at))));
         rows.push(row);
     }
     table(&rows)
+}
+
+/// The leader knows the lag. Without its report, there is only the one that was `compared` among the asked nodes.
+fn lag_cell(shard: &ShardStatus, node: NodeId, compared: Option<u64>) -> String {
+    let entries = match shard.lag.iter().find(|lag| lag.node == node) {
+        Some(lag) => lag.entries,
+        None if shard.lag.is_empty() => compared,
+        None => return "-".to_owned(),
+    };
+    entries.map_or_else(|| "?".to_owned(), |entries| entries.to_string())
 }
 
 /// Wrong clocks, as their own nodes report them. For nodes that were not asked, other nodes report.
@@ -351,12 +421,16 @@ fn next(args: &StatusArgs, answers: &[NodeAnswer]) -> String {
     if let Some((node, damage)) = answers.iter().filter_map(|answer| answer.status.as_ref()).find_map(damage) {
         return format!("\nnext, for node {node}: {}", damage.next);
     }
+    let faults = faults(answers);
+    if let Some(fault) = faults.iter().find(|fault| fault.kind != FaultKind::CatchingUp) {
+        return format!("\nnext, for node {}: {}", fault.node, fault.next);
+    }
     let is_settled = |answer: &NodeAnswer| {
         let peers = answer.status.iter().flat_map(|status| &status.cluster.peers);
         let files = answer.cluster_files.as_ref();
         peers.into_iter().all(|peer| peer.state == "active") && files.and_then(files_missing).is_none()
     };
-    if !answers.iter().all(is_settled) {
+    if !faults.is_empty() || !answers.iter().all(is_settled) {
         return format!("\nnext: campanile cluster status{nodes} --wait returns once all copies are complete");
     }
     match &args.node.dir {

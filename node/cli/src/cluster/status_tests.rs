@@ -1,10 +1,15 @@
 //! The status as an operator reads it.
 
-use cluster::{ClockState, ClockStatus, OtherClock, PeerStatus, ScrubProgress, ShardStatus};
+use cluster::{ClockState, ClockStatus, OtherClock, PeerStatus, ReplicaLag, ScrubProgress, Unfit, UnfitCause};
 
 use super::*;
-use node_control::status::PresenceInfo;
+use crate::doctor::{Finding, Severity, running};
+use crate::shared::admin::NodesArgs;
+use crate::shared::copies::MissingCopies;
+use crate::top::answers::NodeAnswers;
+use crate::top::metrics_page::MetricsPage;
 use node_control::status::StorageStatus;
+use node_control::status::{Assessment, PresenceInfo};
 
 fn node(id: NodeId, applied: u64) -> NodeAnswer {
     let peers = [(1, true), (2, false)].map(|(node, connected)| PeerStatus {
@@ -20,6 +25,7 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
         release: None,
         supports: Some(2),
         refused: (!connected).then(|| "it speaks another version".to_owned()),
+        ..PeerStatus::default()
     });
     let shard = |shard, leader: Option<u64>| ShardStatus {
         shard: ShardId(shard),
@@ -37,6 +43,7 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
         integrity: Integrity::default(),
         purged: 0,
         snapshots: 0,
+        lag: Vec::new(),
     };
     let status = NodeStatus {
         version: "1.0".into(),
@@ -219,4 +226,104 @@ fn the_advice_names_a_replaced_token_and_a_missing_majority() {
     assert!(advice(AdminError::Unauthorized { address: String::new() }).contains("root-token --from"));
     let within = std::time::Duration::from_secs(10);
     assert!(advice(AdminError::Timeout { address: String::new(), within }).contains("majority"));
+}
+
+#[test]
+fn one_node_shows_the_lag_of_every_replica_as_the_leader_reports_it() {
+    let mut answer = node(3, 10);
+    let shards = &mut answer.status.as_mut().unwrap().cluster.shards;
+    let lag = |(node, entries)| ReplicaLag { node, entries };
+    shards[0].lag = [(1, Some(0)), (2, None), (3, Some(31))].map(lag).into();
+    shards[1].lag = [(1, Some(0)), (4, Some(2))].map(lag).into();
+    let expected = "\
+shard  leader  term  applied  lag on 1  lag on 2  lag on 3  lag on 4
+meta   1       4     10       0         ?         31        -
+1      none    4     10       0         -         -         2";
+    let text = report(&[answer]);
+    assert!(text.contains(expected), "{text}");
+}
+
+/// What each interface says about a healthy cluster of two nodes after a change, when node `asked` is asked.
+struct Said {
+    assessment: Assessment,
+    status: String,
+    waits_for: Vec<String>,
+    /// Problems and warnings about nodes and links.
+    findings: Vec<Finding>,
+}
+
+fn said(asked: NodeId, change: impl FnOnce(&mut PeerStatus)) -> Said {
+    let mut answer = node(asked, 10);
+    let status = answer.status.as_mut().unwrap();
+    status.cluster.shards.truncate(1);
+    status.cluster.peers[1].connected = true;
+    change(&mut status.cluster.peers[1]);
+    let assessment = Assessment::of(&status.cluster, None);
+    let files = ClusterFiles { known: true, ..ClusterFiles::default() };
+    let waits_for = MissingCopies::of(&status.cluster, &Default::default(), &files).reasons;
+    let readiness = assessment.readiness.clone();
+    let answers = NodeAnswers { status: status.clone(), readiness, page: MetricsPage::parse("") };
+    let mut findings = running::judge(&answers, "own.toml", 0);
+    findings.retain(|it| it.severity != Severity::Ok && ["node", "other nodes", "links"].contains(&it.check));
+    let node = NodesArgs { dir: None, config: Some("own.toml".into()), admin: None, ca: None, token_file: None };
+    let args = StatusArgs { node, wait: false, digests: false, json: false };
+    let answers = [answer];
+    Said { assessment, status: report(&answers) + &next(&args, &answers), waits_for, findings }
+}
+
+#[test]
+fn each_cause_of_unfitness_shows_everywhere() {
+    for cause in UnfitCause::ALL {
+        for (asked, drains) in [(1, true), (1, false), (2, true), (2, false)] {
+            let Said { assessment, status, waits_for, findings } = said(asked, |peer| {
+                peer.unfit = Some(Unfit { cause, what: "it is ill".into() });
+                peer.drains = drains;
+            });
+            let case = format!("{cause:?} on node 2, asked {asked}, drains {drains}");
+            let names_it = |text: &str| {
+                text.contains(&format!("node 2 is unfit ({})", cause.name())) && text.contains("it is ill")
+            };
+            let is_out = asked == 2 && drains;
+            let readiness = assessment.readiness;
+            assert_eq!((readiness.ready, assessment.is_good_choice), (!is_out, !is_out), "{case}");
+            let lines = if is_out { readiness.reasons } else { readiness.warnings };
+            assert!(lines.len() == 1 && names_it(&lines[0]) && lines[0].ends_with(cause.next()), "{case}: {lines:?}");
+            assert!(
+                names_it(&status) && status.ends_with(&format!("for node 2: {}", cause.next())),
+                "{case}: {status}"
+            );
+            assert!(waits_for.len() == 1 && names_it(&waits_for[0]), "{case}: {waits_for:?}");
+            let next = match asked {
+                2 => cause.next().replace("--config FILE", "--config own.toml"),
+                _ => format!("on node 2: {}", cause.next()),
+            };
+            assert!(findings.len() == 1 && names_it(&findings[0].found), "{case}: {findings:?}");
+            assert_eq!((findings[0].severity, &findings[0].next), (Severity::Problem, &Some(next)), "{case}");
+        }
+    }
+}
+
+#[test]
+fn faulty_links_and_a_node_that_catches_up_show_on_another_node() {
+    let cases = [
+        (said(1, |peer| peer.unreached = vec![1]), "node 2 does not reach node 1", Severity::Problem, (true, true)),
+        (said(1, |peer| peer.slow = vec![1]), "node 2 gets slow answers from node 1", Severity::Warning, (true, false)),
+        (said(1, |peer| peer.catching_up = true), "node 2 is catching up", Severity::Warning, (false, true)),
+    ];
+    for (Said { assessment, status, waits_for, findings }, what, severity, (warns, waits)) in cases {
+        assert!(assessment.readiness.ready && assessment.is_good_choice && status.contains(what), "{what}: {status}");
+        assert_eq!(assessment.readiness.warnings.iter().any(|line| line.starts_with(what)), warns, "{what}");
+        assert_eq!(waits_for == [what], waits, "{what}");
+        assert_eq!(findings.iter().map(|it| (it.severity, &*it.found)).collect::<Vec<_>>(), [(severity, what)]);
+    }
+}
+
+#[test]
+fn the_view_of_a_fit_node_is_shown_and_a_node_that_was_asked_speaks_for_itself() {
+    let mut answers = [node(1, 10), node(2, 10)];
+    for (answer, cause) in answers.iter_mut().zip([UnfitCause::Disk, UnfitCause::Behind]) {
+        answer.status.as_mut().unwrap().cluster.peers[0].unfit = Some(Unfit { cause, what: String::new() });
+    }
+    let text = report(&answers);
+    assert!(text.contains("as node 2 sees it") && text.contains("(disk)") && !text.contains("(behind)"), "{text}");
 }

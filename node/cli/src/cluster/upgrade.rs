@@ -106,6 +106,7 @@ mod tests {
             release: supports.map(|level| format!("0.{level}.0")),
             supports,
             refused: None,
+            ..PeerStatus::default()
         }
     }
 

@@ -55,7 +55,7 @@ fn verdict(comparisons: &[Comparison]) -> Result<(), CommandFailure> {
     let different = comparisons.iter().filter(|comparison| !comparison.divergent().is_empty()).count();
     if different > 0 {
         return Err(CommandFailure::new(Code::Divergent, Exit::Failed, format!("replicas of {different} shards differ"))
-            .next("a replica that differs from the majority is rebuilt automatically: campanile cluster status shows it. Verify again afterwards, and report this bug with the log of that node"));
+            .next("campanile cluster status shows what happens to a replica that differs. One with another history is left as it is, and the status has its next step. Any other is rebuilt automatically: verify again afterwards, and report this bug with the log of that node"));
     }
     let unanswered = comparisons.iter().filter(|comparison| !comparison.silent().is_empty()).count();
     if unanswered > 0 {

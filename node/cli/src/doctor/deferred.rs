@@ -1,14 +1,13 @@
 //! Broadcasts, scheduled messages and reminders that wait although their time has come.
 
-use std::path::Path;
+use node_control::client::AdminClient;
 
-use super::{Finding, client_from_config};
+use super::Finding;
 use crate::deferred::{explain_wait, waiting_work};
 
 /// `config` is the path as a shell takes it. Other checks report a node or a cluster that does not answer.
-pub(super) async fn examine(path: &Path, config: &str) -> Vec<Finding> {
-    let Ok((_, admin)) = client_from_config(path, None) else { return Vec::new() };
+pub(super) async fn examine(admin: &AdminClient, config: &str) -> Vec<Finding> {
     let options = format!(" --config {config}");
-    let explained = waiting_work(&admin).await.into_iter().map(|(wait, items)| explain_wait(wait, items, &options));
+    let explained = waiting_work(admin).await.into_iter().map(|(wait, items)| explain_wait(wait, items, &options));
     explained.map(|(found, next)| Finding::warning("deferred work", found, next)).collect()
 }

@@ -2,14 +2,17 @@
 
 use std::io::{self, Write};
 use std::path::Path;
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use node_base::quoting::shell_quoted;
+use tokio::process::Command;
 
+use super::deadline::{DEADLINE, within};
 use super::finding::Finding;
 
 const SPEED: &str = "disk speed";
-const SPACE: &str = "disk space";
+pub(super) const SPACE: &str = "disk space";
 /// Maximum number of writes, and maximum time for them.
 const WRITES: usize = 50;
 const MEASURE_TIME_MAX: Duration = Duration::from_secs(1);
@@ -21,8 +24,31 @@ const TOO_SLOW: Duration = Duration::from_millis(100);
 /// File systems in memory: `TMPFS_MAGIC`, `RAMFS_MAGIC`.
 const IN_MEMORY: [i64; 2] = [0x0102_1994, 0x8584_58f6];
 
+/// The sorted times of writes, or the kind of the error.
+type WriteTimes = Result<Vec<Duration>, String>;
+
+/// Lets a process of its own do the writes. A thread that writes to a frozen file system cannot be killed, and would
+/// keep this process from ending.
+pub(super) async fn examine_speed(config: &Path, dir: &Path) -> Finding {
+    let measure = async {
+        let mut command = Command::new(std::env::current_exe()?);
+        command.arg("doctor").arg("--config").arg(config).arg("--time-writes-in").arg(std::path::absolute(dir)?);
+        let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await?;
+        io::Result::Ok(serde_json::from_slice::<WriteTimes>(&output.stdout)?)
+    };
+    match within(SPEED, DEADLINE, measure).await {
+        Ok(times) => judge_speed(dir, &times.unwrap_or_else(|error| Err(error.kind().to_string()))),
+        Err(overdue) => overdue.about(dir.display().to_string()),
+    }
+}
+
+/// The work of that process.
+pub(super) fn time_writes(dir: &Path) -> WriteTimes {
+    write_times(dir).map_err(|error| error.kind().to_string())
+}
+
 /// Measures writes with a flush. The file has no name, so that it never stays behind. Returns the sorted times.
-pub(super) fn write_times(dir: &Path) -> io::Result<Vec<Duration>> {
+fn write_times(dir: &Path) -> io::Result<Vec<Duration>> {
     let mut file = tempfile::tempfile_in(dir)?;
     let begun = Instant::now();
     let mut times = Vec::new();
@@ -36,13 +62,12 @@ pub(super) fn write_times(dir: &Path) -> io::Result<Vec<Duration>> {
     Ok(times)
 }
 
-pub(super) fn judge_speed(dir: &Path, times: &io::Result<Vec<Duration>>) -> Finding {
+fn judge_speed(dir: &Path, times: &WriteTimes) -> Finding {
     let times = match times {
         Ok(times) => times,
-        Err(error) => {
+        Err(kind) => {
             let next = format!("run it as the user that the node runs as: ls -ld {}", shell_quoted(dir.display()));
-            return Finding::warning(SPEED, format!("not measured ({})", error.kind()), next)
-                .about(dir.display().to_string());
+            return Finding::warning(SPEED, format!("not measured ({kind})"), next).about(dir.display().to_string());
         }
     };
     let median = times.get(times.len() / 2);

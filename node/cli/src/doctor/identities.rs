@@ -1,15 +1,14 @@
 //! Accounts whose identities an administrator should look at.
 
-use std::path::Path;
+use node_control::client::AdminClient;
 
-use super::{Finding, TIMEOUT, client_from_config};
+use super::{Finding, TIMEOUT};
 
 /// Accounts that a finding names.
 const NAMED: usize = 10;
 
 /// `config` is the path as a shell takes it. Other checks report a node or a cluster that does not answer.
-pub(super) async fn examine(path: &Path, config: &str) -> Vec<Finding> {
-    let Ok((_, admin)) = client_from_config(path, None) else { return Vec::new() };
+pub(super) async fn examine(admin: &AdminClient, config: &str) -> Vec<Finding> {
     let Ok(Ok(apps)) = tokio::time::timeout(TIMEOUT, admin.list_apps()).await else { return Vec::new() };
     let mut findings = Vec::new();
     for app in apps {

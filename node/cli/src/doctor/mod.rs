@@ -6,6 +6,7 @@ mod backups;
 mod certificates;
 mod clock;
 mod copies;
+mod deadline;
 mod deferred;
 mod disk;
 mod finding;
@@ -15,19 +16,24 @@ mod network;
 mod outbound;
 mod proxies;
 mod resources;
-mod running;
+pub(crate) mod running;
 mod scanner;
 mod secrets;
 mod settings;
 
 use std::io;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::Args;
+use futures_util::FutureExt;
+use futures_util::future::join_all;
 use node_base::config::NodeConfig;
 use node_base::connection_limit::ConnectionLimit;
 use node_base::quoting::shell_quoted;
+use node_control::client::AdminClient;
 use node_control::files::ClusterFiles;
 use node_control::volume::free_bytes;
 use serde_json::json;
@@ -37,6 +43,7 @@ use crate::shared::admin::{TOKEN_ADVICE, client_from_config};
 use crate::shared::files::load_config_with_warnings;
 use crate::shared::output::{print, print_json};
 use crate::{Code, CommandFailure, Exit};
+use deadline::{DEADLINE, on_thread, or_overdue, within};
 use disk::SpaceFacts;
 
 pub(super) use finding::{Finding, Severity};
@@ -44,11 +51,13 @@ use network::PortFacts;
 
 /// A node that takes longer has a problem.
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// Limit for a check that makes several requests, each with a limit of its own.
+const REQUESTS_DEADLINE: Duration = Duration::from_secs(100);
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Checks the machine and the node's files, and asks the node if it is running. Changes nothing. Contacts other machines only with --outbound.
-Exit code 1 if there is a problem. Warnings do not count.
+Exit code 1 if there is a problem. Warnings do not count. A check that does not end in time is a problem.
 
 Examples:
   campanile doctor --config chat/node-1/campanile.toml
@@ -64,11 +73,14 @@ pub(crate) struct DoctorArgs {
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,
+    /// Only time writes in this directory, for the doctor that has started this process
+    #[arg(long, value_name = "DIR", hide = true)]
+    time_writes_in: Option<PathBuf>,
 }
 
 /// Results of all checks.
 pub(super) struct Examination {
-    pub(super) config: NodeConfig,
+    pub(super) config: Arc<NodeConfig>,
     /// The most severe findings come first.
     pub(super) findings: Vec<Finding>,
     /// `None` if the node does not run or does not answer.
@@ -76,10 +88,14 @@ pub(super) struct Examination {
 }
 
 pub(crate) async fn run(args: DoctorArgs, server: crate::Server) -> Result<(), CommandFailure> {
+    if let Some(dir) = &args.time_writes_in {
+        print_json(&disk::time_writes(dir));
+        return Ok(());
+    }
     let (findings, is_running) = if args.outbound {
         (outbound::examine(&args.config, server).await?, None)
     } else {
-        let Examination { findings, node, .. } = examine(&args.config).await?;
+        let Examination { findings, node, .. } = Box::pin(examine(&args.config)).await?;
         (findings, Some(node.is_some()))
     };
     let count = |severity| findings.iter().filter(|finding| finding.severity == severity).count();
@@ -102,61 +118,147 @@ pub(crate) async fn run(args: DoctorArgs, server: crate::Server) -> Result<(), C
     }
 }
 
-/// Runs all checks. Fails only without a valid configuration.
+/// What the machine and the node say about the node's process.
+struct NodeFacts {
+    /// The addresses of its listeners that this machine does not have.
+    foreign: Vec<IpAddr>,
+    /// `None` if it is not known whether a process runs.
+    runs: Option<bool>,
+    pid: Option<u32>,
+    /// `None` if the node does not run or does not answer.
+    answers: Option<NodeAnswers>,
+}
+
+/// Runs all checks, each with a deadline. Fails only without a valid configuration.
 pub(super) async fn examine(path: &Path) -> Result<Examination, CommandFailure> {
-    let (config, warnings) = load_config_with_warnings(path)?;
+    let file = path.to_owned();
+    let loaded = on_thread("settings", DEADLINE, move || load_config_with_warnings(&file)).await;
+    let (config, warnings) = loaded.map_err(|overdue| {
+        let message = format!("cannot read {}: {}", path.display(), overdue.found);
+        CommandFailure { next: overdue.next, ..CommandFailure::new(Code::Doctor, Exit::Failed, message) }
+    })??;
+    let config = Arc::new(config);
     let shown = shell_quoted(path.display());
-    let addresses = network::listeners(&config).map(|(_, listen)| listen.ip());
-    let foreign: Vec<_> = addresses.into_iter().filter(|ip| !machine::is_local_address(*ip)).collect();
-    let process = machine::node_pid(&config.node.data_dir);
-    let pid = process.as_ref().ok().copied().flatten();
-    // The token is sent only to an address of this machine.
-    let response =
-        if foreign.contains(&config.admin.listen.ip()) { None } else { Some(query_node(path, &config).await) };
-    let (node, mut findings) = match response {
-        Some(Ok((answers, files))) => {
-            (Some(answers), files.iter().map(|files| copies::judge_files(files, &shown)).collect())
-        }
-        Some(Err(why)) => (None, vec![unanswered_finding(&why, &process, &shown)]),
-        None => (None, Vec::new()),
-    };
+    let mut findings = Vec::new();
+    let (node, admin) = find_node(path, &config, &mut findings).await;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let now_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
-    findings.extend(node.iter().flat_map(|answers| running::judge(answers, &shown, now_ms)));
-    if node.is_some() {
-        findings.extend(Box::pin(identities::examine(path, &shown)).await);
-        findings.extend(Box::pin(deferred::examine(path, &shown)).await);
-        findings.extend(Box::pin(settings::examine_apps(path, &config)).await);
-    }
+    findings.extend(node.answers.iter().flat_map(|answers| running::judge(answers, &shown, now_ms)));
     findings.extend(settings::judge(&warnings));
-    let time_source = clock::detect_time_source().await;
-    findings.extend(clock::judge(time_source, node.as_ref().map(|answers| &answers.status.cluster.clock)));
+    let facts = Arc::new(LocalFacts { config: config.clone(), node, shown, now_ms });
+    let local = LOCAL_CHECKS.map(|(name, check)| {
+        let facts = facts.clone();
+        on_thread(name, DEADLINE, move || check(&facts))
+    });
+    // The checks run side by side, so that one fault does not cost each of them its deadline in turn.
+    let (remote, local, speed) = tokio::join!(
+        ask_services(admin.as_ref(), &facts),
+        join_all(local),
+        disk::examine_speed(path, &config.node.data_dir),
+    );
+    findings.extend(remote.into_iter().chain(local).flat_map(or_overdue));
+    findings.push(speed);
+    findings.sort_by_key(|finding| finding.severity);
+    Ok(Examination { config, findings, node: facts.node.answers.clone() })
+}
+
+/// Looks for the node's process, and asks it. Returns its client too, if it answers.
+async fn find_node(path: &Path, config: &NodeConfig, findings: &mut Vec<Finding>) -> (NodeFacts, Option<AdminClient>) {
+    let shown = shell_quoted(path.display());
+    let addresses = network::listeners(config).map(|(_, listen)| listen.ip());
+    let foreign: Vec<_> = addresses.into_iter().filter(|ip| !machine::is_local_address(*ip)).collect();
+    let mut node = NodeFacts { foreign, runs: None, pid: None, answers: None };
+    let file = path.to_owned();
+    let dir = config.node.data_dir.clone();
+    let read = on_thread("node", DEADLINE, move || (machine::node_pid(&dir), client_from_config(&file, None))).await;
+    let (process, client) = match read {
+        Ok(read) => read,
+        Err(overdue) => {
+            findings.push(overdue);
+            return (node, None);
+        }
+    };
+    node.pid = process.as_ref().ok().copied().flatten();
+    node.runs = process.as_ref().ok().map(Option::is_some);
+    // The token is sent only to an address of this machine.
+    if node.foreign.contains(&config.admin.listen.ip()) {
+        return (node, None);
+    }
+    let asked = async {
+        let (_, admin) = client?;
+        Ok::<_, CommandFailure>((query_node(&admin, config).await?, admin))
+    };
+    match asked.await {
+        Ok(((answers, files), admin)) => {
+            findings.extend(files.map(|files| copies::judge_files(&files, &shown)));
+            (NodeFacts { runs: Some(true), answers: Some(answers), ..node }, Some(admin))
+        }
+        Err(why) => {
+            findings.push(unanswered_finding(&why, &process, &shown));
+            (node, None)
+        }
+    }
+}
+
+/// The checks that ask the node or other programs.
+async fn ask_services(admin: Option<&AdminClient>, facts: &LocalFacts) -> Vec<Result<Vec<Finding>, Finding>> {
+    let LocalFacts { config, node, shown, .. } = facts;
+    let clock = node.answers.as_ref().map(|answers| &answers.status.cluster.clock);
+    let mut checks = vec![
+        ("clock", async move { clock::judge(clock::detect_time_source().await, clock) }.boxed_local()),
+        ("virus scan", scanner::examine(&config.scan).map(Vec::from_iter).boxed_local()),
+    ];
+    if let Some(admin) = admin {
+        checks.push(("identities", identities::examine(admin, shown).boxed_local()));
+        checks.push(("deferred work", deferred::examine(admin, shown).boxed_local()));
+        checks.push(("settings", settings::examine_apps(admin, config).boxed_local()));
+    }
+    join_all(checks.into_iter().map(|(name, check)| within(name, REQUESTS_DEADLINE, check))).await
+}
+
+/// The input of the checks of this machine.
+struct LocalFacts {
+    config: Arc<NodeConfig>,
+    node: NodeFacts,
+    /// The configuration's path as a shell takes it.
+    shown: String,
+    now_ms: u64,
+}
+
+type LocalCheck = fn(&LocalFacts) -> Vec<Finding>;
+
+/// The checks that read files, each with the name under which it is reported if it does not end.
+const LOCAL_CHECKS: [(&str, LocalCheck); 5] = [
+    ("ports", addresses),
+    ("memory", |facts| resources(&facts.config, facts.node.answers.as_ref(), facts.node.pid)),
+    (disk::SPACE, |facts| disk_space(&facts.config, facts.node.answers.as_ref(), facts.now_ms)),
+    ("certificates", |LocalFacts { config, shown, now_ms, .. }| {
+        let renew = format!("campanile node renew --config {shown}");
+        certificates::judge(config, i64::try_from(*now_ms).unwrap_or(i64::MAX), &renew)
+    }),
+    ("secret files", |LocalFacts { config, shown, .. }| {
+        let is_node_user = machine::is_node_user(&config.node.data_dir);
+        let guards = secrets::judge_guard(config).into_iter().chain(secrets::judge_guard_of_users(config));
+        guards.chain(secrets::judge(config, &format!("campanile config check {shown}"), is_node_user)).collect()
+    }),
+];
+
+fn addresses(LocalFacts { config, node, shown, .. }: &LocalFacts) -> Vec<Finding> {
     let ports = PortFacts {
-        node_runs: if node.is_some() { Some(true) } else { process.ok().map(|process| process.is_some()) },
+        node_runs: node.runs,
         listening: machine::listening_addresses(),
         low_ports_end: machine::low_ports_end(),
-        foreign,
+        foreign: node.foreign.clone(),
     };
-    findings.extend(network::judge_ports(&config, &ports));
-    let peers = node.as_ref().map(|answers| answers.status.cluster.peers.as_slice());
-    findings.extend(network::judge_addresses(&config, &network::node_addresses(&config, peers)));
-    findings.extend(proxies::judge(&config, node.as_ref().and_then(|answers| answers.status.shared_address.as_ref())));
-    findings.extend(proxies::judge_rates(&config));
-    findings.extend(Box::pin(scanner::examine(&config.scan)).await);
-    findings.extend(secrets::judge_guard(&config));
-    findings.extend(secrets::judge_guard_of_users(&config));
-    findings.extend(copies::judge_leaving(peers.unwrap_or_default(), &shown));
-    findings.extend(resources(&config, node.as_ref(), pid));
-    findings.extend(disk(&config, node.as_ref(), now_ms).await);
-    let renew = format!("campanile node renew --config {shown}");
-    findings.extend(certificates::judge(&config, i64::try_from(now_ms).unwrap_or(i64::MAX), &renew));
-    findings.extend(secrets::judge(
-        &config,
-        &format!("campanile config check {shown}"),
-        machine::is_node_user(&config.node.data_dir),
-    ));
-    findings.sort_by_key(|finding| finding.severity);
-    Ok(Examination { config, findings, node })
+    let status = node.answers.as_ref().map(|answers| &answers.status);
+    let peers = status.map(|status| status.cluster.peers.as_slice());
+    let mut findings = Vec::new();
+    findings.extend(network::judge_ports(config, &ports));
+    findings.extend(network::judge_addresses(config, &network::node_addresses(config, peers)));
+    findings.extend(proxies::judge(config, status.and_then(|status| status.shared_address.as_ref())));
+    findings.extend(proxies::judge_rates(config));
+    findings.extend(copies::judge_leaving(peers.unwrap_or_default(), shown));
+    findings
 }
 
 fn resources(config: &NodeConfig, node: Option<&NodeAnswers>, pid: Option<u32>) -> Vec<Finding> {
@@ -176,7 +278,7 @@ fn resources(config: &NodeConfig, node: Option<&NodeAnswers>, pid: Option<u32>) 
     findings
 }
 
-async fn disk(config: &NodeConfig, node: Option<&NodeAnswers>, now_ms: u64) -> Vec<Finding> {
+fn disk_space(config: &NodeConfig, node: Option<&NodeAnswers>, now_ms: u64) -> Vec<Finding> {
     let dir = config.node.data_dir.clone();
     // An unreadable directory is reported with the other files.
     let Ok(free) = free_bytes(&dir) else { return Vec::new() };
@@ -187,15 +289,15 @@ async fn disk(config: &NodeConfig, node: Option<&NodeAnswers>, now_ms: u64) -> V
     findings.extend(disk::judge_kind(&dir));
     let logs = audit_logs::measure(&config.audit_dir()).unwrap_or_default();
     findings.extend(audit_logs::judge(&logs, config.security.retention(), storage::audit::Day::of(now_ms), free));
-    let measured = tokio::task::spawn_blocking(move || disk::judge_speed(&dir, &disk::write_times(&dir))).await;
-    findings.extend(measured.ok());
     findings
 }
 
 /// Asks the node about itself.
-async fn query_node(path: &Path, config: &NodeConfig) -> Result<(NodeAnswers, Option<ClusterFiles>), CommandFailure> {
-    let (_, admin) = client_from_config(path, None)?;
-    let response = tokio::time::timeout(TIMEOUT, NodeAnswers::of(&admin)).await;
+async fn query_node(
+    admin: &AdminClient,
+    config: &NodeConfig,
+) -> Result<(NodeAnswers, Option<ClusterFiles>), CommandFailure> {
+    let response = tokio::time::timeout(TIMEOUT, NodeAnswers::of(admin)).await;
     let timed_out =
         |_| CommandFailure::new(Code::AdminUnreachable, Exit::Unreachable, "no answer on its admin listener");
     let answers = response.map_err(timed_out)??;

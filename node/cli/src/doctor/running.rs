@@ -2,6 +2,7 @@
 
 use cluster::PeerStatus;
 use node_control::damage::KnownDamage;
+use node_control::fitness::{FaultKind, NodeFault};
 use node_control::status::{NodeStatus, Readiness};
 
 use super::backups;
@@ -11,14 +12,16 @@ use crate::top::answers::NodeAnswers;
 
 const NODE: &str = "node";
 const PEERS: &str = "other nodes";
+const LINKS: &str = "links";
 const WRITES: &str = "writes";
 const DATA: &str = "stored data";
 const LEVEL: &str = "feature level";
 
 /// `config` is the configuration's path for suggested commands.
-pub(super) fn judge(answers: &NodeAnswers, config: &str, now_ms: u64) -> Vec<Finding> {
+pub(crate) fn judge(answers: &NodeAnswers, config: &str, now_ms: u64) -> Vec<Finding> {
     let status = &answers.status;
     let mut findings = readiness(&answers.readiness, status, config);
+    findings.extend(fitness(status, config));
     findings.push(writes(status, config));
     findings.extend(peers(status, config));
     findings.extend(damage(status, config));
@@ -29,14 +32,34 @@ pub(super) fn judge(answers: &NodeAnswers, config: &str, now_ms: u64) -> Vec<Fin
 
 fn readiness(readiness: &Readiness, status: &NodeStatus, config: &str) -> Vec<Finding> {
     let next = format!("campanile cluster status --config {config}");
-    let not_ready =
-        readiness.reasons.iter().map(|why| Finding::problem(NODE, "not ready for clients", &next).about(why));
-    let mut findings: Vec<Finding> = not_ready.collect();
-    if findings.is_empty() {
+    let faults = NodeFault::all(&status.cluster);
+    // An unfit node has a finding of its own, with a better next step.
+    let reasons = readiness.reasons.iter().filter(|why| faults.iter().all(|fault| fault.advice() != **why));
+    let mut findings: Vec<Finding> =
+        reasons.map(|why| Finding::problem(NODE, "not ready for clients", &next).about(why)).collect();
+    if readiness.ready {
         let found = format!("ready for clients, up {}, {} connections", span(status.uptime_ms), status.sessions);
         findings.push(Finding::ok(NODE, found));
     }
     findings
+}
+
+fn fitness(status: &NodeStatus, config: &str) -> Vec<Finding> {
+    let finding = |fault: NodeFault| {
+        let is_own = fault.node == status.cluster.node;
+        let check = if is_own { NODE } else { PEERS };
+        let next = match is_own {
+            true => fault.next.replace("--config FILE", &format!("--config {config}")),
+            false => format!("on node {}: {}", fault.node, fault.next),
+        };
+        match fault.kind {
+            FaultKind::Unfit(_) => Finding::problem(check, fault.what, next),
+            FaultKind::BrokenLink { .. } => Finding::problem(LINKS, fault.what, fault.next),
+            FaultKind::SlowLink { .. } => Finding::warning(LINKS, fault.what, fault.next),
+            FaultKind::CatchingUp => Finding::warning(check, fault.what, next),
+        }
+    };
+    NodeFault::all(&status.cluster).into_iter().map(finding).collect()
 }
 
 fn writes(status: &NodeStatus, config: &str) -> Finding {

@@ -1,11 +1,10 @@
 //! Settings that can match nothing.
 
-use std::path::Path;
-
 use node_base::config::{ConfigProblem, NodeConfig};
+use node_control::client::AdminClient;
 use security::data::nearest::did_you_mean;
 
-use super::{Finding, TIMEOUT, client_from_config};
+use super::{Finding, TIMEOUT};
 
 const FOUND: &str = "a value matches nothing, or is incomplete";
 const NEXT: &str = "correct it, and restart the node";
@@ -15,8 +14,7 @@ pub(super) fn judge(warnings: &[ConfigProblem]) -> impl Iterator<Item = Finding>
 }
 
 /// Only the cluster knows its apps. Other checks report a node or a cluster that does not answer.
-pub(super) async fn examine_apps(path: &Path, config: &NodeConfig) -> Vec<Finding> {
-    let Ok((_, admin)) = client_from_config(path, None) else { return Vec::new() };
+pub(super) async fn examine_apps(admin: &AdminClient, config: &NodeConfig) -> Vec<Finding> {
     let Ok(Ok(apps)) = tokio::time::timeout(TIMEOUT, admin.list_apps()).await else { return Vec::new() };
     let known: Vec<&str> = apps.iter().map(|info| info.app.as_str()).collect();
     let notified = config.notify.apps.iter().map(|app| ("notify", app.id.as_str()));

@@ -66,6 +66,23 @@ Example:
     },
     /// Repair the damaged data of a stopped node from a backup, or accept its loss
     Repair(RepairArgs),
+    /// Let a running node vote again without the data that it has lost, if too few other nodes have kept theirs
+    #[command(after_help = "\
+A node whose data directory is new or went back in time does not vote until it has caught up from a majority of the others. That
+needs no command. If no such majority is left, the node waits until you restore a backup or accept the loss. What no running node
+has is then lost for good, so first start every node that still has its data.
+
+Accept the loss on one node at a time, and only until a majority votes. It needs the root account, and is recorded in the audit log.
+
+Example:
+  campanile node accept-loss --config chat/node-2/campanile.toml")]
+    AcceptLoss {
+        #[command(flatten)]
+        at: AdminTarget,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
     /// Issue a new certificate and key for a node, signed by the cluster's authority
     #[command(after_help = "\
 A running node uses them for new connections within seconds. To use a certificate of another authority, write it into the files

@@ -9,6 +9,7 @@ pub(crate) mod health;
 pub(crate) mod join;
 pub(crate) mod listen;
 mod logging;
+pub(crate) mod loss;
 mod panics;
 pub(crate) mod removal;
 pub(crate) mod renew;

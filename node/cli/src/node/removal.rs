@@ -276,7 +276,7 @@ impl RemovalStatus {
         if let Some(reason) = waits_for(node, cluster, leaving) {
             text = format!("{text}; {reason}");
         }
-        Self { remaining: Remaining { nodes: 1, shards: votes, files: left }, text }
+        Self { remaining: Remaining { nodes: 1, shards: votes, files: left, lag: 0 }, text }
     }
 }
 

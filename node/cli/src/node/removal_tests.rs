@@ -42,6 +42,7 @@ fn cluster(voters: &[&[NodeId]]) -> ClusterStatus {
         integrity: Integrity::default(),
         purged: 0,
         snapshots: 0,
+        lag: Vec::new(),
     };
     ClusterStatus {
         cluster: "c".into(),

@@ -88,6 +88,11 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
                 .to_owned()
         } else if is_outgrown(&error) {
             format!("install the release that the other nodes run (campanile --version), then {restart_command}")
+        } else if is_duplicate(&error) {
+            format!(
+                "this directory is a copy: to move the node here, stop the other process, then {restart_command}. To add a \
+                 node, use campanile node join; to try something, restore a backup (docs/operate/nodes.md)"
+            )
         } else {
             next
         };
@@ -115,6 +120,7 @@ fn is_unfit(error: &anyhow::Error) -> bool {
         || is_damaged(error)
         || has_damaged_logs(error)
         || is_outgrown(error)
+        || is_duplicate(error)
         || error.chain().any(is_others_data)
 }
 
@@ -143,6 +149,11 @@ fn has_damaged_logs(error: &anyhow::Error) -> bool {
 /// Returns true if this release is too old for the cluster.
 fn is_outgrown(error: &anyhow::Error) -> bool {
     matches!(error.chain().find_map(|cause| cause.downcast_ref()), Some(cluster::StartError::Outgrown { .. }))
+}
+
+/// Returns true if another process of this node runs, with a copy of its directory.
+fn is_duplicate(error: &anyhow::Error) -> bool {
+    matches!(error.chain().find_map(|cause| cause.downcast_ref()), Some(cluster::StartError::Duplicate { .. }))
 }
 
 /// Stops this process when standard input ends, by SIGTERM. Exits if that takes too long.

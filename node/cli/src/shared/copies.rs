@@ -3,6 +3,7 @@
 use cluster::{ClusterStatus, PeerStatus};
 use node_control::client::AdminError;
 use node_control::files::ClusterFiles;
+use node_control::fitness::{FaultKind, NodeFault, missing_entries};
 use node_control::nodes::PlacementPlan;
 
 use super::cluster_nodes::{ClusterNodes, if_reached};
@@ -21,6 +22,11 @@ pub(crate) struct MissingCopies {
 impl MissingCopies {
     pub(crate) fn of(cluster: &ClusterStatus, plan: &PlacementPlan, files: &ClusterFiles) -> Self {
         let mut reasons: Vec<String> = cluster.peers.iter().filter_map(unsettled_reason).collect();
+        let mut faults = NodeFault::all(cluster);
+        // A slow link delays the copies, but they are made.
+        faults.retain(|fault| !matches!(fault.kind, FaultKind::SlowLink { .. }));
+        let lag = faults.iter().filter(|fault| fault.is_lag()).map(|fault| missing_entries(cluster, fault.node)).sum();
+        reasons.extend(faults.into_iter().map(|fault| fault.what));
         let nodes = reasons.len();
         let leaderless = cluster.shards.iter().filter(|shard| shard.leader.is_none()).count();
         if leaderless > 0 {
@@ -37,7 +43,7 @@ impl MissingCopies {
         let silent = files.silent.iter().copied().filter(is_reached).collect();
         reasons.extend(files_missing(&ClusterFiles { silent, ..files.clone() }));
         let shards = leaderless + plan.moves.len() + usize::from(plan.rebalancing);
-        Self { reasons, remaining: Remaining { nodes, shards, files: files.lacking } }
+        Self { reasons, remaining: Remaining { nodes, shards, files: files.lacking, lag } }
     }
 }
 
@@ -68,7 +74,7 @@ pub(crate) fn files_missing(files: &ClusterFiles) -> Option<String> {
     (!missing.is_empty()).then(|| missing.join("; "))
 }
 
-/// Waits until no copy is missing. `next_hint` says how to keep waiting after a timeout.
+/// Waits until no copy is missing, and all nodes are fit and reach each other. `next_hint` says how to keep waiting after a timeout.
 pub(crate) async fn wait(cluster: &mut ClusterNodes, next_hint: &str) -> Result<(), CommandFailure> {
     let mut progress = Progress::begin();
     let mut last_reasons = String::new();

@@ -17,12 +17,14 @@ const SLOW_COPY_BYTES_PER_S: u64 = 4 << 20;
 /// Interval between two lines without a terminal.
 const LOG_EVERY: Duration = Duration::from_secs(30);
 
-/// Remaining work. Any change counts as progress.
+/// Remaining work. Any change counts as progress, except for a lag that grows.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Remaining {
     pub(crate) nodes: usize,
     pub(crate) shards: usize,
     pub(crate) files: u64,
+    /// Entries that replicas have yet to fetch.
+    pub(crate) lag: u64,
 }
 
 /// Shows progress on standard error: one line that is replaced on a terminal, otherwise a new line now and then.
@@ -84,9 +86,11 @@ struct StallTimer {
 
 impl StallTimer {
     fn is_expired(&mut self, remaining: Option<Remaining>, now: Instant) -> bool {
-        if remaining.is_some() && remaining != self.remaining {
-            self.remaining = remaining;
-            self.last_progress = now;
+        if let Some(new) = remaining {
+            let has_moved = |old: Remaining| new.lag < old.lag || Remaining { lag: old.lag, ..new } != old;
+            if self.remaining.replace(new).is_none_or(has_moved) {
+                self.last_progress = now;
+            }
         }
         now - self.last_progress >= self.limit
     }
@@ -109,6 +113,17 @@ mod tests {
         assert!(!timer.is_expired(files(71), at(120)));
         assert!(!timer.is_expired(None, at(120)), "no node answers for a moment");
         assert!(timer.is_expired(files(71), at(121)));
+    }
+
+    #[test]
+    fn a_lag_that_falls_is_progress_and_one_that_grows_is_not() {
+        let begun = Instant::now();
+        let mut timer = StallTimer { limit: STALL_TIMEOUT, last_progress: begun, remaining: None };
+        let mut is_expired = |lag, minutes: u64| {
+            timer.is_expired(Some(Remaining { lag, ..Remaining::default() }), begun + Duration::from_secs(60 * minutes))
+        };
+        assert!(!is_expired(90, 0) && !is_expired(80, 4) && !is_expired(70, 8) && !is_expired(75, 12));
+        assert!(is_expired(80, 13));
     }
 
     #[test]

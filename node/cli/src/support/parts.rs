@@ -12,7 +12,7 @@ use crate::doctor::Finding;
 use crate::top::metrics_page::{MetricSample, MetricsPage};
 
 /// Labels of metrics that are kept. Their values are checked, too.
-const LABELS: [&str; 8] = ["cause", "certificate", "code", "le", "level", "node", "shard", "version"];
+const LABELS: [&str; 10] = ["cause", "certificate", "code", "from", "le", "level", "node", "shard", "to", "version"];
 
 /// Numbers, switches and words of the program. For all other settings, only whether they are set.
 pub(super) fn configuration(config: &NodeConfig) -> Value {
@@ -99,6 +99,8 @@ pub(super) fn status(status: &NodeStatus, readiness: &Readiness) -> Value {
         json!({
             "node": peer.node, "connected": peer.connected, "leaving": peer.leaving, "state": peer.state,
             "protocol": peer.version, "release": peer.release, "supports": peer.supports, "refused": peer.refused.is_some(),
+            "unfit": peer.unfit.as_ref().map(|unfit| unfit.cause), "drains": peer.drains, "catching_up": peer.catching_up,
+            "unreached": peer.unreached, "slow": peer.slow,
         })
     };
     let shard = |shard: &cluster::ShardStatus| {
@@ -106,7 +108,7 @@ pub(super) fn status(status: &NodeStatus, readiness: &Readiness) -> Value {
         json!({
             "shard": shard.shard, "leader": shard.leader, "voters": shard.voters, "learners": shard.learners,
             "preferred": shard.preferred, "term": shard.term, "last": shard.last, "applied": shard.applied,
-            "purged": shard.purged, "failed": shard.failed.is_some(), "diverged": shard.diverged,
+            "purged": shard.purged, "failed": shard.failed.is_some(), "diverged": shard.diverged, "lag": shard.lag,
             "damaged": {
                 "found": integrity.found, "repaired": integrity.repaired, "dropped": integrity.dropped,
                 "pending": integrity.pending, "quarantined": integrity.quarantined,

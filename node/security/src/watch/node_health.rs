@@ -95,6 +95,7 @@ mod tests {
             integrity,
             purged: 0,
             snapshots: 0,
+            lag: Vec::new(),
         };
         let cluster = String::new();
         let peers = Vec::new();

@@ -13,12 +13,14 @@ use crate::messaging::directory::SessionRegistry;
 const RESIGN_TIMEOUT: Duration = Duration::from_secs(3);
 /// Clients of an isolated node reconnect elsewhere, spread over this time.
 const ISOLATION_SPREAD: Duration = Duration::from_millis(500);
+/// Clients of an unfit node reconnect elsewhere, spread over this time. After twice as long, the rest is ended.
+const UNFIT_SPREAD: Duration = Duration::from_millis(250);
 /// Time that connections have to close after their clients were asked to reconnect elsewhere.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(1_300);
 /// Interval at which a drained node ends the sessions that it still has.
 const END_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Reasons to accept no clients or to lead no shards. One is enough.
+/// Reasons to accept no clients or to lead no shards, besides [`Cluster::drains`]. One is enough.
 #[derive(Default)]
 struct Restrictions {
     /// An operator drained the node, or it is stopping.
@@ -134,11 +136,37 @@ impl DrainControl {
         actix::spawn(async move { delivery.reconnect_all(spread).await });
     }
 
+    /// Serves no clients while the node drains because it is unfit. The cluster hands over the shards itself. Runs as
+    /// long as the node does.
+    pub(crate) async fn follow_fitness(self) {
+        let mut drains = self.cluster.drain_changes();
+        while drains.wait_for(|drains| *drains).await.is_ok() {
+            self.sessions.close();
+            // A worker may be waiting for the disk, and must not keep the clients of the others here.
+            let _ = tokio::time::timeout(2 * UNFIT_SPREAD, self.delivery.reconnect_all(UNFIT_SPREAD)).await;
+            while self.cluster.drains() {
+                self.sessions.end_all();
+                let _ = tokio::time::timeout(END_INTERVAL, drains.changed()).await;
+            }
+            self.admit_if_allowed();
+        }
+    }
+
     fn admit_if_allowed(&self) {
-        let Restrictions { drained, behind, isolated, .. } = &*self.restrictions;
-        if ![drained, behind, isolated].iter().any(|reason| reason.load(Ordering::Relaxed)) {
+        if self.refusal().is_none() && !self.cluster.drains() {
             self.sessions.open();
         }
+    }
+
+    /// The restriction for which the node accepts no clients, if there is one.
+    pub(crate) fn refusal(&self) -> Option<&'static str> {
+        let Restrictions { drained, behind, isolated, .. } = &*self.restrictions;
+        let reasons = [
+            (drained, "the node is drained: campanile node resume ends that"),
+            (isolated, "incident response has isolated the node: campanile security blocks"),
+            (behind, "the node cannot follow the others, and sends its clients there"),
+        ];
+        reasons.into_iter().find(|(applies, _)| applies.load(Ordering::Relaxed)).map(|(_, reason)| reason)
     }
 
     pub fn is_draining(&self) -> bool {

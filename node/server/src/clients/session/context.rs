@@ -254,7 +254,14 @@ impl SessionContext {
         if self.user.borrow().as_ref().is_some_and(|user| user.slot.awake.tick(now_ms(), queue.last_received_ms())) {
             queue.ping();
         }
-        self.step(|core, now| core.tick(now, queue.last_received_ms(), queue.stalled_ms(now)));
+        // The drain of an unfit node reaches only sessions that have logged in, and a login may wait for its disk.
+        let is_stranded = self.user.borrow().is_none() && self.services.cluster.drains();
+        self.step(|core, now| {
+            if is_stranded {
+                core.close(now, CloseCode::GoingAway);
+            }
+            core.tick(now, queue.last_received_ms(), queue.stalled_ms(now));
+        });
         if self.is_stopping.get() {
             self.wake_actor();
         }

@@ -32,7 +32,6 @@ mod retention;
 mod routes;
 mod rules;
 mod server;
-mod serving;
 mod spreadsheets;
 mod staff;
 mod targets;

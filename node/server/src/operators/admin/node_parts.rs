@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use chat::app::{is_forbidden_for_new, is_reserved};
@@ -17,11 +17,12 @@ use node_base::operator_error::OperatorRefusal;
 use node_base::tls::PublicCertificate;
 use node_control::damage::KnownDamage;
 use node_control::init::trust::fingerprint;
-use node_control::status::{NewUser, NodeStatus, Readiness, StorageStatus};
+use node_control::status::{Assessment, NewUser, NodeStatus, Readiness, StorageStatus};
 use security::SecurityLog;
 use security::addresses::Proxies;
 use storage::{Engine, TextKind, Texts};
 use tokio::sync::mpsc;
+use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::apps;
@@ -41,6 +42,9 @@ use crate::people::access::AccountAccess;
 use crate::people::later::LaterService;
 use crate::people::notify::Notifier;
 use crate::people::privacy::ClaimsService;
+
+/// Limit for the metrics that wait for the disk. Monitoring needs the others most while that hangs.
+const DISK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Handlers call the parts directly, or the methods here, which need several parts.
 pub struct NodeParts {
@@ -119,25 +123,25 @@ impl NodeParts {
         }
     }
 
+    /// The one decision behind both `/readyz`. It reads only memory, because the disk may hang.
+    fn assessment(&self) -> Assessment {
+        let mut assessment = Assessment::of(&self.cluster.status(), self.engine.failed().as_deref());
+        let if_so = |is_so: bool, reason: &str| is_so.then(|| reason.to_owned());
+        assessment.own_faults(if_so(self.security.has_failed(), "cannot write the security log: no user can log in"));
+        assessment.shared_faults(self.disk_space.unready_reason());
+        assessment.own_faults(self.drain_control.refusal().map(str::to_owned));
+        assessment.own_faults(if_so(!self.serving.load(Ordering::Relaxed), "clients are not served yet"));
+        assessment
+    }
+
+    /// Returns whether a load balancer should send clients to this node.
+    pub(crate) fn serves_clients(&self) -> bool {
+        self.assessment().is_good_choice
+    }
+
     pub(super) fn readiness(&self) -> Readiness {
-        let mut readiness = Readiness::of(&self.cluster.status(), self.engine.failed().as_deref());
+        let mut readiness = self.assessment().readiness;
         readiness.warnings.extend(KnownDamage::of_files(&self.files.counts()).map(|damage| damage.advice()));
-        if self.security.has_failed() {
-            readiness.ready = false;
-            readiness.reasons.push("cannot write the security log: no user can log in".to_owned());
-        }
-        if let Some(reason) = self.disk_space.unready_reason() {
-            readiness.ready = false;
-            readiness.reasons.push(reason);
-        }
-        if self.drain_control.is_draining() {
-            readiness.ready = false;
-            readiness.reasons.push("the node is drained: campanile node resume ends that".to_owned());
-        }
-        if !self.serving.load(Ordering::Relaxed) {
-            readiness.ready = false;
-            readiness.reasons.push("clients are not served yet".to_owned());
-        }
         readiness
     }
 
@@ -145,7 +149,9 @@ impl NodeParts {
     pub(super) async fn metrics(&self, format: MetricsFormat) -> Result<String, OperatorRefusal> {
         let cluster = self.cluster.clone();
         // This reads the storage, which must not block this thread.
-        let incidents = tokio::task::spawn_blocking(move || metrics::open_incidents(&cluster)).await;
+        let incidents = tokio::task::spawn_blocking(move || metrics::open_incidents(&cluster));
+        let (incidents, audit) =
+            tokio::join!(timeout(DISK_TIMEOUT, incidents), timeout(DISK_TIMEOUT, self.security.observe()));
         let ends = self.certificates.iter().filter_map(|(name, live)| Some((*name, live.ends_s()?)));
         // A certificate that is missing counts as one that has ended, so that the same alert reports it.
         let public = self.public_certificate.as_ref().map(|public| public.facts().map_or(0, |facts| facts.ends_s));
@@ -160,8 +166,8 @@ impl NodeParts {
             clients: self.metrics.clone(),
             connection_limit: self.connection_limit,
             storage: self.engine.stats(),
-            audit: self.security.observe().await.ok(),
-            incidents: incidents.ok().flatten(),
+            audit: audit.ok().and_then(Result::ok),
+            incidents: incidents.ok().and_then(Result::ok).flatten(),
             certificates: ends.collect(),
             backups: self.backups.last_copies(),
             files: files.filter(|files| files.known && files.silent.is_empty()),

@@ -77,6 +77,14 @@ pub(super) async fn remove(
     respond(removed.await)
 }
 
+/// Needs neither the metadata nor a majority: the node has lost the one, and waits for the other.
+pub(super) async fn accept_loss(parts: web::Data<NodeParts>) -> HttpResponse {
+    respond(match parts.cluster.accept_loss() {
+        true => Ok(json!({ "accepted": true })),
+        false => Err(OperatorRefusal::new(ErrorCode::NoSuchResource, "this node has lost no data")),
+    })
+}
+
 pub(super) async fn leaving(service: NodesData, parts: web::Data<NodeParts>, node: web::Path<NodeId>) -> HttpResponse {
     let files = parts.files.leaving_files(*node).await;
     let loss_accepted = service.accepts_loss_of(*node);

@@ -104,6 +104,7 @@ async fn serve(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<N
         founded = wait_founded(&cluster, &config, &node.replicas.key_sync, &node.stored.clock) => founded?,
         () = cluster.expelled() => return removed(node, &config.node.data_dir).await,
         level = cluster.outgrown() => return outgrown(node, level).await,
+        address = cluster.duplicated() => return duplicated(node, address).await,
         () = signals.await_stop() => return stop(node).await,
     };
     let containments = &node.replicas.containments;
@@ -169,7 +170,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     tokio::spawn(files::sweep(replicas.files.clone(), parts.history.clone(), every, config.cluster.replace_after));
 }
 
-/// Returns once the cluster is founded, and this node has applied the ledger of keys and knows the time.
+/// Returns once the cluster is founded, and this node has applied the ledger of keys, knows the time and does not drain.
 async fn wait_founded(cluster: &Cluster, config: &NodeConfig, keeper: &KeySync, clock: &Clock) -> anyhow::Result<u32> {
     let epoch = founding::found_cluster(cluster, config).await?;
     keeper.catch_up(cluster).await;
@@ -177,6 +178,7 @@ async fn wait_founded(cluster: &Cluster, config: &NodeConfig, keeper: &KeySync, 
     while clock.waits_for_peers() {
         tokio::time::sleep(CLOCK_POLL_INTERVAL).await;
     }
+    cluster.drain_changes().wait_for(|drains| !drains).await.context("the replicas have stopped")?;
     Ok(epoch)
 }
 
@@ -197,6 +199,7 @@ async fn run_until_end(node: RunningNode, mut signals: StopSignals, data_dir: &P
         }
         () = await_removal(&node) => removed(node, data_dir).await,
         level = node.replicas.cluster.outgrown() => outgrown(node, level).await,
+        address = node.replicas.cluster.duplicated() => duplicated(node, address).await,
         () = node.parts.compaction.await_turn(&compaction_parts) => {
             node.supervisor.pause("compacting the database, then starting again");
             stop(node).await?;
@@ -238,6 +241,14 @@ async fn outgrown(node: RunningNode, level: u16) -> anyhow::Result<NodeEnd> {
     tracing::error!(event = "node_outgrown", node = id, supports, level, "this release is too old for the cluster");
     Box::pin(stop(node)).await?;
     Err(StartError::Outgrown { node: id, supports, level }.into())
+}
+
+/// Another process of this node was there first.
+async fn duplicated(node: RunningNode, address: String) -> anyhow::Result<NodeEnd> {
+    let id = node.replicas.cluster.node();
+    tracing::error!(event = "node_duplicated", node = id, address, "another process of this node is running");
+    Box::pin(stop(node)).await?;
+    Err(StartError::Duplicate { node: id, address }.into())
 }
 
 /// Worker threads for clients, and arbiters for conversation actors: half the cores each. The replicas and the storage

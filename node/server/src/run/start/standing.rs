@@ -40,6 +40,7 @@ mod tests {
             release: None,
             supports: None,
             refused: None,
+            ..PeerStatus::default()
         };
         states.iter().map(peer).collect()
     }

@@ -20,12 +20,13 @@ function shards(status) {
         : shard.leader === null
           ? badge(t("stands still"), "bad")
           : badge(t("works"), "good");
+    const lags = (shard.lag ?? []).map((/** @type {any} */ lag) => lag.entries ?? 0);
     return [
       shard.shard === 0 ? t("metadata") : String(shard.shard),
       state,
       shard.leader ?? "–",
       shard.voters.join(", "),
-      number(shard.last - shard.applied),
+      number(Math.max(shard.last - shard.applied, ...lags)),
     ];
   });
   return table(t("Shards"), [t("Shard"), t("State"), t("Leader"), t("Nodes that decide"), t("Behind by")], rows);

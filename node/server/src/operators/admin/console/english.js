@@ -244,7 +244,7 @@ export const english = {
   "node.drain": "drained the node",
   "node.resume": "let the node serve again",
   "node.remove": "removed a node",
-  "node.accept_loss": "accepted the loss of damaged data",
+  "node.accept_loss": "accepted the loss of data",
   "node.scrub": "looked for damaged data",
   "join_token.make": "made a join token",
   "level.raise": "switched features on",

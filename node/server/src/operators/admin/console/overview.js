@@ -43,7 +43,7 @@ export async function cluster() {
 /** How many more nodes may fail before some shard stands still. Below zero: one does. @param {any} status */
 export function spare(status) {
   const isThere = (/** @type {number} */ node) =>
-    status.peers.some((/** @type {any} */ peer) => peer.node === node && peer.connected);
+    status.peers.some((/** @type {any} */ peer) => peer.node === node && peer.connected && !peer.unfit);
   const of = (/** @type {any} */ shard) =>
     shard.voters.filter(isThere).length - (Math.floor(shard.voters.length / 2) + 1);
   return Math.min(...status.shards.map(of));
@@ -51,6 +51,15 @@ export function spare(status) {
 
 /** Files that are on fewer nodes than they should be: each is counted by one node. @param {SeenNode[]} nodes */
 const lacking = (nodes) => nodes.reduce((all, { status }) => all + (status?.files?.lacking ?? 0), 0);
+
+/** Why a node is unfit, by the name of the cause. @param {number} node @returns {Record<string, string>} */
+const unfitBy = (node) => ({
+  other_history: t("The data of node {node} has another history than that of other nodes", { node }),
+  lost_data: t("Node {node} has lost data, and does not vote", { node }),
+  disk: t("The disk of node {node} does not answer", { node }),
+  cut_off: t("Node {node} is cut off from the other nodes", { node }),
+  behind: t("Node {node} is behind the other nodes", { node }),
+});
 
 /** @param {any} status @param {SeenNode[]} nodes @returns {Complaint[]} */
 function ofCluster(status, nodes) {
@@ -60,6 +69,8 @@ function ofCluster(status, nodes) {
     found.push({ kind, text, href: "#/cluster" });
   for (const { peer, status: seen } of nodes) {
     const node = peer.node;
+    if (peer.unfit) say("bad", unfitBy(node)[peer.unfit.cause] ?? peer.unfit.what);
+    for (const other of peer.unreached ?? []) say("bad", t("Node {node} does not reach node {other}", { node, other }));
     if (!seen) say("bad", t("Node {node} does not answer", { node }));
     else {
       if (seen.storage.failed)
@@ -268,17 +279,21 @@ function verdict(complaints, status, nodes) {
   );
 }
 
+/** @param {Omit<SeenNode, "samples">} node */
+function stateBadge({ peer, status }) {
+  if (peer.unfit) return badge(t("unfit"), "bad");
+  if (!status) return badge(t("does not answer"), "bad");
+  if (status.draining) return badge(t("drained"), "warn");
+  return peer.catching_up ? badge(t("catches up"), "warn") : badge(t(peer.state), "good");
+}
+
 /** @param {SeenNode[]} nodes */
 export const nodesTable = (nodes) =>
   table(
     t("Nodes"),
     [t("Node"), t("State"), t("Connected"), t("Leads"), t("Disk"), t("Free"), t("Up for"), t("Release")],
     nodes.map(({ peer, status }) => {
-      const state = !status
-        ? badge(t("does not answer"), "bad")
-        : status.draining
-          ? badge(t("drained"), "warn")
-          : badge(t(peer.state), "good");
+      const state = stateBadge({ peer, status });
       const name = [String(peer.node), peer.zone && make("small", null, ` ${peer.zone}`)];
       if (!status) return [name, state, "", "", "", "", "", peer.release ?? ""];
       const leads = status.shards.filter((/** @type {any} */ shard) => shard.leader === peer.node).length;

@@ -11,7 +11,7 @@ use chat::ids::{NodeId, ShardId};
 use chat::incident::Level;
 use chat::limits;
 use chat::state::incident;
-use cluster::{ClockState, Cluster, DiskSpace};
+use cluster::{ClockState, Cluster, DiskSpace, UnfitCause};
 use node_base::connection_limit::ConnectionLimit;
 use node_control::files::{ClusterFiles, FileCounts};
 use node_control::status::NodeStatus;
@@ -121,6 +121,16 @@ impl Writer<'_> {
         values.into_iter().try_for_each(|(label, value)| metric.encode_family(&[label])?.encode_gauge(&value))
     }
 
+    fn gauges_by_two(
+        &mut self,
+        name: &str,
+        help: &str,
+        values: impl IntoIterator<Item = ([Label; 2], u64)>,
+    ) -> fmt::Result {
+        let mut metric = self.0.encode_descriptor(name, help, None, MetricType::Gauge)?;
+        values.into_iter().try_for_each(|(labels, value)| metric.encode_family(&labels)?.encode_gauge(&value))
+    }
+
     fn counter<V: EncodeCounterValue>(&mut self, name: &str, help: &str, unit: Option<Unit>, value: V) -> fmt::Result {
         let mut metric = self.0.encode_descriptor(name, help, unit.as_ref(), MetricType::Counter)?;
         metric.encode_counter::<NoLabelSet, V, u64>(&value, None)
@@ -151,6 +161,7 @@ impl Collector for NodeReadings {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut writer = Writer(encoder);
         self.node(&mut writer)?;
+        self.fitness(&mut writer)?;
         self.clients(&mut writer)?;
         self.storage(&mut writer)?;
         self.files(&mut writer)?;
@@ -185,6 +196,33 @@ impl NodeReadings {
         let ends = self.certificates.iter().map(|(name, ends_s)| (("certificate", (*name).to_owned()), *ends_s));
         let help = "Expiry of a certificate, in Unix time";
         writer.gauges("campanile_certificate_end_timestamp", help, Some(Unit::Seconds), ends)
+    }
+
+    /// Only faults have a series: one for each pair of nodes on every node would be too many.
+    fn fitness(&self, writer: &mut Writer<'_>) -> fmt::Result {
+        let cluster = &self.status.cluster;
+        let unfit = cluster.peers.iter().filter_map(|peer| {
+            Some(([("node", peer.node.to_string()), ("cause", peer.unfit.as_ref()?.cause.name().to_owned())], 1))
+        });
+        let causes = UnfitCause::ALL.map(|cause| format!("`{}`", cause.name())).join(", ");
+        let help = format!("1 for each node of the cluster that is unfit; absent for the others. Causes: {causes}");
+        writer.gauges_by_two("campanile_node_unfit", &help, unfit)?;
+        let faults = cluster.link_faults();
+        let links = |is_slow: bool| {
+            let links = faults.iter().filter(move |link| link.is_slow == is_slow);
+            links.map(|link| ([("from", link.from.to_string()), ("to", link.to.to_string())], 1))
+        };
+        let help = "1 if a node does not reach another one that runs; absent otherwise";
+        writer.gauges_by_two("campanile_link_broken", help, links(false))?;
+        let help = "1 if a node gets slow answers from another one; absent otherwise";
+        writer.gauges_by_two("campanile_link_slow", help, links(true))?;
+        let led = cluster.shards.iter().filter(|shard| shard.leader == Some(cluster.node));
+        let lags = led.flat_map(|shard| {
+            let labels = |node: NodeId| [shard_label(shard.shard), ("node", node.to_string())];
+            shard.lag.iter().filter_map(move |lag| Some((labels(lag.node), lag.entries?)))
+        });
+        let help = "Entries that a replica is behind its leader, on the node that leads; absent if it has not answered";
+        writer.gauges_by_two("campanile_replica_lag", help, lags)
     }
 
     fn clients(&self, writer: &mut Writer<'_>) -> fmt::Result {

@@ -3,7 +3,7 @@ use std::fmt::Write as _;
 
 use actix_web::http::header::HeaderValue;
 use chat::errors::{CloseCode, ErrorCode};
-use cluster::{ClockStatus, ClusterStatus, Integrity, PeerStatus, ScrubProgress, ShardStatus};
+use cluster::{ClockStatus, ClusterStatus, Integrity, PeerStatus, ReplicaLag, ScrubProgress, ShardStatus, Unfit};
 use node_base::connection_limit::LimitCause;
 use node_control::backups::BackupPart;
 use node_control::status::{StorageStatus, metrics_token};
@@ -28,8 +28,14 @@ fn readings() -> NodeReadings {
         integrity: Integrity::default(),
         purged: 50,
         snapshots: 0,
+        lag: vec![ReplicaLag { node: 2, entries: Some(31) }, ReplicaLag { node: 3, entries: None }],
     };
-    let peer = PeerStatus { node: 2, ..PeerStatus::default() };
+    let unfit = Some(Unfit { cause: UnfitCause::CutOff, what: String::new() });
+    let peers = vec![
+        PeerStatus { node: 1, connected: true, unreached: vec![2], slow: vec![3], ..PeerStatus::default() },
+        PeerStatus { node: 2, unfit, ..PeerStatus::default() },
+        PeerStatus { node: 3, connected: true, ..PeerStatus::default() },
+    ];
     let clients = Arc::<ClientMetrics>::default();
     clients.add(7, 21);
     clients.refused(ErrorCode::NotAMember);
@@ -52,7 +58,7 @@ fn readings() -> NodeReadings {
             level: 5,
             supported: 5,
             copies: 3,
-            peers: vec![peer],
+            peers,
             shards: vec![shard],
             scrub: ScrubProgress::default(),
             clock: ClockStatus { ahead_ms: -250, ..ClockStatus::default() },
@@ -97,6 +103,9 @@ fn each_value_is_in_its_unit() {
         "campanile_shard_lag{shard=\"3\"} 2",
         "campanile_shard_terms_total{shard=\"3\"} 4",
         "campanile_peer_connected{node=\"2\"} 0",
+        "campanile_link_broken{from=\"1\",to=\"2\"} 1",
+        "campanile_link_slow{from=\"1\",to=\"3\"} 1",
+        "campanile_replica_lag{shard=\"3\",node=\"2\"} 31",
         "campanile_shard_questions_total 4",
         "campanile_cluster_files_lacking 8",
         "campanile_leaving_remaining{node=\"2\"} 11",
@@ -110,6 +119,17 @@ fn each_value_is_in_its_unit() {
     assert!(open.ends_with("# EOF\n"));
     let old = page(readings(), MetricsFormat::Prometheus).unwrap();
     assert!(old.contains("campanile_requests_total 7\n") && !old.contains("# EOF"), "{old}");
+}
+
+#[test]
+fn each_cause_of_unfitness_has_its_series() {
+    for cause in UnfitCause::ALL {
+        let mut readings = readings();
+        readings.status.cluster.peers[1].unfit = Some(Unfit { cause, what: String::new() });
+        let text = page(readings, MetricsFormat::Prometheus).unwrap();
+        let series: Vec<&str> = text.lines().filter(|line| line.starts_with("campanile_node_unfit")).collect();
+        assert_eq!(series, [format!("campanile_node_unfit{{node=\"2\",cause=\"{}\"}} 1", cause.name())]);
+    }
 }
 
 #[test]
@@ -140,13 +160,13 @@ fn a_metrics_token_is_not_the_one_it_is_made_of() {
 #[test]
 fn generated_reference_has_every_metric() {
     let text = page(readings(), MetricsFormat::Prometheus).unwrap();
-    let mut labels: BTreeMap<&str, &str> = BTreeMap::new();
+    let mut labels: BTreeMap<&str, String> = BTreeMap::new();
     for line in text.lines().filter(|line| !line.starts_with('#')) {
         if let Some((name, rest)) = line.split_once('{')
-            && let Some((label, _)) = rest.split_once('=')
-            && label != "le"
+            && !rest.starts_with("le=")
         {
-            labels.insert(name, label);
+            let names = rest.split(',').filter_map(|pair| Some(format!("`{}`", pair.split_once('=')?.0)));
+            labels.insert(name, names.collect::<Vec<_>>().join(" and "));
         }
     }
     let mut rows: BTreeMap<&str, String> = BTreeMap::new();
@@ -156,7 +176,7 @@ fn generated_reference_has_every_metric() {
             helps.insert(name, help.trim_end_matches('.'));
         }
         if let Some((name, kind)) = line.strip_prefix("# TYPE ").and_then(|rest| rest.split_once(' ')) {
-            let label = labels.get(name).map_or(String::new(), |label| format!(" by `{label}`"));
+            let label = labels.get(name).map_or(String::new(), |label| format!(" by {label}"));
             writeln!(rows.entry(kind).or_default(), "| `{name}`{label} | {} |", helps[name]).unwrap();
         }
     }

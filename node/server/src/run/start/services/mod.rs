@@ -71,6 +71,7 @@ pub(super) fn start(
     let backends = backends::create(shared);
     let drain_control = DrainControl::new(cluster.clone(), replicas.delivery.clone(), replicas.sessions.clone());
     actix::spawn(stored.disk_space.clone().run(drain_control.clone()));
+    actix::spawn(drain_control.clone().follow_fitness());
     Ok(NodeServices {
         response: incidents::start(shared, detections),
         logins: logins::create(shared),

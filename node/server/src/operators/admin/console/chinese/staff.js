@@ -83,7 +83,7 @@ export const ofStaff = {
   "node.drain": "腾空节点",
   "node.resume": "恢复节点服务",
   "node.remove": "移除节点",
-  "node.accept_loss": "接受受损数据的丢失",
+  "node.accept_loss": "接受数据的丢失",
   "node.scrub": "检查受损数据",
   "join_token.make": "生成加入令牌",
   "level.raise": "启用新功能",
