@@ -59,18 +59,38 @@ enum Fault {
 /// How an operator learns of a fault.
 #[derive(Debug, Clone, Copy)]
 enum Sign {
-    /// `cluster status` on another node has a line with the node and these words.
-    Status(&'static str),
+    /// `cluster status` on another node shows it.
+    Status(StatusLine),
     /// The node mends this within moments, so only its log has this event.
     Log(&'static str),
     /// The second process ends, and says where the first one is.
     Refusal,
 }
 
+#[derive(Debug, Clone, Copy)]
+enum StatusLine {
+    /// With the name of the cause.
+    Unfit(&'static str),
+    /// The node cannot tell the others what is wrong with it.
+    Unreachable,
+    BrokenLink,
+}
+
+impl StatusLine {
+    fn matches(self, line: &str, node: NodeId) -> bool {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        match self {
+            Self::Unfit(cause) => line.contains(&format!("node {node} is unfit ({cause})")),
+            Self::Unreachable => words.first() == Some(&node.to_string().as_str()) && words.last() == Some(&"no"),
+            Self::BrokenLink => line.contains(&format!("node {node} does not reach")),
+        }
+    }
+}
+
 macro_rules! rows {
     ($($name:ident: $fault:ident, $sign:expr;)*) => {$(
         mod $name {
-            use super::{Fault, Result, Sign, survives};
+            use super::*;
 
             #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn three_nodes() -> Result<()> {
@@ -86,14 +106,14 @@ macro_rules! rows {
 }
 
 rows! {
-    peer_port_closed: PeerPortClosed, Sign::Status("link");
-    outgoing_dropped: OutgoingDropped, Sign::Status("link");
-    cut_off: CutOff, Sign::Status("reach");
-    link_cut: LinkCut, Sign::Status("does not reach");
-    hanging_disk: HangingDisk, Sign::Status("disk");
-    frozen: Frozen, Sign::Status("reach");
-    silent_host: SilentHost, Sign::Status("reach");
-    slow_disks_and_kill: SlowDisksAndKill, Sign::Status("reach");
+    peer_port_closed: PeerPortClosed, Sign::Status(StatusLine::Unfit("cut_off"));
+    outgoing_dropped: OutgoingDropped, Sign::Status(StatusLine::Unfit("cut_off"));
+    cut_off: CutOff, Sign::Status(StatusLine::Unreachable);
+    link_cut: LinkCut, Sign::Status(StatusLine::BrokenLink);
+    hanging_disk: HangingDisk, Sign::Status(StatusLine::Unfit("disk"));
+    frozen: Frozen, Sign::Status(StatusLine::Unreachable);
+    silent_host: SilentHost, Sign::Status(StatusLine::Unreachable);
+    slow_disks_and_kill: SlowDisksAndKill, Sign::Status(StatusLine::Unreachable);
     reinstalled: Reinstalled, Sign::Log("data_lost");
     rolled_back: RolledBack, Sign::Log("disk_went_back");
     cloned: Cloned, Sign::Refusal;
@@ -226,7 +246,7 @@ impl Scene {
 
     async fn shows(&self, sign: Sign) -> Result<()> {
         match sign {
-            Sign::Status(words) => status_names(&self.hosts, WITNESS, self.node, words).await,
+            Sign::Status(line) => status_names(&self.hosts, WITNESS, self.node, line).await,
             Sign::Log(event) => {
                 let log = std::fs::read_to_string(self.hosts.stage.cluster.log(self.node))?;
                 ensure!(log.contains(&format!("\"event\":\"{event}\"")), "node {} has not logged {event}", self.node);
@@ -256,15 +276,15 @@ impl Scene {
     }
 }
 
-/// Waits until `cluster status` on `asked` has a line with the node and these words.
-async fn status_names(hosts: &Hosts, asked: NodeId, node: NodeId, words: &str) -> Result<()> {
+/// Waits until `cluster status` on `asked` has this line about `node`.
+async fn status_names(hosts: &Hosts, asked: NodeId, node: NodeId, wanted: StatusLine) -> Result<()> {
     let config = hosts.stage.config_file(asked);
-    let name = format!("node {node}");
+    let what = format!("the status shows node {node} as {wanted:?}");
     let mut shown = String::new();
-    let named = soon(&format!("the status names {name} and {words:?}"), async || {
+    let named = soon(&what, async || {
         let ended = campanile(&["cluster", "status", "--config", &config]).await?;
         shown = ended.out + &ended.err;
-        Ok(shown.to_lowercase().lines().any(|line| line.contains(&name) && line.contains(words)))
+        Ok(shown.lines().any(|line| wanted.matches(line, node)))
     });
     let named = named.await;
     println!("{shown}");
@@ -323,7 +343,7 @@ async fn found_again(hosts: &mut Hosts, images: &[DiskImage]) -> Result<()> {
     for node in [2, 3] {
         let admin = hosts.stage.cluster.admin(node)?;
         soon("a node of the new history serves nobody", async || Ok(!admin.ready().await?.ready)).await?;
-        status_names(hosts, 1, node, "history").await?;
+        status_names(hosts, 1, node, StatusLine::Unfit("other_history")).await?;
     }
     // The hourly check must not rebuild node 1 from the two others. The caller finds all its messages later.
     let verified = campanile(&["cluster", "verify", "--config", &hosts.stage.config_file(WITNESS)]).await?;
@@ -349,7 +369,7 @@ async fn two_are_reinstalled(nodes: u8) -> Result<()> {
         hosts.stage.cluster.start(node)?;
     }
     for node in [2, 3] {
-        status_names(&hosts, 1, node, "lost").await?;
+        status_names(&hosts, 1, node, StatusLine::Unfit("lost_data")).await?;
         let readiness = hosts.stage.cluster.admin(node)?.ready().await;
         ensure!(!readiness.is_ok_and(|readiness| readiness.ready), "node {node} is ready without its data");
     }
