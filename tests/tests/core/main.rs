@@ -50,6 +50,7 @@ mod cluster {
     mod addresses;
     pub(crate) mod certificates;
     mod elsewhere;
+    mod fitness;
     mod frozen;
     mod gaps;
     mod identity;

@@ -27,7 +27,7 @@ async fn has_history(stage: &TestStage, messages: u64) -> Result<()> {
     Ok(())
 }
 
-fn copy_dir(from: &Path, to: &Path) -> Result<()> {
+pub(super) fn copy_dir(from: &Path, to: &Path) -> Result<()> {
     std::fs::create_dir(to)?;
     std::fs::set_permissions(to, std::fs::metadata(from)?.permissions())?;
     for entry in std::fs::read_dir(from)? {
@@ -43,7 +43,7 @@ fn copy_dir(from: &Path, to: &Path) -> Result<()> {
 }
 
 /// Gives the stopped node other ports.
-fn move_away(config: &Path) -> Result<()> {
+pub(super) fn move_away(config: &Path) -> Result<()> {
     let mut text = std::fs::read_to_string(config)?;
     for section in ["client", "peer", "admin"] {
         let (before, rest) = text.split_once(&format!("\n[{section}]\n")).context("a section")?;
