@@ -62,12 +62,7 @@ impl DiskSpaceGauge {
 
     /// Returns whether a peer's request may be served.
     pub(crate) fn accepts(&self, request: &PeerRequest) -> bool {
-        let grows = match request {
-            PeerRequest::Append { append, .. } => !append.records.is_empty(),
-            PeerRequest::Snapshot { .. } => true,
-            _ => false,
-        };
-        !grows || request.shard() == Some(ShardId::META) || self.disk_space().may_follow()
+        !request.has_data() || request.shard() == Some(ShardId::META) || self.disk_space().may_follow()
     }
 }
 

@@ -97,6 +97,7 @@ async fn start_replica(inner: &Arc<ClusterInner>, shard: ShardId) -> Result<(), 
         clock: &inner.clock,
         event_streams: inner.event_streams.clone(),
         shared_delay: inner.shared_delay.clone(),
+        disk_pace: inner.disk_pace.clone(),
     });
     let replica = Arc::new(replica.await?);
     inner.held_shards.insert(replica.clone());

@@ -6,9 +6,9 @@
 //! applied events through [`ApplyListener`], from the local replica or from another node's, and reads every shard in
 //! the same way.
 //!
-//! Modules use only those below them. From the bottom: communication between nodes (`peer`), one shard on this node
+//! Modules use only those below them. From the bottom: the nodes' identities (`identity`), communication between nodes (`peer`), one shard on this node
 //! (`integrity`, `consensus`, `proposer`, `replica`), the state that all parts of a running node share (`context`),
-//! shards without a local replica (`remote`), background tasks (`leadership`, `membership`, `maintenance`, `outbox`),
+//! shards without a local replica (`remote`), background tasks (`leadership`, `membership`, `fitness`, `maintenance`, `outbox`),
 //! the start and removal of replicas (`holding`), requests of peers (`requests`), and the public handle (`handle`).
 
 #![cfg_attr(feature = "simulation", allow(warnings, reason = "this source is linted where nodes compile it"))]
@@ -18,10 +18,13 @@ mod callbacks;
 mod clock;
 mod consensus;
 mod context;
+mod disk_pace;
 mod disk_space;
+mod fitness;
 mod gathering;
 mod handle;
 mod holding;
+mod identity;
 mod integrity;
 mod leadership;
 mod level;
@@ -58,7 +61,8 @@ pub use clock::{Clock, machine_ms};
 pub use consensus::timing::Timing;
 pub use disk_space::DiskSpace;
 pub use handle::{
-    Cluster, ClusterOptions, ClusterStatus, Listening, PeerStatus, ReplicaReadError, ShardDigest, ShardStatus,
+    Cluster, ClusterOptions, ClusterStatus, LinkFault, Listening, PeerStatus, ReplicaReadError, ShardDigest,
+    ShardStatus,
 };
 pub use integrity::{Integrity, ShardView};
 pub use maintenance::housekeeping::Housekeeping;
@@ -70,6 +74,7 @@ pub use peer::connection::CallError;
 pub use peer::facts::CertificateFacts;
 pub use peer::hello::{PROTOCOL_5, Versions};
 pub use peer::rejected::{PeerRefusal, RejectedPeer};
+pub use peer::report::{ReplicaLag, Unfit, UnfitCause};
 pub use peer::tls::{LiveCertificate, PeerTls};
 pub use peer::trust::{LiveAuthorities, PeerTlsError};
 pub use proposal::{Fence, ProposeError, ProposeReply, Proposed};

@@ -41,6 +41,8 @@ pub(crate) struct MemberTable {
     pub(crate) placements: BTreeMap<ShardId, Vec<NodeId>>,
     /// `None` before the cluster's founding.
     pub(crate) roster: Option<Roster>,
+    /// The time of the founding entry.
+    pub(crate) founded_ms: Option<u64>,
     /// The recorded feature level. 0 before the cluster's founding.
     pub(crate) level: u16,
     /// The build of each member, if it has reported one.
@@ -93,6 +95,7 @@ impl MemberTable {
             isolated: containment::isolated_nodes(view)?,
             placements: query::placements(view, usize::from(SHARDS_MAX) + 1)?.into_iter().collect(),
             roster,
+            founded_ms: query::cluster_settings(view)?.map(|settings| settings.founded_ms),
             level: query::level(view)?,
             builds: query::builds(view)?.into_iter().collect(),
             certificates: certificates.map(|(id, certificate)| (id, certificate.since_s)).collect(),

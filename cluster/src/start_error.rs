@@ -15,6 +15,8 @@ pub enum StartError {
          nodes run, and start it again"
     )]
     Outgrown { node: NodeId, supports: u16, level: u16 },
+    #[error("node {node} is running at {address}")]
+    Duplicate { node: NodeId, address: String },
     #[error("node {node} is not in the list of members")]
     NotAMember { node: NodeId },
     #[error("{shards} shards, 1 to {max} are allowed", max = chat::limits::SHARDS_MAX)]

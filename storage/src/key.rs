@@ -77,6 +77,7 @@ pub(crate) mod meta {
     pub(crate) const LIVE: &str = "live";
     pub(crate) const SHARDS: &str = "shards";
     pub(crate) const FRESH: &str = "fresh";
+    pub(crate) const PEERS: &str = "peers";
 }
 
 const HEAD: usize = 3;

@@ -70,12 +70,20 @@ impl DoorSession {
     }
 }
 
-/// Accepts clients as long as the process lives.
+/// Accepts clients as long as the process lives, and sends them away while the node drains.
 pub(crate) async fn open(address: SocketAddr, cluster: Cluster, hub: Arc<Hub>) {
     let Ok(listener) = TcpListener::bind(address).await else { return };
+    let (mut drains, sessions) = (cluster.drain_changes(), hub.clone());
+    tokio::spawn(async move {
+        while drains.changed().await.is_ok() {
+            sessions.0.lock().open.clear();
+        }
+    });
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            tokio::spawn(serve(stream, cluster.clone(), hub.clone()));
+            if !cluster.drains() {
+                tokio::spawn(serve(stream, cluster.clone(), hub.clone()));
+            }
         }
     });
 }

@@ -44,7 +44,7 @@ pub(crate) async fn judge(nodes: &mut SimulatedNodes, shared: &Mutex<SharedState
 }
 
 /// Describes a node's view of the cluster, for debugging.
-fn describe_node(cluster: &Cluster) -> String {
+pub(crate) fn describe_node(cluster: &Cluster) -> String {
     let status = cluster.status();
     let shards: Vec<String> = status
         .shards
@@ -55,7 +55,8 @@ fn describe_node(cluster: &Cluster) -> String {
         })
         .collect();
     let peers: Vec<_> = status.peers.iter().filter(|peer| !peer.connected).map(|peer| peer.node).collect();
-    format!("node {} lacks {peers:?}; {:?}; {}", status.node, status.clock, shards.join("; "))
+    let unfit = status.own().map(|own| &own.unfit);
+    format!("node {} lacks {peers:?}; {unfit:?}; {:?}; {}", status.node, status.clock, shards.join("; "))
 }
 
 /// Checks that all replicas of all shards have the same state at the same entry.
@@ -78,7 +79,7 @@ async fn equal(clusters: &[Cluster]) -> bool {
 }
 
 /// Compares a node's copy of a conversation with the acks.
-fn missing(cluster: &Cluster, conversation: &ConversationId, shared: &SharedState) -> Vec<String> {
+pub(crate) fn missing(cluster: &Cluster, conversation: &ConversationId, shared: &SharedState) -> Vec<String> {
     let place = format!("{conversation} on node {}", cluster.node());
     // Segments are opened on the disk of the machine that reads.
     match Process::on(Machine(cluster.node())).run(|| read_all(cluster, conversation)) {

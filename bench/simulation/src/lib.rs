@@ -8,6 +8,7 @@ mod cluster_of_three;
 mod door;
 mod faults;
 pub mod history;
+pub mod hosts;
 mod judge;
 mod node;
 mod nodes;

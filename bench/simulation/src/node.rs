@@ -73,6 +73,22 @@ impl Ground {
         }
     }
 
+    /// Puts the node's first directory on its machine again.
+    pub(crate) fn reinstall(&self, node: NodeId) {
+        self.disks[node as usize - 1].copy().put(Machine(node));
+    }
+
+    /// Copies the node's directory to the current process's machine, and opens it there.
+    fn open_copy(&self, node: NodeId) -> Result<Engine, String> {
+        let options = self.options(node);
+        let dir = options.dir.with_extension("copy");
+        let real = std::fs::create_dir_all(dir.join("db"));
+        real.and_then(|()| std::fs::copy(options.dir.join("identity.toml"), dir.join("identity.toml")))
+            .map_err(|error| error.to_string())?;
+        Disk::snapshot(Machine(node)).moved(&options.dir, &dir).put(Process::current().machine());
+        Engine::open(EngineOptions { dir, ..options }).map_err(|error| error.to_string())
+    }
+
     /// Opens the engine on the current process's machine. The process ends if the engine fails.
     pub(crate) fn open(&self, node: NodeId) -> Result<Engine, String> {
         let process = Process::current();
@@ -102,6 +118,11 @@ pub(crate) fn client_address(node: NodeId) -> SocketAddr {
 
 pub(crate) fn peer_address(node: NodeId) -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 7_000 + node as u16))
+}
+
+/// The address of the machine whose process runs. Each node has the machine with its number.
+fn own_address() -> SocketAddr {
+    peer_address(Process::current().machine().0)
 }
 
 struct IgnoredMessages;
@@ -180,7 +201,8 @@ pub(crate) const HOUSEKEEPING: Housekeeping = Housekeeping {
 
 impl NodeConfig {
     fn peers(&self) -> Vec<Peer> {
-        self.members.iter().map(|id| Peer { id: *id, address: peer_address(*id).to_string() }).collect()
+        let address = |id| if id == self.id { own_address() } else { peer_address(id) };
+        self.members.iter().map(|id| Peer { id: *id, address: address(*id).to_string() }).collect()
     }
 
     /// Starts the node's cluster.
@@ -198,7 +220,7 @@ impl NodeConfig {
             members: self.peers(),
             joined: self.joined,
             shards: self.shards,
-            listen: peer_address(self.id),
+            listen: own_address(),
             tls: PeerTls { ca: ground.tls.ca.clone(), certificate: ground.tls.certificate.clone() },
             timing: self.timing,
             housekeeping: self.housekeeping,
@@ -235,9 +257,21 @@ pub(crate) async fn run(ground: Arc<Ground>, id: NodeId, timing: Timing) -> Resu
         .start(&ground, engine, hub.clone(), Arc::new(IgnoredMessages))
         .await
         .map_err(|error| error_chain(&error))?;
-    config.found(&cluster).await;
-    door::open(client_address(id), cluster.clone(), hub).await;
+    let started = cluster.clone();
+    tokio::spawn(async move {
+        config.found(&started).await;
+        door::open(client_address(id), started, hub).await;
+    });
     Ok(cluster)
+}
+
+/// The program of a copy of a running node. Returns the address that it is told, once it must end.
+pub(crate) async fn run_copy(ground: Arc<Ground>, id: NodeId) -> Result<String, String> {
+    let (timing, housekeeping) = (Timing::default(), HOUSEKEEPING);
+    let config = NodeConfig { id, members: NODES.into(), joined: false, shards: SHARDS, timing, housekeeping };
+    let started =
+        config.start(&ground, ground.open_copy(id)?, Arc::new(Hub::default()), Arc::new(IgnoredMessages)).await;
+    Ok(started.map_err(|error| error_chain(&error))?.duplicated().await)
 }
 
 pub(crate) fn error_chain(error: &dyn std::error::Error) -> String {

@@ -7,7 +7,7 @@ use chat::ids::ShardId;
 use cluster::{Cluster, Timing};
 use tokio::bug::{self, Bug};
 use tokio::chance;
-use tokio::machine::Machine;
+use tokio::machine::{Machine, Process};
 use tokio::net;
 use tokio::time::Instant;
 
@@ -115,6 +115,29 @@ impl SimulatedNodes {
         let faults = InjectedFaults::default();
         let wrong = Vec::new();
         Self { ground, nodes, back, loses_power: dark, faults, wrong }
+    }
+
+    /// Kills a node, which stays down until [`Self::restart`].
+    pub(crate) fn stop(&mut self, place: usize) {
+        self.crash(place, false);
+        self.back[place] = Some(Instant::now() + Duration::from_secs(24 * 3_600));
+    }
+
+    pub(crate) fn restart(&mut self, place: usize) {
+        self.back[place] = Some(Instant::now());
+    }
+
+    pub(crate) fn ground(&self) -> &Arc<Ground> {
+        &self.ground
+    }
+
+    pub(crate) fn process(&self, place: usize) -> &Process {
+        &self.nodes[place].process
+    }
+
+    /// The node's cluster, if it runs.
+    pub(crate) fn cluster(&mut self, place: usize) -> Option<Cluster> {
+        self.nodes[place].poll_started().ok().flatten().cloned()
     }
 
     /// The clusters of all nodes, once all of them are running.

@@ -49,19 +49,22 @@ pub(crate) struct Crowd {
     pub(crate) pause: Duration,
     /// Users also send local reads, which a node answers from its own state.
     pub(crate) read_locally: bool,
+    /// Each user begins on another node, and tries them in turn.
+    pub(crate) in_turn: bool,
 }
 
 impl Default for Crowd {
     fn default() -> Self {
         let nodes = Arc::new(Mutex::new(NODES.into()));
-        Self { people: PEOPLE, nodes, pause: Duration::from_millis(60), read_locally: false }
+        Self { people: PEOPLE, nodes, pause: Duration::from_millis(60), read_locally: false, in_turn: false }
     }
 }
 
 impl Crowd {
-    fn any_node(&self) -> NodeId {
+    fn node(&self, turn: u64) -> NodeId {
         let nodes = self.nodes.lock();
-        nodes[chance::within(0..nodes.len() as u64) as usize]
+        let count = nodes.len() as u64;
+        nodes[if self.in_turn { turn % count } else { chance::within(0..count) } as usize]
     }
 
     fn partners(&self, number: u64) -> impl Iterator<Item = u64> + Clone {
@@ -74,6 +77,8 @@ impl Crowd {
 pub(crate) struct SharedState {
     /// Conversation and seq of each acked message.
     pub(crate) acked: BTreeMap<ClientMsgId, (ConversationId, u64)>,
+    /// The time of each user's last ack.
+    pub(crate) served: BTreeMap<u64, Instant>,
     /// The highest acked seq of each conversation.
     pub(crate) heads: BTreeMap<ConversationId, u64>,
     pub(crate) broken: Broken,
@@ -166,8 +171,8 @@ impl Person {
     }
 
     async fn live(mut self) {
-        loop {
-            let node = self.crowd.any_node();
+        for turn in self.number.. {
+            let node = self.crowd.node(turn);
             if let Ok(Ok(stream)) = timeout(CONNECT_TIMEOUT, TcpStream::connect(client_address(node))).await {
                 self.connected(stream).await;
             }
@@ -313,6 +318,7 @@ impl Person {
             (PersonTicket::Send(id, _), Ok(ServerFrame::Ack { conversation, seq, .. })) => {
                 self.waiting -= 1;
                 state.unacked -= 1;
+                state.served.insert(self.number, Instant::now());
                 let head = state.heads.entry(conversation.clone()).or_default();
                 *head = seq.max(*head);
                 let place = (conversation, seq);

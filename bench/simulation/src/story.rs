@@ -56,7 +56,11 @@ pub fn simulate(seed: u64, options: Options) -> SimulationResult {
     }
 }
 
-fn run_in_world(seed: u64, options: Options, story: impl Future<Output = SimulationResult>) -> SimulationResult {
+pub(crate) fn run_in_world(
+    seed: u64,
+    options: Options,
+    story: impl Future<Output = SimulationResult>,
+) -> SimulationResult {
     static HOOK: std::sync::Once = std::sync::Once::new();
     HOOK.call_once(|| {
         let before = std::panic::take_hook();

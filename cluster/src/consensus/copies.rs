@@ -16,6 +16,7 @@ const SLOT_TIMEOUT: Duration = Duration::from_secs(1);
 const STALE_AFTER: Duration = Duration::from_secs(5);
 /// Unused sending time that can be made up for.
 const BURST: Duration = Duration::from_millis(100);
+const AT_ONCE_MAX: usize = 1024 * 1024;
 
 /// Limits the rate of copies. Times are relative to the start.
 #[derive(Debug)]
@@ -100,6 +101,12 @@ impl ShardCopies {
 }
 
 impl OutgoingCopy<'_> {
+    /// The bytes to send for each round trip.
+    pub(crate) fn bytes_at_once(&self) -> usize {
+        let eighth = self.copies.pace.lock().bytes_per_s / 8;
+        usize::try_from(eighth).map_or(AT_ONCE_MAX, |eighth| eighth.min(AT_ONCE_MAX))
+    }
+
     /// Counts bytes as sent and returns when more may follow.
     pub(crate) async fn sent(&self, bytes: usize) {
         if self.slot.is_some() {

@@ -4,6 +4,7 @@ use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use chat::codec::{self, Kind};
@@ -13,6 +14,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use storage::{LogPosition, LogStore, StorageError};
 
 use super::types::{LogId, RaftEntry, Types, Vote, entry_of, io_error, log_id_of, position_of, record_of};
+use super::vote_store::VoteStore;
 use crate::integrity::LogRepair;
 use crate::peer::message::VoteRecord;
 
@@ -23,13 +25,14 @@ const READ_BYTES: usize = 1024 * 1024;
 pub(crate) struct RaftLogStore {
     log: LogStore,
     log_repair: Arc<LogRepair>,
+    votes: Arc<VoteStore>,
     /// Reports no committed entries at the start. Raft then learns them from the leader.
     forgets_committed: bool,
 }
 
 impl RaftLogStore {
-    pub(crate) fn new(log: LogStore, repair: Arc<LogRepair>, forgets_committed: bool) -> Self {
-        Self { log, log_repair: repair, forgets_committed }
+    pub(crate) fn new(log: LogStore, repair: Arc<LogRepair>, votes: Arc<VoteStore>, forgets_committed: bool) -> Self {
+        Self { log, log_repair: repair, votes, forgets_committed }
     }
 
     /// Repairs a damaged record from the other members first. If that fails while consensus runs, the inner error is
@@ -118,14 +121,11 @@ impl RaftLogStorage<Types> for RaftLogStore {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
-        let bytes = codec::encode(Kind::Engine, &VoteRecord::from(vote)).map_err(io_error)?;
-        let log = self.log.clone();
         #[cfg(feature = "simulation")]
         if crate::outside::planted(crate::outside::Bug::VoteNotKept) {
             return Ok(());
         }
-        // Waits for the disk, so it must not block a runtime worker that other shards need for heartbeats.
-        blocking(move || log.save_vote(bytes)).await
+        self.votes.save(VoteRecord::from(vote)).await
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
@@ -148,7 +148,10 @@ impl RaftLogStorage<Types> for RaftLogStore {
             .into_iter()
             .map(|entry| record_of(entry).map(Arc::new).map_err(io_error))
             .collect::<Result<Vec<_>, _>>()?;
+        let votes = self.votes.clone();
+        votes.open_appends.fetch_add(1, Ordering::Relaxed);
         let durable = Box::new(move |result: Result<(), StorageError>| {
+            votes.open_appends.fetch_sub(1, Ordering::Release);
             callback.io_completed(result.map_err(io_error));
         });
         if self.log.would_wait() {

@@ -9,6 +9,7 @@ pub(crate) mod serve;
 pub(crate) mod state_machine;
 pub(crate) mod timing;
 pub(crate) mod types;
+pub(crate) mod vote_store;
 
 #[cfg(test)]
 mod suite;

@@ -14,15 +14,16 @@ use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
-use storage::{SnapshotChunk, StorageError};
+use storage::{LogRecord, SnapshotChunk, StorageError};
 
 use super::copies::ShardCopies;
 use super::patience::SnapshotTimeouts;
 use super::state_machine::{RaftSnapshot, SnapshotData};
-use super::types::{Types, Vote, log_id_of, position_of, record_of, stored_members_to_bytes};
+use super::types::{LogId, Types, Vote, log_id_of, position_of, record_of, stored_members_to_bytes};
 use crate::integrity::Health;
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::connection::CallError;
+use crate::peer::hello::PROTOCOL_8;
 use crate::peer::message::{Append, AppendOutcome, PeerFailure, PeerRequest, Response, VoteRecord};
 use crate::peer::pool::PeerPool;
 
@@ -50,7 +51,7 @@ impl RaftNetworkFactory<Types> for ShardNetwork {
 
     async fn new_client(&mut self, target: NodeId, _node: &openraft::EmptyNode) -> PeerClient {
         let Self { shard, peers, shard_copies, health } = self.clone();
-        PeerClient { shard, target, peers, shard_copies, health }
+        PeerClient { shard, target, peers, shard_copies, health, matched: None }
     }
 }
 
@@ -62,12 +63,19 @@ pub(crate) struct PeerClient {
     peers: Arc<PeerPool>,
     shard_copies: Arc<ShardCopies>,
     health: Arc<Health>,
+    /// The last entry that the peer has acknowledged.
+    matched: Option<LogId>,
 }
 
 type RpcError = RPCError<Types>;
 
 /// Longest wait for a repair before a copy that has met damage begins again.
 const REPAIR_WAIT: Duration = Duration::from_secs(600);
+/// A peer answers within [`PEER_TIMEOUT`], if only that it cannot say more. openraft's own deadlines for votes and
+/// heartbeats are shorter.
+const ANSWER_TIMEOUT: Duration = PEER_TIMEOUT.saturating_add(Duration::from_secs(1));
+/// More bytes are sent only behind an entry that the peer is known to have.
+const PROBE_BYTES: usize = 32 * 1024;
 
 #[derive(Debug, thiserror::Error)]
 enum CopyError {
@@ -96,28 +104,27 @@ fn retry_later(reason: &'static str) -> RpcError {
 
 fn check_response(answer: Result<Response, CallError>) -> Result<Response, RpcError> {
     match answer.map_err(rpc_error)? {
-        // A peer with a full disk is treated as unreachable until it has space again.
-        Response::Failed(failure @ PeerFailure::NoRoom) => Err(RPCError::Unreachable(Unreachable::new(&failure))),
+        // A peer with a full disk, or one that follows no leader, is treated as unreachable.
+        Response::Failed(failure @ (PeerFailure::NoRoom | PeerFailure::Unavailable)) => {
+            Err(RPCError::Unreachable(Unreachable::new(&failure)))
+        }
         Response::Failed(failure) => Err(RPCError::Network(NetworkError::new(&failure))),
         response => Ok(response),
     }
 }
 
 impl PeerClient {
-    async fn call(&self, request: PeerRequest, deadline: Duration) -> Result<Response, RpcError> {
-        check_response(self.try_call(request, deadline).await)
+    async fn call(&self, request: PeerRequest) -> Result<Response, RpcError> {
+        check_response(self.try_call(request, ANSWER_TIMEOUT).await)
     }
 
     async fn try_call(&self, request: PeerRequest, deadline: Duration) -> Result<Response, CallError> {
-        self.peers.get(self.target).ok_or(CallError::Unreachable)?.call(request, deadline).await
+        // The replica may have been elected before the node learned of its loss.
+        let counts = self.peers.identity.counts_in(self.shard) && !self.health.has_other_history();
+        self.peers.get(self.target).filter(|_| counts).ok_or(CallError::Unreachable)?.call(request, deadline).await
     }
 
-    async fn request_vote(
-        &self,
-        rpc: VoteRequest<Types>,
-        pre: bool,
-        option: RPCOption,
-    ) -> Result<VoteResponse<Types>, RpcError> {
+    async fn request_vote(&self, rpc: VoteRequest<Types>, pre: bool) -> Result<VoteResponse<Types>, RpcError> {
         let request = PeerRequest::Vote {
             shard: self.shard,
             vote: VoteRecord::from(&rpc.vote),
@@ -125,7 +132,7 @@ impl PeerClient {
             transfer: rpc.leadership_transfer,
             pre,
         };
-        match self.call(request, option.soft_ttl()).await? {
+        match self.call(request).await? {
             Response::Vote { vote, granted, last } => {
                 Ok(VoteResponse::new(Vote::from(vote), last.map(log_id_of), granted))
             }
@@ -184,33 +191,35 @@ impl PeerClient {
                 }
             }
         }
-        let request = |number, chunk: Option<SnapshotChunk>| PeerRequest::Snapshot {
-            shard: self.shard,
-            vote: VoteRecord::from(vote),
+        let (shard, vote) = (self.shard, VoteRecord::from(vote));
+        let request = |number, chunk| PeerRequest::Snapshot {
+            shard,
+            vote,
             applied: applied.clone(),
             id: id.clone(),
             number,
             chunk,
         };
+        // Earlier releases take one chunk for each round trip.
+        let takes_several = self.peers.get(self.target).is_some_and(|peer| peer.hello().version >= Some(PROTOCOL_8));
+        let at_once = if takes_several { copy.bytes_at_once() } else { 0 };
         let timeouts = SnapshotTimeouts::default();
+        let mut source = snapshot.snapshot;
         let mut number = 0;
         loop {
-            let source = snapshot.snapshot;
-            let (source, chunk) = tokio::task::spawn_blocking(move || next_chunk(source))
-                .await
-                .map_err(|_| CopyError::Storage(StorageError::Closed))?;
-            snapshot.snapshot = source;
-            match chunk.map_err(CopyError::Storage)? {
-                Some(chunk) => {
-                    let bytes = chunk.size_hint();
-                    let sent =
-                        timeouts.send_chunk(|deadline| self.try_call(request(number, Some(chunk.clone())), deadline));
-                    check_response(sent.await)?;
-                    number += 1;
-                    copy.sent(bytes).await;
-                }
-                None => break,
-            }
+            let read = tokio::task::spawn_blocking(move || (next_chunks(&mut source, at_once), source)).await;
+            let chunks;
+            (chunks, source) = read.map_err(|_| CopyError::Storage(StorageError::Closed))?;
+            let chunks = chunks.map_err(CopyError::Storage)?;
+            let (count, bytes) = (chunks.len() as u64, chunks.iter().map(SnapshotChunk::size_hint).sum());
+            let next = match count {
+                0 => break,
+                1 => request(number, chunks.into_iter().next()),
+                _ => PeerRequest::SnapshotChunks { shard, vote, id: id.clone(), number, chunks },
+            };
+            check_response(timeouts.send_chunk(|deadline| self.try_call(next.clone(), deadline)).await)?;
+            number += count;
+            copy.sent(bytes).await;
         }
         // The next copy may be sent while this one is installed.
         drop(copy);
@@ -232,9 +241,17 @@ fn append_of(rpc: AppendEntriesRequest<Types>) -> Result<Append, NetworkError<Ty
     })
 }
 
-fn next_chunk(mut source: SnapshotData) -> (SnapshotData, Result<Option<SnapshotChunk>, StorageError>) {
-    let chunk = source.next();
-    (source, chunk)
+/// Reads chunks until they have more than `bytes`. Returns none at the end.
+fn next_chunks(source: &mut SnapshotData, bytes: usize) -> Result<Vec<SnapshotChunk>, StorageError> {
+    let mut chunks = Vec::new();
+    let mut read = 0;
+    while read <= bytes
+        && let Some(chunk) = source.next()?
+    {
+        read += chunk.size_hint().max(1);
+        chunks.push(chunk);
+    }
+    Ok(chunks)
 }
 
 impl RaftNetworkV2<Types> for PeerClient {
@@ -243,11 +260,21 @@ impl RaftNetworkV2<Types> for PeerClient {
     async fn append_entries(
         &mut self,
         rpc: AppendEntriesRequest<Types>,
-        option: RPCOption,
+        _: RPCOption,
     ) -> Result<AppendEntriesResponse<Types>, RpcError> {
-        let append = append_of(rpc).map_err(RPCError::Network)?;
-        match self.call(PeerRequest::Append { shard: self.shard, append }, option.soft_ttl()).await? {
-            Response::Append(AppendOutcome::Success) => Ok(AppendEntriesResponse::Success),
+        // openraft searches for the end of the peer's log with full requests, most of which the peer throws away.
+        let is_guess = rpc.prev_log_id.is_some() && rpc.prev_log_id != self.matched;
+        let mut append = append_of(rpc).map_err(RPCError::Network)?;
+        let is_probe = is_guess && append.records.iter().skip(1).map(LogRecord::size_hint).sum::<usize>() > PROBE_BYTES;
+        if is_probe {
+            append.records.truncate(1);
+        }
+        let last = append.records.last().map(|record| record.position).or(append.previous).map(log_id_of);
+        match self.call(PeerRequest::Append { shard: self.shard, append }).await? {
+            Response::Append(AppendOutcome::Success) => {
+                self.matched = last;
+                Ok(if is_probe { AppendEntriesResponse::PartialSuccess(last) } else { AppendEntriesResponse::Success })
+            }
             Response::Append(AppendOutcome::Partial(position)) => {
                 Ok(AppendEntriesResponse::PartialSuccess(position.map(log_id_of)))
             }
@@ -285,12 +312,12 @@ impl RaftNetworkV2<Types> for PeerClient {
         stream_append_sequential(self, to_answer, option)
     }
 
-    async fn vote(&mut self, rpc: VoteRequest<Types>, option: RPCOption) -> Result<VoteResponse<Types>, RpcError> {
-        self.request_vote(rpc, false, option).await
+    async fn vote(&mut self, rpc: VoteRequest<Types>, _: RPCOption) -> Result<VoteResponse<Types>, RpcError> {
+        self.request_vote(rpc, false).await
     }
 
-    async fn pre_vote(&mut self, rpc: VoteRequest<Types>, option: RPCOption) -> Result<VoteResponse<Types>, RpcError> {
-        self.request_vote(rpc, true, option).await
+    async fn pre_vote(&mut self, rpc: VoteRequest<Types>, _: RPCOption) -> Result<VoteResponse<Types>, RpcError> {
+        self.request_vote(rpc, true).await
     }
 
     async fn full_snapshot(
@@ -309,7 +336,7 @@ impl RaftNetworkV2<Types> for PeerClient {
     async fn transfer_leader(
         &mut self,
         request: TransferLeaderRequest<Types>,
-        option: RPCOption,
+        _: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RpcError> {
         let rpc = PeerRequest::Transfer {
             shard: self.shard,
@@ -318,7 +345,7 @@ impl RaftNetworkV2<Types> for PeerClient {
             to: *request.to_node_id(),
             last: request.last_log_id().map(position_of),
         };
-        match self.call(rpc, option.soft_ttl()).await? {
+        match self.call(rpc).await? {
             Response::Transfer(true) => Ok(Ok(())),
             _ => Err(unexpected("the peer refused the leadership transfer")),
         }
@@ -355,6 +382,7 @@ mod tests {
             peers: Arc::new(PeerPool::empty()),
             shard_copies: Arc::new(ShardCopies::new(1)),
             health: Arc::new(Health::new(ShardId(1), Arc::new(super::super::suite::NoFeed), Default::default())),
+            matched: None,
         };
         let applied = AppliedPosition::default();
         let meta = snapshot_meta(&applied).unwrap();

@@ -217,8 +217,8 @@ impl SnapshotReceiver {
         let same = arriving.id == part.id && arriving.vote == part.vote;
         match &part.chunk {
             _ if !same => return Err("another snapshot is arriving".to_owned()),
-            // The leader repeats a chunk because it did not receive the response.
-            Some(_) if chunks == part.number + 1 => {}
+            // The leader repeats chunks because it did not receive the response.
+            Some(_) if chunks > part.number => {}
             _ if chunks != part.number => return Err("the chunk does not follow the one before".to_owned()),
             Some(chunk) => arriving.add(chunk).map_err(|error| error.to_string())?,
             None => {

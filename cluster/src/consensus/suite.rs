@@ -68,7 +68,8 @@ impl StoreBuilder<Types, RaftLogStore, ShardStateMachine, Guard> for SuiteBuilde
         let health = Arc::new(Health::new(shard, listener.clone(), applied.clone()));
         let log = engine.log(shard).unwrap();
         let repair = LogRepair::new(shard, log.clone(), state.clone(), Arc::new(PeerPool::empty()), health.clone());
-        let log = RaftLogStore::new(log, Arc::new(repair), false);
+        let votes = Arc::new(super::vote_store::VoteStore::new(log.clone(), Arc::default()));
+        let log = RaftLogStore::new(log, Arc::new(repair), votes, false);
         let digests = Arc::default();
         let source = Arc::new(StateSource::new(engine.spools()));
         let roster_changed = Arc::default();

@@ -9,7 +9,7 @@ pub(crate) mod subscriptions;
 pub(crate) mod unresponsive;
 pub(crate) mod writable;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,6 +32,7 @@ use crate::callbacks::PeerService;
 use crate::clock::Clock;
 use crate::consensus::copies::ShardCopies;
 use crate::consensus::timing::Timing;
+use crate::disk_pace::DiskPace;
 use crate::disk_space::DiskSpaceGauge;
 use crate::gathering::SharedDelay;
 use crate::level::FeatureLevels;
@@ -80,6 +81,7 @@ pub(crate) struct ClusterInner {
     pub(crate) peer_reach: PeerReach,
     pub(crate) announced_shards: AnnouncedShards,
     pub(crate) disk_space: DiskSpaceGauge,
+    pub(crate) disk_pace: Arc<DiskPace>,
     pub(crate) feature_levels: Arc<FeatureLevels>,
     pub(crate) rejected_peers: Arc<RejectedPeers>,
     pub(crate) clock: Clock,
@@ -148,14 +150,6 @@ impl ClusterInner {
     /// The members that this node is connected to, and the node itself.
     pub(crate) fn reachable_members(&self) -> BTreeSet<NodeId> {
         self.member_table().ids().filter(|node| self.connected(*node)).collect()
-    }
-
-    /// The number of members that each node reaches, itself included. Covers this node and its connected peers.
-    pub(crate) fn reach_counts(&self) -> BTreeMap<NodeId, usize> {
-        let mut counts = self.peer_reach.counts();
-        counts.retain(|node, _| self.connected(*node) && !self.leaving.contains(*node));
-        counts.insert(self.node, self.reachable_members().len());
-        counts
     }
 }
 
@@ -246,7 +240,7 @@ impl ClusterInner {
             return Ok(());
         }
         // This node is about to hand over its leadership, if another one can lead.
-        let can_lead = |node: &NodeId| *node != self.node && self.connected(*node) && !self.leaving.contains(*node);
+        let can_lead = |node: &NodeId| *node != self.node && self.may_lead(*node);
         Err(match replica.members().voters.iter().any(can_lead) {
             true => ProposeError::Unavailable,
             // Earlier releases do not know the other error.

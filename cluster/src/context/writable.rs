@@ -47,7 +47,7 @@ impl AnnouncedShards {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ActiveLeader {
     pub(crate) node: NodeId,
-    term: u64,
+    pub(crate) term: u64,
     /// Not set if the leader's disk is nearly full, or if the other voters store nothing.
     pub(crate) takes_writes: bool,
 }
@@ -75,7 +75,7 @@ impl ClusterInner {
     }
 
     fn own_leadership(&self, replica: &Replica) -> Option<ActiveLeader> {
-        if replica.leader() != Some(self.node) || replica.has_handed_over() {
+        if replica.leader() != Some(self.node) || replica.has_handed_over() || !replica.counts() {
             return None;
         }
         let metrics = replica.raft.metrics();

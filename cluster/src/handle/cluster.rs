@@ -171,6 +171,23 @@ impl Cluster {
         let _ = expelled.wait_for(|expelled| *expelled).await;
     }
 
+    /// Returns if a peer is connected to another process of this node, with that one's address. This one must then end.
+    pub async fn duplicated(&self) -> String {
+        let mut first = self.inner.peers.identity.first_process.subscribe();
+        // The sender lives as long as this handle.
+        first.wait_for(Option::is_some).await.ok().and_then(|address| (*address).clone()).unwrap_or_default()
+    }
+
+    /// Returns whether this node is unfit, and other nodes serve its clients better.
+    pub fn drains(&self) -> bool {
+        *self.inner.peer_reach.drains.borrow()
+    }
+
+    /// Follows [`Self::drains`].
+    pub fn drain_changes(&self) -> watch::Receiver<bool> {
+        self.inner.peer_reach.drains.subscribe()
+    }
+
     /// The feature level that is enabled, as far as this node knows.
     pub fn level(&self) -> u16 {
         self.inner.feature_levels.enabled()

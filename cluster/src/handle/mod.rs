@@ -15,4 +15,4 @@ pub use cluster::Cluster;
 pub use listen::Listening;
 pub use options::ClusterOptions;
 pub use read::ReplicaReadError;
-pub use status::{ClusterStatus, PeerStatus, ShardDigest, ShardStatus};
+pub use status::{ClusterStatus, LinkFault, PeerStatus, ShardDigest, ShardStatus};

@@ -91,7 +91,20 @@ impl Cluster {
         let inner = &self.inner;
         let table = inner.member_table();
         let mut others = table.ids().filter(|node| *node != inner.node);
-        others.any(|node| inner.connected(node) && !inner.leaving.contains(node))
+        others.any(|node| inner.may_lead(node))
+    }
+
+    /// Lets a node that has lost data vote at once. Writes that only its old data had are then lost for good. Returns
+    /// `false` if it has lost none.
+    pub fn accept_loss(&self) -> bool {
+        let had_lost = self.inner.peers.identity.end_loss();
+        if had_lost {
+            tracing::warn!(
+                event = "data_loss_accepted",
+                "an operator accepted the loss of this node's data: it votes again"
+            );
+        }
+        had_lost
     }
 
     /// Checks that every shard in which this node votes keeps working without it: all other voters must be connected

@@ -23,12 +23,15 @@ use crate::context::reach::PeerReach;
 use crate::context::relays::Relays;
 use crate::context::subscriptions::Subscriptions;
 use crate::context::writable::AnnouncedShards;
+use crate::disk_pace::DiskPace;
 use crate::disk_space::DiskSpaceGauge;
 use crate::gathering::SharedDelay;
+use crate::identity::Identity;
 use crate::integrity::{Health, ShardView};
 use crate::level::FeatureLevels;
 use crate::maintenance::scrub::Scrub;
 use crate::membership::placement::first_voters;
+use crate::membership::remembering;
 use crate::outside::WorkHandle;
 use crate::peer::connection::PeerConnection;
 use crate::peer::pool::PeerPool;
@@ -58,13 +61,12 @@ pub(super) async fn start(
     let (client_tls, server_tls) = options.tls.configs()?;
     let socket =
         server::bind(options.listen).await.map_err(|source| StartError::Listen { address: options.listen, source })?;
-    let expelled = Arc::new(watch::channel(false).0);
     let level = Arc::new(FeatureLevels::new(options.level));
-    let peers = Arc::new(peer_pool(&options, level.clone(), client_tls, expelled.clone()));
+    let peers = Arc::new(peer_pool(&options, level.clone(), client_tls, identity(&options).await?));
     let table = stored_table(&options, &listener).map_err(StartError::Storage)?;
     peers.sync_with(&table);
     tokio::spawn(reconnect(options.tls.ca.clone(), Arc::downgrade(&peers)));
-    let server_options = server_options(&options, level.clone(), table, server_tls);
+    let server_options = server_options(&options, level.clone(), table, server_tls, &peers);
     let table = server_options.member_table.clone();
     let rejected_peers = server_options.rejected_peers.clone();
     let startup_handler = Arc::new(StartupHandler::new(&options.engine, options.shards).map_err(StartError::Storage)?);
@@ -73,8 +75,25 @@ pub(super) async fn start(
     let streams = EventStreams::new(listener, peers.clone(), options.shards, |shard| held.contains_key(&shard));
     let streams = Arc::new(streams);
     let copies = Arc::new(ShardCopies::new(options.copy_bytes_per_s));
-    let shared_delay = Arc::default();
-    let replicas = replicas(&options, &peers, &copies, &level, &streams, &shared_delay, held).await?;
+    let (shared_delay, disk_pace) = (Arc::<SharedDelay>::default(), Arc::<DiskPace>::default());
+    let mut replicas = Vec::with_capacity(held.len());
+    for (shard, founders) in held {
+        let replica = Replica::start(ReplicaOptions {
+            node: options.node,
+            shard,
+            founders: founders.as_ref(),
+            timing: options.timing,
+            engine: &options.engine,
+            peers: peers.clone(),
+            shard_copies: copies.clone(),
+            feature_levels: level.clone(),
+            clock: &options.clock,
+            event_streams: streams.clone(),
+            shared_delay: shared_delay.clone(),
+            disk_pace: disk_pace.clone(),
+        });
+        replicas.push(replica.await?);
+    }
     let inner = Arc::new(ClusterInner {
         node: options.node,
         cluster: options.cluster,
@@ -83,7 +102,7 @@ pub(super) async fn start(
         member_table: table,
         peers_changed: Notify::new(),
         member_changes: watch::Sender::default(),
-        expelled,
+        expelled: peers.expelled.clone(),
         shards: options.shards,
         held_shards: HeldShards::new(options.shards, replicas),
         event_streams: streams,
@@ -100,6 +119,7 @@ pub(super) async fn start(
         peer_reach: PeerReach::default(),
         announced_shards: AnnouncedShards::default(),
         disk_space: DiskSpaceGauge::default(),
+        disk_pace,
         feature_levels: level.clone(),
         rejected_peers,
         clock: options.clock,
@@ -142,17 +162,27 @@ fn check_level(options: &ClusterOptions) -> Result<(), StartError> {
     }
 }
 
+/// Gives this process its number, and a new data directory too.
+async fn identity(options: &ClusterOptions) -> Result<Identity, StartError> {
+    let meta_log = options.engine.log(ShardId::META).map_err(StartError::Storage)?;
+    let identity = Identity::new(options.node, options.engine.peer_record().as_deref(), Some(meta_log));
+    let identity =
+        identity.map_err(|error| StartError::Damaged { what: format!("the record of the peers: {error}") })?;
+    remembering::store(&identity, &options.engine).await.map_err(StartError::Storage)?;
+    Ok(identity)
+}
+
 /// Creates the pool without any connections.
 fn peer_pool(
     options: &ClusterOptions,
     level: Arc<FeatureLevels>,
     tls: Arc<ClientConfig>,
-    expelled: Arc<watch::Sender<bool>>,
+    identity: Identity,
 ) -> PeerPool {
     // The address at which other nodes reach this one.
     let own = options.members.iter().find(|peer| peer.id == options.node);
     let reached = own.map(|own| own.address.clone()).unwrap_or_default();
-    PeerPool::new(options.cluster.clone(), options.node, options.versions, level, tls, expelled, reached)
+    PeerPool::new(options.cluster.clone(), options.node, options.versions, level, tls, identity, reached)
 }
 
 /// Reads the member table that this node had when it stopped, before its replicas run.
@@ -182,6 +212,7 @@ fn server_options(
     level: Arc<FeatureLevels>,
     members: MemberTable,
     tls: Arc<ServerConfig>,
+    peers: &Arc<PeerPool>,
 ) -> ServerOptions {
     ServerOptions {
         versions: options.versions,
@@ -192,6 +223,7 @@ fn server_options(
         tls,
         trust: options.tls.ca.clone(),
         rejected_peers: Arc::default(),
+        peers: peers.clone(),
     }
 }
 
@@ -215,34 +247,4 @@ fn held_shards(options: &ClusterOptions, table: &MemberTable) -> Result<FirstRep
         }
     }
     Ok(held)
-}
-
-/// Starts the replicas one after the other.
-async fn replicas(
-    options: &ClusterOptions,
-    peers: &Arc<PeerPool>,
-    copies: &Arc<ShardCopies>,
-    level: &Arc<FeatureLevels>,
-    streams: &Arc<EventStreams>,
-    shared_delay: &Arc<SharedDelay>,
-    held: FirstReplicas,
-) -> Result<Vec<Replica>, StartError> {
-    let mut replicas = Vec::with_capacity(held.len());
-    for (shard, founders) in held {
-        let replica = Replica::start(ReplicaOptions {
-            node: options.node,
-            shard,
-            founders: founders.as_ref(),
-            timing: options.timing,
-            engine: &options.engine,
-            peers: peers.clone(),
-            shard_copies: copies.clone(),
-            feature_levels: level.clone(),
-            clock: &options.clock,
-            event_streams: streams.clone(),
-            shared_delay: shared_delay.clone(),
-        });
-        replicas.push(replica.await?);
-    }
-    Ok(replicas)
 }

@@ -1,5 +1,6 @@
 //! The status of the cluster for operators, as one node sees it.
 
+use std::fmt;
 use std::sync::atomic::Ordering;
 
 use chat::ids::{NodeId, ShardId};
@@ -10,9 +11,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::clock::status::ClockStatus;
 use crate::context::ClusterInner;
+use crate::context::reach::Reports;
 use crate::integrity::Integrity;
 use crate::maintenance::scrub::ScrubProgress;
 use crate::membership::placement;
+use crate::peer::report::{NodeReport, ReplicaLag, Unfit, UnfitCause};
 use crate::replica::Replica;
 use crate::roster::ClusterMember;
 
@@ -54,6 +57,36 @@ impl ClusterStatus {
     }
 }
 
+/// A direction between two running nodes in which calls fail or are late.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LinkFault {
+    pub from: NodeId,
+    pub to: NodeId,
+    pub is_slow: bool,
+}
+
+impl fmt::Display for LinkFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let fault = if self.is_slow { "gets slow answers from" } else { "does not reach" };
+        write!(f, "node {} {fault} node {}", self.from, self.to)
+    }
+}
+
+impl ClusterStatus {
+    /// The entry of this node itself.
+    pub fn own(&self) -> Option<&PeerStatus> {
+        self.peers.iter().find(|peer| peer.node == self.node)
+    }
+
+    pub fn link_faults(&self) -> Vec<LinkFault> {
+        let of = |peer: &PeerStatus| -> Vec<LinkFault> {
+            let faults = peer.unreached.iter().map(|to| (*to, false)).chain(peer.slow.iter().map(|to| (*to, true)));
+            faults.map(|(to, is_slow)| LinkFault { from: peer.node, to, is_slow }).collect()
+        };
+        self.peers.iter().flat_map(of).collect()
+    }
+}
+
 /// Number of shards that a message names at most.
 const NAMED_SHARDS: usize = 12;
 
@@ -79,10 +112,13 @@ impl ClusterStatus {
         let away = self.peers.iter().filter(|peer| !peer.connected).map(|peer| format!("node {}", peer.node));
         let away: Vec<String> = away.collect();
         let has_leaders = self.stopped_shards().all(|shard| shard.leader.is_some());
+        let is_reached = |node: &&NodeId| self.peers.iter().any(|peer| peer.node == **node && peer.connected);
+        let has_voters = |shard: &ShardStatus| 2 * shard.voters.iter().filter(is_reached).count() > shard.voters.len();
         let cause = match (has_leaders, away.is_empty()) {
             _ if self.stopped_shards().all(|shard| shard.integrity.stalled) => "stored data is damaged".to_owned(),
             (true, _) => "disks are nearly full, or do not answer".to_owned(),
             (false, true) => "a leader is being elected, or too few voters answer".to_owned(),
+            (false, false) if self.stopped_shards().all(has_voters) => "a leader is being elected".to_owned(),
             (false, false) => format!("too few voters are reached; away: {}", away.join(", ")),
         };
         Some(format!("{names}: {cause}"))
@@ -133,6 +169,20 @@ pub struct PeerStatus {
     /// The reason why one of the two nodes refuses the other, if there is one.
     #[serde(default)]
     pub refused: Option<String>,
+    /// The reason why the node is unfit to serve clients, if it is.
+    #[serde(default)]
+    pub unfit: Option<Unfit>,
+    /// It leaves its shards and clients to other nodes for that reason.
+    #[serde(default)]
+    pub drains: bool,
+    /// It has not caught up since it started.
+    #[serde(default)]
+    pub catching_up: bool,
+    /// The running nodes that it does not reach, and those whose answers come too late for a leader's heartbeats.
+    #[serde(default)]
+    pub unreached: Vec<NodeId>,
+    #[serde(default)]
+    pub slow: Vec<NodeId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -173,6 +223,9 @@ pub struct ShardStatus {
     /// Copies of the state that this replica has received since the node started.
     #[serde(default)]
     pub snapshots: u64,
+    /// Each member's lag, as the leader reports it. Empty without a leader, or if that runs an earlier release.
+    #[serde(default)]
+    pub lag: Vec<ReplicaLag>,
 }
 
 /// The digest of a replica's state at one log index.
@@ -187,7 +240,18 @@ pub struct ShardDigest {
 
 pub(super) fn peers(inner: &ClusterInner) -> Vec<PeerStatus> {
     let table = inner.member_table();
+    let reports = inner.reports();
+    let apart = inner.peers.identity.apart();
     let peer = |member: &ClusterMember| {
+        let report = reports.get(&member.id).cloned().unwrap_or_default();
+        let NodeReport { slow, condition, .. } = &*report;
+        let founded_again = (apart.get(&member.id) == Some(&false)).then(|| Unfit {
+            cause: UnfitCause::OtherHistory,
+            what: format!(
+                "it has founded the cluster a second time, and the data of the first is on node {}",
+                inner.node
+            ),
+        });
         let hello = inner.peer_connection(member.id).map(|connection| connection.hello()).unwrap_or_default();
         let build = table.builds.get(&member.id);
         PeerStatus {
@@ -203,12 +267,18 @@ pub(super) fn peers(inner: &ClusterInner) -> Vec<PeerStatus> {
             supports: build.map(|build| build.level),
             release: hello.release.or_else(|| build.map(|build| build.version.clone())),
             refused: hello.refused,
+            drains: condition.drains || founded_again.is_some(),
+            unfit: founded_again.or_else(|| condition.unfit.clone()),
+            catching_up: condition.is_catching_up,
+            unreached: condition.unreached.iter().copied().collect(),
+            slow: slow.iter().copied().collect(),
         }
     };
     table.members.iter().map(peer).collect()
 }
 
 pub(super) fn cluster_status(inner: &ClusterInner, scrub: ScrubProgress) -> ClusterStatus {
+    let reports = inner.reports();
     ClusterStatus {
         cluster: inner.cluster.clone(),
         node: inner.node,
@@ -216,7 +286,7 @@ pub(super) fn cluster_status(inner: &ClusterInner, scrub: ScrubProgress) -> Clus
         supported: inner.member_table().supported(),
         copies: inner.member_table().roster.map_or(0, |roster| roster.replicas),
         peers: peers(inner),
-        shards: (0..=inner.shards).map(ShardId).map(|id| shard_status(inner, id)).collect(),
+        shards: (0..=inner.shards).map(ShardId).map(|id| shard_status(inner, id, &reports)).collect(),
         scrub,
         clock: inner.clock.status(),
     }
@@ -239,11 +309,14 @@ fn yes() -> bool {
     true
 }
 
-fn shard_status(inner: &ClusterInner, shard: ShardId) -> ShardStatus {
-    match inner.readable_replica(shard) {
+fn shard_status(inner: &ClusterInner, shard: ShardId, reports: &Reports) -> ShardStatus {
+    let status = match inner.readable_replica(shard) {
         Some(replica) => local_status(inner, &replica),
         None => remote_status(inner, shard),
-    }
+    };
+    let lags = status.leader.and_then(|leader| reports.get(&leader)).map(|report| &report.condition.lags);
+    let lag = lags.into_iter().flatten().find(|(led, _)| *led == shard).map(|(_, lag)| lag.clone());
+    ShardStatus { lag: lag.unwrap_or_default(), ..status }
 }
 
 fn remote_status(inner: &ClusterInner, shard: ShardId) -> ShardStatus {
@@ -269,6 +342,7 @@ fn remote_status(inner: &ClusterInner, shard: ShardId) -> ShardStatus {
         integrity: Integrity::default(),
         purged: 0,
         snapshots: 0,
+        lag: Vec::new(),
     }
 }
 
@@ -294,6 +368,7 @@ fn local_status(inner: &ClusterInner, replica: &Replica) -> ShardStatus {
         integrity: Integrity { copy_failure: replica.health.copy_failure(needs_copy), ..replica.health.integrity() },
         purged,
         snapshots: replica.health.snapshots.load(Ordering::Relaxed),
+        lag: Vec::new(),
     }
 }
 
@@ -319,6 +394,7 @@ mod tests {
             integrity: Integrity::default(),
             purged: 0,
             snapshots: 0,
+            lag: Vec::new(),
         };
         let peer = |node| {
             let state = state(NodeState::Active).to_owned();

@@ -7,6 +7,7 @@
 mod core;
 mod digests;
 mod health;
+pub(crate) mod history;
 mod log_repair;
 mod needless;
 mod state_copy;

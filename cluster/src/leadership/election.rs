@@ -17,6 +17,8 @@ use crate::replica::Replica;
 
 /// Interval of the election check.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// Each election without a winner doubles the wait for the next one, up to this many times.
+const DOUBLINGS_MAX: u64 = 2;
 
 pub(crate) async fn run(inner: Arc<ClusterInner>, timing: Timing) {
     let begun = Instant::now();
@@ -25,7 +27,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, timing: Timing) {
         // The random delay keeps candidates apart. The only voter has no rival.
         let spread = if replica.is_only_voter(inner.node) { Duration::ZERO } else { timing.election_min };
         let (from, spread) = first_attempt(begun, replica.lease_granted_until(inner.node), spread);
-        ElectionTimer::new(from, spread.mul_f64(chance()), random_timeout())
+        ElectionTimer::new(from, spread.mul_f64(chance()), random_timeout(), replica.term())
     };
     let mut timers: BTreeMap<ShardId, ElectionTimer> = BTreeMap::new();
     let mut ticker = interval(CHECK_INTERVAL);
@@ -34,7 +36,9 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, timing: Timing) {
         let now = ticker.tick().await;
         for replica in &inner.replicas() {
             let timer = timers.entry(replica.shard).or_insert_with(|| new_timer(replica));
-            let leads = replica.leader() == Some(inner.node);
+            let leader = replica.leader();
+            timer.on_term(replica.term(), leader.is_some());
+            let leads = leader == Some(inner.node);
             if leads || !timer.is_due(now, replica.leader_liveness.trusted_until(), random_timeout) {
                 continue;
             }
@@ -61,24 +65,39 @@ struct ElectionTimer {
     election_at: Instant,
     /// The accepted time of silence. Drawn at random for each attempt, and not for each sign of life.
     wait: Duration,
+    /// The last term that had a leader, and the number of terms since.
+    led_term: u64,
+    failed_terms: u64,
 }
 
 impl ElectionTimer {
-    fn new(begun: Instant, first: Duration, wait: Duration) -> Self {
-        Self { leader_trusted_until: begun, election_at: begun + first, wait }
+    fn new(begun: Instant, first: Duration, wait: Duration, term: u64) -> Self {
+        Self { leader_trusted_until: begun, election_at: begun + first, wait, led_term: term, failed_terms: 0 }
+    }
+
+    fn on_term(&mut self, term: u64, has_leader: bool) {
+        if has_leader {
+            self.led_term = term;
+        }
+        self.failed_terms = term.saturating_sub(self.led_term);
+    }
+
+    /// Elections that are slower than the wait would interrupt each other for ever.
+    fn wait(&self) -> Duration {
+        self.wait * (1 << self.failed_terms.min(DOUBLINGS_MAX))
     }
 
     /// Returns whether to stand for election now. The next attempt then follows after another wait.
     fn is_due(&mut self, now: Instant, excused_until: Instant, draw: impl Fn() -> Duration) -> bool {
         if excused_until > self.leader_trusted_until {
             self.leader_trusted_until = excused_until;
-            self.election_at = self.election_at.max(excused_until + self.wait);
+            self.election_at = self.election_at.max(excused_until + self.wait());
         }
         if now < self.election_at {
             return false;
         }
         self.wait = draw();
-        self.election_at = now + self.wait;
+        self.election_at = now + self.wait();
         true
     }
 }
@@ -91,13 +110,23 @@ mod tests {
     fn silence_is_waited_out_and_each_attempt_gets_its_time() {
         let begun = Instant::now();
         let ms = Duration::from_millis;
-        let mut patience = ElectionTimer::new(begun, ms(100), ms(600));
+        let mut patience = ElectionTimer::new(begun, ms(100), ms(600), 1);
         let mut over = |at, excused| patience.is_due(begun + ms(at), begun + ms(excused), || ms(750));
         assert!(!over(50, 0) && over(100, 0), "the first attempt comes soon");
         assert!(!over(849, 0) && over(850, 0));
         // A sign of life at 900 with a lease of 750.
         assert!(!over(1_600, 1_650) && !over(2_399, 1_650) && over(2_400, 1_650));
         assert!(!over(3_149, 1_650) && over(3_150, 1_650));
+    }
+
+    #[test]
+    fn elections_without_a_winner_wait_longer() {
+        let mut timer = ElectionTimer::new(Instant::now(), Duration::ZERO, Duration::from_millis(600), 5);
+        let waits = [(5, false), (6, false), (7, false), (30, false), (30, true)].map(|(term, has_leader)| {
+            timer.on_term(term, has_leader);
+            timer.wait().as_millis()
+        });
+        assert_eq!(waits, [600, 1_200, 2_400, 2_400, 600]);
     }
 
     #[test]

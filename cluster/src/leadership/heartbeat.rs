@@ -35,7 +35,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, every: Duration) {
         let mut quiet: BTreeMap<NodeId, Vec<(ShardId, u64)>> = BTreeMap::new();
         for replica in &inner.replicas() {
             let quiet_shard = quiet_shards.entry(replica.shard).or_insert_with(|| QuietShard::new(begun));
-            if replica.leader() != Some(inner.node) || replica.has_handed_over() {
+            if replica.leader() != Some(inner.node) || replica.has_handed_over() || !replica.counts() {
                 replica.leader_liveness.set_quiet(false);
                 continue;
             }

@@ -95,8 +95,7 @@ pub(crate) async fn applies_entries(inner: &ClusterInner, node: NodeId, replica:
 /// Returns the connected voters that may lead, those with the longest logs first.
 fn candidates(inner: &ClusterInner, replica: &Replica) -> Vec<(NodeId, u64)> {
     let voters = replica.members().voters;
-    let may_lead =
-        |node| node != inner.node && voters.contains(&node) && inner.connected(node) && !inner.leaving.contains(node);
+    let may_lead = |node| node != inner.node && voters.contains(&node) && inner.may_lead(node);
     let mut candidates: Vec<(NodeId, u64)> =
         replica.progress().0.into_iter().filter(|(node, _)| may_lead(*node)).collect();
     candidates.sort_by_key(|(node, matched)| (std::cmp::Reverse(*matched), *node));

@@ -118,7 +118,7 @@ fn is_endless(turn: &Turn, now_ms: u64) -> bool {
 /// Returns the shards in which this node votes, or the first obstacle that it can see by itself.
 fn voted_shards(inner: &ClusterInner) -> Result<Vec<VotedShard>, NotNow> {
     let connected = |node| inner.connected(node);
-    let leaving = |node| inner.leaving.contains(node);
+    let leaving = |node| !inner.may_lead(node);
     let peer_view = PeerView { own: inner.node, connected: &connected, leaving: &leaving };
     let seen: Vec<VotedShard> = inner
         .replicas()

@@ -13,12 +13,15 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::verify;
 use crate::context::ClusterInner;
+use crate::integrity::history::{COMPARED_AT_ONCE, entry_times};
 use crate::integrity::is_trusted;
 use crate::leadership::transfer;
 use crate::peer::PEER_TIMEOUT;
+use crate::peer::hello::PROTOCOL_8;
 use crate::peer::message::{PeerRequest, Response};
 use crate::proposal::ProposeError;
 use crate::replica::Replica;
+use crate::storage_work::blocking;
 
 /// Timeout for one part: the time that the source waits for it, and the transfer.
 const PART_TIMEOUT: Duration = Duration::from_millis(REPAIR_PART_TIMEOUT_MS + PEER_TIMEOUT_MS);
@@ -47,6 +50,8 @@ pub(super) enum RebuildError {
     Changed { node: NodeId },
     #[error("the replicas do not agree with node {node} after entry {index}")]
     NotTrusted { node: NodeId, index: u64 },
+    #[error("its log differs from that of the other replicas: they have two histories, and neither is overwritten")]
+    OtherHistory,
     #[error("the log does not have entry {index} yet")]
     LogBehind { index: u64 },
     #[error("the replicas could not be compared: {0}")]
@@ -59,8 +64,15 @@ pub(super) enum RebuildError {
 pub(super) async fn rebuild(inner: &Arc<ClusterInner>, replica: &Replica) -> Result<(), RebuildError> {
     let sources = inner.members_of(replica.shard).into_iter().filter(|id| *id != inner.node);
     let mut last = RebuildError::NoSource;
-    for node in sources.filter(|node| inner.connected(*node)) {
+    let mut difference = None;
+    for node in sources.filter(|node| inner.connected(*node) && !replica.health.has_other_history()) {
         transfer_leadership(inner, replica).await?;
+        if replica.health.is_quarantined()
+            && let Some(index) = find_other_entry(inner, replica, node).await?
+        {
+            difference = Some((node, index));
+            continue;
+        }
         match rebuild_from(inner, replica, node).await {
             Ok(()) => return Ok(()),
             Err(error) => {
@@ -70,7 +82,37 @@ pub(super) async fn rebuild(inner: &Arc<ClusterInner>, replica: &Replica) -> Res
             }
         }
     }
-    Err(last)
+    if let Some((node, index)) = difference.filter(|_| matches!(last, RebuildError::NoSource)) {
+        replica.health.mark_other_history(node, index);
+    }
+    Err(if replica.health.has_other_history() { RebuildError::OtherHistory } else { last })
+}
+
+/// Returns an applied entry for which `node` has another one. A state that differs because of that is not damaged, and may
+/// be the only one with these messages.
+async fn find_other_entry(inner: &ClusterInner, replica: &Replica, node: NodeId) -> Result<Option<u64>, RebuildError> {
+    let connection = inner.peer_connection(node).ok_or(RebuildError::NoSource)?;
+    if connection.hello().version < Some(PROTOCOL_8) {
+        return Ok(None);
+    }
+    let log = replica.log.clone();
+    let first = blocking(move || log.first_stored()).await?.unwrap_or(0);
+    // Later entries may not be committed, and may differ for that reason.
+    let last = replica.digests.diverged().unwrap_or(0);
+    for from in (first / COMPARED_AT_ONCE..=last / COMPARED_AT_ONCE).rev().map(|page| page * COMPARED_AT_ONCE) {
+        let request = PeerRequest::EntryTimes { shard: replica.shard, from };
+        let Ok(Response::EntryTimes(others)) = connection.call(request, PART_TIMEOUT).await else {
+            return Err(RebuildError::NoCopy { node });
+        };
+        let log = replica.log.clone();
+        let own = blocking(move || Ok(entry_times(&log, from))).await?;
+        let differs =
+            |(own, other): (Option<u64>, Option<u64>)| own.zip(other).is_some_and(|(own, other)| own != other);
+        if let Some((index, _)) = (from..=last).zip(own.into_iter().zip(others)).find(|(_, times)| differs(*times)) {
+            return Ok(Some(index));
+        }
+    }
+    Ok(None)
 }
 
 /// A leader that applies no entries could not serve requests.

@@ -1,6 +1,6 @@
 //! Balances leadership. Each shard has a preferred leader ([`super::placement`]). Another leader hands over once the
-//! preferred node has been connected and up to date for a while. A leader also hands over if another node reaches more
-//! members, because its own writes would not reach the others, or if damage keeps it from applying entries.
+//! preferred node has been connected and up to date for a while. A leader also hands over if another node has quick
+//! links with more members, because its own writes would not reach the others, or if damage keeps it from applying entries.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -14,18 +14,18 @@ use crate::leadership::transfer::{self, LAG_MAX, applies_entries};
 use crate::replica::Replica;
 
 /// Interval of the check.
-const INTERVAL: Duration = Duration::from_secs(2);
+const INTERVAL: Duration = Duration::from_secs(1);
 /// Number of checks after which a node that reaches more members takes over.
 const CHECKS_FOR_REACH: u32 = 2;
 /// Number of checks after which the preferred node takes over. Gives a returning node time to settle.
-const CHECKS_FOR_PREFERRED: u32 = 4;
+const CHECKS_FOR_PREFERRED: u32 = 8;
 
 pub(crate) async fn run(inner: Arc<ClusterInner>) {
     // The better leader of each shard, with the number of checks since it was found.
     let mut waiting: BTreeMap<ShardId, (NodeId, u32)> = BTreeMap::new();
     loop {
         tokio::time::sleep(INTERVAL).await;
-        if inner.leaving.contains(inner.node) {
+        if !inner.may_lead(inner.node) {
             // This node may have been elected because there was no other.
             transfer::transfer_all(&inner, INTERVAL).await;
             continue;
@@ -69,7 +69,7 @@ fn find_better_leader(
     replica: &Replica,
     reach: &BTreeMap<NodeId, usize>,
 ) -> Option<BetterLeader> {
-    if replica.leader() != Some(inner.node) || inner.leaving.contains(inner.node) {
+    if replica.leader() != Some(inner.node) || !inner.may_lead(inner.node) {
         return None;
     }
     let mut reach = reach.clone();

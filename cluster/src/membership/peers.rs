@@ -42,7 +42,7 @@ async fn watch_connection(inner: Arc<ClusterInner>, peer: NodeId, connection: Pe
     let mut connected = connection.watch_connected();
     while connected.wait_for(|connected| *connected).await.is_ok() {
         inner.member_changes.send_replace(());
-        inner.peer_reach.unsettle();
+        inner.peer_reach.announce();
         // A restarted process may lead again. A node that rests repeats its message.
         inner.leaving.set(peer, false);
         if inner.leaving.contains(inner.node) {
@@ -53,7 +53,8 @@ async fn watch_connection(inner: Arc<ClusterInner>, peer: NodeId, connection: Pe
             return;
         }
         inner.member_changes.send_replace(());
-        inner.peer_reach.unsettle();
+        inner.peer_reach.forget(peer);
+        inner.peer_reach.announce();
         inner.announced_shards.forget(peer);
         inner.peer_service.lost(peer);
         inner.subscriptions.source_lost.notify_one();

@@ -1,52 +1,66 @@
-//! Asks each peer regularly which members it reaches. That shows which nodes are fit to lead, and detects a broken
-//! connection long before TCP does.
+//! Exchanges reports with each peer. That shows which nodes are fit to lead, and detects a broken connection long before
+//! TCP does.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::NodeId;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::context::ClusterInner;
 use crate::peer::connection::{CallError, PeerConnection};
+use crate::peer::hello::PROTOCOL_8;
 use crate::peer::message::{PeerRequest, Response};
+use crate::peer::report::NodeReport;
 
-/// Interval of the requests.
-const REQUEST_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval of the reports.
+const INTERVAL: Duration = Duration::from_millis(500);
+/// Shortest pause between two reports, if there is news.
+const PAUSE: Duration = Duration::from_millis(100);
 /// While all nodes agree about who is there, about this many peers are asked in one interval. The first node that misses
 /// a peer makes the others ask, too.
-const PEERS_PER_INTERVAL: u64 = 8;
-/// Timeout of a request. The connection is then made again.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+const PEERS_PER_INTERVAL: u64 = 4;
+/// A link is slow after this many late answers in a row.
+const LATE_ANSWERS: u32 = 3;
 
 /// Watches one peer.
 pub(crate) async fn run(inner: Arc<ClusterInner>, peer: NodeId, connection: PeerConnection) {
-    let mut ticker = interval(REQUEST_INTERVAL);
-    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    for tick in inner.node.wrapping_add(peer).. {
-        ticker.tick().await;
-        if !connection.connected() {
-            inner.peer_reach.set(peer, None);
-            continue;
-        }
+    let mut news = inner.peer_reach.news.subscribe();
+    let mut late_answers = 0;
+    for turn in inner.node.wrapping_add(peer).. {
         let peers = inner.member_table().members.len().saturating_sub(1) as u64;
-        if !tick.is_multiple_of(peers.div_ceil(PEERS_PER_INTERVAL).max(1)) && inner.peer_reach.is_settled() {
-            continue;
+        let is_due = turn.is_multiple_of(peers.div_ceil(PEERS_PER_INTERVAL).max(1)) || !inner.peer_reach.is_settled();
+        if is_due && connection.connected() {
+            let asked = Instant::now();
+            let is_answered = exchange(&inner, peer, &connection).await;
+            let is_late = is_answered && asked.elapsed() > inner.timing.election_min * 3 / 4;
+            late_answers = if is_late { LATE_ANSWERS.min(late_answers + 1) } else { 0 };
+            inner.peer_reach.set_slow(peer, late_answers == LATE_ANSWERS);
         }
-        match connection.call(PeerRequest::Reach, RESPONSE_TIMEOUT).await {
-            Ok(Response::Reach(nodes)) => {
-                if nodes != inner.reachable_members() {
-                    inner.peer_reach.unsettle();
-                }
-                inner.peer_reach.set(peer, Some(nodes));
-            }
-            // The peer is overloaded, but it is there.
-            Ok(_) | Err(CallError::Overloaded | CallError::Unreachable) => {}
-            Err(CallError::NoAnswer) => {
-                tracing::warn!(event = "peer_silent", peer, "the peer does not respond: reconnecting");
-                inner.peer_reach.set(peer, None);
-                connection.reset();
-            }
+        sleep(PAUSE).await;
+        let _ = timeout(INTERVAL - PAUSE, news.changed()).await;
+    }
+}
+
+/// Returns whether the peer has answered.
+async fn exchange(inner: &ClusterInner, peer: NodeId, connection: &PeerConnection) -> bool {
+    let request = match connection.hello().version {
+        Some(PROTOCOL_8..) => PeerRequest::Report(inner.report_for_peers()),
+        _ => PeerRequest::Reach,
+    };
+    match connection.call_while_heard(request).await {
+        Ok(Response::Report(report)) => inner.receive_report(peer, *report),
+        Ok(Response::Reach(reaches)) => inner.peer_reach.set(peer, NodeReport { reaches, ..NodeReport::default() }),
+        // The peer is starting or overloaded, but it is there.
+        Ok(_) | Err(CallError::Overloaded | CallError::Unreachable) => return false,
+        Err(CallError::NoAnswer) => {
+            tracing::warn!(event = "peer_silent", peer, "the peer does not respond: reconnecting");
+            connection.reset();
+            return false;
         }
     }
+    if inner.peer_reach.of(peer).is_some_and(|report| report.reaches != inner.reachable_members()) {
+        inner.peer_reach.unsettle();
+    }
+    true
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,11 +14,14 @@ use rustls::ClientConfig;
 use tokio::io::{AsyncWrite, BufReader};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::task::JoinSet;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
-use super::hello::{GREETING_BYTES, Hello, REMOVED, Versions, Welcome};
+use super::heard::HeardReader;
+use super::hello::{GREETING_BYTES, Hello, OTHER_HISTORY, PROTOCOL_8, REMOVED, Versions, Welcome, running_at};
 use super::message::{ConnectionMessage, MessageBundle, PeerRequest, Response, StreamMessage, UNANSWERED};
+use super::window::{Waiting, Window};
 use super::{frame, link};
+use crate::identity::Identity;
 use crate::level::FeatureLevels;
 
 /// Maximum number of messages in a bundle. [`BUNDLE_BYTES`] bounds its size.
@@ -30,6 +34,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause after a failed attempt. Short, so that a returning peer is found at once.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
+/// A peer that was asked, and from which no byte arrives for this long, is silent.
+const SILENT_AFTER: Duration = Duration::from_secs(2);
 
 /// The reason why a call to a peer has no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -54,11 +60,13 @@ pub(crate) struct PeerAnswer {
     pub(crate) applied: Option<u64>,
 }
 
-/// Requests that wait for a response.
-type PendingRequests = BTreeMap<u64, oneshot::Sender<PeerAnswer>>;
-
 enum OutgoingMessage {
-    Request { request: PeerRequest, reply: oneshot::Sender<PeerAnswer> },
+    /// With `sent`, the request waits for room in the window.
+    Request {
+        request: PeerRequest,
+        reply: oneshot::Sender<PeerAnswer>,
+        sent: Option<oneshot::Sender<()>>,
+    },
     OneWayRequest(PeerRequest),
     PeerMessage(Bytes),
     Quiet(Vec<(ShardId, u64)>),
@@ -70,8 +78,15 @@ enum OutgoingMessage {
 pub(crate) struct PeerConnection {
     queue: mpsc::Sender<OutgoingMessage>,
     connected: watch::Receiver<bool>,
-    reset: Arc<Notify>,
-    peer_hello: Arc<Mutex<PeerHello>>,
+    shared: Arc<ConnectionShared>,
+}
+
+/// Shared by the handles and the connection's task.
+struct ConnectionShared {
+    reset: Notify,
+    peer_hello: Mutex<PeerHello>,
+    heard: Arc<Mutex<Instant>>,
+    has_ended: AtomicBool,
 }
 
 /// The data that the peer has reported about itself, or the reason why one of the two nodes refuses the other.
@@ -81,6 +96,9 @@ pub(crate) struct PeerHello {
     pub(crate) version: Option<u16>,
     pub(crate) release: Option<String>,
     pub(crate) refused: Option<String>,
+    /// The process that has answered, and its address.
+    pub(crate) process: Option<u64>,
+    pub(crate) address: String,
 }
 
 pub(crate) struct ConnectionOptions {
@@ -96,25 +114,33 @@ pub(crate) struct ConnectionOptions {
     pub(crate) feature_levels: Arc<FeatureLevels>,
     /// Set when the peer reports that this node was removed from the cluster.
     pub(crate) expelled: Arc<watch::Sender<bool>>,
+    pub(crate) identity: Arc<Identity>,
 }
 
 impl PeerConnection {
     pub(crate) fn start(options: ConnectionOptions) -> Self {
         let (queue, waiting) = mpsc::channel(PEER_QUEUE);
         let (connected_sender, connected) = watch::channel(false);
-        let reset = Arc::new(Notify::new());
-        let peer_hello = Arc::default();
-        tokio::spawn(run(options, waiting, connected_sender, reset.clone(), Arc::clone(&peer_hello)));
-        Self { queue, connected, reset, peer_hello }
+        let (reset, peer_hello, has_ended) = Default::default();
+        let heard = Arc::new(Mutex::new(Instant::now()));
+        let shared = Arc::new(ConnectionShared { reset, peer_hello, heard, has_ended });
+        tokio::spawn(run(options, waiting, connected_sender, shared.clone()));
+        Self { queue, connected, shared }
     }
 
     /// Closes the connection, if there is one, and connects again.
     pub(crate) fn reset(&self) {
-        self.reset.notify_waiters();
+        self.shared.reset.notify_waiters();
     }
 
     pub(crate) fn hello(&self) -> PeerHello {
-        self.peer_hello.lock().clone()
+        self.shared.peer_hello.lock().clone()
+    }
+
+    /// Returns whether the peer's machine says that its process has ended: it has closed the connection, and refuses new
+    /// ones. A firewall may refuse them too, but it silences the open one.
+    pub(crate) fn has_ended(&self) -> bool {
+        self.shared.has_ended.load(Ordering::Relaxed)
     }
 
     pub(crate) fn connected(&self) -> bool {
@@ -158,7 +184,7 @@ impl PeerConnection {
         })
     }
 
-    /// Sends a request and waits for its response.
+    /// Sends a request and waits for its response. The deadline begins once the request has left the window.
     pub(crate) async fn call(&self, request: PeerRequest, deadline: Duration) -> Result<Response, CallError> {
         self.call_with_position(request, deadline).await.map(|answer| answer.response)
     }
@@ -169,15 +195,31 @@ impl PeerConnection {
         request: PeerRequest,
         deadline: Duration,
     ) -> Result<PeerAnswer, CallError> {
-        if !self.connected() {
-            return Err(CallError::Unreachable);
-        }
         let (reply, response) = oneshot::channel();
-        self.enqueue(OutgoingMessage::Request { request, reply })?;
+        let (sent, has_left) = request.has_data().then(oneshot::channel).unzip();
+        self.enqueue_if_connected(OutgoingMessage::Request { request, reply, sent })?;
+        if let Some(has_left) = has_left {
+            // The sender is dropped then, or with the connection, which ends if the peer falls silent.
+            let _ = has_left.await;
+        }
         match timeout(deadline, response).await {
             Ok(Ok(answer)) => Ok(answer),
             Ok(Err(_)) | Err(_) => Err(CallError::NoAnswer),
         }
+    }
+
+    /// Sends a request that the peer answers at once, and waits as long as the peer is not silent.
+    pub(crate) async fn call_while_heard(&self, request: PeerRequest) -> Result<Response, CallError> {
+        let (reply, mut response) = oneshot::channel();
+        self.enqueue_if_connected(OutgoingMessage::Request { request, reply, sent: None })?;
+        let mut left = SILENT_AFTER;
+        while !left.is_zero() {
+            if let Ok(answer) = timeout(left, &mut response).await {
+                return answer.map(|answer| answer.response).map_err(|_| CallError::Unreachable);
+            }
+            left = SILENT_AFTER.saturating_sub(self.shared.heard.lock().elapsed());
+        }
+        Err(CallError::NoAnswer)
     }
 }
 
@@ -185,24 +227,26 @@ async fn run(
     options: ConnectionOptions,
     mut queue: mpsc::Receiver<OutgoingMessage>,
     connected: watch::Sender<bool>,
-    reset: Arc<Notify>,
-    peer_hello: Arc<Mutex<PeerHello>>,
+    shared: Arc<ConnectionShared>,
 ) {
     let mut is_failure_logged = false;
+    let mut fell_silent = false;
     for address in options.addresses.iter().cycle() {
-        match timeout(HANDSHAKE_TIMEOUT, connect(&options, address, &peer_hello))
-            .await
-            .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
-        {
+        let attempt = timeout(HANDSHAKE_TIMEOUT, connect(&options, address, &shared.peer_hello)).await;
+        let attempt = attempt.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+        let is_refused = attempt.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused);
+        shared.has_ended.store(is_refused && !fell_silent, Ordering::Relaxed);
+        match attempt {
             Ok(stream) => {
                 tracing::info!(peer = options.peer, "peer connected");
                 is_failure_logged = false;
                 connected.send_replace(true);
                 // Also ends a write that waits for space in the socket, because a peer that is cut off never makes any.
                 let ended = tokio::select! {
-                    ended = serve(stream, &mut queue) => ended,
-                    () = reset.notified() => Err(io::ErrorKind::TimedOut.into()),
+                    ended = serve(stream, &mut queue, &shared) => ended,
+                    () = shared.reset.notified() => Err(io::ErrorKind::TimedOut.into()),
                 };
+                fell_silent = ended.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::TimedOut);
                 connected.send_replace(false);
                 // The senders see a closed channel. The result of requests that were already sent is unknown.
                 while queue.try_recv().is_ok() {}
@@ -233,21 +277,28 @@ async fn connect(
     tcp.set_nodelay(true)?;
     let mut stream = link::dial(options.tls.clone(), tcp, &options.cluster, options.peer).await?;
     let hello = Hello::new(options.versions, options.feature_levels.peer_levels(), &options.cluster, options.node);
-    let hello = Hello { address: options.own_address.clone(), ..hello };
+    let introduction = Some(options.identity.introduction());
+    let hello = Hello { address: options.own_address.clone(), introduction, ..hello };
     frame::write_bytes(&mut stream, &hello.encode()).await?;
     // With TLS 1.3 the connection is established before the peer has checked this node's certificate. Its first message
     // contains the decision.
     let answer = frame::read_bytes(&mut stream, GREETING_BYTES).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
     let negotiated = check_welcome(&hello, options, Welcome::decode(&answer));
-    let refused = negotiated.as_ref().err().cloned();
-    let (version, release) =
-        negotiated.clone().map_or((None, None), |(version, release)| (Some(version), Some(release)));
-    *peer_hello.lock() = PeerHello { version, release, refused };
+    *peer_hello.lock() = match &negotiated {
+        Ok((version, peer)) => PeerHello {
+            version: Some(*version),
+            release: Some(peer.release.clone()),
+            refused: None,
+            process: peer.process(),
+            address: address.to_owned(),
+        },
+        Err(reason) => PeerHello { refused: Some(reason.clone()), ..PeerHello::default() },
+    };
     negotiated.map(|_| stream).map_err(io::Error::other)
 }
 
-/// Returns the protocol version to use and the peer's release, or the reason why the connection is refused.
-fn check_welcome(own: &Hello, options: &ConnectionOptions, answer: Option<Welcome>) -> Result<(u16, String), String> {
+/// Returns the protocol version to use and the peer's data, or the reason why the connection is refused.
+fn check_welcome(own: &Hello, options: &ConnectionOptions, answer: Option<Welcome>) -> Result<(u16, Hello), String> {
     let Welcome { hello: peer_hello, verdict } =
         answer.ok_or("unsupported handshake: one of the two nodes runs an older release")?;
     if peer_hello.node != options.peer || peer_hello.cluster != options.cluster {
@@ -257,100 +308,137 @@ fn check_welcome(own: &Hello, options: &ConnectionOptions, answer: Option<Welcom
     if let Some(reason) = own.level_conflict(&peer_hello) {
         return Err(reason);
     }
+    let introduction = peer_hello.introduction.as_ref();
+    if (verdict.is_ok() || introduction.is_some()) && !options.identity.greet(options.peer, introduction) {
+        return Err(OTHER_HISTORY.to_owned());
+    }
     let version = verdict.map_err(|reason| {
         if reason == REMOVED {
             options.expelled.send_replace(true);
+        } else if let Some(address) = reason.strip_prefix(&running_at(options.node)) {
+            options.identity.on_refused_as_second(address);
         }
         format!("the peer refused the connection: {reason}")
     })?;
     match own.versions.common(peer_hello.versions) {
-        Some(common) if common == version => Ok((version, peer_hello.release)),
+        Some(common) if common == version => Ok((version, peer_hello)),
         _ => Err(own.version_conflict(&peer_hello)),
     }
 }
 
 /// Runs until the connection breaks, which is an error, or until every handle is dropped.
-async fn serve(stream: link::Dialled, queue: &mut mpsc::Receiver<OutgoingMessage>) -> io::Result<()> {
+async fn serve(
+    stream: link::Dialled,
+    queue: &mut mpsc::Receiver<OutgoingMessage>,
+    shared: &ConnectionShared,
+) -> io::Result<()> {
     let (reader, mut writer) = tokio::io::split(stream);
-    let mut pending = PendingRequests::new();
-    let mut next_id = 0;
+    let reader = HeardReader { reader, heard: shared.heard.clone() };
+    let has_window = shared.peer_hello.lock().version >= Some(PROTOCOL_8);
+    let mut calls = Calls { pending: BTreeMap::new(), last_id: 0, window: Window::new(Instant::now()), has_window };
     // Reading a frame must not be cancelled half way, so it runs in its own task, which ends with this connection.
     let (bundles_sender, mut bundles) = mpsc::channel(64);
     let mut reading = JoinSet::new();
     reading.spawn(read_bundles(BufReader::with_capacity(64 * 1024, reader), bundles_sender));
     loop {
+        let has_room = calls.window.can_send();
         tokio::select! {
             outgoing = queue.recv() => match outgoing {
-                Some(first) => {
-                    if let Err(error) = send(&mut writer, first, queue, &mut pending, &mut next_id).await {
-                        break Err(error);
-                    }
-                }
-                None => break Ok(()),
+                Some(first) => calls.send(&mut writer, Some(first), queue).await?,
+                None => return Ok(()),
             },
-            bundle = bundles.recv() => match bundle {
-                Some(bundle) => deliver_responses(bundle?, &mut pending),
-                None => break Err(io::ErrorKind::UnexpectedEof.into()),
-            },
+            bundle = bundles.recv() => calls.deliver_responses(bundle.ok_or(io::ErrorKind::UnexpectedEof)??),
+            () = std::future::ready(()), if has_room => calls.send(&mut writer, None, queue).await?,
         }
     }
 }
 
-async fn send(
-    writer: &mut (impl AsyncWrite + Unpin),
-    first: OutgoingMessage,
-    queue: &mut mpsc::Receiver<OutgoingMessage>,
-    pending: &mut PendingRequests,
-    next_id: &mut u64,
-) -> io::Result<()> {
-    // Other tasks that are ready to run may add a message to the same bundle.
-    tokio::task::yield_now().await;
-    let mut messages = Vec::new();
-    let mut bytes = 0;
-    let mut next = Some(first);
-    while let Some(outgoing) = next {
-        messages.push(match outgoing {
-            OutgoingMessage::Request { request, reply } => {
-                // Callers that gave up leave closed channels behind, which are removed from time to time.
-                *next_id += 1;
-                if next_id.is_multiple_of(1024) {
-                    pending.retain(|_, reply| !reply.is_closed());
-                }
-                bytes += request.size_hint();
-                pending.insert(*next_id, reply);
-                ConnectionMessage::Request { id: *next_id, request }
-            }
-            OutgoingMessage::OneWayRequest(request) => {
-                bytes += request.size_hint();
-                ConnectionMessage::Request { id: UNANSWERED, request }
-            }
-            OutgoingMessage::PeerMessage(message) => {
-                bytes += message.len();
-                ConnectionMessage::PeerMessage(message)
-            }
-            OutgoingMessage::Quiet(quiet) => ConnectionMessage::Quiet(quiet),
-            OutgoingMessage::Stream(message) => {
-                bytes += if let StreamMessage::Entry(entry) = &message { entry.events.size_hint() } else { 0 };
-                ConnectionMessage::Stream(message)
-            }
-        });
-        next = if messages.len() < BUNDLE_MESSAGES && bytes < BUNDLE_BYTES { queue.try_recv().ok() } else { None };
-    }
-    frame::write(writer, &MessageBundle { messages }).await
+/// The requests of one connection.
+struct Calls {
+    /// Requests that wait for a response.
+    pending: BTreeMap<u64, oneshot::Sender<PeerAnswer>>,
+    last_id: u64,
+    window: Window,
+    /// Earlier releases know neither parts nor marks.
+    has_window: bool,
 }
 
-fn deliver_responses(bundle: MessageBundle, pending: &mut PendingRequests) {
-    for message in bundle.messages {
-        let (id, answer) = match message {
-            ConnectionMessage::Response { id, response } => (id, PeerAnswer { response, applied: None }),
-            ConnectionMessage::PositionedResponse { id, applied, response } => {
-                (id, PeerAnswer { response, applied: Some(applied) })
+impl Calls {
+    async fn send(
+        &mut self,
+        writer: &mut (impl AsyncWrite + Unpin),
+        mut first: Option<OutgoingMessage>,
+        queue: &mut mpsc::Receiver<OutgoingMessage>,
+    ) -> io::Result<()> {
+        // Other tasks that are ready to run may add a message to the same bundle.
+        tokio::task::yield_now().await;
+        let mut messages = Vec::new();
+        let mut bytes = 0;
+        for _ in 0..BUNDLE_MESSAGES {
+            let Some(outgoing) = first.take().or_else(|| queue.try_recv().ok()) else { break };
+            if let Some((message, size)) = self.prepare(outgoing) {
+                messages.push(message);
+                bytes += size;
             }
-            _ => continue,
-        };
-        if let Some(reply) = pending.remove(&id) {
-            // Ignored if the caller has given up.
-            let _ = reply.send(answer);
+            if bytes >= BUNDLE_BYTES {
+                break;
+            }
+        }
+        self.window.fill(&mut messages, Instant::now())?;
+        if messages.is_empty() { Ok(()) } else { frame::write(writer, &MessageBundle { messages }).await }
+    }
+
+    /// Returns the message with its approximate size, unless it waits in the window.
+    fn prepare(&mut self, outgoing: OutgoingMessage) -> Option<(ConnectionMessage, usize)> {
+        Some(match outgoing {
+            OutgoingMessage::Request { request, reply, sent } => {
+                // Callers that gave up leave closed channels behind, which are removed from time to time.
+                self.last_id += 1;
+                if self.last_id.is_multiple_of(1024) {
+                    self.pending.retain(|_, reply| !reply.is_closed());
+                }
+                self.pending.insert(self.last_id, reply);
+                let bytes = request.size_hint();
+                let message = ConnectionMessage::Request { id: self.last_id, request };
+                if let Some(sent) = sent.filter(|_| self.has_window) {
+                    self.window.push(Waiting { message, bytes, sent });
+                    return None;
+                }
+                (message, bytes)
+            }
+            OutgoingMessage::OneWayRequest(request) => {
+                let bytes = request.size_hint();
+                (ConnectionMessage::Request { id: UNANSWERED, request }, bytes)
+            }
+            OutgoingMessage::PeerMessage(message) => {
+                let bytes = message.len();
+                (ConnectionMessage::PeerMessage(message), bytes)
+            }
+            OutgoingMessage::Quiet(quiet) => (ConnectionMessage::Quiet(quiet), 0),
+            OutgoingMessage::Stream(message) => {
+                let bytes = if let StreamMessage::Entry(entry) = &message { entry.events.size_hint() } else { 0 };
+                (ConnectionMessage::Stream(message), bytes)
+            }
+        })
+    }
+
+    fn deliver_responses(&mut self, bundle: MessageBundle) {
+        for message in bundle.messages {
+            let (id, answer) = match message {
+                ConnectionMessage::Response { id, response } => (id, PeerAnswer { response, applied: None }),
+                ConnectionMessage::PositionedResponse { id, applied, response } => {
+                    (id, PeerAnswer { response, applied: Some(applied) })
+                }
+                ConnectionMessage::Mark => {
+                    self.window.on_mark(Instant::now());
+                    continue;
+                }
+                _ => continue,
+            };
+            if let Some(reply) = self.pending.remove(&id) {
+                // Ignored if the caller has given up.
+                let _ = reply.send(answer);
+            }
         }
     }
 }

@@ -1,15 +1,19 @@
 //! The handshake between two nodes, in a format that every later version can read: fields in a fixed order, strings
 //! with their length, and additions of a later version at the end, which are skipped. ADR 19.
 
+use chat::codec::{self, Kind};
 use chat::ids::NodeId;
 use chat::level;
 
+use crate::identity::Introduction;
 use crate::level::PeerLevels;
 
 const MAGIC: [u8; 4] = *b"CMPN";
 /// Sent to a node that was removed from the cluster. The node compares this text and then stops, so it must never
 /// change.
 pub(crate) const REMOVED: &str = "it was removed from the cluster";
+/// Sent to a node with another history.
+pub(crate) const OTHER_HISTORY: &str = "the two nodes have data of different foundings of this cluster";
 /// Maximum size of a handshake message.
 pub(crate) const GREETING_BYTES: usize = 4 * 1024;
 
@@ -20,6 +24,14 @@ pub const PROTOCOL_5: u16 = 5;
 pub(crate) const PROTOCOL_6: u16 = 6;
 /// The peer protocol version since which replicas give each other ranges of their history.
 pub(crate) const PROTOCOL_7: u16 = 7;
+/// The peer protocol version since which nodes exchange reports, and entries and copies travel through a window.
+pub(crate) const PROTOCOL_8: u16 = 8;
+
+/// Sent to a second process of a node, followed by the address of the first. It compares this text, so it must never
+/// change.
+pub(crate) fn running_at(node: NodeId) -> String {
+    format!("node {node} is running at ")
+}
 
 /// The range of peer protocol versions that a node supports, both ends included.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,7 +43,7 @@ pub struct Versions {
 impl Default for Versions {
     /// The range of this build. Versions 1 and 2 had another handshake. Since version 4 nodes compare their clocks.
     fn default() -> Self {
-        Self { oldest: 3, newest: PROTOCOL_7 }
+        Self { oldest: 3, newest: PROTOCOL_8 }
     }
 }
 
@@ -59,6 +71,8 @@ pub(crate) struct Hello {
     pub(crate) levels: PeerLevels,
     /// The address at which peers reach the node, `host:port`. Empty if it was not sent.
     pub(crate) address: String,
+    /// Earlier releases send none, and a stranger gets none.
+    pub(crate) introduction: Option<Introduction>,
 }
 
 /// The response of the accepting node: its own data, and the protocol version to use or the reason for a refusal.
@@ -72,15 +86,16 @@ impl Hello {
     pub(crate) fn new(versions: Versions, levels: PeerLevels, cluster: &str, node: NodeId) -> Self {
         let release = env!("CARGO_PKG_VERSION").to_owned();
         let cluster = cluster.to_owned();
-        Self { versions, release, cluster, node, levels, address: String::new() }
+        Self { versions, release, cluster, node, levels, address: String::new(), introduction: None }
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut bytes = self.encode_common();
         self.levels.write(&mut bytes);
-        if !self.address.is_empty() {
+        if !self.address.is_empty() || self.introduction.is_some() {
             write_text(&mut bytes, &self.address);
         }
+        self.write_introduction(&mut bytes);
         bytes
     }
 
@@ -91,7 +106,20 @@ impl Hello {
         let levels = PeerLevels::read(&mut rest);
         // Added after the levels.
         let address = read_text(&mut rest).filter(|address| is_address(address)).unwrap_or_default();
-        Some(Self { levels, address, ..hello })
+        Some(Self { levels, address, introduction: read_introduction(&mut rest), ..hello })
+    }
+
+    pub(crate) fn process(&self) -> Option<u64> {
+        self.introduction.as_ref().map(|introduction| introduction.process)
+    }
+
+    fn write_introduction(&self, to: &mut Vec<u8>) {
+        // It has only numbers, at most 30 bytes for each node.
+        if let Some(Ok(bytes)) = self.introduction.as_ref().map(|introduction| codec::encode(Kind::Peer, introduction))
+        {
+            to.extend((bytes.len() as u16).to_be_bytes());
+            to.extend(bytes);
+        }
     }
 
     /// Encodes the fields that both messages begin with.
@@ -117,7 +145,7 @@ impl Hello {
         *from = rest;
         let node = NodeId::from_be_bytes(*node);
         let levels = PeerLevels::UNKNOWN;
-        Some(Self { versions, release, cluster, node, levels, address: String::new() })
+        Some(Self { versions, release, cluster, node, levels, address: String::new(), introduction: None })
     }
 
     /// Explains why the two have no protocol version in common, and which node to upgrade.
@@ -178,6 +206,7 @@ impl Welcome {
             }
         }
         self.hello.levels.write(&mut bytes);
+        self.hello.write_introduction(&mut bytes);
         bytes
     }
 
@@ -186,7 +215,7 @@ impl Welcome {
         let hello = Hello::read(&mut rest)?;
         let version = read_number(&mut rest)?;
         let reason = read_text(&mut rest)?;
-        let hello = Hello { levels: PeerLevels::read(&mut rest), ..hello };
+        let hello = Hello { levels: PeerLevels::read(&mut rest), introduction: read_introduction(&mut rest), ..hello };
         Some(Self { hello, verdict: if version > 0 { Ok(version) } else { Err(reason) } })
     }
 }
@@ -211,11 +240,19 @@ fn read_number(from: &mut &[u8]) -> Option<u16> {
     Some(u16::from_be_bytes(*number))
 }
 
-fn read_text(from: &mut &[u8]) -> Option<String> {
+fn read_bytes<'a>(from: &mut &'a [u8]) -> Option<&'a [u8]> {
     let length = usize::from(read_number(from)?);
-    let (text, rest) = from.split_at_checked(length)?;
+    let (bytes, rest) = from.split_at_checked(length)?;
     *from = rest;
-    Some(String::from_utf8_lossy(text).into_owned())
+    Some(bytes)
+}
+
+fn read_text(from: &mut &[u8]) -> Option<String> {
+    read_bytes(from).map(|text| String::from_utf8_lossy(text).into_owned())
+}
+
+fn read_introduction(from: &mut &[u8]) -> Option<Introduction> {
+    codec::decode(Kind::Peer, read_bytes(from)?).ok()
 }
 
 #[cfg(test)]
@@ -228,7 +265,18 @@ mod tests {
         let release = "1.2.3".to_owned();
         let cluster = "c".to_owned();
         let reached = String::new();
-        Hello { versions, release, cluster, node: 7, levels, address: reached }
+        Hello { versions, release, cluster, node: 7, levels, address: reached, introduction: None }
+    }
+
+    #[test]
+    fn an_introduction_follows_what_earlier_releases_read() {
+        let introduction = Some(crate::identity::Identity::new(7, None, None).unwrap().introduction());
+        let introduced = Hello { introduction, ..hello(3, 8) };
+        assert!(introduced.encode().starts_with(&hello(3, 8).encode()));
+        assert_eq!(Hello::decode(&introduced.encode()), Some(introduced.clone()));
+        let [plain, welcome] = [hello(3, 8), introduced].map(|hello| Welcome { hello, verdict: Ok(8) });
+        assert!(welcome.encode().starts_with(&plain.encode()));
+        assert_eq!(Welcome::decode(&welcome.encode()), Some(welcome));
     }
 
     #[test]

@@ -9,6 +9,7 @@ use chat::ids::{NodeId, ShardId};
 use serde::{Deserialize, Serialize};
 use storage::{AppliedPosition, Change, HistoryPage, KeyRange, LogPosition, LogRecord, SnapshotChunk, StateDigest};
 
+use super::report::IntroducedReport;
 use super::streamed::StreamedEvents;
 use crate::load::ShardLoads;
 
@@ -56,6 +57,13 @@ pub(crate) enum ConnectionMessage {
         applied: u64,
         response: Response,
     },
+    /// A part of an encoded request ([`super::window`]). Since [`super::hello::PROTOCOL_8`].
+    Part {
+        bytes: Bytes,
+        is_last: bool,
+    },
+    /// The receiver returns it at once. Since [`super::hello::PROTOCOL_8`].
+    Mark,
 }
 
 impl ConnectionMessage {
@@ -283,6 +291,21 @@ pub(crate) enum PeerRequest {
         shard: ShardId,
         since: u64,
     },
+    /// Returns the receiver's report. Replaces [`Self::Reach`] since [`super::hello::PROTOCOL_8`].
+    Report(Box<IntroducedReport>),
+    /// Several chunks of a snapshot, of which the first has `number`. Since [`super::hello::PROTOCOL_8`].
+    SnapshotChunks {
+        shard: ShardId,
+        vote: VoteRecord,
+        id: String,
+        number: u64,
+        chunks: Vec<SnapshotChunk>,
+    },
+    /// Returns the times of a page of entries. Since [`super::hello::PROTOCOL_8`].
+    EntryTimes {
+        shard: ShardId,
+        from: u64,
+    },
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -355,6 +378,8 @@ pub(crate) enum Response {
     History(HistoryPage),
     /// The changes, and the position that they lead to. `None` if they are too old or too many.
     Changes(Option<(Vec<Change>, AppliedPosition)>),
+    Report(Box<IntroducedReport>),
+    EntryTimes(Vec<Option<u64>>),
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -408,8 +433,12 @@ impl PeerRequest {
             | Self::IsMember { shard }
             | Self::History { shard, .. }
             | Self::Changes { shard, .. }
+            | Self::SnapshotChunks { shard, .. }
+            | Self::EntryTimes { shard, .. }
             | Self::Submit { shard, .. } => Some(*shard),
-            Self::Leaving { .. } | Self::Reach | Self::Clock | Self::Loads | Self::Pause { .. } => None,
+            Self::Leaving { .. } | Self::Reach | Self::Report(_) | Self::Clock | Self::Loads | Self::Pause { .. } => {
+                None
+            }
         }
     }
 
@@ -422,11 +451,22 @@ impl PeerRequest {
         }
     }
 
+    /// Returns whether the request brings entries or a copy of a shard.
+    pub(crate) fn has_data(&self) -> bool {
+        match self {
+            Self::Append { append, .. } => !append.records.is_empty(),
+            Self::Snapshot { .. } | Self::SnapshotChunks { .. } => true,
+            _ => false,
+        }
+    }
+
     /// The approximate size of the parts that can be large. Bounds a bundle.
     pub(crate) fn size_hint(&self) -> usize {
         match self {
             Self::Append { append, .. } => append.records.iter().map(LogRecord::size_hint).sum(),
             Self::Snapshot { .. } => 256 * 1024,
+            Self::SnapshotChunks { chunks, .. } => chunks.iter().map(SnapshotChunk::size_hint).sum(),
+            Self::Report(_) => 4 * 1024,
             Self::Submit { .. } => chat::limits::ENTRY_BYTES,
             Self::Subscribe { keys, .. } | Self::Listen { keys, .. } => 64 + 10 * keys.len(),
             Self::Read { reads, .. } => 128 * reads.len(),
@@ -446,6 +486,7 @@ impl PeerRequest {
             | Self::IsMember { .. }
             | Self::History { .. }
             | Self::Changes { .. }
+            | Self::EntryTimes { .. }
             | Self::Reach
             | Self::Clock
             | Self::Pause { .. }
@@ -479,6 +520,12 @@ mod tests {
             (ConnectionMessage::Stream(StreamMessage::Positions(vec![position])), &[4, 1, 1, 3, 1, 2, 4]),
             (ConnectionMessage::Stream(StreamMessage::Led(vec![led])), &[4, 3, 1, 3, 5, 1]),
             (ConnectionMessage::respond(7, response, Some(9)), &[5, 7, 9, 8]),
+            (ConnectionMessage::Part { bytes: Bytes::from_static(b"a"), is_last: true }, &[6, 1, b'a', 1]),
+            (ConnectionMessage::Mark, &[7]),
+            (
+                ConnectionMessage::Request { id: 7, request: PeerRequest::EntryTimes { shard, from: 1 } },
+                &[0, 7, 28, 3, 1],
+            ),
         ];
         for (message, bytes) in messages {
             let encoded = codec::encode(Kind::Peer, &message).unwrap();

@@ -11,17 +11,20 @@ use tokio::task::AbortHandle;
 
 use super::connection::{ConnectionOptions, PeerConnection};
 use super::hello::Versions;
+use super::message::PeerRequest;
+use crate::identity::Identity;
 use crate::level::FeatureLevels;
 use crate::roster::{ClusterMember, MemberTable};
 
 pub(crate) struct PeerPool {
+    pub(crate) identity: Arc<Identity>,
     cluster: String,
     node: NodeId,
     versions: Versions,
     feature_levels: Arc<FeatureLevels>,
     tls: Arc<ClientConfig>,
     /// Set when a peer reports that this node was removed.
-    expelled: Arc<watch::Sender<bool>>,
+    pub(crate) expelled: Arc<watch::Sender<bool>>,
     /// The address at which peers reach this node.
     own_address: String,
     /// The addresses that connecting peers have reported for themselves. After a node's address has changed, the member
@@ -50,7 +53,7 @@ impl PeerPool {
         versions: Versions,
         level: Arc<FeatureLevels>,
         tls: Arc<ClientConfig>,
-        expelled: Arc<watch::Sender<bool>>,
+        identity: Identity,
         reached: String,
     ) -> Self {
         Self {
@@ -59,7 +62,8 @@ impl PeerPool {
             versions,
             feature_levels: level,
             tls,
-            expelled,
+            identity: Arc::new(identity),
+            expelled: Arc::default(),
             own_address: reached,
             reported_addresses: RwLock::default(),
             peers: RwLock::default(),
@@ -95,8 +99,19 @@ impl PeerPool {
         self.peers.read().get(&node).is_some_and(|peer| peer.connection.connected())
     }
 
+    /// Returns the address of the node's process, if that is another one than `process` and answers.
+    pub(crate) async fn other_process(&self, node: NodeId, process: Option<u64>) -> Option<String> {
+        let connection = self.get(node).filter(|connection| connection.hello().process != process)?;
+        connection.call_while_heard(PeerRequest::Reach).await.ok()?;
+        // The connection may be a new one.
+        Some(connection.hello())
+            .filter(|hello| hello.version.is_some() && hello.process != process)
+            .map(|hello| hello.address)
+    }
+
     /// Connects to all members of the table and closes all other connections.
     pub(crate) fn sync_with(&self, table: &MemberTable) {
+        self.identity.follow(table);
         let mut peers = self.peers.write();
         peers.retain(|node, peer| {
             table.peers().any(|member| member.id == *node && self.addresses(member) == peer.addresses)
@@ -114,6 +129,7 @@ impl PeerPool {
                     own_address: self.own_address.clone(),
                     tls: self.tls.clone(),
                     expelled: self.expelled.clone(),
+                    identity: self.identity.clone(),
                 });
                 PooledPeer { connection, addresses, watchers: Vec::new() }
             });
@@ -145,7 +161,7 @@ impl PeerPool {
             Versions::default(),
             Arc::new(FeatureLevels::new(1)),
             Arc::new(tls),
-            Arc::default(),
+            Identity::new(1, None, None).expect("there is no record to decode"),
             String::new(),
         )
     }

@@ -11,16 +11,18 @@ use bytes::Bytes;
 use chat::ids::{NodeId, ShardId};
 use parking_lot::RwLock;
 use rustls::ServerConfig;
-use tokio::io::{AsyncWrite, BufReader};
+use tokio::io::{AsyncRead, AsyncWrite, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
 
 use super::half_open::HalfOpen;
-use super::hello::{GREETING_BYTES, Hello, PROTOCOL_5, REMOVED, Versions, Welcome};
+use super::hello::{GREETING_BYTES, Hello, OTHER_HISTORY, PROTOCOL_5, REMOVED, Versions, Welcome, running_at};
 use super::message::{ConnectionMessage, MessageBundle, PeerFailure, PeerRequest, Response, StreamMessage, UNANSWERED};
+use super::pool::PeerPool;
 use super::rejected::{PeerRefusal, RejectedPeers, Rejection};
 use super::trust::LiveAuthorities;
+use super::window::ArrivingParts;
 use super::{frame, link};
 use crate::level::FeatureLevels;
 use crate::roster::{MemberTable, NonMember};
@@ -67,6 +69,7 @@ pub(crate) struct ServerOptions {
     pub(crate) trust: Arc<LiveAuthorities>,
     /// Records refused peers.
     pub(crate) rejected_peers: Arc<RejectedPeers>,
+    pub(crate) peers: Arc<PeerPool>,
 }
 
 pub(crate) async fn bind(address: SocketAddr) -> io::Result<TcpListener> {
@@ -137,7 +140,7 @@ async fn handshake(
     let mut stream = link::accept(options.tls.clone(), tcp).await?;
     let eof = || io::Error::from(io::ErrorKind::UnexpectedEof);
     let hello_bytes = frame::read_bytes(&mut stream, GREETING_BYTES).await?.ok_or_else(eof)?;
-    let own = Hello::new(options.versions, options.feature_levels.peer_levels(), &options.cluster, options.node);
+    let mut own = Hello::new(options.versions, options.feature_levels.peer_levels(), &options.cluster, options.node);
     let old = || io::Error::new(io::ErrorKind::InvalidData, "unsupported handshake: the peer runs an older release");
     let hello = Hello::decode(&hello_bytes).ok_or_else(old)?;
     let certificate_matches = link::is_named(&stream, &options.cluster, hello.node);
@@ -145,10 +148,13 @@ async fn handshake(
     let non_member = membership_problem(&members, hello.node, handler);
     let replaced =
         certificate_matches && non_member.is_none() && members.has_renewed(hello.node, link::since_s(&stream));
-    let verdict = match replaced {
+    let mut verdict = match replaced {
         true => Err(REPLACED.to_owned()),
         false => check_hello(&hello, certificate_matches, non_member, options, &own),
     };
+    if let Ok(version) = verdict {
+        verdict = check_identity(&hello, &options.peers, &mut own).await.map(|()| version);
+    }
     frame::write_bytes(&mut stream, &Welcome { hello: own, verdict: verdict.clone() }.encode()).await?;
     match verdict {
         Ok(version) => Ok(AcceptedPeer { stream, hello, version }),
@@ -163,6 +169,16 @@ async fn handshake(
             expected: certificate_matches && members.is_newer(hello.node),
         }),
     }
+}
+
+/// Refuses a second process of the node, and a node with another history. Adds this node's introduction to `own`.
+async fn check_identity(hello: &Hello, peers: &PeerPool, own: &mut Hello) -> Result<(), String> {
+    if let Some(address) = peers.other_process(hello.node, hello.process()).await {
+        return Err(running_at(hello.node) + &address);
+    }
+    let has_same_history = peers.identity.greet(hello.node, hello.introduction.as_ref());
+    own.introduction = Some(peers.identity.introduction());
+    if has_same_history { Ok(()) } else { Err(OTHER_HISTORY.to_owned()) }
 }
 
 /// Returns the reason to record for a refusal by [`check_hello`]. `None` if the peer is a member that runs another
@@ -221,9 +237,10 @@ async fn serve<H: PeerHandler>(accepted: AcceptedPeer, options: &ServerOptions, 
     let (responses, written) = mpsc::channel(RESPONSES);
     let writing = tokio::spawn(write_responses(writer, written));
     let request_slots = Arc::new(Semaphore::new(CONCURRENT));
+    let mut parts = ArrivingParts::default();
     loop {
-        let bundle: MessageBundle = match frame::read(&mut reader).await {
-            Ok(Some(bundle)) => bundle,
+        let messages = match read_messages(&mut reader, &mut parts).await {
+            Ok(Some(messages)) => messages,
             Ok(None) => break,
             Err(error) => {
                 tracing::info!(peer, %error, "connection from peer ended");
@@ -243,8 +260,16 @@ async fn serve<H: PeerHandler>(accepted: AcceptedPeer, options: &ServerOptions, 
             );
             break;
         }
+        if !options.peers.identity.admits(peer, hello.process()) {
+            tracing::info!(peer, "connection closed: the peer has another process or another history");
+            break;
+        }
         let is_listed = members.non_member(peer).is_none();
-        for message in bundle.messages {
+        for message in messages {
+            if matches!(message, ConnectionMessage::Mark) {
+                let _ = responses.send(message).await;
+                continue;
+            }
             if !is_listed && !brings_metadata(&message) {
                 if let ConnectionMessage::Request { id, .. } = message
                     && id != UNANSWERED
@@ -274,6 +299,19 @@ async fn serve<H: PeerHandler>(accepted: AcceptedPeer, options: &ServerOptions, 
     writing.abort();
 }
 
+/// Reads a bundle. Parts are collected, and their request takes the place of the last one.
+async fn read_messages(
+    reader: &mut (impl AsyncRead + Unpin),
+    parts: &mut ArrivingParts,
+) -> io::Result<Option<Vec<ConnectionMessage>>> {
+    let whole = |message| match message {
+        ConnectionMessage::Part { bytes, is_last } => parts.add(&bytes, is_last).transpose(),
+        message => Some(Ok(message)),
+    };
+    let bundle: Option<MessageBundle> = frame::read(reader).await?;
+    bundle.map(|bundle| bundle.messages.into_iter().filter_map(whole).collect()).transpose()
+}
+
 /// Returns true for messages that a peer may send before this node's metadata lists it. The metadata will show whether
 /// it is a member or was removed.
 fn brings_metadata(message: &ConnectionMessage) -> bool {
@@ -288,7 +326,10 @@ fn dispatch(handler: &impl PeerHandler, peer: NodeId, message: ConnectionMessage
         ConnectionMessage::PeerMessage(message) => handler.on_message(peer, message),
         ConnectionMessage::Quiet(quiet) => handler.on_quiet_shards(peer, &quiet),
         ConnectionMessage::Stream(message) => handler.on_stream_message(peer, message),
-        ConnectionMessage::Response { .. } | ConnectionMessage::PositionedResponse { .. } => {}
+        ConnectionMessage::Response { .. }
+        | ConnectionMessage::PositionedResponse { .. }
+        | ConnectionMessage::Part { .. }
+        | ConnectionMessage::Mark => {}
     }
     None
 }
@@ -341,6 +382,7 @@ mod tests {
             tls: Arc::new(tls),
             trust,
             rejected_peers,
+            peers: Arc::new(PeerPool::empty()),
         };
         let own = Hello::new(versions, levels, "c", 1);
         let hello = |newest, cluster, node| Hello::new(Versions { oldest: newest, newest }, levels, cluster, node);

@@ -22,7 +22,7 @@ impl Replica {
     /// Grants the vote or refuses it.
     pub(crate) async fn answer_vote_request(&self, request: VoteRequest) -> Response {
         let VoteRequest { vote, last, transfer, pre } = request;
-        if last < self.log.vote_floor() {
+        if last < self.log.vote_floor() || !self.counts() {
             return self.refuse_vote();
         }
         serve::vote(&self.raft, vote, last, transfer, pre).await

@@ -40,11 +40,16 @@ use crate::consensus::serve::{Raft, SnapshotReceiver};
 use crate::consensus::state_machine::{MachineShared, MaintenanceHints, ShardStateMachine, meets_damage};
 use crate::consensus::timing::Timing;
 use crate::consensus::types::{EncodedProposal, Types};
+use crate::consensus::vote_store::VoteStore;
+use crate::disk_pace::DiskPace;
 use crate::gathering::SharedDelay;
+use crate::identity::Identity;
+use crate::integrity::history::exclude_each_other;
 use crate::integrity::{Digests, Health, LogRepair, ShardView, StateSource};
 use crate::level::FeatureLevels;
 use crate::peer::message::VoteRecord;
 use crate::peer::pool::PeerPool;
+use crate::peer::report::ReplicaLag;
 use crate::proposal::ProposeError;
 use crate::proposer::{AppliedEntry, EntryLog, Proposer, WriteRefused};
 use crate::start_error::StartError;
@@ -84,6 +89,8 @@ pub(crate) struct Replica {
     pub(crate) commit_progress: CommitProgress,
     /// The term in which this node transferred its leadership.
     handed_over_term: AtomicU64,
+    votes: Arc<VoteStore>,
+    identity: Arc<Identity>,
 }
 
 /// A shard's leader with its term. A node that leads again may have followed another one or restarted meanwhile, and
@@ -115,6 +122,7 @@ pub(crate) struct ReplicaOptions<'a> {
     pub(crate) clock: &'a Clock,
     pub(crate) event_streams: Arc<EventStreams>,
     pub(crate) shared_delay: Arc<SharedDelay>,
+    pub(crate) disk_pace: Arc<DiskPace>,
 }
 
 /// Configures openraft without automatic purges and snapshots: `crate::maintenance::log_purge` decides when to purge,
@@ -132,7 +140,8 @@ fn config(cluster: &str, timing: Timing) -> Result<Config, StartError> {
         // A leader whose process was killed may lack entries that the others committed before its own disk had them. In
         // its old term it would reuse their indexes for other entries.
         enable_leader_restore: Some(false),
-        max_payload_entries: 64,
+        // Small entries must fill a round trip, too. The log store limits the bytes.
+        max_payload_entries: 2_048,
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         replication_lag_threshold: u64::MAX,
@@ -191,6 +200,7 @@ impl Replica {
         log_repair.repair_end().await.map_err(|error| StartError::Damaged { what: error.to_string() })?;
         let traffic = Arc::new(Traffic::new(options.event_streams.clone()));
         let config = Arc::new(config(&format!("shard {shard}"), options.timing)?);
+        let votes = Arc::new(VoteStore::new(log.clone(), options.disk_pace));
         let raft = async |forgets_committed| {
             let shared = MachineShared {
                 listener: traffic.clone(),
@@ -205,7 +215,7 @@ impl Replica {
             };
             let machine = ShardStateMachine::new(shard, state.clone(), shared);
             let network = ShardNetwork::new(shard, options.peers.clone(), options.shard_copies.clone(), health.clone());
-            let log = RaftLogStore::new(log.clone(), log_repair.clone(), forgets_committed);
+            let log = RaftLogStore::new(log.clone(), log_repair.clone(), votes.clone(), forgets_committed);
             Raft::new(options.node, config.clone(), network, log, machine).await
         };
         let consensus = |error: Fatal<_>| StartError::Consensus { shard, what: error.to_string() };
@@ -247,6 +257,8 @@ impl Replica {
             traffic,
             commit_progress: CommitProgress::default(),
             handed_over_term: AtomicU64::new(0),
+            votes,
+            identity: options.peers.identity.clone(),
         })
     }
 
@@ -256,6 +268,37 @@ impl Replica {
         let matched = metrics.replication.unwrap_or_default().into_iter();
         let matched = matched.map(|(node, last)| (node, last.map_or(0, |id| id.index)));
         (matched.collect(), metrics.last_log_index.unwrap_or(0))
+    }
+
+    /// On the leader: the committed entries that each member lacks.
+    pub(crate) fn lags(&self, own_node: NodeId) -> Vec<ReplicaLag> {
+        let applied = self.applied_index();
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let lag = |node: NodeId, matched: Option<u64>| ReplicaLag {
+            node,
+            entries: if node == own_node { Some(0) } else { matched.map(|matched| applied.saturating_sub(matched)) },
+        };
+        metrics.replication.iter().flatten().map(|(node, matched)| lag(*node, matched.map(|id| id.index))).collect()
+    }
+
+    /// Returns whether this replica may vote and lead.
+    pub(crate) fn counts(&self) -> bool {
+        self.identity.counts_in(self.shard) && !self.health.has_other_history()
+    }
+
+    /// Returns whether this replica takes entries from the owner of `vote`, whose log has these positions.
+    pub(crate) fn follows(&self, vote: VoteRecord, positions: impl IntoIterator<Item = LogPosition>) -> bool {
+        let applied = self.state.applied().position;
+        let own = self.vote();
+        // Only a deposed leader may lack committed entries, and Raft refuses that one.
+        if let Some(applied) = applied
+            && (vote.term, vote.node) >= (own.term, own.node).max((applied.term, applied.node))
+            && positions.into_iter().any(|position| exclude_each_other(applied, position))
+        {
+            self.health.mark_other_history(vote.node, applied.index);
+        }
+        self.identity.follows(self.shard, vote.node) && !self.health.has_other_history()
     }
 
     pub(crate) fn members(&self) -> ShardMembers {
@@ -372,6 +415,8 @@ impl Replica {
     pub(crate) async fn start_election(&self, node: NodeId) -> bool {
         let promised = self.lease_granted_until(node).is_some_and(|until| Instant::now() < until);
         if promised
+            || !self.counts()
+            || self.votes.is_writing()
             || !self.has_acknowledged_entries()
             || !self.reaches_vote_floor()
             || self.snapshot_receiver.is_installing()

@@ -51,6 +51,7 @@ async fn replica(engine: &Engine, dir: &std::path::Path) -> Replica {
         clock: &Clock::open(machine_ms, dir.join("clock"), &BTreeSet::new()),
         event_streams: Arc::new(EventStreams::new(Arc::new(NoListener), lanes, 1, |_| true)),
         shared_delay: Arc::default(),
+        disk_pace: Arc::default(),
     };
     Replica::start(options).await.unwrap()
 }

@@ -6,10 +6,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chat::ids::{NodeId, ShardId};
+use storage::AppliedPosition;
 use tokio::time::{Instant, timeout};
 
 use crate::consensus::serve::{self, SnapshotPart};
 use crate::context::ClusterInner;
+use crate::integrity::history::{entry_times, exclude_each_other};
 use crate::integrity::{StatePart, record_at};
 use crate::membership::placement::settle::{self, ShardTarget};
 use crate::peer::PEER_TIMEOUT;
@@ -30,6 +32,10 @@ impl ClusterInner {
                 return Response::Done;
             }
             PeerRequest::Reach => return Response::Reach(self.reachable_members()),
+            PeerRequest::Report(report) => {
+                self.receive_report(from, *report);
+                return Response::Report(self.report_for_peers());
+            }
             PeerRequest::Clock => {
                 let (unix_ms, sure) = self.clock.reading_for_peers();
                 return Response::Clock { unix_ms, sure };
@@ -59,6 +65,7 @@ impl ClusterInner {
             }
             PeerRequest::Leaving { .. }
             | PeerRequest::Reach
+            | PeerRequest::Report(_)
             | PeerRequest::Clock
             | PeerRequest::Loads
             | PeerRequest::Pause { .. } => Response::Done,
@@ -90,22 +97,27 @@ impl ClusterInner {
                 }
                 None => Response::Failed(PeerFailure::Unavailable),
             },
+            PeerRequest::Transfer { .. } if !replica.counts() => Response::Transfer(false),
             PeerRequest::Transfer { from, to, last, .. } => serve::transfer(&replica.raft, from, to, last).await,
-            PeerRequest::Snapshot { shard, vote, applied, id, number, chunk } => {
-                self.shard_copies.admit_incoming(shard);
-                let part = SnapshotPart { vote, applied, id, number, chunk };
-                let response = serve::snapshot(&replica.raft, &replica.snapshot_receiver, part).await;
-                if !matches!(response, Response::SnapshotChunk) {
-                    self.shard_copies.finish_incoming(shard);
-                }
-                response
+            PeerRequest::Snapshot { vote, applied, id, number, chunk, .. } => {
+                self.receive_copy(replica, [SnapshotPart { vote, applied, id, number, chunk }]).await
             }
-            PeerRequest::Holds { shard } if !self.shard_copies.admit_incoming(shard) => {
-                Response::Failed(PeerFailure::Overloaded)
+            PeerRequest::SnapshotChunks { vote, id, number, chunks, .. } => {
+                let part = |(chunk, number)| SnapshotPart {
+                    vote,
+                    applied: AppliedPosition::default(),
+                    id: id.clone(),
+                    number,
+                    chunk: Some(chunk),
+                };
+                let parts: Vec<SnapshotPart> = chunks.into_iter().zip(number..).map(part).collect();
+                self.receive_copy(replica, parts).await
             }
-            PeerRequest::Holds { .. } => {
-                let state = replica.state.clone();
-                Response::Holds(blocking(move || state.has_records_through()).await.unwrap_or_default())
+            PeerRequest::Holds { .. } => self.begin_copy(replica, from).await,
+            PeerRequest::EntryTimes { from, .. } => {
+                let log = replica.log.clone();
+                let times = blocking(move || Ok(entry_times(&log, from))).await;
+                times.map_or(Response::Failed(PeerFailure::Unavailable), Response::EntryTimes)
             }
             // The caller knows no other leader, and its clock has not stopped.
             PeerRequest::ReadIndex { .. } => match replica.read_index(false).await {
@@ -158,6 +170,11 @@ fn has_peer_timeout(request: &PeerRequest) -> bool {
 impl ClusterInner {
     async fn append(&self, replica: &Replica, append: Append) -> Response {
         let previous = append.previous;
+        if !replica
+            .follows(append.vote, previous.into_iter().chain(append.records.iter().map(|record| record.position)))
+        {
+            return Response::Failed(PeerFailure::Unavailable);
+        }
         let is_empty = append.records.is_empty();
         let response = serve::append(&replica.raft, append).await;
         match (&response, previous) {
@@ -172,6 +189,44 @@ impl ClusterInner {
             replica.leader_liveness.on_leader_alive(Instant::now(), self.timing.election_max);
         }
         response
+    }
+
+    /// Returns the records that the leader's copy may leave out.
+    async fn begin_copy(&self, replica: &Replica, leader: NodeId) -> Response {
+        let shard = replica.shard;
+        // A copy has no entry before its own that would show another history, so the leader is asked for one.
+        if let Some(applied) = replica.state.applied().position
+            && let Some(connection) = self.peer_connection(leader)
+            && let Ok(Response::LogRecord { record: Some(record), committed, .. }) =
+                connection.call(PeerRequest::LogRecord { shard, index: applied.index }, PEER_TIMEOUT / 2).await
+            && committed >= applied.index
+            && exclude_each_other(applied, record.position)
+        {
+            replica.health.mark_other_history(leader, applied.index);
+        }
+        if replica.health.has_other_history() || !self.peers.identity.follows(shard, leader) {
+            return Response::Failed(PeerFailure::Unavailable);
+        }
+        if !self.shard_copies.admit_incoming(shard) {
+            return Response::Failed(PeerFailure::Overloaded);
+        }
+        let state = replica.state.clone();
+        Response::Holds(blocking(move || state.has_records_through()).await.unwrap_or_default())
+    }
+
+    async fn receive_copy(&self, replica: &Replica, parts: impl IntoIterator<Item = SnapshotPart>) -> Response {
+        self.shard_copies.admit_incoming(replica.shard);
+        for part in parts {
+            let response = match replica.follows(part.vote, part.applied.position) {
+                true => serve::snapshot(&replica.raft, &replica.snapshot_receiver, part).await,
+                false => Response::Failed(PeerFailure::Unavailable),
+            };
+            if !matches!(response, Response::SnapshotChunk) {
+                self.shard_copies.finish_incoming(replica.shard);
+                return response;
+            }
+        }
+        Response::SnapshotChunk
     }
 
     async fn vote(&self, replica: &Replica, from: NodeId, ballot: VoteRequest) -> Response {

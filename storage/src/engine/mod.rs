@@ -81,7 +81,7 @@ struct RunningEngine {
     shared: Arc<EngineShared>,
     shards: Mutex<Shards>,
     /// The engine's own records, decrypted.
-    engine_records: Vec<RecordPair>,
+    engine_records: Mutex<Vec<RecordPair>>,
     thread: Mutex<Option<WriterThread>>,
     spools: Spools,
 }
@@ -182,7 +182,7 @@ impl Engine {
             dir: dir.into(),
             shared,
             shards,
-            engine_records,
+            engine_records: Mutex::new(engine_records),
             thread: Mutex::new(Some(thread)),
             spools,
         })))
@@ -264,11 +264,30 @@ impl Engine {
         Ok(())
     }
 
-    /// Writes the engine's own records again, as they were when it was opened. Durable on return.
+    /// Writes the engine's own records again from memory. Durable on return.
     pub fn rewrite_engine_records(&self) -> Result<(), StorageError> {
         let shared = &self.0.shared;
-        let writes = self.0.engine_records.iter().map(|(key, plain)| shared.disk.seal(key.clone(), plain)).collect();
+        let records = self.0.engine_records.lock();
+        let writes = records.iter().map(|(key, plain)| shared.disk.seal(key.clone(), plain)).collect();
         shared.submit_and_wait(WriterWork::Writes(writes))
+    }
+
+    /// The record in which the cluster layer remembers the nodes' data directories. It belongs to this directory alone:
+    /// no copy of a shard and no backup contains it.
+    pub fn peer_record(&self) -> Option<Vec<u8>> {
+        let key = key::named(ENGINE, meta::PEERS);
+        self.0.engine_records.lock().iter().find(|(known, _)| *known == key).map(|(_, plain)| plain.clone())
+    }
+
+    /// Durable on return.
+    pub fn save_peer_record(&self, plain: &[u8]) -> Result<(), StorageError> {
+        let shared = &self.0.shared;
+        let key = key::named(ENGINE, meta::PEERS);
+        // Locked during the write, so that a repair cannot put an older one back.
+        let mut records = self.0.engine_records.lock();
+        records.retain(|(known, _)| *known != key);
+        records.push((key.clone(), plain.to_vec()));
+        shared.submit_and_wait(WriterWork::Writes(vec![shared.disk.seal(key, plain)]))
     }
 
     pub(crate) fn shared(&self) -> &Arc<EngineShared> {

@@ -34,8 +34,13 @@ async fn run(ground: Arc<Ground>) -> Vec<String> {
     if !prepare(&mut nodes).await {
         return vec!["a new cluster takes no commands".to_owned()];
     }
-    let crowd =
-        Crowd { people: PEOPLE, nodes: nodes.known.clone(), pause: Duration::from_millis(400), read_locally: true };
+    let crowd = Crowd {
+        people: PEOPLE,
+        nodes: nodes.known.clone(),
+        pause: Duration::from_millis(400),
+        read_locally: true,
+        in_turn: false,
+    };
     let people = people::start_users(&shared, &crowd);
     let mut wrong = Vec::new();
     let mut phase = async |nodes: &mut ShardedNodes, name: &str, limit, done: &dyn Fn(&[ClusterStatus]) -> bool| {

@@ -58,8 +58,13 @@ pub(crate) async fn run(ground: Arc<Ground>, length: u64) -> SimulationResult {
     if !prepare(&mut nodes).await {
         nodes.wrong.push("a new cluster takes no commands".to_owned());
     }
-    let crowd =
-        Crowd { people: PEOPLE, nodes: nodes.known.clone(), pause: Duration::from_millis(400), read_locally: true };
+    let crowd = Crowd {
+        people: PEOPLE,
+        nodes: nodes.known.clone(),
+        pause: Duration::from_millis(400),
+        read_locally: true,
+        in_turn: false,
+    };
     let people = people::start_users(&shared, &crowd);
     let seen = backend::SeenEvents::default();
     let backups = Arc::<AtomicU64>::default();

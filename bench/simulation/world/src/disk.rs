@@ -53,6 +53,20 @@ impl Disk {
         Self { files: files.collect(), tables: tables.collect() }
     }
 
+    /// A copy of a machine's disk, which stays in use.
+    pub fn snapshot(machine: Machine) -> Self {
+        DISKS.with_borrow(|disks| disks.get(&machine).map(Self::copy)).unwrap_or_default()
+    }
+
+    /// The same contents in another directory.
+    pub fn moved(self, from: &Path, to: &Path) -> Self {
+        let moved = |path: PathBuf| path.strip_prefix(from).map(|rest| to.join(rest)).unwrap_or(path);
+        Self {
+            files: self.files.into_iter().map(|(path, file)| (moved(path), file)).collect(),
+            tables: self.tables.into_iter().map(|(path, table)| (moved(path), table)).collect(),
+        }
+    }
+
     /// Moves the database from `from` to `to`.
     pub fn rename(&mut self, from: &Path, to: &Path) {
         if let Some(table) = self.tables.remove(from) {

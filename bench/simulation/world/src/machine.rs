@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::task::Waker;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -40,6 +41,10 @@ struct ProcessInner {
     died: Notify,
     /// Offset of the wall clock, in milliseconds.
     clock_ahead_ms: Mutex<i64>,
+    /// The tasks that would have run since the process was frozen. `None` while it runs.
+    frozen: Mutex<Option<Vec<Waker>>>,
+    /// Each disk operation takes this much longer, and none ends before that time.
+    disk_delay: Mutex<(Duration, Option<time::Instant>)>,
 }
 
 impl Process {
@@ -53,6 +58,8 @@ impl Process {
             steps_left: Mutex::default(),
             died: Notify::new(),
             clock_ahead_ms: Mutex::default(),
+            frozen: Mutex::default(),
+            disk_delay: Mutex::default(),
         }))
     }
 
@@ -144,6 +151,30 @@ impl Process {
         *self.0.clock_ahead_ms.lock() = ahead_ms;
     }
 
+    /// Stops the process, as `SIGSTOP` does, or lets it continue.
+    pub fn set_frozen(&self, frozen: bool) {
+        let waiting = std::mem::replace(&mut *self.0.frozen.lock(), frozen.then(Vec::new));
+        waiting.into_iter().flatten().for_each(Waker::wake);
+    }
+
+    /// Returns whether the process is frozen. The task is then woken once it continues.
+    pub(crate) fn holds_back(&self, task: &Waker) -> bool {
+        self.0.frozen.lock().as_mut().map(|waiting| waiting.push(task.clone())).is_some()
+    }
+
+    pub fn slow_disk(&self, by: Duration) {
+        self.0.disk_delay.lock().0 = by;
+    }
+
+    pub fn hang_disk(&self, until: time::Instant) {
+        self.0.disk_delay.lock().1 = Some(until);
+    }
+
+    pub(crate) fn disk_delay(&self) -> Duration {
+        let (slow, hangs_until) = *self.0.disk_delay.lock();
+        slow + hangs_until.map_or(Duration::ZERO, |until| until - time::Instant::now())
+    }
+
     fn wall_ms(&self) -> u64 {
         let since = time::since_the_beginning().unwrap_or(Duration::ZERO).as_millis() as u64;
         (EPOCH_MS + since).saturating_add_signed(*self.0.clock_ahead_ms.lock())
@@ -167,5 +198,6 @@ impl Drop for EnteredProcess {
 
 /// Duration of a disk operation: usually short, and now and then long.
 pub fn disk_time() -> Duration {
-    if chance::percent(2) { chance::micros(5_000..60_000) } else { chance::micros(50..1_500) }
+    let usual = if chance::percent(2) { chance::micros(5_000..60_000) } else { chance::micros(50..1_500) };
+    usual + Process::current().disk_delay()
 }

@@ -23,6 +23,8 @@ use crate::time::{Instant, sleep, sleep_until};
 
 /// Maximum number of connections that wait to be accepted.
 const BACKLOG: usize = 64;
+/// On a thin link, the bytes of one write arrive in pieces of this size.
+const PIECE_BYTES: usize = 16 * 1024;
 
 thread_local! {
     static NET: RefCell<SimulatedNet> = RefCell::default();
@@ -35,7 +37,19 @@ struct SimulatedNet {
     cut: BTreeSet<(Machine, Machine)>,
     /// Slow links, with their additional latency.
     slow: BTreeMap<(Machine, Machine), Duration>,
+    /// A firewall refuses the first machine's connections to the second, and silences those that are open.
+    refused: BTreeSet<(Machine, Machine)>,
+    /// Machines with a thin link to all others.
+    thin: BTreeMap<Machine, ThinLink>,
     pipes: Vec<Weak<OneWay>>,
+}
+
+/// Its queue has no limit.
+struct ThinLink {
+    bytes_per_s: u64,
+    /// The times at which everything has passed that was sent to the machine, and from it.
+    free_at: [Instant; 2],
+    received: u64,
 }
 
 struct Listening {
@@ -51,6 +65,22 @@ pub(crate) fn reset() {
 
 fn is_cut(link: (Machine, Machine)) -> bool {
     NET.with_borrow(|net| net.cut.contains(&link))
+}
+
+fn is_refused(dialled: (Machine, Machine)) -> bool {
+    NET.with_borrow(|net| net.refused.contains(&dialled))
+}
+
+/// Returns the time at which the bytes have passed a thin link, if there is one on the way.
+fn pass_thin((from, to): (Machine, Machine), bytes: usize) -> Option<Instant> {
+    NET.with_borrow_mut(|net| {
+        let is_incoming = net.thin.contains_key(&to);
+        let link = net.thin.get_mut(if is_incoming { &to } else { &from })?;
+        link.received += if is_incoming { bytes as u64 } else { 0 };
+        let free_at = &mut link.free_at[usize::from(!is_incoming)];
+        *free_at = Instant::now().max(*free_at) + Duration::from_nanos(bytes as u64 * 1_000_000_000 / link.bytes_per_s);
+        Some(*free_at)
+    })
 }
 
 fn latency(link: (Machine, Machine)) -> Duration {
@@ -79,6 +109,8 @@ pub fn heal_all() {
     let pipes = NET.with_borrow_mut(|net| {
         net.cut.clear();
         net.slow.clear();
+        net.refused.clear();
+        net.thin.clear();
         net.pipes.clone()
     });
     pipes.iter().filter_map(Weak::upgrade).for_each(|pipe| pipe.wake());
@@ -86,6 +118,22 @@ pub fn heal_all() {
 
 pub fn slow_down(from: Machine, to: Machine, by: Duration) {
     NET.with_borrow_mut(|net| net.slow.insert((from, to), by));
+}
+
+/// Refuses the connections that one machine makes to the other, until it is healed. The other's own ones work.
+pub fn refuse(from: Machine, to: Machine) {
+    NET.with_borrow_mut(|net| net.refused.insert((from, to)));
+}
+
+/// Limits the bandwidth of a machine in each direction, until it is healed.
+pub fn limit(machine: Machine, bytes_per_s: u64) {
+    let link = ThinLink { bytes_per_s, free_at: [Instant::now(); 2], received: 0 };
+    NET.with_borrow_mut(|net| net.thin.insert(machine, link));
+}
+
+/// The bytes that were sent to a machine since its bandwidth was limited.
+pub fn received(machine: Machine) -> u64 {
+    NET.with_borrow(|net| net.thin.get(&machine).map_or(0, |link| link.received))
 }
 
 /// Resets the connections between two machines, which loses the data in flight. Returns their number.
@@ -112,6 +160,8 @@ pub fn powered_on(machine: Machine) {
 /// One direction of a connection.
 struct OneWay {
     link: (Machine, Machine),
+    /// The machine that has made the connection, and the one that has accepted it.
+    dialled: (Machine, Machine),
     state: Mutex<Flow>,
 }
 
@@ -132,8 +182,8 @@ enum End {
 }
 
 impl OneWay {
-    fn between(from: Machine, to: Machine) -> Arc<Self> {
-        let pipe = Arc::new(Self { link: (from, to), state: Mutex::default() });
+    fn between(from: Machine, to: Machine, dialled: (Machine, Machine)) -> Arc<Self> {
+        let pipe = Arc::new(Self { link: (from, to), dialled, state: Mutex::default() });
         NET.with_borrow_mut(|net| net.pipes.push(Arc::downgrade(&pipe)));
         pipe
     }
@@ -201,8 +251,11 @@ impl TcpStream {
             // The caller has a timeout.
             std::future::pending::<()>().await;
         }
-        let here = OneWay::between(to, from);
-        let back = OneWay::between(from, to);
+        if is_refused((from, to)) {
+            return Err(io::ErrorKind::ConnectionRefused.into());
+        }
+        let here = OneWay::between(to, from, (from, to));
+        let back = OneWay::between(from, to, (from, to));
         let far = Self { process: there, reading: back.clone(), writing: here.clone(), alarm: None };
         let near = Self { process, reading: here, writing: back, alarm: None };
         let refused = |_| io::Error::from(io::ErrorKind::ConnectionRefused);
@@ -221,6 +274,9 @@ impl AsyncRead for TcpStream {
         loop {
             let mut state = this.reading.state.lock();
             state.reader = Some(context.waker().clone());
+            if is_refused(this.reading.dialled) {
+                return Poll::Pending;
+            }
             if state.end == Some(End::Reset) {
                 return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
             }
@@ -260,13 +316,15 @@ impl AsyncWrite for TcpStream {
         }
         let takes = latency(self.writing.link);
         let mut state = self.writing.state.lock();
-        if state.end.is_some() {
+        if state.end.is_some() && !is_refused(self.writing.dialled) {
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
         }
-        let due = Instant::now() + takes;
-        // Chunks stay in order.
-        let due = state.chunks.back().map_or(due, |(last, _)| due.max(*last));
-        state.chunks.push_back((due, bytes.to_vec()));
+        for piece in bytes.chunks(PIECE_BYTES) {
+            let due = pass_thin(self.writing.link, piece.len()).unwrap_or_else(Instant::now) + takes;
+            // Chunks stay in order.
+            let due = state.chunks.back().map_or(due, |(last, _)| due.max(*last));
+            state.chunks.push_back((due, piece.to_vec()));
+        }
         drop(state);
         self.writing.wake();
         Poll::Ready(Ok(bytes.len()))

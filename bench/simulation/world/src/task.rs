@@ -49,6 +49,9 @@ impl Future for PolledTask {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
         let task = self.0.clone();
+        if task.process.holds_back(context.waker()) {
+            return Poll::Pending;
+        }
         let _entered = task.process.enter();
         let Some(mut work) = task.take() else { return Poll::Ready(()) };
         let left = match work.as_mut().poll(context) {
@@ -83,10 +86,10 @@ where
 }
 
 /// Runs blocking work in one piece, a moment later. Nothing else happens meanwhile, except that the process may die in
-/// it.
+/// it. It waits for a disk that is slow.
 pub fn spawn_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
     spawn(async move {
-        time::sleep(chance::micros(5..400)).await;
+        time::sleep(chance::micros(5..400) + Process::current().disk_delay()).await;
         work()
     })
 }

@@ -1,0 +1,217 @@
+//! The identity of this node's data directory and process, and what it knows of its peers' (ADR 177). `lineage`
+//! decides. `crate::membership::remembering` stores the result, and `crate::membership::regaining` ends a loss.
+
+mod lineage;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use chat::codec::{self, CodecError, Kind};
+use chat::ids::{NodeId, ShardId};
+use parking_lot::Mutex;
+use storage::LogStore;
+use tokio::sync::{Notify, watch};
+use tokio::time::Instant;
+
+pub(crate) use self::lineage::Introduction;
+use self::lineage::{Lineage, Meeting, Remembered};
+use crate::outside;
+use crate::roster::MemberTable;
+
+/// An older process does not end when a peer takes it for a second one: that peer may have met the copy first.
+const YOUNG_FOR: Duration = Duration::from_secs(30);
+/// The bits of a directory's or process' number that are random. The others are the time.
+const RANDOM_BITS: u32 = 21;
+
+/// How far a node that has lost data has come in one shard.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Regaining {
+    /// It takes entries from this leader only, which a majority has confirmed without it.
+    Following {
+        leader: NodeId,
+        term: u64,
+        through: u64,
+    },
+    Done,
+}
+
+pub(crate) struct Identity {
+    began: Instant,
+    meta_log: Option<LogStore>,
+    known: Mutex<Known>,
+    /// Signals news that must be stored at once.
+    pub(crate) urgent: Notify,
+    /// The address of this node's first process, if this one is a second and must end.
+    pub(crate) first_process: watch::Sender<Option<String>>,
+}
+
+struct Known {
+    lineage: Lineage,
+    stored: Option<Remembered>,
+    /// The process of each peer that was accepted last.
+    processes: BTreeMap<NodeId, u64>,
+    /// Peers with another history, and whether this node's is the younger one.
+    apart: BTreeMap<NodeId, bool>,
+    regaining: BTreeMap<ShardId, Regaining>,
+}
+
+/// A record on its way to the disk.
+pub(crate) struct PendingRecord {
+    record: Remembered,
+    pub(crate) bytes: Bytes,
+}
+
+impl Identity {
+    /// `stored` is the directory's record. The new one must be stored before a peer is met.
+    pub(crate) fn new(node: NodeId, stored: Option<&[u8]>, meta_log: Option<LogStore>) -> Result<Self, CodecError> {
+        let stored: Option<Remembered> = stored.map(|bytes| codec::decode(Kind::Engine, bytes)).transpose()?;
+        let number =
+            (outside::now_ms() << RANDOM_BITS) | (outside::chance() * f64::from((1 << RANDOM_BITS) - 1)) as u64;
+        let lineage = Lineage::start(node, stored.clone(), number, last_index(meta_log.as_ref()));
+        let (processes, apart, regaining) = Default::default();
+        Ok(Self {
+            began: Instant::now(),
+            meta_log,
+            known: Mutex::new(Known { lineage, stored, processes, apart, regaining }),
+            urgent: Notify::new(),
+            first_process: watch::Sender::new(None),
+        })
+    }
+
+    pub(crate) fn introduction(&self) -> Introduction {
+        self.known.lock().lineage.introduction(last_index(self.meta_log.as_ref()))
+    }
+
+    pub(crate) fn follow(&self, table: &MemberTable) {
+        let mut known = self.known.lock();
+        known.lineage.founded_ms = table.founded_ms;
+        known.lineage.forget(&table.removed);
+        known.apart.retain(|node, _| !table.removed.contains(node));
+    }
+
+    /// As [`Self::meet`], in a handshake. Earlier releases send no introduction.
+    pub(crate) fn greet(&self, peer: NodeId, other: Option<&Introduction>) -> bool {
+        match other {
+            Some(other) => self.known.lock().processes.insert(peer, other.process),
+            None => self.known.lock().processes.remove(&peer),
+        };
+        other.is_none_or(|other| self.meet(peer, other))
+    }
+
+    /// Learns from a peer. Returns `false` if it has another history.
+    pub(crate) fn meet(&self, peer: NodeId, other: &Introduction) -> bool {
+        let mut known = self.known.lock();
+        let nodes = known.lineage.known_nodes();
+        match known.lineage.meet(last_index(self.meta_log.as_ref()), other) {
+            Meeting::OtherHistory { is_younger } => {
+                if known.apart.insert(peer, is_younger).is_none() {
+                    let message = "the peer's data is of another founding of this cluster: the two refuse each other";
+                    tracing::error!(event = "other_history", peer, is_younger, "{message}");
+                }
+                return false;
+            }
+            Meeting::LostData => {
+                let message = "this node's data directory is new or went back in time. It counts for no majority until it \
+                               has caught up from leaders that were elected without it";
+                tracing::error!(event = "data_lost", peer, "{message}");
+                known.regaining.clear();
+                self.urgent.notify_one();
+            }
+            Meeting::SameHistory if known.lineage.known_nodes() > nodes => self.urgent.notify_one(),
+            Meeting::SameHistory => {}
+        }
+        known.apart.remove(&peer);
+        true
+    }
+
+    /// Returns whether an open connection of this process of the peer may still be used.
+    pub(crate) fn admits(&self, peer: NodeId, process: Option<u64>) -> bool {
+        let known = self.known.lock();
+        known.processes.get(&peer).copied() == process && !known.apart.contains_key(&peer)
+    }
+
+    /// The peers with another history, and whether this node's is the younger one.
+    pub(crate) fn apart(&self) -> BTreeMap<NodeId, bool> {
+        self.known.lock().apart.clone()
+    }
+
+    /// A peer is connected to another process of this node, which answers at `address`.
+    pub(crate) fn on_refused_as_second(&self, address: &str) {
+        if self.began.elapsed() < YOUNG_FOR {
+            self.first_process.send_replace(Some(address.to_owned()));
+        }
+    }
+}
+
+/// The stored record.
+impl Identity {
+    /// The node has written something that peers may rely on.
+    pub(crate) fn advance(&self) {
+        self.known.lock().lineage.advance();
+    }
+
+    pub(crate) fn has_changed(&self) -> bool {
+        let known = self.known.lock();
+        known.stored.as_ref() != Some(&known.lineage.record())
+    }
+
+    pub(crate) fn record(&self) -> Result<PendingRecord, CodecError> {
+        let record = self.known.lock().lineage.record();
+        Ok(PendingRecord { bytes: codec::encode(Kind::Engine, &record)?, record })
+    }
+
+    pub(crate) fn on_stored(&self, pending: PendingRecord) {
+        let mut known = self.known.lock();
+        known.lineage.on_stored(&pending.record);
+        known.stored = Some(pending.record);
+    }
+}
+
+/// After a loss of data.
+impl Identity {
+    pub(crate) fn has_lost_data(&self) -> bool {
+        self.known.lock().lineage.has_lost_data
+    }
+
+    /// Returns whether the node has lost data, and would know that after a restart.
+    pub(crate) fn may_regain(&self) -> bool {
+        let known = self.known.lock();
+        known.lineage.has_lost_data && known.lineage.is_stored()
+    }
+
+    /// The number of nodes that this one has heard of, itself included.
+    pub(crate) fn known_nodes(&self) -> usize {
+        self.known.lock().lineage.known_nodes()
+    }
+
+    /// Returns whether this node may vote and lead in the shard.
+    pub(crate) fn counts_in(&self, shard: ShardId) -> bool {
+        let known = self.known.lock();
+        !known.lineage.has_lost_data || known.regaining.get(&shard) == Some(&Regaining::Done)
+    }
+
+    /// Returns whether this node may acknowledge the entries and heartbeats of `node`.
+    pub(crate) fn follows(&self, shard: ShardId, node: NodeId) -> bool {
+        self.counts_in(shard)
+            || matches!(self.regaining(shard), Some(Regaining::Following { leader, .. }) if leader == node)
+    }
+
+    pub(crate) fn regaining(&self, shard: ShardId) -> Option<Regaining> {
+        self.known.lock().regaining.get(&shard).copied()
+    }
+
+    pub(crate) fn set_regaining(&self, shard: ShardId, step: Regaining) {
+        self.known.lock().regaining.insert(shard, step);
+    }
+
+    /// The node counts again in all shards. Returns whether it had lost data.
+    pub(crate) fn end_loss(&self) -> bool {
+        self.urgent.notify_one();
+        std::mem::take(&mut self.known.lock().lineage.has_lost_data)
+    }
+}
+
+fn last_index(log: Option<&LogStore>) -> u64 {
+    log.and_then(|log| log.bounds().last.max(log.bounds().purged)).map_or(0, |last| last.index)
+}

@@ -1,0 +1,61 @@
+//! Brings back a node that has lost data (ADR 177). It has forgotten its votes and the entries that it acknowledged. In
+//! each shard it therefore answers no leader until a majority has confirmed one without it, and votes only once it has
+//! what that leader had committed.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use chat::ids::ShardId;
+use futures_util::future::join_all;
+use tokio::time::sleep;
+
+use crate::context::ClusterInner;
+use crate::identity::Regaining;
+use crate::peer::message::{PeerRequest, Response};
+
+const INTERVAL: Duration = Duration::from_millis(250);
+
+pub(crate) async fn run(inner: Arc<ClusterInner>) {
+    let identity = &inner.peers.identity;
+    let shards = || (0..=inner.shards).map(ShardId);
+    loop {
+        sleep(INTERVAL).await;
+        if !identity.may_regain() {
+            continue;
+        }
+        // Every majority of two nodes includes the other one, which has forgotten nothing.
+        let is_pair = identity.known_nodes().max(inner.member_table().members.len()) <= 2;
+        if !is_pair {
+            let open = shards().filter(|shard| !identity.counts_in(*shard));
+            join_all(open.map(|shard| step(&inner, shard))).await;
+        }
+        if (is_pair || shards().all(|shard| identity.counts_in(shard))) && identity.end_loss() {
+            tracing::warn!(event = "data_regained", "this node has caught up, and votes again");
+        }
+    }
+}
+
+async fn step(inner: &ClusterInner, shard: ShardId) -> Option<()> {
+    let identity = &inner.peers.identity;
+    let active = inner.active_leader(shard)?;
+    // The leader asks a majority for this answer. Its heartbeat also shows it which entries are missing here.
+    let Response::IsMember(is_member) = inner.call_peer(active.node, PeerRequest::IsMember { shard }).await.ok()?
+    else {
+        return None;
+    };
+    let next = match identity.regaining(shard) {
+        _ if !is_member => Regaining::Done,
+        Some(Regaining::Following { leader, term, through }) if leader == active.node => {
+            let replica = inner.replica(shard)?;
+            let has_all =
+                replica.leader() == Some(leader) && replica.term() >= term && replica.applied_index() >= through;
+            has_all.then_some(Regaining::Done)?
+        }
+        _ => match inner.call_peer(active.node, PeerRequest::ReadIndex { shard }).await.ok()? {
+            Response::ReadIndex(through) => Regaining::Following { leader: active.node, term: active.term, through },
+            _ => return None,
+        },
+    };
+    identity.set_regaining(shard, next);
+    Some(())
+}

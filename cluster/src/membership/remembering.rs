@@ -1,0 +1,46 @@
+//! Stores what this node knows about its own and its peers' data directories (`crate::identity`). The same write shows
+//! whether the disk still answers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use storage::{Engine, StorageError};
+use tokio::time::{Instant, timeout};
+
+use crate::context::ClusterInner;
+use crate::identity::Identity;
+use crate::storage_work::blocking;
+
+/// Peers notice that a directory went back in time if it lacks about this much.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Interval of the writes while nothing changes.
+const IDLE_INTERVAL: Duration = Duration::from_secs(5);
+
+pub(crate) async fn store(identity: &Identity, engine: &Engine) -> Result<(), StorageError> {
+    let pending = identity.record().map_err(|error| StorageError::Source { reason: error.to_string() })?;
+    let (engine, bytes) = (engine.clone(), pending.bytes.clone());
+    blocking(move || engine.save_peer_record(&bytes)).await?;
+    identity.on_stored(pending);
+    Ok(())
+}
+
+pub(crate) async fn run(inner: Arc<ClusterInner>) {
+    let identity = &inner.peers.identity;
+    let mut log_ends = Vec::new();
+    let mut stored = Instant::now();
+    loop {
+        let _ = timeout(INTERVAL, identity.urgent.notified()).await;
+        let ends: Vec<_> = inner.replicas().iter().map(|replica| replica.log.bounds().last).collect();
+        if ends != log_ends {
+            log_ends = ends;
+            identity.advance();
+        }
+        if identity.has_changed() || stored.elapsed() >= IDLE_INTERVAL || inner.disk_pace.last() >= INTERVAL {
+            if inner.disk_pace.measure(store(identity, &inner.engine)).await.is_err() {
+                // The engine is closed, or has failed and ends the process.
+                return;
+            }
+            stored = Instant::now();
+        }
+    }
+}
