@@ -50,6 +50,11 @@ fn the_only_copy_stays_after_a_rollback_that_no_running_node_could_notice() {
 }
 
 #[test]
+fn two_histories_with_the_same_terms_do_not_mix() {
+    with_seeds(3, hosts::roll_back_two);
+}
+
+#[test]
 fn a_node_catches_up_over_a_thin_link() {
     for way in [CatchUp::Entries, CatchUp::Copy] {
         with_seeds(2, |seed| hosts::catch_up(seed, way));

@@ -2,6 +2,7 @@
 //! leader. Background tasks use this module, never the reverse.
 
 pub(crate) mod held;
+pub(crate) mod history;
 pub(crate) mod leaving;
 pub(crate) mod reach;
 pub(crate) mod relays;

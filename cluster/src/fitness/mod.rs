@@ -150,7 +150,7 @@ fn other_history(inner: &ClusterInner) -> Option<String> {
         return Some(format!("it has founded the cluster a second time, and the data of the first is on {older}"));
     }
     let shard = inner.replicas().iter().find(|replica| replica.health.has_other_history())?.shard;
-    Some(format!("it has committed entries of shard {shard} that the other replicas lack, and keeps them"))
+    Some(format!("it has committed entries of shard {shard} that other replicas lack, and keeps them"))
 }
 
 fn lost_data(inner: &ClusterInner) -> Option<String> {

@@ -45,7 +45,8 @@ impl ClusterStatus {
     pub fn isolation(&self) -> Option<String> {
         let leads = self.shards.iter().any(|shard| shard.shard == ShardId::META && shard.leader == Some(self.node));
         let others: Vec<&PeerStatus> = self.peers.iter().filter(|peer| peer.node != self.node).collect();
-        if leads || others.is_empty() || others.iter().any(|peer| peer.connected) {
+        // A node with another history is reached, and refused.
+        if leads || others.is_empty() || others.iter().any(|peer| peer.connected || peer.unfit.is_some()) {
             return None;
         }
         let known: Vec<String> = others.iter().map(|peer| format!("node {} at {}", peer.node, peer.address)).collect();

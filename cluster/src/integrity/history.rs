@@ -20,8 +20,8 @@ pub(crate) fn exclude_each_other(one: LogPosition, other: LogPosition) -> bool {
 
 /// The times of a page of entries, as far as they are stored. Two histories can have entries of the same leader and term
 /// at one index, but those were written at different times.
-pub(crate) fn entry_times(log: &LogStore, from: u64) -> Vec<Option<u64>> {
-    (from..from.saturating_add(COMPARED_AT_ONCE)).map(|index| log.time_ms(index)).collect()
+pub(crate) fn entry_times(log: &LogStore, from: u64, last: u64) -> Vec<Option<u64>> {
+    (from..=last).take(COMPARED_AT_ONCE as usize).map(|index| log.time_ms(index)).collect()
 }
 
 #[cfg(test)]

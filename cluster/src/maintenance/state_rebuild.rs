@@ -13,11 +13,10 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::verify;
 use crate::context::ClusterInner;
-use crate::integrity::history::{COMPARED_AT_ONCE, entry_times};
+use crate::integrity::history::COMPARED_AT_ONCE;
 use crate::integrity::is_trusted;
 use crate::leadership::transfer;
 use crate::peer::PEER_TIMEOUT;
-use crate::peer::hello::PROTOCOL_8;
 use crate::peer::message::{PeerRequest, Response};
 use crate::proposal::ProposeError;
 use crate::replica::Replica;
@@ -91,24 +90,11 @@ pub(super) async fn rebuild(inner: &Arc<ClusterInner>, replica: &Replica) -> Res
 /// Returns an applied entry for which `node` has another one. A state that differs because of that is not damaged, and may
 /// be the only one with these messages.
 async fn find_other_entry(inner: &ClusterInner, replica: &Replica, node: NodeId) -> Result<Option<u64>, RebuildError> {
-    let connection = inner.peer_connection(node).ok_or(RebuildError::NoSource)?;
-    if connection.hello().version < Some(PROTOCOL_8) {
-        return Ok(None);
-    }
     let log = replica.log.clone();
     let first = blocking(move || log.first_stored()).await?.unwrap_or(0);
-    // Later entries may not be committed, and may differ for that reason.
-    let last = replica.digests.diverged().unwrap_or(0);
-    for from in (first / COMPARED_AT_ONCE..=last / COMPARED_AT_ONCE).rev().map(|page| page * COMPARED_AT_ONCE) {
-        let request = PeerRequest::EntryTimes { shard: replica.shard, from };
-        let Ok(Response::EntryTimes(others)) = connection.call(request, PART_TIMEOUT).await else {
-            return Err(RebuildError::NoCopy { node });
-        };
-        let log = replica.log.clone();
-        let own = blocking(move || Ok(entry_times(&log, from))).await?;
-        let differs =
-            |(own, other): (Option<u64>, Option<u64>)| own.zip(other).is_some_and(|(own, other)| own != other);
-        if let Some((index, _)) = (from..=last).zip(own.into_iter().zip(others)).find(|(_, times)| differs(*times)) {
+    for page in (first / COMPARED_AT_ONCE..=replica.applied_index() / COMPARED_AT_ONCE).rev() {
+        let found = inner.find_other_entry(replica, node, page * COMPARED_AT_ONCE, PART_TIMEOUT).await;
+        if let Some(index) = found.map_err(|_| RebuildError::NoCopy { node })? {
             return Ok(Some(index));
         }
     }

@@ -2,15 +2,18 @@
 //! each shard it therefore answers no leader until a majority has confirmed one without it, and votes only once it has
 //! what that leader had committed.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::ids::ShardId;
+use chat::ids::{NodeId, ShardId};
 use futures_util::future::join_all;
 use tokio::time::sleep;
 
 use crate::context::ClusterInner;
 use crate::identity::Regaining;
+use crate::integrity::history::COMPARED_AT_ONCE;
+use crate::peer::PEER_TIMEOUT;
 use crate::peer::message::{PeerRequest, Response};
 
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -18,11 +21,14 @@ const INTERVAL: Duration = Duration::from_millis(250);
 pub(crate) async fn run(inner: Arc<ClusterInner>) {
     let identity = &inner.peers.identity;
     let shards = || (0..=inner.shards).map(ShardId);
+    let mut compared = BTreeSet::new();
     loop {
         sleep(INTERVAL).await;
         if !identity.may_regain() {
+            compared.clear();
             continue;
         }
+        compare_logs(&inner, &mut compared).await;
         // Every majority of two nodes includes the other one, which has forgotten nothing.
         let is_pair = identity.known_nodes().max(inner.member_table().members.len()) <= 2;
         if !is_pair {
@@ -31,6 +37,25 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
         }
         if (is_pair || shards().all(|shard| identity.counts_in(shard))) && identity.end_loss() {
             tracing::warn!(event = "data_regained", "this node has caught up, and votes again");
+        }
+    }
+}
+
+/// The node may have gone on with others before it learned of its loss. That history can have the same leaders and terms
+/// as the first one, so that Raft would take the two for one.
+async fn compare_logs(inner: &ClusterInner, compared: &mut BTreeSet<(NodeId, ShardId)>) {
+    for (node, report) in inner.reports().into_iter().filter(|(node, _)| *node != inner.node) {
+        for (shard, applied) in &report.condition.applied {
+            let Some(replica) = inner.replica(*shard).filter(|_| !compared.contains(&(node, *shard))) else { continue };
+            let last = replica.applied_index().min(*applied);
+            let from = last.saturating_sub(COMPARED_AT_ONCE - 1);
+            let found =
+                if last > 0 { inner.find_other_entry(&replica, node, from, PEER_TIMEOUT).await } else { Ok(None) };
+            let Ok(found) = found else { break };
+            compared.insert((node, *shard));
+            if let Some(index) = found {
+                replica.health.mark_other_history(node, index);
+            }
         }
     }
 }

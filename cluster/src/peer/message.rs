@@ -301,7 +301,7 @@ pub(crate) enum PeerRequest {
         number: u64,
         chunks: Vec<SnapshotChunk>,
     },
-    /// Returns the times of a page of entries. Since [`super::hello::PROTOCOL_8`].
+    /// Returns the times of a page of applied entries. Since [`super::hello::PROTOCOL_8`].
     EntryTimes {
         shard: ShardId,
         from: u64,

@@ -2,19 +2,24 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use chat::ids::NodeId;
 use parking_lot::RwLock;
 use rustls::ClientConfig;
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
+use tokio::time::timeout;
 
 use super::connection::{ConnectionOptions, PeerConnection};
-use super::hello::Versions;
+use super::hello::{Hello, Versions};
 use super::message::PeerRequest;
 use crate::identity::Identity;
 use crate::level::FeatureLevels;
 use crate::roster::{ClusterMember, MemberTable};
+
+/// A node that calls from a new address may be a copy. This one may have just started, and tries the old address first.
+const OLD_ADDRESS_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(crate) struct PeerPool {
     pub(crate) identity: Arc<Identity>,
@@ -99,9 +104,22 @@ impl PeerPool {
         self.peers.read().get(&node).is_some_and(|peer| peer.connection.connected())
     }
 
-    /// Returns the address of the node's process, if that is another one than `process` and answers.
-    pub(crate) async fn other_process(&self, node: NodeId, process: Option<u64>) -> Option<String> {
-        let connection = self.get(node).filter(|connection| connection.hello().process != process)?;
+    /// Returns the address of another process of the node that has sent `hello`, if there is one that answers.
+    pub(crate) async fn other_process(&self, hello: &Hello) -> Option<String> {
+        let process = hello.process();
+        let (connection, has_moved) = {
+            let peers = self.peers.read();
+            let peer = peers.get(&hello.node)?;
+            (peer.connection.clone(), !hello.address.is_empty() && !peer.addresses.contains(&hello.address))
+        };
+        if has_moved {
+            let mut connected = connection.watch_connected();
+            let _ =
+                timeout(OLD_ADDRESS_TIMEOUT, async { connected.wait_for(|connected| *connected).await.is_ok() }).await;
+        }
+        if connection.hello().process == process {
+            return None;
+        }
         connection.call_while_heard(PeerRequest::Reach).await.ok()?;
         // The connection may be a new one.
         Some(connection.hello())

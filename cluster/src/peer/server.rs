@@ -154,10 +154,15 @@ async fn handshake(
     };
     if let Ok(version) = verdict {
         verdict = check_identity(&hello, &options.peers, &mut own).await.map(|()| version);
+    } else if certificate_matches && hello.cluster == options.cluster && non_member == Some(NonMember::Unknown) {
+        // A founder that was deployed again knows none of the nodes that have joined the first founding.
+        verdict = check_identity(&hello, &options.peers, &mut own).await.and(verdict);
     }
     frame::write_bytes(&mut stream, &Welcome { hello: own, verdict: verdict.clone() }.encode()).await?;
     match verdict {
         Ok(version) => Ok(AcceptedPeer { stream, hello, version }),
+        // The peer is no intruder.
+        Err(reason) if reason == OTHER_HISTORY => Err(io::Error::other(reason).into()),
         Err(reason) => Err(Rejection {
             error: io::Error::new(io::ErrorKind::PermissionDenied, reason),
             reason: if replaced {
@@ -173,7 +178,7 @@ async fn handshake(
 
 /// Refuses a second process of the node, and a node with another history. Adds this node's introduction to `own`.
 async fn check_identity(hello: &Hello, peers: &PeerPool, own: &mut Hello) -> Result<(), String> {
-    if let Some(address) = peers.other_process(hello.node, hello.process()).await {
+    if let Some(address) = peers.other_process(hello).await {
         return Err(running_at(hello.node) + &address);
     }
     let has_same_history = peers.identity.greet(hello.node, hello.introduction.as_ref());

@@ -11,7 +11,8 @@ use tokio::time::{Instant, timeout};
 
 use crate::consensus::serve::{self, SnapshotPart};
 use crate::context::ClusterInner;
-use crate::integrity::history::{entry_times, exclude_each_other};
+use crate::context::history::applied_times;
+use crate::integrity::history::COMPARED_AT_ONCE;
 use crate::integrity::{StatePart, record_at};
 use crate::membership::placement::settle::{self, ShardTarget};
 use crate::peer::PEER_TIMEOUT;
@@ -114,11 +115,9 @@ impl ClusterInner {
                 self.receive_copy(replica, parts).await
             }
             PeerRequest::Holds { .. } => self.begin_copy(replica, from).await,
-            PeerRequest::EntryTimes { from, .. } => {
-                let log = replica.log.clone();
-                let times = blocking(move || Ok(entry_times(&log, from))).await;
-                times.map_or(Response::Failed(PeerFailure::Unavailable), Response::EntryTimes)
-            }
+            PeerRequest::EntryTimes { from, .. } => applied_times(replica, from)
+                .await
+                .map_or(Response::Failed(PeerFailure::Unavailable), Response::EntryTimes),
             // The caller knows no other leader, and its clock has not stopped.
             PeerRequest::ReadIndex { .. } => match replica.read_index(false).await {
                 Ok(index) => Response::ReadIndex(index),
@@ -194,21 +193,25 @@ impl ClusterInner {
     /// Returns the records that the leader's copy may leave out.
     async fn begin_copy(&self, replica: &Replica, leader: NodeId) -> Response {
         let shard = replica.shard;
-        // A copy has no entry before its own that would show another history, so the leader is asked for one.
-        if let Some(applied) = replica.state.applied().position
-            && let Some(connection) = self.peer_connection(leader)
-            && let Ok(Response::LogRecord { record: Some(record), committed, .. }) =
-                connection.call(PeerRequest::LogRecord { shard, index: applied.index }, PEER_TIMEOUT / 2).await
-            && committed >= applied.index
-            && exclude_each_other(applied, record.position)
-        {
-            replica.health.mark_other_history(leader, applied.index);
-        }
         if replica.health.has_other_history() || !self.peers.identity.follows(shard, leader) {
             return Response::Failed(PeerFailure::Unavailable);
         }
         if !self.shard_copies.admit_incoming(shard) {
             return Response::Failed(PeerFailure::Overloaded);
+        }
+        // A copy does not show whether it continues this replica's entries. Another history differs in the last of them.
+        let applied = replica.applied_index();
+        if applied > 0 {
+            let found = self
+                .find_other_entry(replica, leader, applied.saturating_sub(COMPARED_AT_ONCE - 1), PEER_TIMEOUT)
+                .await;
+            if let Ok(Some(index)) = found {
+                replica.health.mark_other_history(leader, index);
+            }
+            if found != Ok(None) {
+                self.shard_copies.finish_incoming(shard);
+                return Response::Failed(PeerFailure::Unavailable);
+            }
         }
         let state = replica.state.clone();
         Response::Holds(blocking(move || state.has_records_through()).await.unwrap_or_default())

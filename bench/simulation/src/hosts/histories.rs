@@ -101,8 +101,46 @@ pub fn roll_back_unnoticed(seed: u64) -> Vec<String> {
         scene.nodes.run_for(seconds(if seed % 2 == 1 { 30 } else { 3 })).await;
         scene.stop_users();
         scene.nodes.process(survivor).set_frozen(false);
-        let is_named = |scene: &mut Scene| scene.cause(lagging, survivor) == Some(UnfitCause::OtherHistory);
+        // Either side may win the next election.
+        let is_named = |scene: &mut Scene| {
+            (0..NODES.len()).any(|place| scene.cause(lagging, place) == Some(UnfitCause::OtherHistory))
+        };
         scene.until(seconds(20), "the other history is named", is_named).await?;
         keeps_all(scene, survivor, &seen).await
+    })
+}
+
+/// All nodes stop, and two go back to an earlier stop. Both histories then begin with the same term.
+pub fn roll_back_two(seed: u64) -> Vec<String> {
+    tell(seed, async |scene| {
+        let survivor = seed as usize % NODES.len();
+        let all = || 0..NODES.len();
+        let run = async |scene: &mut Scene, places: Vec<usize>| {
+            places.into_iter().for_each(|place| scene.nodes.restart(place));
+            scene.start_users();
+            scene.nodes.run_for(seconds(6)).await;
+            let seen = scene.stop_users();
+            all().for_each(|place| scene.nodes.stop(place));
+            seen
+        };
+        scene.stop_users();
+        all().for_each(|place| scene.nodes.stop(place));
+        let snapshots = others(survivor).map(|place| (machine(place), Disk::snapshot(machine(place))));
+        let first = run(scene, all().collect()).await;
+        snapshots.into_iter().for_each(|(machine, disk)| disk.put(machine));
+        let second = run(scene, others(survivor).into()).await;
+        all().for_each(|place| scene.nodes.restart(place));
+        let is_named =
+            |scene: &mut Scene| all().any(|place| scene.cause(survivor, place) == Some(UnfitCause::OtherHistory));
+        scene.until(seconds(10), "the other history is named", is_named).await?;
+        for (place, seen) in [(survivor, first), (others(survivor)[0], second)] {
+            let last = |scene: &mut Scene| scene.status(place).map(|status| status.shards[1].last);
+            let before = last(scene);
+            scene.nodes.run_for(seconds(5)).await;
+            if seen.lock().acked.is_empty() || last(scene) != before {
+                return Err(format!("the log of node {} went from {before:?} to {:?}", NODES[place], last(scene)));
+            }
+        }
+        Ok(())
     })
 }

@@ -16,7 +16,7 @@ use tokio::net;
 use tokio::time::Instant;
 
 pub use self::half_failures::{Fault, Role, half_fail};
-pub use self::histories::{deploy_twice, lose_two_disks, roll_back_unnoticed};
+pub use self::histories::{deploy_twice, lose_two_disks, roll_back_two, roll_back_unnoticed};
 pub use self::slowness::{CatchUp, catch_up, elect_on_slow_disks};
 use crate::node::{Ground, NODES};
 use crate::nodes::SimulatedNodes;

@@ -1,0 +1,44 @@
+//! Compares a replica's log with that of another node, before something replaces the replica's state.
+
+use std::time::Duration;
+
+use chat::ids::NodeId;
+
+use super::ClusterInner;
+use crate::integrity::history::entry_times;
+use crate::peer::connection::CallError;
+use crate::peer::hello::PROTOCOL_8;
+use crate::peer::message::{PeerRequest, Response};
+use crate::replica::Replica;
+use crate::storage_work::blocking;
+
+impl ClusterInner {
+    /// Returns an entry of the page that begins at `from`, in whose place `node` has applied another one. Earlier releases
+    /// cannot be asked, and neither can a node that this one does not know yet.
+    pub(crate) async fn find_other_entry(
+        &self,
+        replica: &Replica,
+        node: NodeId,
+        from: u64,
+        within: Duration,
+    ) -> Result<Option<u64>, CallError> {
+        let Some(connection) = self.peer_connection(node) else { return Ok(None) };
+        if connection.hello().version.is_some_and(|version| version < PROTOCOL_8) {
+            return Ok(None);
+        }
+        let request = PeerRequest::EntryTimes { shard: replica.shard, from };
+        let Response::EntryTimes(others) = connection.call(request, within).await? else {
+            return Err(CallError::NoAnswer);
+        };
+        let own = applied_times(replica, from).await.ok_or(CallError::NoAnswer)?;
+        let differs =
+            |(own, other): (Option<u64>, Option<u64>)| own.zip(other).is_some_and(|(own, other)| own != other);
+        Ok(own.into_iter().zip(others).position(differs).map(|at| from + at as u64))
+    }
+}
+
+/// Entries that are not applied may differ in one history, too.
+pub(crate) async fn applied_times(replica: &Replica, from: u64) -> Option<Vec<Option<u64>>> {
+    let (log, applied) = (replica.log.clone(), replica.applied_index());
+    blocking(move || Ok(entry_times(&log, from, applied))).await.ok()
+}
