@@ -59,6 +59,8 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
                 (Some(replica), true) if !inner.event_streams.reads_locally(shard) => {
                     try_switch_to_local(&inner, &replica)
                 }
+                // It may be the only copy of its messages.
+                (Some(replica), false) if replica.health.has_other_history() => {}
                 (Some(replica), false) => remove_replica(&inner, &replica, &mut waiting).await,
                 (Some(_), true) | (None, false) => {}
             }

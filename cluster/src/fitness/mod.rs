@@ -16,6 +16,7 @@ use self::verdict::{Others, PATIENCE, Verdict};
 use crate::context::ClusterInner;
 use crate::context::reach::{Reports, is_linked};
 use crate::leadership::transfer;
+use crate::peer::hello::{OTHER_HISTORY, REPLACED, running_at};
 use crate::peer::report::{Condition, Unfit, UnfitCause};
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -72,11 +73,14 @@ impl Checks {
     fn check(&mut self, inner: &ClusterInner) -> Condition {
         let reports = inner.reports();
         let voters = inner.replica(ShardId::META).map(|meta| meta.members().voters).unwrap_or_default();
+        let cut_off = self.cut_off(inner, &reports, &voters);
+        // A node that a copy has replaced has also lost data, but cannot catch up before it is accepted again.
+        let refusal = cut_off.as_ref().and_then(|_| refusal(inner));
         let found = [
             (UnfitCause::OtherHistory, other_history(inner)),
-            (UnfitCause::LostData, lost_data(inner)),
+            (UnfitCause::LostData, lost_data(inner).filter(|_| refusal.is_none())),
             (UnfitCause::Disk, hanging_disk(inner)),
-            (UnfitCause::CutOff, self.cut_off(inner, &reports, &voters)),
+            (UnfitCause::CutOff, refusal.or(cut_off)),
             (UnfitCause::Behind, self.behind(inner, &reports)),
         ];
         let symptoms = found.into_iter().filter_map(|(cause, what)| Some(Unfit { cause, what: what? }));
@@ -151,6 +155,18 @@ fn other_history(inner: &ClusterInner) -> Option<String> {
     }
     let shard = inner.replicas().iter().find(|replica| replica.health.has_other_history())?.shard;
     Some(format!("it has committed entries of shard {shard} that other replicas lack, and keeps them"))
+}
+
+fn refusal(inner: &ClusterInner) -> Option<String> {
+    let why = |refused: String| match () {
+        () if refused.contains(REPLACED) => Some(format!("its peers refuse it, because {REPLACED}")),
+        () if refused.contains(&running_at(inner.node)) => {
+            Some("its peers refuse it while a copy of it runs".to_owned())
+        }
+        () if refused.contains(OTHER_HISTORY) => Some("it refuses its peers, which have another history".to_owned()),
+        () => None,
+    };
+    inner.peers.all().iter().filter(|peer| !peer.connected()).find_map(|peer| why(peer.hello().refused?))
 }
 
 fn lost_data(inner: &ClusterInner) -> Option<String> {

@@ -14,8 +14,8 @@ use crate::disk_space::DiskSpace;
 use crate::leadership::transfer;
 use crate::maintenance::maintenance_slot::{self, NotNow};
 use crate::maintenance::verify::{self, Comparison};
-use crate::membership::drain;
 use crate::membership::placement::{self, PlacementPlan};
+use crate::membership::{drain, regaining};
 use crate::peer::message::PeerRequest;
 use crate::proposal::ProposeError;
 
@@ -94,17 +94,10 @@ impl Cluster {
         others.any(|node| inner.may_lead(node))
     }
 
-    /// Lets a node that has lost data vote at once. Writes that only its old data had are then lost for good. Returns
-    /// `false` if it has lost none.
+    /// Lets a node that has lost data, or that has another history, vote at once. Writes that no running node has are then
+    /// lost for good. Returns `false` if it votes anyway.
     pub fn accept_loss(&self) -> bool {
-        let had_lost = self.inner.peers.identity.end_loss();
-        if had_lost {
-            tracing::warn!(
-                event = "data_loss_accepted",
-                "an operator accepted the loss of this node's data: it votes again"
-            );
-        }
-        had_lost
+        regaining::accept_loss(&self.inner)
     }
 
     /// Checks that every shard in which this node votes keeps working without it: all other voters must be connected

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::ids::NodeId;
+use chat::ids::{NodeId, ShardId};
 use serde::{Deserialize, Serialize};
 
 /// A node that has lost data counts on from far ahead, because a peer that is down may know a higher count than the one
@@ -25,12 +25,13 @@ struct NodeLife {
 }
 
 /// The stored record. The order of the fields is its format.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Remembered {
     /// The end of the metadata shard's log at the directory's first start.
     first_index: u64,
     has_lost_data: bool,
     nodes: BTreeMap<NodeId, NodeLife>,
+    kept_apart: BTreeSet<ShardId>,
 }
 
 /// Sent to peers in the handshake and with each report.
@@ -64,6 +65,8 @@ pub(super) struct Lineage {
     stored_count: u64,
     first_index: u64,
     pub(super) has_lost_data: bool,
+    /// The shards whose replicas have another history.
+    pub(super) kept_apart: BTreeSet<ShardId>,
     others: BTreeMap<NodeId, NodeLife>,
     /// The time of the founding entry, once it is applied. It tells apart foundings of earlier releases.
     pub(super) founded_ms: Option<u64>,
@@ -74,8 +77,8 @@ impl Lineage {
     /// Begins a process. `number` is new, and greater than those of earlier times. A directory without a record gets it,
     /// too. `last_index` is the end of the metadata shard's log.
     pub(super) fn start(node: NodeId, stored: Option<Remembered>, number: u64, last_index: u64) -> Self {
-        let new = Remembered { first_index: last_index, has_lost_data: false, nodes: BTreeMap::new() };
-        let Remembered { first_index, has_lost_data, nodes: mut others } = stored.unwrap_or(new);
+        let new = Remembered { first_index: last_index, ..Remembered::default() };
+        let Remembered { first_index, has_lost_data, nodes: mut others, kept_apart } = stored.unwrap_or(new);
         let (directory, count) = others.remove(&node).map_or((number, 0), |own| (own.directory, own.count));
         Self {
             node,
@@ -84,6 +87,7 @@ impl Lineage {
             stored_count: count,
             first_index,
             has_lost_data,
+            kept_apart,
             others,
             founded_ms: None,
             removed: BTreeSet::new(),
@@ -96,7 +100,12 @@ impl Lineage {
 
     pub(super) fn record(&self) -> Remembered {
         let nodes = self.nodes(self.own.count);
-        Remembered { first_index: self.first_index, has_lost_data: self.has_lost_data, nodes }
+        Remembered {
+            first_index: self.first_index,
+            has_lost_data: self.has_lost_data,
+            nodes,
+            kept_apart: self.kept_apart.clone(),
+        }
     }
 
     pub(super) fn on_stored(&mut self, record: &Remembered) {
@@ -283,6 +292,6 @@ mod tests {
     fn the_record_keeps_its_bytes() {
         let [mut one, _] = founded([1, 2], 10, 5);
         let bytes = chat::codec::encode(chat::codec::Kind::Engine, &one.store()).unwrap();
-        assert_eq!(bytes[2..], [0, 0, 2, 1, 11, 3, 11, 2, 12, 2, 12]);
+        assert_eq!(bytes[2..], [0, 0, 2, 1, 11, 3, 11, 2, 12, 2, 12, 0]);
     }
 }

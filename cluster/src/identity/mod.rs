@@ -3,7 +3,7 @@
 
 mod lineage;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -149,6 +149,15 @@ impl Identity {
     /// The node has written something that peers may rely on.
     pub(crate) fn advance(&self) {
         self.known.lock().lineage.advance();
+    }
+
+    /// Returns whether the shard's replica was found to have another history.
+    pub(crate) fn is_kept_apart(&self, shard: ShardId) -> bool {
+        self.known.lock().lineage.kept_apart.contains(&shard)
+    }
+
+    pub(crate) fn keep_apart(&self, shards: BTreeSet<ShardId>) {
+        self.known.lock().lineage.kept_apart = shards;
     }
 
     pub(crate) fn has_changed(&self) -> bool {

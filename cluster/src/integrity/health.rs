@@ -184,6 +184,11 @@ impl Health {
         }
     }
 
+    /// For a mark that was stored, or that an operator takes back. Returns the previous one.
+    pub(crate) fn set_other_history(&self, has_other: bool) -> bool {
+        self.has_other_history.swap(has_other, Ordering::AcqRel)
+    }
+
     pub(crate) fn has_other_history(&self) -> bool {
         self.has_other_history.load(Ordering::Acquire)
     }

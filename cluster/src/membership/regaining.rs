@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use chat::ids::{NodeId, ShardId};
@@ -39,6 +40,26 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
             tracing::warn!(event = "data_regained", "this node has caught up, and votes again");
         }
     }
+}
+
+/// Returns whether the node had lost data or had another history.
+pub(crate) fn accept_loss(inner: &ClusterInner) -> bool {
+    let identity = &inner.peers.identity;
+    if identity.has_lost_data() {
+        // The operator may accept the loss on a majority at once, which must not pass over a node that has kept its data.
+        let reports = inner.reports();
+        for (shard, applied) in reports.values().flat_map(|report| &report.condition.applied) {
+            if let Some(replica) = inner.replica(*shard) {
+                replica.surviving_index.fetch_max(*applied, Ordering::Relaxed);
+            }
+        }
+    }
+    let kept_apart = inner.replicas().iter().filter(|replica| replica.health.set_other_history(false)).count();
+    let is_accepted = identity.end_loss() || kept_apart > 0;
+    if is_accepted {
+        tracing::warn!(event = "data_loss_accepted", "an operator accepted the loss of data: this node votes again");
+    }
+    is_accepted
 }
 
 /// The node may have gone on with others before it learned of its loss. That history can have the same leaders and terms

@@ -30,7 +30,9 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
     let mut stored = Instant::now();
     loop {
         let _ = timeout(INTERVAL, identity.urgent.notified()).await;
-        let ends: Vec<_> = inner.replicas().iter().map(|replica| replica.log.bounds().last).collect();
+        let replicas = inner.replicas();
+        identity.keep_apart(replicas.iter().filter(|it| it.health.has_other_history()).map(|it| it.shard).collect());
+        let ends: Vec<_> = replicas.into_iter().map(|replica| replica.log.bounds().last).collect();
         if ends != log_ends {
             log_ends = ends;
             identity.advance();

@@ -12,6 +12,9 @@ const MAGIC: [u8; 4] = *b"CMPN";
 /// Sent to a node that was removed from the cluster. The node compares this text and then stops, so it must never
 /// change.
 pub(crate) const REMOVED: &str = "it was removed from the cluster";
+/// Sent to a node with an outdated certificate.
+pub(crate) const REPLACED: &str =
+    "its certificate was followed by a newer one: create another with `campanile node renew`";
 /// Sent to a node with another history.
 pub(crate) const OTHER_HISTORY: &str = "the two nodes have data of different foundings of this cluster";
 /// Maximum size of a handshake message.

@@ -17,7 +17,9 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
 
 use super::half_open::HalfOpen;
-use super::hello::{GREETING_BYTES, Hello, OTHER_HISTORY, PROTOCOL_5, REMOVED, Versions, Welcome, running_at};
+use super::hello::{
+    GREETING_BYTES, Hello, OTHER_HISTORY, PROTOCOL_5, REMOVED, REPLACED, Versions, Welcome, running_at,
+};
 use super::message::{ConnectionMessage, MessageBundle, PeerFailure, PeerRequest, Response, StreamMessage, UNANSWERED};
 use super::pool::PeerPool;
 use super::rejected::{PeerRefusal, RejectedPeers, Rejection};
@@ -27,8 +29,6 @@ use super::{frame, link};
 use crate::level::FeatureLevels;
 use crate::roster::{MemberTable, NonMember};
 
-/// Sent to a node with an outdated certificate.
-const REPLACED: &str = "its certificate was followed by a newer one: create another with `campanile node renew`";
 /// Timeout for the TLS handshake and the hello together.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 /// Requests of one peer that are served at once. With more of them the connection is not read.

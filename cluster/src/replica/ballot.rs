@@ -4,6 +4,8 @@
 //! acknowledged may be committed only because of that. A candidate must therefore have a log as long as the old one, as
 //! if the old one were still here.
 
+use std::sync::atomic::Ordering;
+
 use storage::LogPosition;
 
 use super::Replica;
@@ -22,7 +24,7 @@ impl Replica {
     /// Grants the vote or refuses it.
     pub(crate) async fn answer_vote_request(&self, request: VoteRequest) -> Response {
         let VoteRequest { vote, last, transfer, pre } = request;
-        if last < self.log.vote_floor() || !self.counts() {
+        if !self.is_long_enough(last) || !self.counts() {
             return self.refuse_vote();
         }
         serve::vote(&self.raft, vote, last, transfer, pre).await
@@ -34,6 +36,11 @@ impl Replica {
 
     /// Returns whether this replica may vote for itself.
     pub(super) fn reaches_vote_floor(&self) -> bool {
-        self.log.bounds().last >= self.log.vote_floor()
+        self.is_long_enough(self.log.bounds().last)
+    }
+
+    fn is_long_enough(&self, last: Option<LogPosition>) -> bool {
+        last >= self.log.vote_floor()
+            && last.map_or(0, |last| last.index) >= self.surviving_index.load(Ordering::Relaxed)
     }
 }

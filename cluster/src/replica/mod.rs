@@ -89,6 +89,8 @@ pub(crate) struct Replica {
     pub(crate) commit_progress: CommitProgress,
     /// The term in which this node transferred its leadership.
     handed_over_term: AtomicU64,
+    /// After an accepted loss: the last entry that a running node had applied. No shorter log gets this replica's vote.
+    pub(crate) surviving_index: AtomicU64,
     votes: Arc<VoteStore>,
     identity: Arc<Identity>,
 }
@@ -195,6 +197,7 @@ impl Replica {
         options.event_streams.replica_started(shard, state.applied().position.map_or(0, |position| position.index));
         let health = Arc::new(Health::new(shard, options.event_streams.clone(), applied_sender.clone()));
         health.listen_to(&state);
+        health.set_other_history(options.peers.identity.is_kept_apart(shard));
         let log_repair =
             Arc::new(LogRepair::new(shard, log.clone(), state.clone(), options.peers.clone(), health.clone()));
         log_repair.repair_end().await.map_err(|error| StartError::Damaged { what: error.to_string() })?;
@@ -257,6 +260,7 @@ impl Replica {
             traffic,
             commit_progress: CommitProgress::default(),
             handed_over_term: AtomicU64::new(0),
+            surviving_index: AtomicU64::new(0),
             votes,
             identity: options.peers.identity.clone(),
         })

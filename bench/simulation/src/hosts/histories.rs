@@ -60,7 +60,7 @@ pub fn deploy_twice(seed: u64) -> Vec<String> {
     })
 }
 
-/// Two nodes come back empty, and meet the third. They wait until the operator accepts the loss on one of them.
+/// Two nodes come back empty, and meet the third. They wait until the operator accepts the loss, on one of them or on both.
 pub fn lose_two_disks(seed: u64) -> Vec<String> {
     tell(seed, async |scene| {
         let survivor = scene.leader(SHARD)?;
@@ -75,7 +75,9 @@ pub fn lose_two_disks(seed: u64) -> Vec<String> {
         if scene.all_are_served(seconds(15)).await.is_ok() {
             return Err("nodes that have lost their data made a majority".to_owned());
         }
-        scene.nodes.spawn(first, |cluster| async move { assert!(cluster.accept_loss()) });
+        for place in [first, second].into_iter().take(1 + seed as usize % 2) {
+            scene.nodes.spawn(place, |cluster| async move { assert!(cluster.accept_loss()) });
+        }
         scene.all_are_served(seconds(30)).await?;
         scene.judge().await
     })
@@ -106,6 +108,10 @@ pub fn roll_back_unnoticed(seed: u64) -> Vec<String> {
             (0..NODES.len()).any(|place| scene.cause(lagging, place) == Some(UnfitCause::OtherHistory))
         };
         scene.until(seconds(20), "the other history is named", is_named).await?;
+        scene.nodes.run_for(seconds(2)).await;
+        (0..NODES.len()).for_each(|place| scene.nodes.crash(place, false));
+        scene.nodes.run_for(seconds(5)).await;
+        scene.until(seconds(5), "it is named after a restart", is_named).await?;
         keeps_all(scene, survivor, &seen).await
     })
 }
