@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use campanile_client::Client;
-use chat::ids::{GroupId, NodeId};
+use chat::ids::{GroupId, NodeId, ShardId};
 use chat::wire::Target;
 use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -89,7 +89,9 @@ async fn send_texts(writer: &Client, groups: &[GroupId], count: usize, bytes: us
         let text = STANDARD.encode(content(bytes / 4 * 3, 2 * number as u64));
         writer.send_text(Target::Group(groups[number % groups.len()]), text).await.map(drop)
     };
-    Ok(stream::iter(0..count).map(send).buffer_unordered(32).try_collect::<()>().await?)
+    // Messages that arrive together share an entry, and a log of few entries is not purged.
+    let at_once = if bytes == LARGE_TEXT_BYTES { 2 } else { 32 };
+    Ok(stream::iter(0..count).map(send).buffer_unordered(at_once).try_collect::<()>().await?)
 }
 
 /// Starts a node, and measures until it has applied all that node 1 has now.
@@ -169,14 +171,20 @@ async fn join(by_copy: bool) -> Result<Transfer> {
     if by_copy {
         let admin = hosts.stage.cluster.admin(1)?;
         soon("the logs are purged", async || {
-            Ok(admin.status().await?.cluster.shards.iter().all(|shard| shard.purged > 0))
+            Ok(admin
+                .status()
+                .await?
+                .cluster
+                .shards
+                .iter()
+                .all(|shard| shard.shard == ShardId::META || shard.purged > 0))
         })
         .await?;
     }
     let link = add_far_node(&mut hosts).await?;
     let transfer = start_and_catch_up(&mut hosts, 2, Some(&link)).await?;
     let shards = hosts.stage.cluster.admin(2)?.status().await?.cluster.shards;
-    ensure!(shards.iter().all(|shard| (shard.snapshots > 0) == by_copy), "{shards:?}");
+    ensure!(shards.iter().all(|shard| shard.shard == ShardId::META || (shard.snapshots > 0) == by_copy), "{shards:?}");
     hosts.stage.cluster.wait_ready(2, DEADLINE).await?;
     Ok(transfer)
 }
