@@ -107,13 +107,17 @@ impl ClusterInner {
         reports.iter().map(|(node, (_, report))| (*node, report.clone())).chain([(self.node, own)]).collect()
     }
 
-    /// Returns whether the node is connected, and neither rests nor drains.
-    pub(crate) fn may_lead(&self, node: NodeId) -> bool {
-        let drains = match node == self.node {
+    /// Returns whether the node says that it is unfit, and leaves its work to others.
+    pub(crate) fn drains(&self, node: NodeId) -> bool {
+        match node == self.node {
             true => *self.peer_reach.drains.borrow(),
             false => self.peer_reach.of(node).is_some_and(|report| report.condition.drains),
-        };
-        self.connected(node) && !self.leaving.contains(node) && !drains
+        }
+    }
+
+    /// Returns whether the node is connected, and neither rests nor drains.
+    pub(crate) fn may_lead(&self, node: NodeId) -> bool {
+        self.connected(node) && !self.leaving.contains(node) && !self.drains(node)
     }
 
     /// The number of members with which each node has a quick link, itself included. Covers this node, and the peers that

@@ -180,7 +180,7 @@ impl Cluster {
 
     /// Returns whether this node is unfit, and other nodes serve its clients better.
     pub fn drains(&self) -> bool {
-        *self.inner.peer_reach.drains.borrow()
+        self.inner.drains(self.inner.node)
     }
 
     /// Follows [`Self::drains`].

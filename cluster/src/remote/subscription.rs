@@ -105,7 +105,7 @@ impl ClusterInner {
         answer
     }
 
-    /// The connected nodes that hold the shard: its leader first, unresponsive nodes last.
+    /// The connected nodes that hold the shard: its leader first, unresponsive and unfit nodes last.
     pub(crate) fn reachable_holders(&self, shard: ShardId) -> Vec<NodeId> {
         let mut nodes: Vec<NodeId> = self.leader(shard).into_iter().collect();
         nodes.extend(self.voters(shard));
@@ -118,6 +118,7 @@ impl ClusterInner {
         let silent = self.subscriptions.silent_source(shard);
         holders.sort_by_key(|node| Some(*node) == silent);
         self.subscriptions.unresponsive_nodes.put_last(&mut holders, Instant::now());
+        holders.sort_by_key(|node| self.drains(*node));
         holders
     }
 
@@ -269,7 +270,8 @@ fn check_source(inner: &Arc<ClusterInner>, shard: ShardId, include_removed: bool
     let Some(subscribed_shard) = inner.subscriptions.shard(shard) else { return };
     let is_lost = {
         let mut subscription = subscribed_shard.subscription.lock();
-        subscription.drop_silent_source(SOURCE_TIMEOUT, |node| inner.connected(node));
+        // An unfit source may go on sending its position, although it applies nothing.
+        subscription.drop_silent_source(SOURCE_TIMEOUT, |node| inner.connected(node) && !inner.drains(node));
         subscription.source.is_none() && subscription.has_listeners()
     };
     // An update in progress also finds a new source.
