@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::finding::{FoundCopies, unless_missing};
 use super::peers::FileStatus;
-use super::window::PartReader;
+use super::window::ReadAhead;
 use super::{FileFailure, FileService};
 
 const PART: u64 = FILE_PART_BYTES as u64;
@@ -27,7 +27,7 @@ pub(super) struct SealedReader {
     /// Nodes that have the parts, the best one first.
     homes: Vec<NodeId>,
     /// Reads from the node that had the last part.
-    source: Option<PartReader>,
+    source: Option<ReadAhead>,
     /// Parts that were read from the bucket in advance, with the number of the first one.
     bucket_buffer: (u64, Bytes),
 }

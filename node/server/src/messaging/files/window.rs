@@ -103,8 +103,8 @@ impl PartLink {
         part
     }
 
-    pub(super) fn reader(self, file: Uuid) -> PartReader {
-        PartReader { link: self, file, requested: VecDeque::new() }
+    pub(super) fn reader(self, file: Uuid) -> ReadAhead {
+        ReadAhead { link: self, file, requested: VecDeque::new() }
     }
 
     /// The parts keep `turn` until they are answered, also if the writer is dropped.
@@ -114,7 +114,7 @@ impl PartLink {
 }
 
 /// Reads the parts of one file from one node.
-pub(super) struct PartReader {
+pub(super) struct ReadAhead {
     link: PartLink,
     file: Uuid,
     /// Consecutive parts that were requested in advance.
@@ -127,7 +127,7 @@ struct RequestedPart {
     _memory: OwnedSemaphorePermit,
 }
 
-impl PartReader {
+impl ReadAhead {
     pub(super) fn node(&self) -> NodeId {
         self.link.node
     }

@@ -71,7 +71,7 @@ impl OtherNode {
     }
 
     /// The task returns the first part, and a reader that nobody asks for more.
-    fn read_first_of(&self, parts: u64) -> JoinHandle<(Option<SealedPart>, PartReader)> {
+    fn read_first_of(&self, parts: u64) -> JoinHandle<(Option<SealedPart>, ReadAhead)> {
         let mut reader = self.link.clone().reader(FILE);
         tokio::spawn(async move { (reader.part(0, parts).await, reader) })
     }
