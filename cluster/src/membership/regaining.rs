@@ -15,7 +15,9 @@ use crate::context::ClusterInner;
 use crate::identity::Regaining;
 use crate::integrity::history::COMPARED_AT_ONCE;
 use crate::peer::PEER_TIMEOUT;
+use crate::peer::hello::PROTOCOL_8;
 use crate::peer::message::{PeerRequest, Response};
+use crate::replica::Replica;
 
 const INTERVAL: Duration = Duration::from_millis(250);
 
@@ -83,7 +85,9 @@ async fn compare_logs(inner: &ClusterInner, compared: &mut BTreeSet<(NodeId, Sha
 
 async fn step(inner: &ClusterInner, shard: ShardId) -> Option<()> {
     let identity = &inner.peers.identity;
-    let active = inner.active_leader(shard)?;
+    let Some(active) = inner.active_leader(shard) else {
+        return if shard == ShardId::META { follow_unknown_leader(inner).await } else { None };
+    };
     // The leader asks a majority for this answer. Its heartbeat also shows it which entries are missing here.
     let Response::IsMember(is_member) = inner.call_peer(active.node, PeerRequest::IsMember { shard }).await.ok()?
     else {
@@ -104,4 +108,34 @@ async fn step(inner: &ClusterInner, shard: ShardId) -> Option<()> {
     };
     identity.set_regaining(shard, next);
     Some(())
+}
+
+/// The leader may have joined after everything that this node still knows. Only its entries name it, so a peer asks it.
+async fn follow_unknown_leader(inner: &ClusterInner) -> Option<()> {
+    for peer in inner.peers.all().into_iter().filter(|peer| peer.hello().version >= Some(PROTOCOL_8)) {
+        if let Ok(Response::Confirmed { leader, term, through }) =
+            peer.call(PeerRequest::ConfirmLeader, PEER_TIMEOUT).await
+        {
+            inner.peers.identity.set_regaining(ShardId::META, Regaining::Following { leader, term, through });
+            return Some(());
+        }
+    }
+    None
+}
+
+/// Answers [`PeerRequest::ConfirmLeader`].
+pub(crate) async fn confirm_leader(inner: &ClusterInner, replica: &Replica) -> Option<Response> {
+    let shard = replica.shard;
+    let active = inner.active_leader(shard)?;
+    let through = if active.node == inner.node {
+        replica.read_index(true).await.ok()?
+    } else {
+        inner.call_peer(active.node, PeerRequest::IsMember { shard }).await.ok()?;
+        let Response::ReadIndex(through) = inner.call_peer(active.node, PeerRequest::ReadIndex { shard }).await.ok()?
+        else {
+            return None;
+        };
+        through
+    };
+    Some(Response::Confirmed { leader: active.node, term: active.term, through })
 }

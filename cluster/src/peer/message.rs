@@ -306,6 +306,8 @@ pub(crate) enum PeerRequest {
         shard: ShardId,
         from: u64,
     },
+    /// Returns the leader of the metadata shard, once a majority has confirmed it. Since [`super::hello::PROTOCOL_8`].
+    ConfirmLeader,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -380,6 +382,12 @@ pub(crate) enum Response {
     Changes(Option<(Vec<Change>, AppliedPosition)>),
     Report(Box<IntroducedReport>),
     EntryTimes(Vec<Option<u64>>),
+    /// `through` is the last entry that the leader has committed.
+    Confirmed {
+        leader: NodeId,
+        term: u64,
+        through: u64,
+    },
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -436,6 +444,7 @@ impl PeerRequest {
             | Self::SnapshotChunks { shard, .. }
             | Self::EntryTimes { shard, .. }
             | Self::Submit { shard, .. } => Some(*shard),
+            Self::ConfirmLeader => Some(ShardId::META),
             Self::Leaving { .. } | Self::Reach | Self::Report(_) | Self::Clock | Self::Loads | Self::Pause { .. } => {
                 None
             }
@@ -487,6 +496,7 @@ impl PeerRequest {
             | Self::History { .. }
             | Self::Changes { .. }
             | Self::EntryTimes { .. }
+            | Self::ConfirmLeader
             | Self::Reach
             | Self::Clock
             | Self::Pause { .. }

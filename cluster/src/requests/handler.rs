@@ -15,6 +15,7 @@ use crate::context::history::applied_times;
 use crate::integrity::history::COMPARED_AT_ONCE;
 use crate::integrity::{StatePart, record_at};
 use crate::membership::placement::settle::{self, ShardTarget};
+use crate::membership::regaining;
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::message::{Append, AppendOutcome, PeerFailure, PeerRequest, Response, StreamMessage};
 use crate::peer::server::PeerHandler;
@@ -118,6 +119,9 @@ impl ClusterInner {
             PeerRequest::EntryTimes { from, .. } => applied_times(replica, from)
                 .await
                 .map_or(Response::Failed(PeerFailure::Unavailable), Response::EntryTimes),
+            PeerRequest::ConfirmLeader => {
+                regaining::confirm_leader(self, replica).await.unwrap_or(Response::Failed(PeerFailure::Unavailable))
+            }
             // The caller knows no other leader, and its clock has not stopped.
             PeerRequest::ReadIndex { .. } => match replica.read_index(false).await {
                 Ok(index) => Response::ReadIndex(index),
@@ -162,6 +166,7 @@ fn has_peer_timeout(request: &PeerRequest) -> bool {
             | PeerRequest::Transfer { .. }
             | PeerRequest::ReadIndex { .. }
             | PeerRequest::IsMember { .. }
+            | PeerRequest::ConfirmLeader
             | PeerRequest::Submit { .. }
     )
 }
