@@ -125,28 +125,20 @@ pub fn roll_back_two(seed: u64) -> Vec<String> {
             places.into_iter().for_each(|place| scene.nodes.restart(place));
             scene.start_users();
             scene.nodes.run_for(seconds(6)).await;
-            let seen = scene.stop_users();
-            all().for_each(|place| scene.nodes.stop(place));
-            seen
+            scene.stop_users()
         };
         scene.stop_users();
         all().for_each(|place| scene.nodes.stop(place));
         let snapshots = others(survivor).map(|place| (machine(place), Disk::snapshot(machine(place))));
         let first = run(scene, all().collect()).await;
+        all().for_each(|place| scene.nodes.stop(place));
         snapshots.into_iter().for_each(|(machine, disk)| disk.put(machine));
         let second = run(scene, others(survivor).into()).await;
-        all().for_each(|place| scene.nodes.restart(place));
+        scene.nodes.restart(survivor);
         let is_named =
             |scene: &mut Scene| all().any(|place| scene.cause(survivor, place) == Some(UnfitCause::OtherHistory));
         scene.until(seconds(10), "the other history is named", is_named).await?;
-        for (place, seen) in [(survivor, first), (others(survivor)[0], second)] {
-            let last = |scene: &mut Scene| scene.status(place).map(|status| status.shards[1].last);
-            let before = last(scene);
-            scene.nodes.run_for(seconds(5)).await;
-            if seen.lock().acked.is_empty() || last(scene) != before {
-                return Err(format!("the log of node {} went from {before:?} to {:?}", NODES[place], last(scene)));
-            }
-        }
-        Ok(())
+        keeps_all(scene, survivor, &first).await?;
+        keeps_all(scene, others(survivor)[0], &second).await
     })
 }
