@@ -131,6 +131,11 @@ pub fn roll_back_two(seed: u64) -> Vec<String> {
         all().for_each(|place| scene.nodes.stop(place));
         let snapshots = others(survivor).map(|place| (machine(place), Disk::snapshot(machine(place))));
         let first = run(scene, all().collect()).await;
+        // A replica stores how far the log is committed with a later entry, and will have no leader to tell it.
+        for _ in 0..3 {
+            scene.nodes.spawn(survivor, |cluster| async move { drop(cluster.verify(SHARD).await) });
+            scene.nodes.run_for(seconds(1)).await;
+        }
         all().for_each(|place| scene.nodes.stop(place));
         snapshots.into_iter().for_each(|(machine, disk)| disk.put(machine));
         let second = run(scene, others(survivor).into()).await;

@@ -31,11 +31,12 @@ fn a_silent_node_is_left_and_the_next_one_gets_the_same_message() {
 #[test]
 fn an_idle_phone_pings_only_at_the_heartbeat() {
     let mut phone = Phone::online([].into());
-    phone.serve();
+    phone.settle();
+    let heard_ms = phone.now_ms;
     phone.take("ping");
-    assert_eq!(phone.now_ms, START_MS + 20_000);
+    assert_eq!(phone.now_ms, heard_ms + 20_000);
     phone.take("close_socket");
-    assert_eq!(phone.now_ms, START_MS + 25_000);
+    assert_eq!(phone.now_ms, heard_ms + 25_000);
 }
 
 #[test]
@@ -63,8 +64,8 @@ fn a_token_is_renewed_by_the_clock_of_the_service() {
     let mut hello = hello();
     hello["expires_ms"] = json!(hello["time_ms"].as_u64().unwrap() + 15_000);
     phone.log_in(hello);
-    phone.serve();
     let login_ms = phone.now_ms;
+    phone.settle();
     phone.take("get_token");
     assert_eq!(phone.now_ms, login_ms + 12_000);
     phone.step(&[json!({"type": "token", "token": "<html>"})]);

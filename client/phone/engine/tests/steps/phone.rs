@@ -109,6 +109,17 @@ impl Phone {
         }
     }
 
+    /// Also agrees to the requests that follow within a second.
+    pub(crate) fn settle(&mut self) {
+        let until_ms = self.now_ms + 1_000;
+        self.serve();
+        while let Some(wake_ms) = self.wake_ms.filter(|wake_ms| *wake_ms < until_ms) {
+            self.now_ms = wake_ms.max(self.now_ms);
+            self.step(&[]);
+            self.serve();
+        }
+    }
+
     /// How many requests of a type have left.
     pub(crate) fn count(&self, kind: &str) -> usize {
         self.sent.iter().filter(|(_, frame)| frame["type"] == kind).count()
