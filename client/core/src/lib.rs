@@ -31,7 +31,7 @@ use crate::session::{Session, Stats};
 const WAITING_REQUESTS: usize = 128;
 /// A node that answers pings, but not a request for this long, is left.
 const ANSWER_TIMEOUT_MS: u64 = limits::REQUEST_TIMEOUT_MS + 5_000;
-/// Nodes send pings, so a healthy connection is never silent for this long, and an idle client sends none.
+/// Nodes send pings, so a healthy connection is never silent for this long. With one address, an idle client sends none.
 const IDLE_MS: u64 = limits::HEARTBEAT_MS + 5_000;
 /// Size limit for the positions in a `resume`. Conversations beyond it are read from the history.
 const RESUME_BYTES: usize = limits::FRAME_BYTES - 1_024;

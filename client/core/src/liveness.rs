@@ -5,8 +5,10 @@
 
 const FIRST_MS: u64 = 2_000;
 const LONGEST_MS: u64 = 16_000;
-/// For a pong that no request waits for, or if there is no other address to go to.
+/// For a pong if there is no other address to go to.
 const PONG_MS: u64 = 5_000;
+/// For a pong that no request waits for. A short stall of a node must not send all its idle clients away.
+const IDLE_PONG_MS: u64 = 4_000;
 /// The longest times for opening a connection, and for the response to `login` or `resume`.
 pub const OPEN_MS: u64 = 10_000;
 pub const LOGIN_MS: u64 = 15_000;
@@ -16,7 +18,7 @@ const NEEDED_MS: u64 = 60_000;
 /// A slow mobile link, of 128 kbit/s, and the longest time that a frame is granted on it.
 const BYTES_PER_MS: u64 = 16;
 const TRANSIT_MS: u64 = 4_000;
-/// A timer that is so late shows that the program stood still. What has arrived meanwhile gets some time to be read.
+/// A timer that is so late shows that the program stood still. It gets time to read the waiting input.
 const LATE_MS: u64 = 250;
 const READ_MS: u64 = 1_000;
 
@@ -81,13 +83,13 @@ impl Liveness {
     }
 
     /// When to call [`Self::ping`] and [`Self::gives_up`]. `asked_ms` is when the oldest request without a response
-    /// was sent. Without one, the node may be silent for `idle_ms`.
+    /// was sent. Without one, the node may be silent for `idle_ms` at most.
     pub fn due_ms(&self, asked_ms: Option<u64>, idle_ms: u64) -> u64 {
         if let Some(ping) = &self.ping {
             return ping.deadline_ms;
         }
         let answer_ms = asked_ms.map_or(u64::MAX, |asked_ms| asked_ms.max(self.heard_ms) + self.answer_ms());
-        answer_ms.min(self.heard_ms.saturating_add(idle_ms))
+        answer_ms.min(self.heard_ms.saturating_add(self.step_ms(2, idle_ms)))
     }
 
     /// Returns whether a ping is to be sent, because none is on its way. `waiting_bytes` is the size of the largest
@@ -96,7 +98,11 @@ impl Liveness {
         if self.ping.is_some() {
             return false;
         }
-        let least_ms = if waiting_bytes.is_some() && self.has_choice { 0 } else { PONG_MS };
+        let least_ms = match waiting_bytes {
+            _ if !self.has_choice => PONG_MS,
+            None => IDLE_PONG_MS,
+            Some(_) => 0,
+        };
         let transit_ms = (waiting_bytes.unwrap_or(0) as u64 / BYTES_PER_MS).min(TRANSIT_MS);
         let deadline_ms = now_ms + self.answer_ms().max(least_ms) + transit_ms;
         self.ping = Some(Ping { sent_ms: now_ms, deadline_ms, is_put_off: false });
@@ -146,11 +152,12 @@ mod tests {
         for case in table["cases"].as_array().unwrap() {
             let mut liveness = after(case["silences"].as_u64().unwrap(), case["addresses"].as_u64().unwrap());
             let answer_ms = liveness.due_ms(Some(0), IDLE_MS);
+            let idle_ms = liveness.due_ms(None, IDLE_MS);
             assert!(liveness.ping(Some(0), answer_ms));
             let waits = json!({
                 "addresses": case["addresses"], "silences": case["silences"], "answer_ms": answer_ms,
                 "pong_ms": liveness.due_ms(Some(0), IDLE_MS) - answer_ms,
-                "open_ms": liveness.open_ms(), "login_ms": liveness.login_ms(),
+                "open_ms": liveness.open_ms(), "login_ms": liveness.login_ms(), "idle_ms": idle_ms,
             });
             assert_eq!(&waits, case);
         }
@@ -158,7 +165,7 @@ mod tests {
 
     #[test]
     fn a_large_frame_and_an_idle_connection_get_more_time_for_the_pong() {
-        for (waiting_bytes, pong_ms) in [(Some(16_000), 3_000), (Some(1 << 20), 6_000), (None, 5_000)] {
+        for (waiting_bytes, pong_ms) in [(Some(16_000), 3_000), (Some(1 << 20), 6_000), (None, 4_000)] {
             let mut liveness = after(0, 3);
             liveness.ping(waiting_bytes, 0);
             assert!(!liveness.gives_up(pong_ms - 1) && liveness.gives_up(pong_ms));

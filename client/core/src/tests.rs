@@ -208,7 +208,7 @@ fn a_slow_request_stays_on_a_node_that_answers_pings() {
     core.on_input(9_000);
     core.on_frame(ack(sent[0].id, 1), 9_000, 0);
     assert!(matches!(core.poll_effect(), Some(Effect::Answer("ann", Ok(_)))));
-    assert_eq!(core.next_wakeup_ms(), Some(9_000 + IDLE_MS));
+    assert_eq!(core.next_wakeup_ms(), Some(9_000 + 4_000));
 }
 
 #[test]

@@ -255,13 +255,14 @@ for (const { addresses, silences, ...waits } of PATIENCE.cases) {
     const login_ms = link.wakeAt() - now;
     link.received(hello(sent(does(), "login").id), now);
     link.received({ type: "resumed", re: sent(does(), "resume").id, conversations: [] }, now);
+    const idle_ms = link.wakeAt() - now;
     link.ask("tab", { id: 1, type: "devices" }, now);
     const pingedAt = pass(link);
     sent(does(), "ping");
     // The request takes a millisecond on a slow link.
     const pong_ms = pass(link) - pingedAt - 1;
     assert.equal(state(does()).status, "recovering");
-    assert.deepEqual({ answer_ms: pingedAt - now, pong_ms, open_ms, login_ms }, waits);
+    assert.deepEqual({ answer_ms: pingedAt - now, pong_ms, open_ms, login_ms, idle_ms }, waits);
   });
 }
 

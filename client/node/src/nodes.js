@@ -61,7 +61,7 @@ export class Nodes {
       if (isStuck() && (await this.#isSilent(url)) && isStuck()) {
         this.#avoidedUntil.set(url, performance.now() + AVOID_MS);
         this.leave(url);
-        // What never reached a node did nothing.
+        // A request that never reached a node had no effect.
         const syscall = socket.connecting ? "connect" : "read";
         sent.destroy(Object.assign(new Error("the node does not answer"), { syscall }));
       } else if (!hasEnded) {

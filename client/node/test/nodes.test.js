@@ -1,4 +1,4 @@
-// What a backend with several addresses does about silent and slow nodes, which are played here.
+// A backend with several addresses, against doubles of silent and slow nodes.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";

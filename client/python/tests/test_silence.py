@@ -34,6 +34,7 @@ class Waits(unittest.TestCase):
     def test_they_are_those_of_all_clients(self) -> None:
         for case in CASES:
             patience, silence = after(case["silences"], case["addresses"])
+            self.assertEqual(silence.look_at(0), case["idle_ms"] / 1_000 if case["addresses"] > 1 else 25)
             pinged_at = silence.look_at(1)
             self.assertEqual(silence.check(pinged_at, 1), "ping")
             waits = [pinged_at, silence.look_at(1) - pinged_at, patience.open_seconds()]
@@ -47,7 +48,7 @@ class Waits(unittest.TestCase):
         for now in (2, 4, 6, 8):
             self.assertEqual(silence.check(now, 100), "ping")
             silence.heard(now)
-        self.assertEqual(silence.look_at(0), 8 + 25)
+        self.assertEqual(silence.look_at(0), 8 + 4)
 
     def test_a_large_request_gets_time_to_travel(self) -> None:
         _, silence = after(0)

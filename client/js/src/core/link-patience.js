@@ -1,7 +1,9 @@
 const FIRST_MS = 2_000;
 const LONGEST_MS = 16_000;
-/** For a pong that no request waits for, or if there is no other address to go to. */
+/** For a pong if there is no other address to go to. */
 const PONG_MS = 5_000;
+/** For a pong that no request waits for. A short stall of a node must not send all its idle clients away. */
+const IDLE_PONG_MS = 4_000;
 /** How long the longer waits are kept on a new connection, and after an answer that needed them. */
 const NEW_MS = 10_000;
 const NEEDED_MS = 60_000;
@@ -27,10 +29,11 @@ export class Patience {
 
   /** @param {boolean} isUrgent A request waits. */
   pongMs(isUrgent) {
-    return Math.max(this.answerMs(), isUrgent && this.#hasChoice ? 0 : PONG_MS);
+    if (isUrgent && this.#hasChoice) return this.answerMs();
+    return Math.max(this.answerMs(), this.#hasChoice ? IDLE_PONG_MS : PONG_MS);
   }
 
-  /** For a step of connecting, during which no ping is possible. @param {number} waits @param {number} longestMs */
+  /** For a step of connecting, or for an idle connection until its ping. @param {number} waits @param {number} longestMs */
   stepMs(waits, longestMs) {
     return this.#hasChoice ? Math.min(waits * this.answerMs(), longestMs) : longestMs;
   }

@@ -13,9 +13,9 @@ const CREDENTIALS_MS = 30_000;
 const OPEN_MS = 10_000;
 const ANSWER_MS = 15_000;
 const PROOF_MS = 55_000;
-/** What is left for an attempt to connect when the page wakes. */
+/** The time that is left for an attempt to connect when the page wakes. */
 const WOKEN_MS = 5_000;
-/** A timer that is so late shows that the page stood still. What has arrived meanwhile gets some time to be read. */
+/** A timer that is so late shows that the page stood still. It gets time to read the waiting input. */
 const LATE_MS = 250;
 const READ_MS = 1_000;
 /** A token is renewed so long before it ends, but not before four fifths of its life are over, and not all the time. */
@@ -197,7 +197,7 @@ export class Link {
     if (this.#phase === "online") {
       this.#patience.heard(now, this.#asked.ping && now - this.#pingedAt);
       this.#asked.ping = 0;
-      this.#enter("online", now + this.#heartbeatMs());
+      this.#enter("online", now + this.#idleMs());
     }
     if ("re" in frame && frame.re) this.#answered(frame, frame.re, now);
     else if (frame.type === "goaway") {
@@ -350,7 +350,7 @@ export class Link {
   /** @param {Resumed} resumed @param {number} now */
   #online(resumed, now) {
     if (!this.#session) return;
-    this.#enter("online", now + this.#heartbeatMs());
+    this.#enter("online", now + this.#idleMs());
     this.#onlineAt = now;
     this.#patience.connected(now);
     this.#live.follow(resumed);
@@ -360,8 +360,8 @@ export class Link {
     for (const frame of this.#early.splice(0)) this.#push(frame);
   }
 
-  #heartbeatMs() {
-    return this.#session?.limits.heartbeat_ms ?? 20_000;
+  #idleMs() {
+    return this.#patience.stepMs(2, this.#session?.limits.heartbeat_ms ?? 20_000);
   }
 
   /** @param {number} now */

@@ -6,8 +6,10 @@ from typing import Literal
 
 _FIRST_SECONDS = 2.0
 _LONGEST_SECONDS = 16.0
-# For a pong that no request waits for, or if there is no other address to go to.
+# For a pong if there is no other address to go to.
 _PONG_SECONDS = 5.0
+# For a pong that no request waits for. A short stall of a node must not send all its idle clients away.
+_IDLE_PONG_SECONDS = 4.0
 _OPEN_SECONDS = 10.0
 # Nodes ping every 20 s.
 _IDLE_SECONDS = 25.0
@@ -16,7 +18,7 @@ _NEW_SECONDS = 10.0
 _NEEDED_SECONDS = 60.0
 # A slow mobile link, of 128 kbit/s. On it, a large request holds up the ping.
 _BYTES_PER_SECOND = 16_000
-# A timer that is so late shows that the program stood still. What has arrived meanwhile gets some time to be read.
+# A timer that is so late shows that the program stood still. It gets time to read the waiting input.
 _LATE_SECONDS = 0.25
 _READ_SECONDS = 1.0
 
@@ -33,7 +35,13 @@ class Patience:
         return min(_FIRST_SECONDS * 2.0 ** min(max(self._silences - 1, 0), 16), _LONGEST_SECONDS)
 
     def pong_seconds(self, *, is_urgent: bool) -> float:
-        return max(self.answer_seconds(), 0 if is_urgent and self._has_choice else _PONG_SECONDS)
+        if is_urgent and self._has_choice:
+            return self.answer_seconds()
+        return max(self.answer_seconds(), _IDLE_PONG_SECONDS if self._has_choice else _PONG_SECONDS)
+
+    def idle_seconds(self) -> float:
+        """From the last sign of life to the ping, while no request waits."""
+        return min(2 * self.answer_seconds(), _IDLE_SECONDS) if self._has_choice else _IDLE_SECONDS
 
     def open_seconds(self) -> float:
         return min(2 * self.answer_seconds(), _OPEN_SECONDS) if self._has_choice else _OPEN_SECONDS
@@ -71,7 +79,7 @@ class Silence:
         """When :meth:`check` is due."""
         if self._pinged_at is not None:
             return self._leave_at
-        idle_at = self._heard_at + _IDLE_SECONDS
+        idle_at = self._heard_at + self._patience.idle_seconds()
         answer_at = max(self._heard_at, self._asked_at) + self._patience.answer_seconds()
         return min(idle_at, answer_at) if largest else idle_at
 

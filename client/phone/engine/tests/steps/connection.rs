@@ -29,14 +29,14 @@ fn a_silent_node_is_left_and_the_next_one_gets_the_same_message() {
 }
 
 #[test]
-fn an_idle_phone_pings_only_at_the_heartbeat() {
+fn an_idle_phone_leaves_a_silent_node_within_seconds() {
     let mut phone = Phone::online([].into());
     phone.settle();
     let heard_ms = phone.now_ms;
     phone.take("ping");
-    assert_eq!(phone.now_ms, heard_ms + 20_000);
+    assert_eq!(phone.now_ms, heard_ms + 4_000);
     phone.take("close_socket");
-    assert_eq!(phone.now_ms, heard_ms + 25_000);
+    assert_eq!(phone.now_ms, heard_ms + 8_000);
 }
 
 #[test]

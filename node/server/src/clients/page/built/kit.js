@@ -1,4 +1,4 @@
-import "./page/kit-ID4OCNFD.js";
-import "./page/chunk-4UGAL3A5.js";
-import "./page/chunk-73UFGF4F.js";
+import "./page/kit-5PAT5TOU.js";
+import "./page/chunk-JV2NUCJB.js";
+import "./page/chunk-RGMCYDK2.js";
 import "./page/chunk-IMDCOXNH.js";
