@@ -286,9 +286,7 @@ async fn status_names(hosts: &Hosts, asked: NodeId, node: NodeId, wanted: Status
         shown = ended.out + &ended.err;
         Ok(shown.lines().any(|line| wanted.matches(line, node)))
     });
-    let named = named.await;
-    println!("{shown}");
-    named
+    named.await.context(shown)
 }
 
 async fn all_are_fit(hosts: &mut Hosts) -> Result<()> {
