@@ -60,7 +60,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
                     try_switch_to_local(&inner, &replica)
                 }
                 // It may be the only copy of its messages.
-                (Some(replica), false) if replica.health.has_other_history() => {}
+                (Some(replica), false) if inner.peers.identity.is_kept_apart(replica.shard) => {}
                 (Some(replica), false) => remove_replica(&inner, &replica, &mut waiting).await,
                 (Some(_), true) | (None, false) => {}
             }

@@ -73,7 +73,8 @@ impl DoorSession {
 /// Accepts clients as long as the process lives, and sends them away while the node drains.
 pub(crate) async fn open(address: SocketAddr, cluster: Cluster, hub: Arc<Hub>) {
     let Ok(listener) = TcpListener::bind(address).await else { return };
-    let (mut drains, sessions) = (cluster.drain_changes(), hub.clone());
+    let mut drains = cluster.drain_changes();
+    let sessions = hub.clone();
     tokio::spawn(async move {
         while drains.changed().await.is_ok() {
             sessions.0.lock().open.clear();

@@ -200,6 +200,10 @@ pub(crate) const HOUSEKEEPING: Housekeeping = Housekeeping {
 };
 
 impl NodeConfig {
+    fn of_three(id: NodeId, timing: Timing) -> Self {
+        Self { id, members: NODES.into(), joined: false, shards: SHARDS, timing, housekeeping: HOUSEKEEPING }
+    }
+
     fn peers(&self) -> Vec<Peer> {
         let address = |id| if id == self.id { own_address() } else { peer_address(id) };
         self.members.iter().map(|id| Peer { id: *id, address: address(*id).to_string() }).collect()
@@ -251,8 +255,7 @@ impl NodeConfig {
 pub(crate) async fn run(ground: Arc<Ground>, id: NodeId, timing: Timing) -> Result<Cluster, String> {
     let engine = ground.open(id)?;
     let hub = Arc::new(Hub::default());
-    let housekeeping = HOUSEKEEPING;
-    let config = NodeConfig { id, members: NODES.into(), joined: false, shards: SHARDS, timing, housekeeping };
+    let config = NodeConfig::of_three(id, timing);
     let cluster = config
         .start(&ground, engine, hub.clone(), Arc::new(IgnoredMessages))
         .await
@@ -265,10 +268,9 @@ pub(crate) async fn run(ground: Arc<Ground>, id: NodeId, timing: Timing) -> Resu
     Ok(cluster)
 }
 
-/// The program of a copy of a running node. Returns the address that it is told, once it must end.
+/// The program of a copy of a running node. Returns the address of the first process, once this one must end.
 pub(crate) async fn run_copy(ground: Arc<Ground>, id: NodeId) -> Result<String, String> {
-    let (timing, housekeeping) = (Timing::default(), HOUSEKEEPING);
-    let config = NodeConfig { id, members: NODES.into(), joined: false, shards: SHARDS, timing, housekeeping };
+    let config = NodeConfig::of_three(id, Timing::default());
     let started =
         config.start(&ground, ground.open_copy(id)?, Arc::new(Hub::default()), Arc::new(IgnoredMessages)).await;
     Ok(started.map_err(|error| error_chain(&error))?.duplicated().await)

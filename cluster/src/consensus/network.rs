@@ -120,7 +120,7 @@ impl PeerClient {
 
     async fn try_call(&self, request: PeerRequest, deadline: Duration) -> Result<Response, CallError> {
         // The replica may have been elected before the node learned of its loss.
-        let counts = self.peers.identity.counts_in(self.shard) && !self.health.has_other_history();
+        let counts = self.peers.identity.counts_in(self.shard);
         self.peers.get(self.target).filter(|_| counts).ok_or(CallError::Unreachable)?.call(request, deadline).await
     }
 
@@ -191,7 +191,8 @@ impl PeerClient {
                 }
             }
         }
-        let (shard, vote) = (self.shard, VoteRecord::from(vote));
+        let shard = self.shard;
+        let vote = VoteRecord::from(vote);
         let request = |number, chunk| PeerRequest::Snapshot {
             shard,
             vote,
@@ -211,7 +212,8 @@ impl PeerClient {
             let chunks;
             (chunks, source) = read.map_err(|_| CopyError::Storage(StorageError::Closed))?;
             let chunks = chunks.map_err(CopyError::Storage)?;
-            let (count, bytes) = (chunks.len() as u64, chunks.iter().map(SnapshotChunk::size_hint).sum());
+            let count = chunks.len() as u64;
+            let bytes = chunks.iter().map(SnapshotChunk::size_hint).sum();
             let next = match count {
                 0 => break,
                 1 => request(number, chunks.into_iter().next()),

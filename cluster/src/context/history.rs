@@ -5,7 +5,8 @@ use std::time::Duration;
 use chat::ids::NodeId;
 
 use super::ClusterInner;
-use crate::integrity::history::entry_times;
+use crate::integrity::history::{COMPARED_AT_ONCE, entry_times};
+use crate::peer::PEER_TIMEOUT;
 use crate::peer::connection::CallError;
 use crate::peer::hello::PROTOCOL_8;
 use crate::peer::message::{PeerRequest, Response};
@@ -13,6 +14,20 @@ use crate::replica::Replica;
 use crate::storage_work::blocking;
 
 impl ClusterInner {
+    /// Returns whether `node` has the same entries as the replica, up to `last`, and keeps the replica apart if not.
+    /// Another history differs in its last entries, so one page is enough.
+    pub(crate) async fn compare_history(&self, replica: &Replica, node: NodeId, last: u64) -> Result<bool, CallError> {
+        if last == 0 {
+            return Ok(true);
+        }
+        let found =
+            self.find_other_entry(replica, node, last.saturating_sub(COMPARED_AT_ONCE - 1), PEER_TIMEOUT).await?;
+        if let Some(index) = found {
+            self.peers.identity.keep_apart(replica.shard, node, index);
+        }
+        Ok(found.is_none())
+    }
+
     /// Returns an entry of the page that begins at `from`, in whose place `node` has applied another one. Earlier releases
     /// cannot be asked, and neither can a node that this one does not know yet.
     pub(crate) async fn find_other_entry(
@@ -39,6 +54,7 @@ impl ClusterInner {
 
 /// Entries that are not applied may differ in one history, too.
 pub(crate) async fn applied_times(replica: &Replica, from: u64) -> Option<Vec<Option<u64>>> {
-    let (log, applied) = (replica.log.clone(), replica.applied_index());
+    let log = replica.log.clone();
+    let applied = replica.applied_index();
     blocking(move || Ok(entry_times(&log, from, applied))).await.ok()
 }

@@ -54,7 +54,12 @@ pub(crate) struct ActiveLeader {
 
 /// Returns whether the connected nodes are a majority of each of these sets of voters. During a change there are two.
 fn have_majority(voters: &[BTreeSet<NodeId>], connected: impl Fn(NodeId) -> bool) -> bool {
-    voters.iter().all(|voters| voters.iter().filter(|node| connected(**node)).count() * 2 > voters.len())
+    voters.iter().all(|voters| is_majority(voters, &connected))
+}
+
+/// Returns whether most of the voters count.
+pub(crate) fn is_majority<'a>(voters: impl IntoIterator<Item = &'a NodeId>, counts: impl Fn(NodeId) -> bool) -> bool {
+    voters.into_iter().map(|node| if counts(*node) { 1 } else { -1 }).sum::<i32>() > 0
 }
 
 impl ClusterInner {

@@ -15,8 +15,10 @@ use self::lag::Lag;
 use self::verdict::{Others, PATIENCE, Verdict};
 use crate::context::ClusterInner;
 use crate::context::reach::{Reports, is_linked};
+use crate::context::writable::is_majority;
 use crate::leadership::transfer;
-use crate::peer::hello::{OTHER_HISTORY, REPLACED, running_at};
+use crate::peer::connection::HandshakeRefusal;
+use crate::peer::hello::REPLACED;
 use crate::peer::report::{Condition, Unfit, UnfitCause};
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -100,12 +102,12 @@ impl Checks {
 
     /// The voters of the metadata shard stand for the cluster: nodes that are gone for long have lost their votes.
     fn cut_off(&mut self, inner: &ClusterInner, reports: &Reports, voters: &BTreeSet<NodeId>) -> Option<String> {
-        let is_missing = |node: &NodeId| !is_linked(reports, inner.node, *node);
-        let (missing, linked): (Vec<NodeId>, Vec<NodeId>) = voters.iter().copied().partition(is_missing);
-        let has_majority = 2 * linked.len() > voters.len();
+        let linked = |node| is_linked(reports, inner.node, node);
+        let has_majority = is_majority(voters, linked);
         self.since_start = if has_majority { CHECKS_TO_CONNECT } else { CHECKS_TO_CONNECT.min(self.since_start + 1) };
-        let running: Vec<NodeId> = missing.into_iter().filter(|node| may_run(inner, reports, *node)).collect();
-        let could_have_majority = 2 * (linked.len() + running.len()) > voters.len();
+        let running: Vec<NodeId> =
+            voters.iter().copied().filter(|node| !linked(*node) && may_run(inner, reports, *node)).collect();
+        let could_have_majority = is_majority(voters, |node| linked(node) || running.contains(&node));
         (!has_majority && could_have_majority && self.since_start == CHECKS_TO_CONNECT)
             .then(|| format!("calls do not work in both directions with {}", named(running)))
     }
@@ -126,7 +128,8 @@ impl Checks {
         self.lags.retain(|shard, _| knows_others && replicas.iter().any(|replica| replica.shard == *shard));
         let mut late = Vec::new();
         for replica in &replicas {
-            let (applied, committed) = (replica.applied_index(), committed.get(&replica.shard).copied().unwrap_or(0));
+            let applied = replica.applied_index();
+            let committed = committed.get(&replica.shard).copied().unwrap_or(0);
             if self.lags.entry(replica.shard).or_default().check(applied, committed) {
                 late.push((committed.saturating_sub(applied), replica.shard));
             }
@@ -153,18 +156,16 @@ fn other_history(inner: &ClusterInner) -> Option<String> {
         let older = named(older.into_keys());
         return Some(format!("it has founded the cluster a second time, and the data of the first is on {older}"));
     }
-    let shard = inner.replicas().iter().find(|replica| replica.health.has_other_history())?.shard;
+    let shard = inner.peers.identity.first_kept_apart()?;
     Some(format!("it has committed entries of shard {shard} that other replicas lack, and keeps them"))
 }
 
 fn refusal(inner: &ClusterInner) -> Option<String> {
-    let why = |refused: String| match () {
-        () if refused.contains(REPLACED) => Some(format!("its peers refuse it, because {REPLACED}")),
-        () if refused.contains(&running_at(inner.node)) => {
-            Some("its peers refuse it while a copy of it runs".to_owned())
-        }
-        () if refused.contains(OTHER_HISTORY) => Some("it refuses its peers, which have another history".to_owned()),
-        () => None,
+    let why = |refusal| match refusal {
+        HandshakeRefusal::Replaced => Some(format!("its peers refuse it, because {REPLACED}")),
+        HandshakeRefusal::Second(_) => Some("its peers refuse it while a copy of it runs".to_owned()),
+        HandshakeRefusal::OtherHistory => Some("it refuses its peers, which have another history".to_owned()),
+        HandshakeRefusal::Other(_) => None,
     };
     inner.peers.all().iter().filter(|peer| !peer.connected()).find_map(|peer| why(peer.hello().refused?))
 }
@@ -176,7 +177,8 @@ fn lost_data(inner: &ClusterInner) -> Option<String> {
 }
 
 fn hanging_disk(inner: &ClusterInner) -> Option<String> {
-    let (writing, last) = (inner.disk_pace.writing_for(), inner.disk_pace.last());
+    let writing = inner.disk_pace.writing_for();
+    let last = inner.disk_pace.last();
     (writing >= SLOW_WRITE || last >= 2 * SLOW_WRITE)
         .then(|| format!("a write to its disk has taken {} s", writing.max(last).as_secs()))
 }
@@ -188,9 +190,8 @@ fn may_run(inner: &ClusterInner, reports: &Reports, node: NodeId) -> bool {
 
 fn others(inner: &ClusterInner, reports: &Reports, voters: &BTreeSet<NodeId>) -> Others {
     let are_most = |is_good: fn(&Condition) -> bool| {
-        let running = voters.iter().filter(|node| **node != inner.node && may_run(inner, reports, **node));
-        2 * running.filter(|node| reports.get(*node).is_none_or(|report| is_good(&report.condition))).count()
-            > voters.len()
+        let reports_well = |node| reports.get(&node).is_none_or(|report| is_good(&report.condition));
+        is_majority(voters, |node| node != inner.node && may_run(inner, reports, node) && reports_well(node))
     };
     match () {
         () if are_most(|condition| !condition.is_strained) => Others::Fine,

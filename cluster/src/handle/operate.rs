@@ -26,7 +26,7 @@ impl Cluster {
 
     /// The members of the cluster, as in [`Cluster::status`].
     pub fn peers(&self) -> Vec<PeerStatus> {
-        status::peers(&self.inner)
+        status::peers(&self.inner, &self.inner.reports())
     }
 
     /// Compares all replicas of a shard after the same entry. Reads their whole states, so it must not be used often.

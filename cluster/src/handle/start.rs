@@ -75,7 +75,8 @@ pub(super) async fn start(
     let streams = EventStreams::new(listener, peers.clone(), options.shards, |shard| held.contains_key(&shard));
     let streams = Arc::new(streams);
     let copies = Arc::new(ShardCopies::new(options.copy_bytes_per_s));
-    let (shared_delay, disk_pace) = (Arc::<SharedDelay>::default(), Arc::<DiskPace>::default());
+    let shared_delay = Arc::<SharedDelay>::default();
+    let disk_pace = Arc::<DiskPace>::default();
     let mut replicas = Vec::with_capacity(held.len());
     for (shard, founders) in held {
         let replica = Replica::start(ReplicaOptions {

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::clock::status::ClockStatus;
 use crate::context::ClusterInner;
 use crate::context::reach::Reports;
+use crate::context::writable::is_majority;
 use crate::integrity::Integrity;
 use crate::maintenance::scrub::ScrubProgress;
 use crate::membership::placement;
@@ -113,8 +114,8 @@ impl ClusterStatus {
         let away = self.peers.iter().filter(|peer| !peer.connected).map(|peer| format!("node {}", peer.node));
         let away: Vec<String> = away.collect();
         let has_leaders = self.stopped_shards().all(|shard| shard.leader.is_some());
-        let is_reached = |node: &&NodeId| self.peers.iter().any(|peer| peer.node == **node && peer.connected);
-        let has_voters = |shard: &ShardStatus| 2 * shard.voters.iter().filter(is_reached).count() > shard.voters.len();
+        let is_reached = |node| self.peers.iter().any(|peer| peer.node == node && peer.connected);
+        let has_voters = |shard: &ShardStatus| is_majority(&shard.voters, is_reached);
         let cause = match (has_leaders, away.is_empty()) {
             _ if self.stopped_shards().all(|shard| shard.integrity.stalled) => "stored data is damaged".to_owned(),
             (true, _) => "disks are nearly full, or do not answer".to_owned(),
@@ -239,9 +240,8 @@ pub struct ShardDigest {
     pub records: u64,
 }
 
-pub(super) fn peers(inner: &ClusterInner) -> Vec<PeerStatus> {
+pub(super) fn peers(inner: &ClusterInner, reports: &Reports) -> Vec<PeerStatus> {
     let table = inner.member_table();
-    let reports = inner.reports();
     let apart = inner.peers.identity.apart();
     let peer = |member: &ClusterMember| {
         let report = reports.get(&member.id).cloned().unwrap_or_default();
@@ -267,7 +267,7 @@ pub(super) fn peers(inner: &ClusterInner) -> Vec<PeerStatus> {
             version: hello.version,
             supports: build.map(|build| build.level),
             release: hello.release.or_else(|| build.map(|build| build.version.clone())),
-            refused: hello.refused,
+            refused: hello.refused.map(|refusal| refusal.to_string()),
             drains: condition.drains || founded_again.is_some(),
             unfit: founded_again.or_else(|| condition.unfit.clone()),
             catching_up: condition.is_catching_up,
@@ -286,7 +286,7 @@ pub(super) fn cluster_status(inner: &ClusterInner, scrub: ScrubProgress) -> Clus
         level: inner.feature_levels.enabled(),
         supported: inner.member_table().supported(),
         copies: inner.member_table().roster.map_or(0, |roster| roster.replicas),
-        peers: peers(inner),
+        peers: peers(inner, &reports),
         shards: (0..=inner.shards).map(ShardId).map(|id| shard_status(inner, id, &reports)).collect(),
         scrub,
         clock: inner.clock.status(),

@@ -59,9 +59,9 @@ pub(super) enum Meeting {
 pub(super) struct Lineage {
     node: NodeId,
     own: NodeLife,
-    /// No earlier process of this directory has told a higher count.
+    /// No earlier process of this directory has announced a higher count.
     first_count: u64,
-    /// Only a count that is on the disk is told. Otherwise a crash would look like a loss.
+    /// Only a count that is on the disk is announced. Otherwise a crash would look like a loss.
     stored_count: u64,
     first_index: u64,
     pub(super) has_lost_data: bool,

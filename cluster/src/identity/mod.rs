@@ -3,7 +3,7 @@
 
 mod lineage;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -151,15 +151,6 @@ impl Identity {
         self.known.lock().lineage.advance();
     }
 
-    /// Returns whether the shard's replica was found to have another history.
-    pub(crate) fn is_kept_apart(&self, shard: ShardId) -> bool {
-        self.known.lock().lineage.kept_apart.contains(&shard)
-    }
-
-    pub(crate) fn keep_apart(&self, shards: BTreeSet<ShardId>) {
-        self.known.lock().lineage.kept_apart = shards;
-    }
-
     pub(crate) fn has_changed(&self) -> bool {
         let known = self.known.lock();
         known.stored.as_ref() != Some(&known.lineage.record())
@@ -174,6 +165,34 @@ impl Identity {
         let mut known = self.known.lock();
         known.lineage.on_stored(&pending.record);
         known.stored = Some(pending.record);
+    }
+}
+
+/// Replicas with another history.
+impl Identity {
+    /// The committed entry `index` of the shard's replica is not in the log of `node`. From now on the replica takes no
+    /// part in the shard, so that nothing replaces its entries or its state.
+    pub(crate) fn keep_apart(&self, shard: ShardId, node: NodeId, index: u64) {
+        if self.known.lock().lineage.kept_apart.insert(shard) {
+            self.urgent.notify_one();
+            let message = "this replica has committed entries that the others lack: it is left as it is";
+            tracing::error!(event = "other_history", %shard, node, index, "{message}");
+        }
+    }
+
+    pub(crate) fn is_kept_apart(&self, shard: ShardId) -> bool {
+        self.known.lock().lineage.kept_apart.contains(&shard)
+    }
+
+    /// The first of the shards that are kept apart.
+    pub(crate) fn first_kept_apart(&self) -> Option<ShardId> {
+        self.known.lock().lineage.kept_apart.first().copied()
+    }
+
+    /// An operator gives up their histories. Returns whether there was one.
+    pub(crate) fn end_keeping_apart(&self) -> bool {
+        self.urgent.notify_one();
+        !std::mem::take(&mut self.known.lock().lineage.kept_apart).is_empty()
     }
 }
 
@@ -194,16 +213,22 @@ impl Identity {
         self.known.lock().lineage.known_nodes()
     }
 
-    /// Returns whether this node may vote and lead in the shard.
-    pub(crate) fn counts_in(&self, shard: ShardId) -> bool {
+    /// Returns whether this node has all entries of the shard that it has ever acknowledged.
+    pub(crate) fn has_regained(&self, shard: ShardId) -> bool {
         let known = self.known.lock();
         !known.lineage.has_lost_data || known.regaining.get(&shard) == Some(&Regaining::Done)
     }
 
+    /// Returns whether this node may vote and lead in the shard.
+    pub(crate) fn counts_in(&self, shard: ShardId) -> bool {
+        self.has_regained(shard) && !self.is_kept_apart(shard)
+    }
+
     /// Returns whether this node may acknowledge the entries and heartbeats of `node`.
     pub(crate) fn follows(&self, shard: ShardId, node: NodeId) -> bool {
-        self.counts_in(shard)
-            || matches!(self.regaining(shard), Some(Regaining::Following { leader, .. }) if leader == node)
+        let is_confirmed =
+            || matches!(self.regaining(shard), Some(Regaining::Following { leader, .. }) if leader == node);
+        (self.has_regained(shard) || is_confirmed()) && !self.is_kept_apart(shard)
     }
 
     pub(crate) fn regaining(&self, shard: ShardId) -> Option<Regaining> {

@@ -88,7 +88,6 @@ pub(crate) struct Health {
     found_lines: LineBudget,
     handled_lines: LineBudget,
     quarantined: AtomicBool,
-    has_other_history: AtomicBool,
     /// The replica is being removed from this node.
     is_removed: AtomicBool,
     /// Consensus runs, and so do repairs.
@@ -116,7 +115,6 @@ impl Health {
             found_lines: LineBudget::default(),
             handled_lines: LineBudget::default(),
             quarantined: AtomicBool::new(false),
-            has_other_history: AtomicBool::new(false),
             is_removed: AtomicBool::new(false),
             is_running: AtomicBool::new(false),
             stalls: AtomicU64::new(0),
@@ -173,24 +171,6 @@ impl Health {
         let what = format!("the state of shard {shard} differs from the other replicas' after entry {index}");
         self.damages.lock().report(Damage::State, what);
         self.damage_found.notify_one();
-    }
-
-    /// The replica's committed entry `index` is not in the log of `node`. From now on it takes no part in the shard, so
-    /// that nothing replaces its entries or its state.
-    pub(crate) fn mark_other_history(&self, node: NodeId, index: u64) {
-        if !self.has_other_history.swap(true, Ordering::AcqRel) {
-            let message = "this replica has committed entries that the others lack: it is left as it is";
-            tracing::error!(event = "other_history", shard = %self.shard, node, index, "{message}");
-        }
-    }
-
-    /// For a mark that was stored, or that an operator takes back. Returns the previous one.
-    pub(crate) fn set_other_history(&self, has_other: bool) -> bool {
-        self.has_other_history.swap(has_other, Ordering::AcqRel)
-    }
-
-    pub(crate) fn has_other_history(&self) -> bool {
-        self.has_other_history.load(Ordering::Acquire)
     }
 
     pub(crate) fn is_quarantined(&self) -> bool {

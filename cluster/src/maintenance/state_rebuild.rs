@@ -63,8 +63,9 @@ pub(super) enum RebuildError {
 pub(super) async fn rebuild(inner: &Arc<ClusterInner>, replica: &Replica) -> Result<(), RebuildError> {
     let sources = inner.members_of(replica.shard).into_iter().filter(|id| *id != inner.node);
     let mut last = RebuildError::NoSource;
+    let identity = &inner.peers.identity;
     let mut difference = None;
-    for node in sources.filter(|node| inner.connected(*node) && !replica.health.has_other_history()) {
+    for node in sources.filter(|node| inner.connected(*node) && !identity.is_kept_apart(replica.shard)) {
         transfer_leadership(inner, replica).await?;
         if replica.health.is_quarantined()
             && let Some(index) = find_other_entry(inner, replica, node).await?
@@ -82,9 +83,9 @@ pub(super) async fn rebuild(inner: &Arc<ClusterInner>, replica: &Replica) -> Res
         }
     }
     if let Some((node, index)) = difference.filter(|_| matches!(last, RebuildError::NoSource)) {
-        replica.health.mark_other_history(node, index);
+        identity.keep_apart(replica.shard, node, index);
     }
-    Err(if replica.health.has_other_history() { RebuildError::OtherHistory } else { last })
+    Err(if identity.is_kept_apart(replica.shard) { RebuildError::OtherHistory } else { last })
 }
 
 /// Returns an applied entry for which `node` has another one. A state that differs because of that is not damaged, and may

@@ -13,7 +13,6 @@ use tokio::time::sleep;
 
 use crate::context::ClusterInner;
 use crate::identity::Regaining;
-use crate::integrity::history::COMPARED_AT_ONCE;
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::hello::PROTOCOL_8;
 use crate::peer::message::{PeerRequest, Response};
@@ -35,10 +34,10 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
         // Every majority of two nodes includes the other one, which has forgotten nothing.
         let is_pair = identity.known_nodes().max(inner.member_table().members.len()) <= 2;
         if !is_pair {
-            let open = shards().filter(|shard| !identity.counts_in(*shard));
+            let open = shards().filter(|shard| !identity.has_regained(*shard));
             join_all(open.map(|shard| step(&inner, shard))).await;
         }
-        if (is_pair || shards().all(|shard| identity.counts_in(shard))) && identity.end_loss() {
+        if (is_pair || shards().all(|shard| identity.has_regained(shard))) && identity.end_loss() {
             tracing::warn!(event = "data_regained", "this node has caught up, and votes again");
         }
     }
@@ -56,8 +55,8 @@ pub(crate) fn accept_loss(inner: &ClusterInner) -> bool {
             }
         }
     }
-    let kept_apart = inner.replicas().iter().filter(|replica| replica.health.set_other_history(false)).count();
-    let is_accepted = identity.end_loss() || kept_apart > 0;
+    let was_apart = identity.end_keeping_apart();
+    let is_accepted = identity.end_loss() || was_apart;
     if is_accepted {
         tracing::warn!(event = "data_loss_accepted", "an operator accepted the loss of data: this node votes again");
     }
@@ -70,15 +69,10 @@ async fn compare_logs(inner: &ClusterInner, compared: &mut BTreeSet<(NodeId, Sha
     for (node, report) in inner.reports().into_iter().filter(|(node, _)| *node != inner.node) {
         for (shard, applied) in &report.condition.applied {
             let Some(replica) = inner.replica(*shard).filter(|_| !compared.contains(&(node, *shard))) else { continue };
-            let last = replica.applied_index().min(*applied);
-            let from = last.saturating_sub(COMPARED_AT_ONCE - 1);
-            let found =
-                if last > 0 { inner.find_other_entry(&replica, node, from, PEER_TIMEOUT).await } else { Ok(None) };
-            let Ok(found) = found else { break };
-            compared.insert((node, *shard));
-            if let Some(index) = found {
-                replica.health.mark_other_history(node, index);
+            if inner.compare_history(&replica, node, replica.applied_index().min(*applied)).await.is_err() {
+                break;
             }
+            compared.insert((node, *shard));
         }
     }
 }
@@ -88,11 +82,7 @@ async fn step(inner: &ClusterInner, shard: ShardId) -> Option<()> {
     let Some(active) = inner.active_leader(shard) else {
         return if shard == ShardId::META { follow_unknown_leader(inner).await } else { None };
     };
-    // The leader asks a majority for this answer. Its heartbeat also shows it which entries are missing here.
-    let Response::IsMember(is_member) = inner.call_peer(active.node, PeerRequest::IsMember { shard }).await.ok()?
-    else {
-        return None;
-    };
+    let is_member = ask_is_member(inner, active.node, shard).await?;
     let next = match identity.regaining(shard) {
         _ if !is_member => Regaining::Done,
         Some(Regaining::Following { leader, term, through }) if leader == active.node => {
@@ -101,10 +91,10 @@ async fn step(inner: &ClusterInner, shard: ShardId) -> Option<()> {
                 replica.leader() == Some(leader) && replica.term() >= term && replica.applied_index() >= through;
             has_all.then_some(Regaining::Done)?
         }
-        _ => match inner.call_peer(active.node, PeerRequest::ReadIndex { shard }).await.ok()? {
-            Response::ReadIndex(through) => Regaining::Following { leader: active.node, term: active.term, through },
-            _ => return None,
-        },
+        _ => {
+            let through = ask_committed(inner, active.node, shard).await?;
+            Regaining::Following { leader: active.node, term: active.term, through }
+        }
     };
     identity.set_regaining(shard, next);
     Some(())
@@ -130,12 +120,19 @@ pub(crate) async fn confirm_leader(inner: &ClusterInner, replica: &Replica) -> O
     let through = if active.node == inner.node {
         replica.read_index(true).await.ok()?
     } else {
-        inner.call_peer(active.node, PeerRequest::IsMember { shard }).await.ok()?;
-        let Response::ReadIndex(through) = inner.call_peer(active.node, PeerRequest::ReadIndex { shard }).await.ok()?
-        else {
-            return None;
-        };
-        through
+        ask_is_member(inner, active.node, shard).await?;
+        ask_committed(inner, active.node, shard).await?
     };
     Some(Response::Confirmed { leader: active.node, term: active.term, through })
+}
+
+/// The leader asks a majority for this answer. Its heartbeat also shows it which entries are missing here.
+async fn ask_is_member(inner: &ClusterInner, leader: NodeId, shard: ShardId) -> Option<bool> {
+    let answer = inner.call_peer(leader, PeerRequest::IsMember { shard }).await;
+    if let Ok(Response::IsMember(is_member)) = answer { Some(is_member) } else { None }
+}
+
+async fn ask_committed(inner: &ClusterInner, leader: NodeId, shard: ShardId) -> Option<u64> {
+    let answer = inner.call_peer(leader, PeerRequest::ReadIndex { shard }).await;
+    if let Ok(Response::ReadIndex(index)) = answer { Some(index) } else { None }
 }

@@ -18,7 +18,8 @@ const IDLE_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(crate) async fn store(identity: &Identity, engine: &Engine) -> Result<(), StorageError> {
     let pending = identity.record().map_err(|error| StorageError::Source { reason: error.to_string() })?;
-    let (engine, bytes) = (engine.clone(), pending.bytes.clone());
+    let engine = engine.clone();
+    let bytes = pending.bytes.clone();
     blocking(move || engine.save_peer_record(&bytes)).await?;
     identity.on_stored(pending);
     Ok(())
@@ -30,9 +31,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
     let mut stored = Instant::now();
     loop {
         let _ = timeout(INTERVAL, identity.urgent.notified()).await;
-        let replicas = inner.replicas();
-        identity.keep_apart(replicas.iter().filter(|it| it.health.has_other_history()).map(|it| it.shard).collect());
-        let ends: Vec<_> = replicas.into_iter().map(|replica| replica.log.bounds().last).collect();
+        let ends: Vec<_> = inner.replicas().into_iter().map(|replica| replica.log.bounds().last).collect();
         if ends != log_ends {
             log_ends = ends;
             identity.advance();

@@ -17,7 +17,9 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use super::heard::HeardReader;
-use super::hello::{GREETING_BYTES, Hello, OTHER_HISTORY, PROTOCOL_8, REMOVED, Versions, Welcome, running_at};
+use super::hello::{
+    GREETING_BYTES, Hello, OTHER_HISTORY, PROTOCOL_8, REMOVED, REPLACED, Versions, Welcome, running_at,
+};
 use super::message::{ConnectionMessage, MessageBundle, PeerRequest, Response, StreamMessage, UNANSWERED};
 use super::window::{Waiting, Window};
 use super::{frame, link};
@@ -89,13 +91,27 @@ struct ConnectionShared {
     has_ended: AtomicBool,
 }
 
+/// The reason why a handshake has failed.
+#[derive(Debug, Clone, thiserror::Error)]
+pub(crate) enum HandshakeRefusal {
+    #[error("{OTHER_HISTORY}")]
+    OtherHistory,
+    #[error("the peer refused the connection: {REPLACED}")]
+    Replaced,
+    /// The peer is connected to another process of this node.
+    #[error("the peer refused the connection: {0}")]
+    Second(String),
+    #[error("{0}")]
+    Other(String),
+}
+
 /// The data that the peer has reported about itself, or the reason why one of the two nodes refuses the other.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct PeerHello {
     /// The protocol version of the last connection.
     pub(crate) version: Option<u16>,
     pub(crate) release: Option<String>,
-    pub(crate) refused: Option<String>,
+    pub(crate) refused: Option<HandshakeRefusal>,
     /// The process that has answered, and its address.
     pub(crate) process: Option<u64>,
     pub(crate) address: String,
@@ -298,31 +314,48 @@ async fn connect(
 }
 
 /// Returns the protocol version to use and the peer's data, or the reason why the connection is refused.
-fn check_welcome(own: &Hello, options: &ConnectionOptions, answer: Option<Welcome>) -> Result<(u16, Hello), String> {
-    let Welcome { hello: peer_hello, verdict } =
-        answer.ok_or("unsupported handshake: one of the two nodes runs an older release")?;
+fn check_welcome(
+    own: &Hello,
+    options: &ConnectionOptions,
+    answer: Option<Welcome>,
+) -> Result<(u16, Hello), HandshakeRefusal> {
+    let Some(Welcome { hello: peer_hello, verdict }) = answer else {
+        return Err(HandshakeRefusal::Other(
+            "unsupported handshake: one of the two nodes runs an older release".into(),
+        ));
+    };
     if peer_hello.node != options.peer || peer_hello.cluster != options.cluster {
-        return Err(format!("the address belongs to node {} of cluster {}", peer_hello.node, peer_hello.cluster));
+        let reason = format!("the address belongs to node {} of cluster {}", peer_hello.node, peer_hello.cluster);
+        return Err(HandshakeRefusal::Other(reason));
     }
     options.feature_levels.require(peer_hello.levels.enabled);
     if let Some(reason) = own.level_conflict(&peer_hello) {
-        return Err(reason);
+        return Err(HandshakeRefusal::Other(reason));
     }
     let introduction = peer_hello.introduction.as_ref();
     if (verdict.is_ok() || introduction.is_some()) && !options.identity.greet(options.peer, introduction) {
-        return Err(OTHER_HISTORY.to_owned());
+        return Err(HandshakeRefusal::OtherHistory);
     }
-    let version = verdict.map_err(|reason| {
-        if reason == REMOVED {
-            options.expelled.send_replace(true);
-        } else if let Some(address) = reason.strip_prefix(&running_at(options.node)) {
-            options.identity.on_refused_as_second(address);
-        }
-        format!("the peer refused the connection: {reason}")
-    })?;
+    let version = verdict.map_err(|reason| on_refused(options, reason))?;
     match own.versions.common(peer_hello.versions) {
         Some(common) if common == version => Ok((version, peer_hello)),
-        _ => Err(own.version_conflict(&peer_hello)),
+        _ => Err(HandshakeRefusal::Other(own.version_conflict(&peer_hello))),
+    }
+}
+
+/// The handshake carries a reason as text, which all releases can show. This is the only place that reads it.
+fn on_refused(options: &ConnectionOptions, reason: String) -> HandshakeRefusal {
+    if let Some(address) = reason.strip_prefix(&running_at(options.node)) {
+        options.identity.on_refused_as_second(address);
+        return HandshakeRefusal::Second(reason);
+    }
+    if reason == REMOVED {
+        options.expelled.send_replace(true);
+    }
+    match reason.as_str() {
+        REPLACED => HandshakeRefusal::Replaced,
+        OTHER_HISTORY => HandshakeRefusal::OtherHistory,
+        _ => HandshakeRefusal::Other(format!("the peer refused the connection: {reason}")),
     }
 }
 

@@ -465,7 +465,33 @@ impl PeerRequest {
         match self {
             Self::Append { append, .. } => !append.records.is_empty(),
             Self::Snapshot { .. } | Self::SnapshotChunks { .. } => true,
-            _ => false,
+            Self::Vote { .. }
+            | Self::Transfer { .. }
+            | Self::ReadIndex { .. }
+            | Self::Submit { .. }
+            | Self::Reach
+            | Self::Digest { .. }
+            | Self::MajorityDigest { .. }
+            | Self::Leaving { .. }
+            | Self::Settle { .. }
+            | Self::LogRecord { .. }
+            | Self::RequestStateCopy { .. }
+            | Self::StatePart { .. }
+            | Self::Holds { .. }
+            | Self::Clock
+            | Self::Subscribe { .. }
+            | Self::Listen { .. }
+            | Self::Unsubscribe { .. }
+            | Self::Read { .. }
+            | Self::Leave { .. }
+            | Self::IsMember { .. }
+            | Self::Loads
+            | Self::Pause { .. }
+            | Self::History { .. }
+            | Self::Changes { .. }
+            | Self::Report(_)
+            | Self::EntryTimes { .. }
+            | Self::ConfirmLeader => false,
         }
     }
 

@@ -1,4 +1,4 @@
-//! What nodes tell each other about their own state, twice a second. The order of fields and variants is the format.
+//! The report of its own state that each node sends twice a second. The order of fields and variants is the format.
 
 use std::collections::BTreeSet;
 

@@ -197,7 +197,6 @@ impl Replica {
         options.event_streams.replica_started(shard, state.applied().position.map_or(0, |position| position.index));
         let health = Arc::new(Health::new(shard, options.event_streams.clone(), applied_sender.clone()));
         health.listen_to(&state);
-        health.set_other_history(options.peers.identity.is_kept_apart(shard));
         let log_repair =
             Arc::new(LogRepair::new(shard, log.clone(), state.clone(), options.peers.clone(), health.clone()));
         log_repair.repair_end().await.map_err(|error| StartError::Damaged { what: error.to_string() })?;
@@ -288,7 +287,7 @@ impl Replica {
 
     /// Returns whether this replica may vote and lead.
     pub(crate) fn counts(&self) -> bool {
-        self.identity.counts_in(self.shard) && !self.health.has_other_history()
+        self.identity.counts_in(self.shard)
     }
 
     /// Returns whether this replica takes entries from the owner of `vote`, whose log has these positions.
@@ -300,9 +299,9 @@ impl Replica {
             && (vote.term, vote.node) >= (own.term, own.node).max((applied.term, applied.node))
             && positions.into_iter().any(|position| exclude_each_other(applied, position))
         {
-            self.health.mark_other_history(vote.node, applied.index);
+            self.identity.keep_apart(self.shard, vote.node, applied.index);
         }
-        self.identity.follows(self.shard, vote.node) && !self.health.has_other_history()
+        self.identity.follows(self.shard, vote.node)
     }
 
     pub(crate) fn members(&self) -> ShardMembers {

@@ -12,7 +12,6 @@ use tokio::time::{Instant, timeout};
 use crate::consensus::serve::{self, SnapshotPart};
 use crate::context::ClusterInner;
 use crate::context::history::applied_times;
-use crate::integrity::history::COMPARED_AT_ONCE;
 use crate::integrity::{StatePart, record_at};
 use crate::membership::placement::settle::{self, ShardTarget};
 use crate::membership::regaining;
@@ -198,25 +197,16 @@ impl ClusterInner {
     /// Returns the records that the leader's copy may leave out.
     async fn begin_copy(&self, replica: &Replica, leader: NodeId) -> Response {
         let shard = replica.shard;
-        if replica.health.has_other_history() || !self.peers.identity.follows(shard, leader) {
+        if !self.peers.identity.follows(shard, leader) {
             return Response::Failed(PeerFailure::Unavailable);
         }
         if !self.shard_copies.admit_incoming(shard) {
             return Response::Failed(PeerFailure::Overloaded);
         }
-        // A copy does not show whether it continues this replica's entries. Another history differs in the last of them.
-        let applied = replica.applied_index();
-        if applied > 0 {
-            let found = self
-                .find_other_entry(replica, leader, applied.saturating_sub(COMPARED_AT_ONCE - 1), PEER_TIMEOUT)
-                .await;
-            if let Ok(Some(index)) = found {
-                replica.health.mark_other_history(leader, index);
-            }
-            if found != Ok(None) {
-                self.shard_copies.finish_incoming(shard);
-                return Response::Failed(PeerFailure::Unavailable);
-            }
+        // A copy does not show whether it continues this replica's entries.
+        if self.compare_history(replica, leader, replica.applied_index()).await != Ok(true) {
+            self.shard_copies.finish_incoming(shard);
+            return Response::Failed(PeerFailure::Unavailable);
         }
         let state = replica.state.clone();
         Response::Holds(blocking(move || state.has_records_through()).await.unwrap_or_default())

@@ -130,7 +130,8 @@ pub fn half_fail(seed: u64, fault: Fault, role: Role, another_lags: bool) -> Vec
 
 /// Returns the copy of the node, if the fault is one.
 fn begin(scene: &mut Scene, fault: Fault, place: usize) -> Option<SimulatedNode<String>> {
-    let (own, others) = (machine(place), others(place).map(machine));
+    let own = machine(place);
+    let others = others(place).map(machine);
     let cut = |other| {
         net::cut(own, other);
         net::cut(other, own);

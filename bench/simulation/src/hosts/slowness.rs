@@ -65,7 +65,8 @@ pub fn catch_up(seed: u64, way: CatchUp) -> Vec<String> {
         let written = shard(scene, writer).map(|shard| shard.applied);
         let has_all = |scene: &mut Scene| shard(scene, place).map(|shard| shard.applied) >= written;
         scene.until(Duration::from_millis(2_000 * bytes / LINK_BYTES_PER_S), "it has caught up", has_all).await?;
-        let (received, copies) = (net::received(machine(place)), shard(scene, place).map(|shard| shard.snapshots));
+        let received = net::received(machine(place));
+        let copies = shard(scene, place).map(|shard| shard.snapshots);
         let is_right = (bytes..2 * bytes).contains(&received) && copies == Some(u64::from(way == CatchUp::Copy));
         if is_right { Ok(()) } else { Err(format!("{received} bytes and {copies:?} copies for {bytes} bytes")) }
     })

@@ -11,9 +11,9 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::members::ShardedNodes;
-use super::{PEOPLE, prepare};
+use super::{crowd, prepare};
 use crate::node::Ground;
-use crate::people::{self, Crowd, SharedState};
+use crate::people::{self, SharedState};
 use crate::strikes::FaultTarget;
 
 const FOUNDERS: u64 = 5;
@@ -34,14 +34,7 @@ async fn run(ground: Arc<Ground>) -> Vec<String> {
     if !prepare(&mut nodes).await {
         return vec!["a new cluster takes no commands".to_owned()];
     }
-    let crowd = Crowd {
-        people: PEOPLE,
-        nodes: nodes.known.clone(),
-        pause: Duration::from_millis(400),
-        read_locally: true,
-        in_turn: false,
-    };
-    let people = people::start_users(&shared, &crowd);
+    let people = people::start_users(&shared, &crowd(&nodes));
     let mut wrong = Vec::new();
     let mut phase = async |nodes: &mut ShardedNodes, name: &str, limit, done: &dyn Fn(&[ClusterStatus]) -> bool| {
         if !wait(nodes, limit, done).await {

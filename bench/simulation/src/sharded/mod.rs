@@ -51,6 +51,11 @@ const FOUNDED: Duration = Duration::from_secs(30);
 /// Time limit for recovery after the last fault.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
 
+fn crowd(nodes: &ShardedNodes) -> Crowd {
+    let pause = Duration::from_millis(400);
+    Crowd { people: PEOPLE, nodes: nodes.known.clone(), pause, read_locally: true, in_turn: false }
+}
+
 pub(crate) async fn run(ground: Arc<Ground>, length: u64) -> SimulationResult {
     let shared = Arc::new(Mutex::new(SharedState::default()));
     let mut changes = NodeChanges::begin();
@@ -58,14 +63,7 @@ pub(crate) async fn run(ground: Arc<Ground>, length: u64) -> SimulationResult {
     if !prepare(&mut nodes).await {
         nodes.wrong.push("a new cluster takes no commands".to_owned());
     }
-    let crowd = Crowd {
-        people: PEOPLE,
-        nodes: nodes.known.clone(),
-        pause: Duration::from_millis(400),
-        read_locally: true,
-        in_turn: false,
-    };
-    let people = people::start_users(&shared, &crowd);
+    let people = people::start_users(&shared, &crowd(&nodes));
     let seen = backend::SeenEvents::default();
     let backups = Arc::<AtomicU64>::default();
     let outside = Process::on(OUTSIDE);
