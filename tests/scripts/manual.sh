@@ -21,7 +21,7 @@ examples=(
     -e "s|127.0.0.1:7411|$client|g" -e "s|127.0.0.1:7413|127.0.0.1:$((PORT + 13))|g"
     -e "s|https://shop.example.org|http://127.0.0.1:$RECEIVER|g"
     -e "s|^curl \('\?\)https://chat.example.org|curl --cacert chat/ca.pem \1https://$client|"
-    -e 's|/mnt/backups|backups|g' -e "s|--since 2026-12-24|--since $(date -u -d yesterday +%F)|"
+    -e 's|/mnt/disk/backups|backups|g' -e "s|--since 2026-12-24|--since $(date -u -d yesterday +%F)|"
 )
 
 # stands EXAMPLE VALUE
@@ -182,6 +182,7 @@ eventually campanile user erased carol --certificate early.jwt
 follow operate/erasure
 stop
 follow operate/disk
+follow operate/rescue
 # A running node takes new certificates within 5 seconds, and a new start at once.
 start node start
 follow operate/authority 4

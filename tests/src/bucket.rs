@@ -46,6 +46,21 @@ impl S3Store {
         )
     }
 
+    /// The variables that make it the remote `store:` of rclone, as lines for a shell.
+    pub fn for_rclone(&self) -> Result<String> {
+        let endpoint = &self.endpoint;
+        let access = std::fs::read_to_string(self.dir.path().join("access-key"))?;
+        let secret = std::fs::read_to_string(self.dir.path().join("secret-key"))?;
+        let settings = [
+            ("TYPE", "s3"),
+            ("PROVIDER", "SeaweedFS"),
+            ("ENDPOINT", endpoint),
+            ("ACCESS_KEY_ID", access.trim()),
+            ("SECRET_ACCESS_KEY", secret.trim()),
+        ];
+        Ok(settings.map(|(name, value)| format!("export RCLONE_CONFIG_STORE_{name}='{value}'\n")).concat())
+    }
+
     /// How many objects there are, as the store itself lists them.
     pub async fn objects(&self) -> Result<usize> {
         // Its S3 door wants a signature; this one is behind it.

@@ -97,6 +97,12 @@ impl ClusterStatus {
         self.shards.iter().filter(|shard| !shard.takes_writes)
     }
 
+    /// Returns whether a shard takes no writes, and this node reaches no majority of its voters.
+    pub fn lacks_majority(&self) -> bool {
+        let is_reached = |node| self.peers.iter().any(|peer| peer.node == node && peer.connected);
+        self.stopped_shards().any(|shard| !is_majority(&shard.voters, is_reached))
+    }
+
     /// Explains to an operator which shards take no writes, and why. `None` if all do.
     pub fn stopped_writes(&self) -> Option<String> {
         let stopped: Vec<String> = self.stopped_shards().map(|shard| shard.shard.to_string()).collect();
@@ -114,13 +120,11 @@ impl ClusterStatus {
         let away = self.peers.iter().filter(|peer| !peer.connected).map(|peer| format!("node {}", peer.node));
         let away: Vec<String> = away.collect();
         let has_leaders = self.stopped_shards().all(|shard| shard.leader.is_some());
-        let is_reached = |node| self.peers.iter().any(|peer| peer.node == node && peer.connected);
-        let has_voters = |shard: &ShardStatus| is_majority(&shard.voters, is_reached);
         let cause = match (has_leaders, away.is_empty()) {
             _ if self.stopped_shards().all(|shard| shard.integrity.stalled) => "stored data is damaged".to_owned(),
             (true, _) => "disks are nearly full, or do not answer".to_owned(),
             (false, true) => "a leader is being elected, or too few voters answer".to_owned(),
-            (false, false) if self.stopped_shards().all(has_voters) => "a leader is being elected".to_owned(),
+            (false, false) if !self.lacks_majority() => "a leader is being elected".to_owned(),
             (false, false) => format!("too few voters are reached; away: {}", away.join(", ")),
         };
         Some(format!("{names}: {cause}"))

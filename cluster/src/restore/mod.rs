@@ -3,6 +3,7 @@
 mod gaps;
 mod salvage;
 mod shard;
+mod tail;
 mod view;
 
 pub use salvage::{LostEvents, StoppedShard};

@@ -47,10 +47,12 @@ pub enum BackupPart {
     /// The user keys.
     Keys,
     Settings,
+    /// All of these are on another disk than the node's. Earlier releases refuse a request with this part.
+    Elsewhere,
 }
 
 impl BackupPart {
-    const ALL: [Self; 4] = [Self::Messages, Self::Files, Self::Keys, Self::Settings];
+    const ALL: [Self; 5] = [Self::Messages, Self::Files, Self::Keys, Self::Settings, Self::Elsewhere];
 
     /// As in requests and metrics.
     pub fn name(self) -> &'static str {
@@ -59,6 +61,7 @@ impl BackupPart {
             Self::Files => "files",
             Self::Keys => "keys",
             Self::Settings => "settings",
+            Self::Elsewhere => "elsewhere",
         }
     }
 

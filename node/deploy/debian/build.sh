@@ -37,6 +37,7 @@ put 755 "$program" usr/bin/campanile
 strip --strip-unneeded --remove-section=.comment --remove-section=.note "$tree/usr/bin/campanile"
 for unit in "$here"/*.service "$here"/*.timer; do put 644 "$unit" "usr/lib/systemd/system/$(basename "$unit")"; done
 mkdir -p "$tree/var/backups/campanile"
+put 755 "$here/../copy-with-rclone" usr/share/campanile/copy-with-rclone
 put 644 "$here/copyright" $doc/copyright
 # Messages and alerts name pages of the manual.
 cp -R "$root/docs" "$tree/$doc/docs"

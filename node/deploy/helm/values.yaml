@@ -36,8 +36,10 @@ backup:
   enabled: false
   schedule: "0 2 * * *"
   drill: "0 5 * * 0"
-  # Number of backups.
+  # Number of days whose last backup is kept.
   keep: 7
+  # Number of hours whose first backup is kept, in quotes. The default is "24", or "0" if `keep` is below 7.
+  keepHourly: ""
   storage: 50Gi
   # Choose one that does not lose its volumes together with those of the nodes.
   storageClass: ""

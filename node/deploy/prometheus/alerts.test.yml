@@ -251,6 +251,8 @@ tests:
       - { series: 'campanile_backup_timestamp_seconds{job="campanile-texts", instance="e", shard="1"}', values: '-600x30' }
       - { series: 'campanile_backup_part_timestamp_seconds{job="campanile-texts", instance="e", part="messages"}', values: '-600x30' }
       - { series: 'campanile_backup_part_timestamp_seconds{job="campanile-texts", instance="e", part="keys"}', values: '-172000x30' }
+      - { series: 'campanile_backup_part_timestamp_seconds{job="campanile-copy", instance="f", part="messages"}', values: '-600x30' }
+      - { series: 'campanile_backup_part_timestamp_seconds{job="campanile-copy", instance="f", part="elsewhere"}', values: '-172000x30' }
     promql_expr_test:
       - eval_time: 15m
         expr: count by (alertname, job) (ALERTS{alertstate="firing"})
@@ -262,6 +264,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="CampanileBackupOld", job="campanile"}', value: 1 }
           - { labels: '{alertname="CampanileBackupOld", job="campanile-texts"}', value: 1 }
+          - { labels: '{alertname="CampanileBackupOld", job="campanile-copy"}', value: 1 }
           - { labels: '{alertname="CampanileBackupMissing", job="campanile-test"}', value: 1 }
           - { labels: '{alertname="CampanileBackupMissing", job="campanile-texts"}', value: 1 }
 

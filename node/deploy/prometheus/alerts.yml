@@ -227,7 +227,8 @@ groups:
           runbook: docs/operate/alerts.md#campanilefileslackcopies
 
       - alert: CampanileBackupOld
-        # Each part that a restore needs: messages, files and keys. Earlier releases only count the copies of shards.
+        # Each part that a restore needs: messages, files and keys, and their copy outside the node's disk.
+        # Earlier releases only count the copies of shards.
         expr: |
           time() - (
             max by (job, part) (campanile_backup_part_timestamp_seconds{part!="settings"})
@@ -237,7 +238,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The newest backup of {{ $labels.job }} is too old
-          description: The last complete copy of its {{ $labels.part }} was made {{ $value | humanizeDuration }} ago.
+          description: >-
+            The last complete {{ if eq $labels.part "elsewhere" }}backup outside the node's disk{{ else }}copy of its
+            {{ $labels.part }}{{ end }} was made {{ $value | humanizeDuration }} ago.
           runbook: docs/operate/alerts.md#campanilebackupold
       - alert: CampanileBackupMissing
         expr: |

@@ -35,6 +35,8 @@ mod backups {
     mod backup_damage;
     mod backup_moment;
     mod data_damage;
+    mod off_site;
+    mod rescue;
     mod site;
 }
 

@@ -15,6 +15,7 @@ mod services {
     mod moving_in;
     mod night;
     mod notices;
+    mod off_site;
     mod old_tls;
     mod reader;
     mod shell;

@@ -90,7 +90,7 @@ impl FoundBackup {
     }
 
     /// The time on the clock that made it.
-    fn made(&self) -> OffsetDateTime {
+    pub(super) fn made(&self) -> OffsetDateTime {
         let seconds = self.manifest.backup.get_timestamp().and_then(|time| i64::try_from(time.to_unix().0).ok());
         let of_id = OffsetDateTime::from_unix_timestamp(seconds.unwrap_or(0));
         time_of(&self.dir).or(of_id.ok()).unwrap_or(OffsetDateTime::UNIX_EPOCH)

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use chat::ids::NodeId;
 use node_control::saved_settings::SavedSettings;
 use storage::backup::{Backup, BackupError, BackupKey, FileDamage, VerifiedBackup};
 use storage::vault::VaultContents;
@@ -58,6 +59,10 @@ pub(crate) struct CheckedBackup {
     pub(crate) accepted_files: BTreeSet<Uuid>,
     /// The reason why it was made without audit logs.
     pub(crate) missing_logs: Option<String>,
+    /// The stopped nodes from whose disks it was made, if it is a rescue.
+    pub(crate) rescued_from: Vec<NodeId>,
+    /// Files of which it has only the names, because their content was in the S3 store.
+    pub(crate) in_bucket: usize,
     /// Its manifest lists all parts.
     pub(crate) is_listed: bool,
     /// Faults that cost nothing.
@@ -85,6 +90,8 @@ pub(crate) fn check(found: FoundBackup, options: CheckOptions) -> Result<Checked
         missing_files: BTreeMap::new(),
         accepted_files: BTreeSet::new(),
         missing_logs: None,
+        rescued_from: Vec::new(),
+        in_bucket: 0,
         is_listed: false,
         warnings: Vec::new(),
     };
@@ -94,6 +101,7 @@ pub(crate) fn check(found: FoundBackup, options: CheckOptions) -> Result<Checked
     checked.check_settings(key, contents.as_ref());
     let needed = checked.read_messages()?;
     checked.check_files(contents.as_ref(), files.is_some(), needed.as_ref())?;
+    checked.in_bucket = checked.files_dir.as_ref().map_or(0, |dir| dir.count_without_content(&checked.intact_files));
     Ok(checked)
 }
 
@@ -140,6 +148,7 @@ impl CheckedBackup {
             self.is_listed = true;
             self.accepted_files.clone_from(&contents.accepted_files);
             self.missing_logs.clone_from(&contents.missing_logs);
+            self.rescued_from.clone_from(&contents.rescued_from);
         }
         Ok(contents)
     }

@@ -91,6 +91,21 @@ pub(crate) struct CreatedBackup {
     pub(crate) missing_logs: Option<String>,
 }
 
+impl CreatedBackup {
+    /// Completes an incremental backup after its check.
+    pub(super) fn finish(
+        writer: IncrementalWriter,
+        checked: Vec<CheckedShard>,
+        missing_logs: Option<String>,
+    ) -> Result<Self, BackupError> {
+        let messages = Some(checked.iter().map(|shard| shard.messages).sum());
+        let with_files = checked.iter().map(|shard| shard.with_files).sum();
+        let gaps = (0..).map(ShardId).zip(checked.into_iter().map(|shard| shard.gaps));
+        let gaps = gaps.filter(|(_, gaps)| !gaps.is_empty()).collect();
+        Ok(Self { manifest: writer.finish()?, gaps, messages, with_files, missing_logs })
+    }
+}
+
 /// The place of a new backup, and its sources.
 pub(crate) struct CreateOptions<'a> {
     pub(crate) target: &'a Path,
@@ -122,15 +137,8 @@ pub(crate) async fn create(
     }
     let node = status.cluster.node;
     let shards = status.cluster.shards.iter().map(|shard| shard.shard.0).max().unwrap_or(0);
-    let backup = Uuid::now_v7();
-    let about = About {
-        backup,
-        cluster: cluster.to_owned(),
-        campanile: env!("CARGO_PKG_VERSION").to_owned(),
-        created: OffsetDateTime::now_utc().to_string(),
-        node,
-        shards,
-    };
+    let about = about(cluster, node, shards);
+    let backup = about.backup;
     let mut source =
         BackupSource { admin, sealer: StreamSealer::new(cluster_key), backup, choice: SourceChoice::default() };
     if status.cluster.level < level::SEGMENTS {
@@ -154,11 +162,19 @@ pub(crate) async fn create(
     if let Some(reason) = missing_logs.clone().filter(|_| needs_logs) {
         return Err(CreateError::AuditLogs(reason));
     }
-    let messages = Some(checked.iter().map(|shard| shard.messages).sum());
-    let with_files = checked.iter().map(|shard| shard.with_files).sum();
-    let gaps = (0..=shards).map(ShardId).zip(checked.into_iter().map(|shard| shard.gaps));
-    let gaps = gaps.filter(|(_, gaps)| !gaps.is_empty()).collect();
-    Ok(CreatedBackup { manifest: writer.finish()?, gaps, messages, with_files, missing_logs })
+    Ok(CreatedBackup::finish(writer, checked, missing_logs)?)
+}
+
+/// Describes a backup that begins now.
+pub(super) fn about(cluster: &str, node: NodeId, shards: u16) -> About {
+    About {
+        backup: Uuid::now_v7(),
+        cluster: cluster.to_owned(),
+        campanile: env!("CARGO_PKG_VERSION").to_owned(),
+        created: OffsetDateTime::now_utc().to_string(),
+        node,
+        shards,
+    }
 }
 
 /// A node that has the shard or will have it.

@@ -9,6 +9,7 @@ use storage::backup::BackupError;
 
 use super::create::CreateError;
 use super::files::MirrorError;
+use super::rescue::RescueError;
 use super::restore::BackupRestoreError;
 
 #[derive(Debug, thiserror::Error)]
@@ -25,6 +26,8 @@ pub(crate) enum NightlyError {
     Create(#[from] CreateError),
     #[error(transparent)]
     Backup(#[from] BackupError),
+    #[error(transparent)]
+    Rescue(#[from] RescueError),
     #[error("cannot copy the files of messages")]
     Files(#[from] MirrorError),
     #[error("cannot read the user keys")]

@@ -6,6 +6,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
+use chat::ids::NodeId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use storage::backup::{BackupError, BackupKey, FileChecksum, sealed_text, unsealed_text};
@@ -46,6 +47,9 @@ pub(super) struct ManifestContents {
     pub(super) accepted_files: BTreeSet<Uuid>,
     /// The reason why the backup has no audit logs.
     pub(super) missing_logs: Option<String>,
+    /// The stopped nodes from whose disks it was made. Empty if the cluster was running.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) rescued_from: Vec<NodeId>,
 }
 
 /// The verified text of a manifest.

@@ -1,7 +1,8 @@
 //! Backups of a cluster, and clusters made from them. [`storage::backup`] defines the format. [`create()`] copies the
 //! shards of running nodes, [`restore()`] creates the directory of a new cluster like `campanile cluster init`, and
 //! [`drill()`] tests that a backup can be restored. [`back_up()`] makes a backup with files, keys and settings every night,
-//! and [`check()`] says what a restore would get from it. [`NodeRepair`] mends a stopped node from one.
+//! and [`check()`] says what a restore would get from it. [`NodeRepair`] mends a stopped node from one, and
+//! [`Survivors`] gives one from the disks of stopped nodes.
 
 pub(crate) mod audit_logs;
 mod catalog;
@@ -19,10 +20,13 @@ mod manifest;
 mod needed;
 mod nightly;
 mod nightly_files;
+mod off_site;
 mod repair;
+mod rescue;
 mod reserve;
 mod restore;
 mod rotation;
+mod scratch;
 mod settings;
 mod stored_files;
 #[cfg(test)]
@@ -37,8 +41,11 @@ pub(crate) use drill::{DrillError, DrillOptions, Interrupt, OpenedFiles, Proof, 
 pub(crate) use error::NightlyError;
 pub(crate) use files::{MirrorError, MirrorOptions, Mirrored, mirror};
 pub(crate) use keep::KeepRule;
-pub(crate) use nightly::{NightlyBackup, NightlyOptions, back_up};
+pub(crate) use nightly::{NightlyBackup, NightlyOptions, NightlySource, back_up};
+pub(crate) use off_site::{OffSiteError, copy_off_site};
 pub(crate) use repair::{NodeRepair, RepairError, RepairReport};
+pub(crate) use rescue::{RescueError, Survivors};
+pub(crate) use reserve::is_on_own_disk;
 pub(crate) use restore::{BackupRestoreError, Gaps, RestoreOptions, RestoredCluster, restore};
-pub(crate) use rotation::{Rotation, prune};
+pub(crate) use rotation::{Rotation, lock, prune};
 pub(crate) use settings::{OUTSIDE, RestoredSettings, move_config};

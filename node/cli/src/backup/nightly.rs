@@ -22,25 +22,34 @@ use super::keep::KeepRule;
 use super::layout::{self, DAMAGED, FILES, MESSAGES, MISSING, PEOPLE, SETTINGS};
 use super::manifest::{FORMAT, ManifestContents, ManifestHead, WholeManifest};
 use super::nightly_files::{EarlierFiles, FileInventory};
+use super::rescue::Survivors;
 use super::restore::{BackupRestoreError, current_keys};
-use super::rotation::{Rotation, is_intact, lock, remove_if_there, rotate, unfinished_dir};
+use super::rotation::{Rotation, is_intact, remove_if_there, rotate, unfinished_dir};
 use super::stored_files::FileDirectory;
 use super::{Gaps, reserve, user_keys};
 
-/// The number of runs after which a backup of its own is made, unless an earlier one is still kept.
-const SHARING_RUNS: u64 = 7;
+/// The time after which a backup of its own is made, unless an earlier one is still kept. A week of nights reaches it,
+/// also if their timer is not exact.
+const SHARING_TIME: time::Duration = time::Duration::hours(6 * 24 + 12);
+
+#[derive(Clone, Copy)]
+pub(crate) enum NightlySource<'a> {
+    Running(&'a AdminClient),
+    Stopped(&'a Survivors),
+}
 
 /// The source and the target of a backup.
 #[derive(Clone, Copy)]
 pub(crate) struct NightlyOptions<'a> {
-    pub(crate) admin: &'a AdminClient,
+    pub(crate) source: NightlySource<'a>,
     pub(crate) config_file: &'a Path,
     pub(crate) config: &'a NodeConfig,
     pub(crate) keys: &'a NodeKeys,
     pub(crate) key: &'a BackupKey,
-    /// The directory with the backups. It must exist: it may be on a disk that is not there.
+    /// The directory with the backups. The caller holds its lock.
     pub(crate) dir: &'a Path,
-    pub(crate) keep: KeepRule,
+    /// Without a rule, no backup is removed.
+    pub(crate) keep: Option<KeepRule>,
     /// Also copy files whose content is in the S3 store.
     pub(crate) with_bucket: bool,
     /// Copy everything from the nodes.
@@ -79,7 +88,6 @@ pub(crate) async fn back_up(
 ) -> Result<(NightlyBackup, Rotation), NightlyError> {
     let NightlyOptions { config, key, dir, .. } = *options;
     let cluster = &config.cluster.id;
-    let _lock = lock(dir)?;
     let made = tokio::select! {
         biased;
         error = reserve::reached(dir, config) => Err(error),
@@ -92,7 +100,8 @@ pub(crate) async fn back_up(
     let catalog = Catalog::within(dir)?;
     // This comes first, because rotation can take long, and erased keys must not outlive an interruption there.
     let replaced = user_keys::replace_all(&catalog, cluster, key, &people);
-    let mut rotation = rotate(&catalog, cluster, options.keep, |backup| backup.dir == made.dir || is_intact(backup));
+    let rotate_by = |keep| rotate(&catalog, cluster, keep, |backup| backup.dir == made.dir || is_intact(backup));
+    let mut rotation = options.keep.map(rotate_by).unwrap_or_default();
     rotation.error = rotation.error.or(replaced.err().map(|(path, source)| NightlyError::Disk { path, source }));
     Ok((made, rotation))
 }
@@ -165,13 +174,21 @@ fn newest_has_known_damage(newest_first: &[&FoundBackup]) -> bool {
 /// True if several backups are kept, and all have descended from the same one for a week. One bad block can be in all.
 pub(super) fn all_share_files(newest_first: &[&FoundBackup]) -> bool {
     let origin = |backup: &FoundBackup| backup.number().map(|number| number.saturating_sub(backup.manifest.round()));
-    let [newest, _, ..] = newest_first else { return false };
-    newest.manifest.round() + 1 >= SHARING_RUNS
+    let [newest, previous, ..] = newest_first else { return false };
+    // The first backup of the line may be gone, so its age follows from the pace of the runs.
+    let pace = (newest.made() - previous.made()).abs().min(time::Duration::DAY);
+    pace * u16::try_from(newest.manifest.round() + 1).unwrap_or(u16::MAX) >= SHARING_TIME
         && newest_first.iter().all(|backup| origin(backup).is_none_or(|other| Some(other) == origin(newest)))
 }
 
 async fn copy_files(options: &NightlyOptions<'_>, to: &Path, removes: bool) -> Result<Mirrored, MirrorError> {
-    mirror(options.admin, &options.keys.cluster, to, MirrorOptions { with_bucket: options.with_bucket, removes }).await
+    let key = &options.keys.cluster;
+    match options.source {
+        NightlySource::Running(admin) => {
+            mirror(admin, key, to, MirrorOptions { with_bucket: options.with_bucket, removes }).await
+        }
+        NightlySource::Stopped(survivors) => Ok(survivors.copy_files(&FileDirectory(to.to_owned()))?),
+    }
 }
 
 /// Copies the messages to `target`. If an interrupted run has completed them there, they are the best base.
@@ -181,7 +198,11 @@ async fn copy_messages(
     target: &Path,
     progress: impl FnMut(CreateProgress<'_>),
 ) -> Result<CreatedBackup, NightlyError> {
-    let NightlyOptions { admin, config, keys, key, .. } = *options;
+    let NightlyOptions { source, config, keys, key, .. } = *options;
+    let admin = match source {
+        NightlySource::Running(admin) => admin,
+        NightlySource::Stopped(survivors) => return Ok(survivors.copy_messages(key, target)?),
+    };
     let interrupted = target.with_extension("base");
     if target.exists() {
         remove_if_there(&interrupted)?;
@@ -207,7 +228,10 @@ fn read_back(backup: &Backup) -> Result<u64, BackupError> {
 
 /// The keys beside the configuration may be those of a node that is stopped, or a copy.
 fn read_user_keys(options: &NightlyOptions<'_>, backup: &Backup) -> Result<VaultContents, NightlyError> {
-    let mut keys = options.config.vault_contents(options.keys)?;
+    let mut keys = match options.source {
+        NightlySource::Running(_) => options.config.vault_contents(options.keys)?,
+        NightlySource::Stopped(survivors) => survivors.user_keys()?,
+    };
     user_keys::load_all(options.dir, &options.config.cluster.id, options.key)
         .iter()
         .for_each(|copies| _ = keys.merge(copies));
@@ -258,6 +282,10 @@ fn describe(options: &NightlyOptions<'_>, made: &NightlyBackup, dir: &Path, numb
         missing_files: missing.keys().chain(accepted).copied().collect(),
         accepted_files: accepted.clone(),
         missing_logs: made.missing_logs.clone(),
+        rescued_from: match options.source {
+            NightlySource::Running(_) => Vec::new(),
+            NightlySource::Stopped(survivors) => survivors.ids(),
+        },
     };
     WholeManifest::save(dir, &head, &contents, options.key).map_err(disk(dir))
 }

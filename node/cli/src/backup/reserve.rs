@@ -15,12 +15,17 @@ const LOOK_EVERY: Duration = Duration::from_millis(5);
 /// More than a backup writes between two looks.
 const MARGIN_BYTES: u64 = 64 << 20;
 
-/// Returns when the free space in `dir` comes near `[storage] stop_below`, and never on another volume than the node's.
-pub(super) async fn reached(dir: &Path, config: &NodeConfig) -> NightlyError {
+/// Returns whether `dir` is on a volume that has data of the node.
+pub(crate) fn is_on_own_disk(dir: &Path, config: &NodeConfig) -> bool {
     let volume = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
     let data_dir = &config.node.data_dir;
     let mut of_node = directories_in(data_dir).into_iter().flatten().chain([data_dir.clone()]);
-    if !of_node.any(|path| volume(&path) == volume(dir)) {
+    of_node.any(|path| volume(&path) == volume(dir))
+}
+
+/// Returns when the free space in `dir` comes near `[storage] stop_below`, and never on another volume than the node's.
+pub(super) async fn reached(dir: &Path, config: &NodeConfig) -> NightlyError {
+    if !is_on_own_disk(dir, config) {
         return std::future::pending().await;
     }
     let bytes = config.storage.stop_below_bytes.saturating_add(MARGIN_BYTES);

@@ -25,7 +25,7 @@ pub(crate) struct Rotation {
 }
 
 /// Keeps other processes from changing the directory, and removes the backups whose removal was interrupted.
-pub(super) fn lock(dir: &Path) -> Result<File, NightlyError> {
+pub(crate) fn lock(dir: &Path) -> Result<File, NightlyError> {
     if !dir.is_dir() {
         return Err(NightlyError::NoDirectory { dir: dir.to_owned() });
     }

@@ -66,6 +66,11 @@ impl FileDirectory {
         batches.collect::<io::Result<Vec<_>>>().map(|batches| batches.concat())
     }
 
+    /// Counts the intact files whose content is in the S3 store.
+    pub(super) fn count_without_content<'a>(&self, intact: impl IntoIterator<Item = &'a Uuid>) -> usize {
+        intact.into_iter().filter(|file| !self.path(**file, PARTS).exists()).count()
+    }
+
     /// Reads a whole file for which no manifest has checksums. Its parts have their own.
     pub(super) fn examine(&self, store: &FileStore, file: Uuid) -> Result<(), PathDamage> {
         let damage = |extension, what: &str| (self.path(file, extension), what.to_owned());

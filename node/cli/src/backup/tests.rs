@@ -21,7 +21,7 @@ const EMPTY: [u8; 32] = [
     0xc9, 0xad, 0xc1, 0x12, 0xb7, 0xcc, 0x9a, 0x93, 0xca, 0xe4, 0x1f, 0x32, 0x62,
 ];
 const DAY_S: u64 = 86_400;
-const ONE_DAY: KeepRule = KeepRule { days: 1, weeks: 0, months: 0 };
+const ONE_DAY: KeepRule = KeepRule { hours: 0, days: 1, weeks: 0, months: 0 };
 
 /// A backup of cluster "a". Without a number, it is that of an earlier release.
 #[derive(Clone, Copy)]
@@ -65,6 +65,7 @@ fn add(parent: &Path, made: Made) {
         missing_files: Default::default(),
         accepted_files: Default::default(),
         missing_logs: None,
+        rescued_from: Vec::new(),
     };
     WholeManifest::save(&dir, &head, &contents, &key(made.key)).unwrap();
 }

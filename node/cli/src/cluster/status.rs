@@ -19,6 +19,7 @@ use tokio::sync::watch;
 
 use super::args::StatusArgs;
 use crate::CommandFailure;
+use crate::backup::commands::report::WITHOUT_MAJORITY;
 use crate::deferred::{wait_lines, waiting_work};
 use crate::shared::admin::{admin_failure, more_telling, targets};
 use crate::shared::cluster_nodes::{ClusterNodes, node_options};
@@ -137,6 +138,7 @@ fn report(answers: &[NodeAnswer]) -> String {
             upgrade(cluster)
         ));
         parts.extend(cluster.stopped_writes().map(|why| format!("NO WRITES: {why}")));
+        parts.extend(cluster.lacks_majority().then(|| format!("next: {WITHOUT_MAJORITY}")));
         parts.push(nodes(answers, first));
         parts.extend(fault_lines(answers));
         parts.push(shards(&answered, first));

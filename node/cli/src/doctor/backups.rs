@@ -32,10 +32,18 @@ pub(super) fn judge(page: &MetricsPage, uptime_ms: u64, config: &str, now_ms: u6
         None => format!("{name} never"),
     };
     let found = format!("backed up: {}", ages.iter().map(say).collect::<Vec<_>>().join(", "));
-    if ages.iter().all(|(_, age)| age.is_some_and(|age| age < AGE_MS_MAX)) {
-        Finding::ok(BACKUPS, found)
-    } else {
-        Finding::warning(BACKUPS, found, next)
+    let is_recent = |age: Option<u64>| age.is_some_and(|age| age < AGE_MS_MAX);
+    if !ages.iter().all(|(_, age)| is_recent(*age)) {
+        return Finding::warning(BACKUPS, found, next);
+    }
+    // Only `backup run` saves the settings, and only it says where the backup is.
+    match part("elsewhere") {
+        age if is_recent(age) || age.is_none() && part("settings").is_none() => Finding::ok(BACKUPS, found),
+        age => {
+            let last = age.map_or_else(String::new, |age| format!(" since {} ago", span(age)));
+            let next = "mount another disk for the backups, or copy them off site: campanile backup run --copy-with";
+            Finding::warning(BACKUPS, format!("{found}, but not off the node's own disk{last}"), next)
+        }
     }
 }
 
@@ -68,6 +76,19 @@ mod tests {
             judged(&[part("timestamp_seconds{shard=\"1\"}", 99), part("timestamp_seconds{shard=\"2\"}", 98)], 0);
         assert_eq!(texts_only.severity, Severity::Warning);
         assert!(texts_only.found.ends_with("messages 2 d ago, files never, keys never"), "{}", texts_only.found);
+    }
+
+    #[test]
+    fn backups_that_stay_on_the_nodes_disk_are_a_warning() {
+        let names = ["messages", "files", "keys", "settings", "elsewhere"];
+        let labels = names.map(|name| format!("part_timestamp_seconds{{part=\"{name}\"}}"));
+        for (copied_on, expected) in
+            [(None, Severity::Warning), (Some(90), Severity::Warning), (Some(99), Severity::Ok)]
+        {
+            let days = [Some(99), Some(99), Some(99), Some(99), copied_on];
+            let metrics: Vec<_> = labels.iter().zip(days).filter_map(|(label, day)| Some((&**label, day?))).collect();
+            assert_eq!(judged(&metrics, 0).severity, expected, "{copied_on:?}");
+        }
     }
 
     #[test]

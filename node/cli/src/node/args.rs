@@ -271,8 +271,8 @@ the backup. Newer messages stay. If the backup lacks something, it lists the los
 With --accept-loss, lost messages appear as recalled, and everything else goes on. The node's next start records that in the audit log.
 
 Examples:
-  campanile node repair --config chat/node-1/campanile.toml --backup /mnt/backups --key backup.key
-  campanile node repair --config chat/node-1/campanile.toml --backup /mnt/backups --key backup.key --accept-loss")]
+  campanile node repair --config chat/node-1/campanile.toml --backup /mnt/disk/backups --key backup.key
+  campanile node repair --config chat/node-1/campanile.toml --backup /mnt/disk/backups --key backup.key --accept-loss")]
 pub(crate) struct RepairArgs {
     /// The node's configuration
     #[arg(long, value_name = "FILE")]

@@ -68,6 +68,9 @@ spec:
                 - --key=/etc/campanile/backup/backup.key
                 - --to=/backups
                 - --keep={{ .Values.backup.keep }}
+                {{- with .Values.backup.keepHourly }}
+                - --keep-hourly={{ . }}
+                {{- end }}
               env:
                 - { name: CAMPANILE_KEYS__UNLOCK, value: /etc/campanile/unlock/unlock }
               resources:

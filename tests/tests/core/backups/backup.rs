@@ -444,7 +444,7 @@ async fn a_backup_that_lacks_messages_says_which_and_is_restored_around_them() -
     until("what is old is deleted", async || Ok(shown(&alice, &talk).await?.len() == 3)).await
 }
 
-/// The backup of every night has all that a restore needs, besides the key. One of each day stays.
+/// The backup of every night has all that a restore needs, besides the key.
 async fn nightly(config: &str, key: &str, temp: &Path) -> Result<()> {
     let path = |name: &str| temp.join(name).to_string_lossy().into_owned();
     let to = path("nightly");
@@ -455,8 +455,10 @@ async fn nightly(config: &str, key: &str, temp: &Path) -> Result<()> {
     std::fs::write(config, settings)?;
     let first = done(&run).await?;
     ensure!(first["messages"] == 8 && first["kept"] == 1 && first["files"]["complete"] == true, "{first}");
-    let second = done(&run).await?;
-    ensure!(second["kept"] == 1 && second["removed"][0] == first["dir"], "{second}");
+    let hourly = done(&run).await?;
+    ensure!(hourly["kept"] == 2, "a backup after a mistake leaves the one before it: {hourly}");
+    let second = done(&[&run[..], &["--keep", "1"]].concat()).await?;
+    ensure!(second["kept"] == 1 && second["removed"][1] == first["dir"], "{second}");
     ensure!(first["reused_bytes"] == 0 && second["reused_bytes"].as_u64() > Some(0), "{first}, {second}");
     ensure!(second["messages"] == 8, "{second}");
     let left = std::fs::read_dir(&to)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;

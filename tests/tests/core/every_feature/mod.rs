@@ -74,6 +74,7 @@ async fn story(scene: &mut Scene) -> Result<()> {
         operations::kill_leader,
         operations::replace_node,
         operations::back_up_drill_and_restore,
+        operations::rescue_and_restore,
         operations::compact,
         operations::retention,
         promises::copy,

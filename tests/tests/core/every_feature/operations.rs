@@ -112,14 +112,7 @@ pub(super) async fn back_up_drill_and_restore(scene: &mut Scene) -> Result<()> {
     scene.stage.cluster.stop_all(DEADLINE).await;
     scene.note(scene.command("backup drill @backups --key @backup.key").await);
 
-    let place = format!("--to @restored --nodes 1 --port {}", LocalCluster::free_port(1)?);
-    scene.command(&format!("backup restore @backups --key @backup.key --old-is-gone {place}")).await?;
-    std::fs::write(scene.path("restored/apps/main.key"), scene.stage.cluster.app_key_pem())?;
-    // No backup has the database of places.
-    let config = scene.path("restored/node-1/campanile.toml");
-    let places = format!("\n[security]\ngeoip_city = {:?}\n", scene.path("city.mmdb"));
-    std::fs::write(&config, std::fs::read_to_string(&config)? + &places)?;
-    scene.stage = TestStage::of(LocalCluster::open(&scene.path("restored"))?, tempfile::tempdir()?).await?;
+    restore(scene, "backups", "restored").await?;
     census::take(scene).await?;
     scene.check(counted_messages(scene).await? == 0, "a backup has the daily usage");
     scene.run("deferred resume").await;
@@ -137,6 +130,31 @@ pub(super) async fn back_up_drill_and_restore(scene: &mut Scene) -> Result<()> {
     }
     let wrong = (0..SCHEDULED).filter(|number| sent.matches(&format!("\"due {number}\"")).count() != 1);
     scene.check_none("scheduled messages are not there once", wrong);
+    Ok(())
+}
+
+async fn restore(scene: &mut Scene, backups: &str, to: &str) -> Result<()> {
+    let place = format!("--to @{to} --nodes 1 --port {}", LocalCluster::free_port(1)?);
+    scene.command(&format!("backup restore @{backups} --key @backup.key --old-is-gone {place}")).await?;
+    std::fs::write(scene.path(to).join("apps/main.key"), scene.stage.cluster.app_key_pem())?;
+    // No backup has the database of places.
+    let config = scene.path(to).join("node-1/campanile.toml");
+    let places = format!("\n[security]\ngeoip_city = {:?}\n", scene.path("city.mmdb"));
+    std::fs::write(&config, std::fs::read_to_string(&config)? + &places)?;
+    scene.stage = TestStage::of(LocalCluster::open(&scene.path(to))?, tempfile::tempdir()?).await?;
+    Ok(())
+}
+
+/// The story goes on in a cluster that is made from the disk of a killed node.
+pub(super) async fn rescue_and_restore(scene: &mut Scene) -> Result<()> {
+    remember(scene).await?;
+    scene.stage.cluster.kill(1)?;
+    std::fs::create_dir(scene.path("rescued"))?;
+    scene.run("backup rescue --key @backup.key --to @rescued").await;
+    restore(scene, "rescued", "after-rescue").await?;
+    scene.run("deferred resume").await;
+    is_unchanged(scene).await?;
+    the_look_is_known(scene).await;
     Ok(())
 }
 

@@ -248,7 +248,7 @@ async fn stop_proxy(proxy: &Machine, stop: &str) -> Result<()> {
 
 /// Two nights and a Sunday.
 fn back_up_nightly(machine: &Machine, door: Door<'_>, office: &mut Office) -> Result<()> {
-    machine.shell("mkdir /mnt/backups")?;
+    machine.shell("mkdir -p /mnt/disk/backups")?;
     let settings = manual_block(BACKUP, "CAMPANILE_BACKUP_DIR")?;
     machine.shell(&format!("echo '{settings}' > /etc/default/campanile-backup"))?;
     machine.follow(BACKUP, "systemctl start campanile-backup")?;
@@ -260,7 +260,7 @@ fn back_up_nightly(machine: &Machine, door: Door<'_>, office: &mut Office) -> Re
     office.chat(door, some())?;
     machine.shell("systemctl start campanile-backup; systemctl start campanile-backup-drill")?;
     let journal = machine.shell("journalctl --unit 'campanile-backup*' --output cat")?;
-    ensure!(journal.contains("1 backups kept, 1 removed") && journal.contains("can be restored"), "{journal}");
+    ensure!(journal.contains("2 backups kept, 0 removed") && journal.contains("can be restored"), "{journal}");
     Ok(())
 }
 

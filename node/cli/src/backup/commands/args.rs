@@ -9,29 +9,42 @@ use crate::backup::KeepRule;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
-    /// Back up everything that a restore needs, and remove old backups. Run it every night
+    /// Back up everything that a restore needs, and remove old backups. Run it every night or every hour
     #[command(after_help = "\
 Makes a new directory in DIR, named after the time, with messages, files, user keys and settings. Everything is encrypted. The backup is
 checked before older ones are removed. What has not changed since the last backup is not copied, and takes no more space (hard links).
 An interrupted backup goes on with the next run.
 
-DIR must exist, so that nothing is written to the wrong disk if the backup disk is not mounted. Keep the backup key somewhere else, too: it opens
-everything, and nothing opens without it.
+DIR must exist. Name a directory below the mount point of the backup disk, so that the command fails while that disk is not mounted.
+Keep the backup key somewhere else, too: it opens everything, and nothing opens without it.
 
-Without a terminal, the command is silent unless it fails: cron mails failures only. Exit code 1 if something is missing in the backup, 4 if
-no node answers or another backup is being made.
+Without a terminal, the command is silent unless it fails: cron mails failures only. Exit code 1 if something is missing in the backup or its
+copy has failed, 4 if no node answers or another backup is being made.
 
 Examples:
   campanile backup key new backup.key
-  campanile backup run --config chat/node-1/campanile.toml --key backup.key --to /mnt/backups
-  campanile backup run --config chat/node-1/campanile.toml --key backup.key --to /mnt/backups --keep 14 --keep-monthly 12")]
+  campanile backup run --config chat/node-1/campanile.toml --key backup.key --to /mnt/disk/backups
+  campanile backup run --config chat/node-1/campanile.toml --key backup.key --to /mnt/disk/backups --keep 14 --keep-monthly 12")]
     Run(RunArgs),
+    /// Make a backup from the disks of stopped nodes, after most nodes are lost
+    #[command(after_help = "\
+Use this if the cluster has lost its majority for good. Stop the surviving nodes, and name each one that this machine can read. The
+command takes the most advanced replica of each shard, and writes an ordinary backup, which `campanile backup restore` makes a new
+cluster of. The nodes' directories stay as they are.
+
+Messages that had not reached these nodes are missing, even acknowledged ones. Name the directory with your earlier backups: they give
+the files that the nodes lack, and the erasures that they have missed. None of them is removed. Exit code 1 if files or texts are missing.
+
+Examples:
+  campanile backup rescue --config chat/node-3/campanile.toml --key backup.key --to /mnt/disk/backups
+  campanile backup rescue --config node-4/campanile.toml --config node-5/campanile.toml --key backup.key --to /mnt/disk/backups")]
+    Rescue(RescueArgs),
     /// Remove old backups without making a new one
     #[command(after_help = "\
 Keeps what `backup run` would keep with the same options, and always the newest complete backup. It also removes an unfinished one.
 
 Example:
-  campanile backup prune --config chat/node-1/campanile.toml --to /mnt/backups --keep 2 --keep-weekly 0")]
+  campanile backup prune --config chat/node-1/campanile.toml --to /mnt/disk/backups --keep 2 --keep-weekly 0")]
     Prune(PruneArgs),
     /// Create a backup of a running cluster
     #[command(after_help = "\
@@ -78,8 +91,8 @@ If it does not, --old-is-gone keeps these settings as they were. At the end, a l
 On a machine with the package, leave out --to: the restored node takes the place of the package's own, empty one.
 
 Examples:
-  campanile backup restore /mnt/backups --key backup.key --to chat2 --nodes 1
-  sudo campanile backup restore /mnt/backups --key backup.key --old-is-gone
+  campanile backup restore /mnt/disk/backups --key backup.key --to chat2 --nodes 1
+  sudo campanile backup restore /mnt/disk/backups --key backup.key --old-is-gone
   campanile backup restore backups/monday --key backup.key --people people.keys --to chat2 --nodes 3 --dry-run
   campanile backup restore backups/monday --key backup.key --people people.keys --to chat2 --nodes 3
   campanile backup restore backups/monday --key backup.key --people people.keys --to chat2 --host 10.0.0.1")]
@@ -91,7 +104,7 @@ loopback addresses. Conversations are read there as an app's backend reads them,
 is always removed, also after a failure or an interruption. Your cluster is not contacted. Exit code 1 if anything differs.
 
 Examples:
-  campanile backup drill /mnt/backups --key backup.key
+  campanile backup drill /mnt/disk/backups --key backup.key
   campanile backup drill backups --key backup.key --people people.keys --files backups/files
   campanile backup drill backups/monday --key backup.key --people people.keys --nodes 3 --scratch /var/tmp --json")]
     Drill(DrillArgs),
@@ -139,6 +152,10 @@ pub(crate) struct RunArgs {
     /// Copy everything from the nodes: reuse nothing of an earlier or interrupted backup
     #[arg(long)]
     pub(crate) full: bool,
+    /// Copy each new backup off site with this program. Its arguments are the backup's directory, a slot (a or b) and the
+    /// cluster's id. The slot changes after each success
+    #[arg(long, value_name = "PROGRAM", env = "CAMPANILE_BACKUP_COPY_WITH", hide_env_values = true)]
+    pub(crate) copy_with: Option<PathBuf>,
     /// Record that the files which no node and no backup has are lost. Later backups are complete without them
     #[arg(long)]
     pub(crate) accept_loss: bool,
@@ -148,9 +165,33 @@ pub(crate) struct RunArgs {
 }
 
 #[derive(Debug, Args)]
+pub(crate) struct RescueArgs {
+    /// Configuration of a stopped node. Name as many as have survived. The settings of the first are backed up
+    #[arg(long, value_name = "FILE", required = true, num_args = 1..)]
+    pub(crate) config: Vec<PathBuf>,
+    /// The backup key
+    #[arg(long, value_name = "FILE", env = "CAMPANILE_BACKUP_KEY", hide_env_values = true)]
+    pub(crate) key: PathBuf,
+    /// Directory of the backups. It must exist
+    #[arg(long, value_name = "DIR", env = "CAMPANILE_BACKUP_DIR", hide_env_values = true)]
+    pub(crate) to: PathBuf,
+    /// Directory with room for a temporary copy of the nodes' data, without files of messages [default: that of --to]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) scratch: Option<PathBuf>,
+    /// Print JSON
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+const KEPT_DAYS: u16 = 7;
+
+#[derive(Debug, Args)]
 pub(crate) struct KeepArgs {
+    /// Number of hours whose first backup is kept [default: 24, or 0 if --keep is below 7]
+    #[arg(long, value_name = "HOURS", env = "CAMPANILE_BACKUP_KEEP_HOURLY", hide_env_values = true)]
+    keep_hourly: Option<u16>,
     /// Number of days whose last backup is kept
-    #[arg(long, value_name = "DAYS", default_value_t = 7, env = "CAMPANILE_BACKUP_KEEP", hide_env_values = true,
+    #[arg(long, value_name = "DAYS", default_value_t = KEPT_DAYS, env = "CAMPANILE_BACKUP_KEEP", hide_env_values = true,
           value_parser = clap::value_parser!(u16).range(1..))]
     keep: u16,
     /// Number of weeks whose last backup is kept
@@ -175,7 +216,9 @@ pub(crate) struct KeepArgs {
 
 impl KeepArgs {
     pub(crate) fn rule(&self) -> KeepRule {
-        KeepRule { days: self.keep, weeks: self.keep_weekly, months: self.keep_monthly }
+        // An operator who keeps fewer days than usual may have no room for hours.
+        let hours = self.keep_hourly.unwrap_or(if self.keep < KEPT_DAYS { 0 } else { 24 });
+        KeepRule { hours, days: self.keep, weeks: self.keep_weekly, months: self.keep_monthly }
     }
 }
 

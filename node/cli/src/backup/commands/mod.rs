@@ -8,7 +8,8 @@ pub(crate) mod key;
 pub(crate) mod lacks;
 mod left;
 pub(crate) mod note;
-mod report;
+pub(crate) mod report;
+mod rescue;
 mod restore;
 pub(crate) mod run;
 mod verify;
@@ -37,6 +38,7 @@ use report::{cuts, sizes, summary, warn_of_moments};
 pub(crate) async fn run(command: BackupCommand) -> Result<(), CommandFailure> {
     match command {
         BackupCommand::Run(args) => run::run(args).await,
+        BackupCommand::Rescue(args) => rescue::run(args).await,
         BackupCommand::Prune(args) => run::prune(&args),
         BackupCommand::Create(args) => create(args).await,
         BackupCommand::Files(args) => files(args).await,

@@ -7,6 +7,14 @@ use storage::backup::BackupManifest;
 
 use crate::shared::output::{eprint, mebibytes, table};
 
+/// The limit of a backup by `campanile backup rescue`.
+pub(super) const RESCUED: &str = "this backup is from the disks of stopped nodes: it lacks the messages that had not \
+                                  reached them, even acknowledged ones";
+
+/// The way out for a cluster that has lost its majority.
+pub(crate) const WITHOUT_MAJORITY: &str = "start a node that is away. If most are lost for good, stop the others, and \
+                                           save their data: campanile backup rescue --help";
+
 /// Says so if the shards of a backup were cut at different moments.
 pub(super) fn warn_of_moments(manifest: &BackupManifest) {
     if !manifest.one_moment {

@@ -14,16 +14,18 @@ use super::failures::{backup_failure, interrupted, run_blocking};
 use super::key::load_key;
 use super::lacks;
 use super::left::{left_to_do, missing_files_notice, numbered};
-use super::report::{cuts, made, summary};
+use super::report::{RESCUED, cuts, made, summary};
 use crate::backup::{
     self, BackupRestoreError, Catalog, CheckedBackup, FoundBackup, Interrupt, RestoreOptions, RestoredCluster,
 };
+use crate::shared::files::load_config;
 use crate::shared::installed;
 use crate::shared::output::{eprint, print, print_json};
 use crate::shared::set_aside::{self, EarlierNode};
 use crate::{Code, CommandFailure, Exit};
 use node_base::quoting::shell_quoted;
 use node_control::init::{InitError, InitOptions};
+use node_control::losses::AcceptedLosses;
 
 pub(super) async fn run(args: RestoreArgs) -> Result<(), CommandFailure> {
     let key = load_key(&args.key)?;
@@ -91,7 +93,8 @@ fn without_files(source: &CheckedBackup) -> u64 {
 fn losses(source: &CheckedBackup) -> Option<String> {
     let damages = source.damages.iter().map(|damage| format!("left out {damage}"));
     let logs = source.missing_logs.iter().map(|reason| format!("no audit logs: {reason}"));
-    let lines: Vec<_> = damages.chain(check::lost_lines(source)).chain(logs).collect();
+    let rescued = (!source.rescued_from.is_empty()).then(|| RESCUED.to_owned());
+    let lines: Vec<_> = damages.chain(check::lost_lines(source)).chain(logs).chain(rescued).collect();
     (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
@@ -194,6 +197,7 @@ fn restore_blocking(
     let restored = backup::restore(backup, &source.verified.gaps, &options, interrupted, on_node_done)
         .map_err(|error| restore_failure(&error))?;
     let layout = &restored.created.layout;
+    note_rescue(source, &layout.config(1))?;
     if let Some(config) = &target.config {
         backup::move_config(&layout.config(1), config).map_err(|error| CommandFailure::unwritable(config, &error))?;
         node_control::init::hand_over(config).map_err(|error| CommandFailure::of_file(&error))?;
@@ -221,6 +225,17 @@ fn restore_blocking(
         print(format_args!("\nleft to do by hand:\n{}", numbered(&left)));
     }
     Ok(args.json)
+}
+
+/// The node's first start moves the note into its audit log.
+fn note_rescue(source: &CheckedBackup, config: &Path) -> Result<(), CommandFailure> {
+    if source.rescued_from.is_empty() {
+        return Ok(());
+    }
+    let nodes: Vec<String> = source.rescued_from.iter().map(ToString::to_string).collect();
+    let line = format!("rescue backup={} nodes={}", source.found.manifest.backup, nodes.join(","));
+    let data_dir = load_config(config)?.node.data_dir;
+    AcceptedLosses::of(&data_dir).add(&line).map_err(|error| CommandFailure::unwritable(&data_dir, &error))
 }
 
 fn missing_files(messages: u64) -> String {

@@ -10,17 +10,21 @@ use super::failures::{backup_failure, create_failure, interrupted_backup};
 use super::key::load_key;
 use super::lacks;
 use super::note::note_backup;
-use super::report::{sizes, summary, warn_of_moments};
+use super::report::{WITHOUT_MAJORITY, sizes, summary, warn_of_moments};
+use super::rescue::rescue_failure;
 use super::restore::listen_for_signals;
 use crate::backup::{
-    self, CreateProgress, MirrorError, NightlyBackup, NightlyError, NightlyOptions, Rotation, back_up,
+    self, CreateProgress, MirrorError, NightlyBackup, NightlyError, NightlyOptions, NightlySource, OffSiteError,
+    Rotation, back_up,
 };
 use crate::shared::admin::{admin_failure, client_from_config};
 use crate::shared::files::{load_config, load_keys};
 use crate::shared::output::{eprint, print, print_json, print_result};
 use crate::{Code, CommandFailure, Exit};
+use node_base::config::NodeConfig;
 use node_base::quoting::shell_quoted;
 use node_control::backups::BackupPart;
+use node_control::client::AdminClient;
 
 pub(super) async fn run(args: RunArgs) -> Result<(), CommandFailure> {
     let key = load_key(&args.key)?;
@@ -38,33 +42,65 @@ pub(super) async fn run(args: RunArgs) -> Result<(), CommandFailure> {
         _ => {}
     };
     let options = NightlyOptions {
-        admin: &admin,
+        source: NightlySource::Running(&admin),
         config_file: &args.config,
         config: &config,
         keys: &keys,
         key: &key,
         dir: &args.to,
-        keep: args.keep.rule(),
+        keep: Some(args.keep.rule()),
         with_bucket: !args.without_bucket,
         full: args.full,
         accept_loss: args.accept_loss,
     };
     let mut interrupt = listen_for_signals()?;
+    let not_made = |error| failure(&error, &args.to).detail("no backup was made, and none was removed");
+    let _lock = backup::lock(&args.to).map_err(not_made)?;
     let (made, rotation) = tokio::select! {
-        made = Box::pin(back_up(&options, progress)) => made.map_err(|error| failure(&error, &args.to).detail("no backup was made, and none was removed"))?,
+        made = Box::pin(back_up(&options, progress)) => match made {
+            Ok(made) => made,
+            Err(error) => return Err(with_way_out(not_made(error), &admin).await),
+        },
         () = interrupt.signalled() => return Err(interrupted_backup()),
     };
     let parts = [(BackupPart::Messages, made.has_all_messages()), (BackupPart::Files, made.has_all_files())];
     let parts = parts.into_iter().filter(|(_, is_complete)| *is_complete).map(|(part, _)| part);
     note_backup(&admin, parts.chain([BackupPart::Keys, BackupPart::Settings])).await;
     warn_of_strays(&rotation);
-    report(&made, &rotation, &args);
+    let copied = tokio::select! {
+        copied = copy(&args, &config, &made.dir) => copied,
+        () = interrupt.signalled() => Err(not_copied(&made.dir).detail("interrupted")),
+    };
+    if copied.as_ref().is_ok_and(|slot| slot.is_some() || !backup::is_on_own_disk(&args.to, &config)) {
+        note_backup(&admin, [BackupPart::Elsewhere]).await;
+    }
+    report(&made, &rotation, copied.as_ref().ok().copied().flatten(), &args);
     let removal = rotation.error.as_ref().map(|error| removal_failure(error, &made.dir));
-    let mut failures = lacks(&made).into_iter().chain(removal);
+    let mut failures = lacks(&made).into_iter().chain(removal).chain(copied.err());
     // The exit code is that of the first, and the operator reads all.
     let Some(first) = failures.next() else { return Ok(()) };
     failures.for_each(eprint);
     Err(first)
+}
+
+async fn with_way_out(failure: CommandFailure, admin: &AdminClient) -> CommandFailure {
+    match admin.status().await {
+        Ok(status) if status.cluster.lacks_majority() => failure.next(WITHOUT_MAJORITY),
+        _ => failure,
+    }
+}
+
+/// Returns the slot that has the backup now, if the operator has named a program.
+async fn copy(args: &RunArgs, config: &NodeConfig, made: &Path) -> Result<Option<&'static str>, CommandFailure> {
+    let Some(program) = &args.copy_with else { return Ok(None) };
+    let copied = backup::copy_off_site(program, &args.to, &config.cluster.id, made).await;
+    copied.map(Some).map_err(|error: OffSiteError| not_copied(made).because(&error))
+}
+
+fn not_copied(made: &Path) -> CommandFailure {
+    let message = format!("the backup {} was made, but not copied off site", made.display());
+    CommandFailure::new(Code::Backup, Exit::Failed, message)
+        .next("mend the copy, and run this command again. The last finished copy is still whole")
 }
 
 /// Describes what a new backup lacks, and what the cluster has lost.
@@ -126,7 +162,7 @@ async fn by_number(url: &str) -> String {
 }
 
 /// Only warns without a terminal, because cron mails every word. The system's journal gets one line.
-fn report(made: &NightlyBackup, rotation: &Rotation, args: &RunArgs) {
+fn report(made: &NightlyBackup, rotation: &Rotation, slot: Option<&str>, args: &RunArgs) {
     if args.json {
         let mut output = summary(&made.manifest, &made.dir);
         output["messages"] = json!(made.messages);
@@ -137,6 +173,7 @@ fn report(made: &NightlyBackup, rotation: &Rotation, args: &RunArgs) {
         });
         output["kept"] = json!(rotation.kept);
         output["removed"] = json!(rotation.removed);
+        output["copied_to"] = json!(slot);
         return print_json(&output);
     }
     warn_of_moments(&made.manifest);
@@ -145,7 +182,7 @@ fn report(made: &NightlyBackup, rotation: &Rotation, args: &RunArgs) {
         return;
     }
     print(format_args!(
-        "{}: {} messages ({}), {} files ({} new), user keys and settings; {} backups kept, {} removed",
+        "{}: {} messages ({}), {} files ({} new), user keys and settings; {} backups kept, {} removed{}",
         made.dir.display(),
         made.messages,
         sizes(&made.manifest),
@@ -153,6 +190,7 @@ fn report(made: &NightlyBackup, rotation: &Rotation, args: &RunArgs) {
         made.mirrored.copied,
         rotation.kept,
         rotation.removed.len(),
+        slot.map(|slot| format!("; copied to slot {slot}")).unwrap_or_default(),
     ));
     if has_terminal {
         let (to, key) = (shell_quoted(args.to.display()), shell_quoted(args.key.display()));
@@ -169,7 +207,7 @@ fn removal_failure(error: &NightlyError, made: &Path) -> CommandFailure {
         .next("make them removable: they may have the keys of erased users. The next backup tries again")
 }
 
-fn failure(error: &NightlyError, dir: &Path) -> CommandFailure {
+pub(super) fn failure(error: &NightlyError, dir: &Path) -> CommandFailure {
     let message = error.to_string();
     let to = shell_quoted(dir.display());
     let failure = match error {
@@ -185,6 +223,7 @@ fn failure(error: &NightlyError, dir: &Path) -> CommandFailure {
             .because(error)
             .next("name the configuration of a running node with --config"),
         NightlyError::Create(error) => create_failure(error),
+        NightlyError::Rescue(error) => rescue_failure(error),
         NightlyError::Files(MirrorError::Admin(error)) => admin_failure(error),
         NightlyError::Backup(error) => backup_failure(error),
         NightlyError::Keys(error) => CommandFailure::of_file(error),

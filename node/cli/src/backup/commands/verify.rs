@@ -6,10 +6,10 @@ use super::args::BackupVerifyArgs;
 use super::check::{BackupChoice, ChosenBackup, catalog};
 use super::key::load_key;
 use super::lacks;
-use super::report::{cuts, made, summary, warn_of_moments};
+use super::report::{RESCUED, cuts, made, summary, warn_of_moments};
 use crate::CommandFailure;
 use crate::backup::CheckedBackup;
-use crate::shared::output::{print, print_json};
+use crate::shared::output::{eprint, print, print_json};
 
 pub(super) fn run(args: &BackupVerifyArgs) -> Result<(), CommandFailure> {
     let key = args.key.as_deref().map(load_key).transpose()?;
@@ -24,7 +24,10 @@ pub(super) fn run(args: &BackupVerifyArgs) -> Result<(), CommandFailure> {
         return Err(failure);
     }
     if !args.json {
-        warn_of_moments(&checked.found.manifest);
+        match checked.rescued_from.is_empty() {
+            true => warn_of_moments(&checked.found.manifest),
+            false => eprint(format_args!("warning: {RESCUED}")),
+        }
         print(cuts(&checked.found.manifest));
         print(format_args!("\n{}", report(checked)));
         unchecked(&chosen).iter().for_each(|part| print(format_args!("not checked: {part}")));
@@ -53,7 +56,8 @@ fn report(checked: &CheckedBackup) -> String {
     let messages = lacks::message_count(verified.messages);
     let state = match (&checked.opened, found.is_whole()) {
         (Some(_), true) => {
-            format!("is complete: {messages}, {} files, user keys and settings can be restored", intact_files.len())
+            let files = intact_files.len() - checked.in_bucket;
+            format!("is complete: {messages}, {files} files, user keys and settings can be restored")
         }
         (Some(_), false) => {
             format!("is complete: every chunk decrypts, all shards match the manifest, and it has {messages}")
@@ -96,6 +100,12 @@ fn unchecked(chosen: &ChosenBackup) -> Vec<String> {
             "whether it lacked anything when it was made: it is of an earlier release, or has lost its manifest"
                 .to_owned(),
         );
+    }
+    if checked.in_bucket > 0 {
+        parts.push(format!(
+            "{} files whose content is only in the S3 store: one that was deleted there does not come back",
+            checked.in_bucket
+        ));
     }
     parts.push("the signatures in the audit logs: campanile backup drill checks them".to_owned());
     parts.extend(chosen.earlier.iter().map(|dir| format!("the earlier backup {}", dir.display())));

@@ -1,13 +1,12 @@
 //! Tests a backup: restores it into a scratch directory, starts the cluster on loopback addresses, and reads it as the
 //! backend of an app does. The results are compared with the backup.
 //!
-//! - `scratch`: the temporary directory. `said`: the messages in the backup. `reading`: the messages in the cluster.
+//! - `said`: the messages in the backup. `reading`: the messages in the cluster.
 //! - `files`: the files of messages, which are copied separately from backups.
 
 mod files;
 mod reading;
 mod said;
-mod scratch;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,6 +21,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
 use super::audit_logs::verify_restored_logs;
+use super::scratch::ScratchDirectory;
 use super::waiting::WaitingItems;
 use super::{BackupRestoreError, Gaps, RestoreOptions, restore};
 use files::FilesCopy;
@@ -32,7 +32,6 @@ use node_control::init::InitOptions;
 use node_control::local::{LocalCluster, LocalError};
 use reading::DrillReader;
 use said::ConversationSample;
-use scratch::ScratchDirectory;
 
 /// A start may have to read the last checkpoint of every shard.
 const READY: Duration = Duration::from_secs(600);

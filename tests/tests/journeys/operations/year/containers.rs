@@ -73,7 +73,7 @@ async fn a_node_in_a_container_becomes_three_and_is_backed_up() -> Result<()> {
 
     first.follow(PAGE, "backup key new")?;
     first.follow(PAGE, "backup run")?;
-    let drill = first.shell("./campanile backup drill /mnt/backups --key /etc/campanile-backup/backup.key")?;
+    let drill = first.shell("./campanile backup drill /mnt/disk/backups --key /etc/campanile-backup/backup.key")?;
     ensure!(drill.contains("conversation"), "{drill}");
 
     drop(first);

@@ -1,4 +1,4 @@
-//! The temporary directory of a drill. It contains user keys, so only its owner can read it, and it is always removed.
+//! The temporary directory of a drill or a rescue. It contains keys, so only its owner can read it, and it is always removed.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;

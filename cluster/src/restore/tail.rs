@@ -1,0 +1,53 @@
+//! Brings the copy of a stopped replica to the end of its log, for a backup from surviving disks (ADR 181).
+
+use chat::codec::{self, Kind};
+use chat::command::EntryBatch;
+use chat::ids::ShardId;
+use storage::{AppliedPosition, LogPayload, LogPosition, StorageError};
+
+use super::salvage::StoppedShard;
+use super::view::RestoredView;
+
+/// Elections and changes of members add entries without a time. This many of them are passed over.
+const UNTIMED_ENTRIES: usize = 1_000;
+
+impl StoppedShard {
+    pub fn view(&self) -> RestoredView {
+        RestoredView::of(self.state.clone())
+    }
+
+    /// Applies all entries that the state lacks, durably. The stored commit position lags behind the acknowledgements,
+    /// so this goes past it. It is only for a copy of the data directory: the majority may come back with other entries.
+    pub fn apply_log(&self, shard: ShardId) -> Result<(), StorageError> {
+        let view = self.view();
+        let applied = self.state.applied();
+        let first = applied.position.map_or(0, |position| position.index + 1);
+        let end = self.log.bounds().last.map_or(0, |last| last.index + 1);
+        for index in first..end {
+            let (position, batch) = self.entry(shard, index)?;
+            let delta = batch.map(|batch| chat::state::apply(&view, index, &batch)).transpose()?.unwrap_or_default();
+            self.state.wait_for_room()?;
+            // A restore gives the shard new members.
+            self.state.apply(delta.writes, AppliedPosition { position: Some(position), ..applied.clone() })?;
+        }
+        self.state.checkpoint()
+    }
+
+    /// The time of the last entry with commands, in Unix milliseconds, if the log still has it.
+    pub fn last_time_ms(&self, shard: ShardId) -> Option<u64> {
+        let newest_first = (0..=self.log.bounds().last?.index).rev().take(UNTIMED_ENTRIES);
+        newest_first.map_while(|index| self.entry(shard, index).ok()).find_map(|(_, batch)| Some(batch?.time_ms))
+    }
+
+    fn entry(&self, shard: ShardId, index: u64) -> Result<(LogPosition, Option<EntryBatch>), StorageError> {
+        let corrupt = |what| StorageError::Corrupt { shard, space: "log", key: index.to_string(), what };
+        let record = self.log.get(index)?.ok_or_else(|| corrupt("it is missing".to_owned()))?;
+        let batch = match &record.payload {
+            LogPayload::Batch(bytes) => {
+                Some(codec::decode(Kind::Entry, bytes).map_err(|error| corrupt(error.to_string()))?)
+            }
+            LogPayload::Blank | LogPayload::Membership(_) => None,
+        };
+        Ok((record.position, batch))
+    }
+}

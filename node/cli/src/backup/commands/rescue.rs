@@ -1,0 +1,117 @@
+//! `campanile backup rescue`.
+
+use std::path::Path;
+
+use node_base::quoting::shell_quoted;
+use serde_json::json;
+
+use super::args::RescueArgs;
+use super::failures::{backup_failure, run_blocking};
+use super::key::load_key;
+use super::lacks;
+use super::report::{RESCUED, sizes, summary};
+use super::run::failure;
+use crate::backup::{self, NightlyBackup, NightlyOptions, NightlySource, RescueError, Survivors, back_up};
+use crate::shared::files::{load_config, load_keys};
+use crate::shared::output::{eprint, print_result, table};
+use crate::shared::when::time;
+use crate::{Code, CommandFailure, Exit};
+
+pub(super) async fn run(args: RescueArgs) -> Result<(), CommandFailure> {
+    let key = load_key(&args.key)?;
+    let mut nodes = Vec::new();
+    let mut data_dirs = Vec::new();
+    for file in &args.config {
+        let config = load_config(file)?;
+        let keys = load_keys(&config)?;
+        let data_dir = config.node.data_dir.canonicalize().unwrap_or_else(|_| config.node.data_dir.clone());
+        // A node that is named twice would find its own lock.
+        if !data_dirs.contains(&data_dir) {
+            data_dirs.push(data_dir);
+            nodes.push((config, keys));
+        }
+    }
+    let _lock = backup::lock(&args.to).map_err(|error| failure(&error, &args.to))?;
+    let to = args.to.clone();
+    let scratch = args.scratch.clone().unwrap_or_else(|| to.clone());
+    let survivors = run_blocking(move || Survivors::open(nodes, &scratch, &to).map_err(|error| rescue_failure(&error)));
+    let survivors = survivors.await?;
+    let (config, keys) = survivors.first();
+    let options = NightlyOptions {
+        source: NightlySource::Stopped(&survivors),
+        config_file: &args.config[0],
+        config,
+        keys,
+        key: &key,
+        dir: &args.to,
+        keep: None,
+        with_bucket: false,
+        full: true,
+        accept_loss: false,
+    };
+    let (made, rotation) = Box::pin(back_up(&options, |_| {})).await.map_err(|error| failure(&error, &args.to))?;
+    rotation
+        .error
+        .iter()
+        .for_each(|error| eprint(format_args!("warning: an earlier backup keeps its user keys: {error}")));
+    let mut output = summary(&made.manifest, &made.dir);
+    output["messages"] = json!(made.messages);
+    output["rescued"] = json!(survivors.shards);
+    output["missing"] = lacks::as_json(&made.gaps);
+    output["files"] = json!({ "files": made.files.count(), "missing": made.files.missing });
+    print_result(args.json, &output, || describe(&made, &survivors, &args.key))?;
+    let logs = lacks::of_logs(made.missing_logs.as_deref());
+    let lacks = [lacks::failure(&made.gaps), lacks::of_files(&made.files.missing), logs].into_iter().flatten();
+    let mut lacks = lacks.map(|lack| lack.next("name more nodes with --config, or restore this backup as it is"));
+    let Some(first) = lacks.next() else { return Ok(()) };
+    lacks.for_each(eprint);
+    Err(first)
+}
+
+fn describe(made: &NightlyBackup, survivors: &Survivors, key: &Path) -> String {
+    let mut rows = vec![["shard", "from node", "last change"].map(str::to_owned).to_vec()];
+    for shard in &survivors.shards {
+        rows.push(vec![shard.shard.to_string(), shard.node.to_string(), shard.last_ms.map_or("-".to_owned(), time)]);
+    }
+    let dir = shell_quoted(made.dir.display());
+    format!(
+        "{}\n\n{dir}: {} messages ({}), {} files, user keys and settings\n{RESCUED}\n\
+         next: campanile backup restore {dir} --key {} --old-is-gone --to DIR",
+        table(&rows),
+        made.messages,
+        sizes(&made.manifest),
+        made.files.count(),
+        shell_quoted(key.display()),
+    )
+}
+
+pub(super) fn rescue_failure(error: &RescueError) -> CommandFailure {
+    let failure = CommandFailure::new(Code::Backup, Exit::Failed, error.to_string()).because(error);
+    match error {
+        RescueError::Running { .. } => {
+            failure.next("stop it first. A cluster with a majority needs campanile backup run")
+        }
+        RescueError::TwoClusters(..) => {
+            CommandFailure::new(Code::Argument, Exit::Usage, error.to_string()).next("name only nodes of one cluster")
+        }
+        RescueError::Copy { .. } => {
+            failure.next("check both disks. --scratch DIR names one with room for the nodes' data")
+        }
+        RescueError::Open { .. } | RescueError::Read(_) => {
+            failure.next("leave out the damaged node, or try campanile node repair on a copy of its directory")
+        }
+        RescueError::NoReplica { holders, .. } if holders.is_empty() => {
+            failure.next("name more nodes with --config, or restore the last backup")
+        }
+        RescueError::NoReplica { holders, .. } => {
+            let holders: Vec<String> = holders.iter().map(|node| format!("node {node}")).collect();
+            failure
+                .detail(format_args!("it was on {}", holders.join(", ")))
+                .next("add one of them with --config, or restore the last backup")
+        }
+        RescueError::Behind { .. } => failure
+            .detail("they were cut off or stopped before that backup was made")
+            .next("restore that backup, or name more nodes with --config"),
+        RescueError::Backup(error) => backup_failure(error),
+    }
+}

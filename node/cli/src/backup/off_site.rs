@@ -1,0 +1,55 @@
+//! Hands a new backup to the operator's program, which copies it off site (ADR 182). There are two slots, and the
+//! program gets the same one until it succeeds, so the other one is always whole.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::process::{ExitStatus, Stdio};
+
+use tokio::process::Command;
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum OffSiteError {
+    #[error("cannot start {}", program.display())]
+    Start { program: PathBuf, source: io::Error },
+    #[error("{} has failed ({status})", program.display())]
+    Failed { program: PathBuf, status: ExitStatus },
+    #[error("cannot use {}", path.display())]
+    Slot { path: PathBuf, source: io::Error },
+}
+
+/// Runs `PROGRAM BACKUP SLOT CLUSTER`, and returns the slot. The caller holds the lock of `dir`, which has the backups.
+/// The program is killed if the future is dropped.
+pub(crate) async fn copy_off_site(
+    program: &Path,
+    dir: &Path,
+    cluster: &str,
+    backup: &Path,
+) -> Result<&'static str, OffSiteError> {
+    let path = dir.join(format!("{cluster}.slot"));
+    let unusable = |source| OffSiteError::Slot { path: path.clone(), source };
+    let slot = match fs::read(&path) {
+        Ok(whole) if whole.starts_with(b"a") => "b",
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(unusable(error)),
+        _ => "a",
+    };
+    let not_started = |source| OffSiteError::Start { program: program.to_owned(), source };
+    let mut command = Command::new(program);
+    command.arg(std::path::absolute(backup).map_err(not_started)?).args([slot, cluster]);
+    // The standard output is for this command's own result.
+    let status = command.stdin(Stdio::null()).stdout(io::stderr()).kill_on_drop(true).status().await;
+    let status = status.map_err(not_started)?;
+    if !status.success() {
+        return Err(OffSiteError::Failed { program: program.to_owned(), status });
+    }
+    save_slot(&path, slot).map_err(unusable)?;
+    Ok(slot)
+}
+
+fn save_slot(path: &Path, slot: &str) -> io::Result<()> {
+    let next = path.with_extension("next");
+    let mut file = File::create(&next)?;
+    writeln!(file, "{slot}")?;
+    file.sync_all()?;
+    fs::rename(next, path)
+}

@@ -1,0 +1,200 @@
+//! Stopped nodes as the source of a backup (ADR 181). Their own directories are only read: the databases are opened in
+//! copies, where each shard's log is applied to its end.
+//!
+//! - `survivor`: one node's copy. `logs`: the audit logs.
+
+mod logs;
+mod survivor;
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use chat::ids::{NodeId, ShardId};
+use chat::state::query;
+use cluster::StoppedShard;
+use node_base::config::{NodeConfig, NodeKeys, SecretError};
+use serde::Serialize;
+use storage::backup::{BackupError, BackupKey, BackupReuse, BackupWriter, IncrementalWriter, LayerReceiver};
+use storage::files::FileStore;
+use storage::vault::VaultContents;
+use storage::{OpenError, StorageError};
+
+use self::survivor::Survivor;
+use super::catalog::Catalog;
+use super::create::{CreatedBackup, about};
+use super::files::Mirrored;
+use super::scratch::ScratchDirectory;
+use super::stored_files::FileDirectory;
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RescueError {
+    #[error("node {node} is running")]
+    Running { node: NodeId },
+    #[error("the configurations are of two clusters, {0} and {1}")]
+    TwoClusters(String, String),
+    #[error("cannot copy {}", path.display())]
+    Copy { path: PathBuf, source: io::Error },
+    #[error("cannot open the data of node {node}")]
+    Open { node: NodeId, source: OpenError },
+    #[error("cannot read a shard")]
+    Read(#[from] StorageError),
+    #[error("none of these nodes has shard {shard}")]
+    NoReplica { shard: ShardId, holders: Vec<NodeId> },
+    #[error("the backup {} has more of shard {shard} than these nodes", backup.display())]
+    Behind { shard: ShardId, backup: PathBuf },
+    #[error(transparent)]
+    Backup(#[from] BackupError),
+}
+
+/// The replica that a backup takes.
+#[derive(Debug, Clone, Serialize)]
+pub(crate) struct RescuedShard {
+    pub(crate) shard: ShardId,
+    pub(crate) node: NodeId,
+    /// The time of its last command. Later ones are lost.
+    pub(crate) last_ms: Option<u64>,
+    /// The node's place among the survivors.
+    #[serde(skip)]
+    place: usize,
+}
+
+/// At least one node. None of them can start while this exists.
+pub(crate) struct Survivors {
+    nodes: Vec<Survivor>,
+    pub(crate) shards: Vec<RescuedShard>,
+    /// Dropped after the databases in it.
+    _scratch: ScratchDirectory,
+}
+
+impl Survivors {
+    /// Copies the nodes' data into `scratch`, and brings the best replica of each shard to its end. Fails if the newest
+    /// backup in `backups` has more of a shard. Blocks.
+    pub(crate) fn open(
+        nodes: Vec<(NodeConfig, NodeKeys)>,
+        scratch: &Path,
+        backups: &Path,
+    ) -> Result<Self, RescueError> {
+        let cluster = nodes[0].0.cluster.clone();
+        if let Some((other, _)) = nodes.iter().find(|(config, _)| config.cluster.id != cluster.id) {
+            return Err(RescueError::TwoClusters(cluster.id, other.cluster.id.clone()));
+        }
+        let scratch = ScratchDirectory::begin(scratch)?;
+        let open = |(place, (config, keys))| Survivor::open(config, keys, scratch.dir().join(format!("{place}")));
+        let nodes = nodes.into_iter().enumerate().map(open).collect::<Result<_, _>>()?;
+        let mut survivors = Self { nodes, shards: Vec::new(), _scratch: scratch };
+        let catalog = Catalog::within(backups)?;
+        let newest = catalog.of_cluster(&cluster.id).next();
+        for shard in (0..=cluster.shards).map(ShardId) {
+            let (place, replica) = survivors.best_replica(shard)?;
+            replica.apply_log(shard)?;
+            let cut = newest.and_then(|newest| newest.manifest.cuts.get(usize::from(shard.0)));
+            let reached = replica.state.applied().position.map(|position| (position.term, position.index));
+            if let Some(newest) = newest.filter(|_| cut.map(|cut| (cut.term, cut.index)) > reached) {
+                return Err(RescueError::Behind { shard, backup: newest.dir.clone() });
+            }
+            let node = survivors.nodes[place].config.node.id;
+            survivors.shards.push(RescuedShard { shard, node, last_ms: replica.last_time_ms(shard), place });
+        }
+        Ok(survivors)
+    }
+
+    /// The one that Raft would elect: it has all committed entries that any of the others has.
+    fn best_replica(&self, shard: ShardId) -> Result<(usize, StoppedShard), RescueError> {
+        let replicas = self.nodes.iter().map(|node| StoppedShard::open(node.engine(), shard));
+        let replicas = replicas.collect::<Result<Vec<_>, _>>()?.into_iter().enumerate();
+        let end = |replica: &StoppedShard| replica.log.bounds().last.map(|last| (last.term, last.node, last.index));
+        let best = replicas.filter(|(_, replica)| end(replica).is_some()).max_by_key(|(_, replica)| end(replica));
+        best.ok_or_else(|| RescueError::NoReplica { shard, holders: self.holders(shard).unwrap_or_default() })
+    }
+
+    /// The nodes on which the shard was placed, if the metadata shard is there.
+    fn holders(&self, shard: ShardId) -> Option<Vec<NodeId>> {
+        let meta = self.replica(self.shards.first()?).ok()?.view();
+        let placements = query::placements(&meta, usize::MAX).ok()?;
+        placements.into_iter().find_map(|(placed, nodes)| (placed == shard).then_some(nodes))
+    }
+
+    fn replica(&self, rescued: &RescuedShard) -> Result<StoppedShard, StorageError> {
+        StoppedShard::open(self.nodes[rescued.place].engine(), rescued.shard)
+    }
+
+    pub(crate) fn ids(&self) -> Vec<NodeId> {
+        self.nodes.iter().map(|node| node.config.node.id).collect()
+    }
+
+    /// The configuration and the keys of the first node.
+    pub(crate) fn first(&self) -> (&NodeConfig, &NodeKeys) {
+        (&self.nodes[0].config, &self.nodes[0].keys)
+    }
+
+    /// A key that any node has destroyed stays destroyed.
+    pub(super) fn user_keys(&self) -> Result<VaultContents, SecretError> {
+        let (config, keys) = self.first();
+        let mut merged = config.vault_contents(keys)?;
+        for node in &self.nodes[1..] {
+            merged.merge(&node.config.vault_contents(&node.keys)?);
+        }
+        Ok(merged)
+    }
+
+    /// Writes the shards and the audit logs to `target`. It reuses nothing, because a shard's end may never be committed.
+    pub(super) fn copy_messages(&self, key: &BackupKey, target: &Path) -> Result<CreatedBackup, RescueError> {
+        let (config, keys) = self.first();
+        let about = about(&config.cluster.id, config.node.id, config.cluster.shards);
+        if query::level(&self.replica(&self.shards[0])?.view())? < chat::level::SEGMENTS {
+            return self.copy_whole_shards(BackupWriter::begin(target, key, &keys.cluster, about)?);
+        }
+        let mut writer = IncrementalWriter::begin(target, key, &keys.cluster, about, BackupReuse::Nothing)?;
+        writer.begin_cut(false);
+        for rescued in &self.shards {
+            let spools = self.nodes[rescued.place].engine().spools();
+            let mut copy = self.replica(rescued)?.state.pin_for_copy().copy_layers(&spools)?;
+            let mut receiver = LayerReceiver::new(&mut writer, rescued.shard, rescued.node);
+            while let Some(request) = receiver.next_request() {
+                copy.answer(&request, |frame| receiver.add(frame).map_err(RescueError::from))?;
+            }
+            receiver.finish()?;
+        }
+        let missing_logs = logs::copy(&self.nodes, &mut writer).err().map(|error| format!("{error:#}"));
+        let checked = writer.check()?;
+        Ok(CreatedBackup::finish(writer, checked, missing_logs)?)
+    }
+
+    /// For the format of the earlier feature levels.
+    fn copy_whole_shards(&self, mut writer: BackupWriter) -> Result<CreatedBackup, RescueError> {
+        let mut gaps = super::Gaps::new();
+        for rescued in &self.shards {
+            let mut copy = self.replica(rescued)?.state.copy(&self.nodes[rescued.place].engine().spools())?;
+            let mut shard_writer = writer.shard(copy.cut())?;
+            while let Some(chunk) = copy.next_chunk()? {
+                shard_writer.add(&chunk)?;
+            }
+            gaps.insert(rescued.shard, shard_writer.gaps()?);
+            shard_writer.finish()?;
+        }
+        gaps.retain(|_, gaps| !gaps.is_empty());
+        Ok(CreatedBackup { manifest: writer.finish()?, gaps, messages: None, with_files: None, missing_logs: None })
+    }
+
+    /// Adds the intact files of messages that `to` lacks.
+    pub(super) fn copy_files(&self, to: &FileDirectory) -> io::Result<Mirrored> {
+        let key = &self.first().1.cluster;
+        let mut done = Mirrored::default();
+        for node in &self.nodes {
+            // A store lists its files once, so each node needs a new one.
+            let copy = FileStore::at(&to.0, key)?;
+            let from = FileDirectory(node.config.node.data_dir.join("files"));
+            let Some(store) = from.store(key) else { continue };
+            for file in FileDirectory::ids(&store)? {
+                if copy.facts(file)?.is_some() {
+                    // This node may know of more messages with the file. Without any, a restored node would delete it.
+                    copy.add_names(file, &store.all_names(file).ok().flatten().unwrap_or_default())?;
+                } else if from.examine(&store, file).is_ok() {
+                    to.take(&from, file, false)?;
+                    done.copied += 1;
+                }
+            }
+        }
+        to.sync().map(|()| done)
+    }
+}
