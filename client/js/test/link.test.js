@@ -278,7 +278,7 @@ test("further requests do not put off leaving a silent node, which is then tried
   assert.deepEqual(opened, ["ws://1", "ws://2", "ws://0"]);
 });
 
-test("a slow request stays on a node that answers pings, and the pings end with it", () => {
+test("a slow request stays on a node that answers pings, and the pings slow down after it", () => {
   const { link, does, logIn } = scripted({ urls: urlsOf(3) });
   logIn(0);
   link.ask("tab", { id: 1, type: "devices" }, 0);
@@ -288,7 +288,7 @@ test("a slow request stays on a node that answers pings, and the pings end with 
     link.received({ type: "pong", re: sent(does(), "ping").id }, now);
   }
   link.received({ type: "devices", re: id }, 9_000);
-  assert.equal(link.wakeAt(), 9_000 + limits.heartbeat_ms);
+  assert.equal(link.wakeAt(), 9_000 + 4_000);
 });
 
 test("a large request and a page of history get time to travel", () => {
@@ -327,6 +327,9 @@ test("longer waits last while they are needed", () => {
     link.credentials({ token: "t" }, 0);
     for (let step = 0; step < 3; step += 1) pass(link);
     logInAgain(link.wakeAt());
+    // The first ping comes while the connection is still new.
+    const pingedAt = pass(link);
+    link.received({ type: "pong", re: sent(does(), "ping").id }, pingedAt);
     const now = pass(link) + pongMs;
     link.received({ type: "pong", re: sent(does(), "ping").id }, now);
     link.ask("tab", { id: 1, type: "devices" }, now);

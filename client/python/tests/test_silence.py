@@ -34,7 +34,8 @@ class Waits(unittest.TestCase):
     def test_they_are_those_of_all_clients(self) -> None:
         for case in CASES:
             patience, silence = after(case["silences"], case["addresses"])
-            self.assertEqual(silence.look_at(0), case["idle_ms"] / 1_000 if case["addresses"] > 1 else 25)
+            # This client sees the node's own ping after 20 s, and gives that 5 s more.
+            self.assertEqual(silence.look_at(0), case["idle_ms"] / 1_000 if case["idle_ms"] < 20_000 else 25)
             pinged_at = silence.look_at(1)
             self.assertEqual(silence.check(pinged_at, 1), "ping")
             waits = [pinged_at, silence.look_at(1) - pinged_at, patience.open_seconds()]
