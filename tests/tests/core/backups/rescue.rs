@@ -130,7 +130,7 @@ async fn files_come_from_earlier_backups_or_are_named_and_the_audit_log_knows_th
     ensure!(lost == [never_saved].into() && reported(&report) == lost, "{lost:?}: {report}");
     let config = stage.config_file(1);
     let acts = done(&["audit", "search", "--config", &config, "--log", "admin"]).await?;
-    ensure!(acts.contains("rescue backup="), "{acts}");
+    ensure!(acts.contains("node.accept_loss"), "{acts}");
     let logins = done(&["audit", "search", "--config", &config, "--user", "alice", "--all-nodes"]).await?;
     ensure!(logins.contains("authn_login"), "the logs of the old node are there: {logins}");
     Ok(())
