@@ -101,7 +101,9 @@ pub(crate) fn check(found: FoundBackup, options: CheckOptions) -> Result<Checked
     checked.check_settings(key, contents.as_ref());
     let needed = checked.read_messages()?;
     checked.check_files(contents.as_ref(), files.is_some(), needed.as_ref())?;
-    checked.in_bucket = checked.files_dir.as_ref().map_or(0, |dir| dir.count_without_content(&checked.intact_files));
+    if let Some((dir, backup)) = checked.files_dir.as_ref().zip(checked.opened.as_ref()) {
+        checked.in_bucket = dir.count_in_bucket(&backup.cluster_key()?, &checked.intact_files);
+    }
     Ok(checked)
 }
 

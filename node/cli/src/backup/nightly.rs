@@ -6,6 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use node_base::clock::unix_ms;
 use node_base::config::{NodeConfig, NodeKeys};
 use node_control::client::AdminClient;
 use node_control::saved_settings::SavedSettings;
@@ -115,7 +116,9 @@ async fn make(
     let cluster = &config.cluster.id;
     let catalog = Catalog::within(dir)?;
     let earlier = catalog.rotated(cluster);
-    let number = catalog.of_cluster(cluster).filter_map(FoundBackup::number).max().unwrap_or(0).saturating_add(1);
+    // A new directory begins above the numbers of an earlier one, because copies of both may meet off site.
+    let last_number = catalog.of_cluster(cluster).filter_map(FoundBackup::number).max();
+    let number = last_number.unwrap_or_else(|| unix_ms() / 1_000).saturating_add(1);
     let wants_own = all_share_files(&earlier) && reserve::has_room_for(&earlier[0].dir, config);
     // An interrupted run goes on, and leaves the backup of its own to the next one.
     let is_own = wants_own && !unfinished_dir(dir, cluster).exists();
@@ -139,7 +142,7 @@ async fn make(
     let backup = Backup::open(&part(MESSAGES), key)?;
     let messages = messages.map_or_else(|| read_back(&backup), Ok)?;
     let mut people = read_user_keys(options, &backup)?;
-    let files = take_inventory(options, &backup, &people, &files_dir, base.as_ref(), &earlier)?;
+    let files = take_inventory(options, &backup, &people, &files_dir, base.as_ref(), &catalog)?;
     let mirrored = Mirrored { copied: before.copied + after.copied, ..after };
     let made = NightlyBackup { dir: target, manifest, messages, gaps, missing_logs, mirrored, files };
     describe(options, &made, staging.dir(), number)?;
@@ -247,15 +250,18 @@ fn take_inventory(
     people: &VaultContents,
     dir: &FileDirectory,
     base: Option<&EarlierFiles<'_>>,
-    earlier: &[&FoundBackup],
+    catalog: &Catalog,
 ) -> Result<FileInventory, NightlyError> {
     let NightlyOptions { keys, key, .. } = *options;
     let mut files = FileInventory::of(dir, &keys.cluster, base.filter(|_| !options.full)).map_err(disk(&dir.0))?;
     files.compare(backup, people, base)?;
-    for earlier in earlier {
+    for earlier in catalog.of_cluster(&options.config.cluster.id) {
         if !files.missing.is_empty() {
             files.rescue(dir, &keys.cluster, &EarlierFiles::of(earlier, key, &keys.cluster)).map_err(disk(&dir.0))?;
         }
+    }
+    if !options.with_bucket {
+        files.in_bucket = dir.count_in_bucket(&keys.cluster, files.files.keys());
     }
     if options.accept_loss {
         files.accept_loss();

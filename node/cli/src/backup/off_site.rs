@@ -6,7 +6,8 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 
-use tokio::process::Command;
+use rustix::process::{Pid, Signal, kill_process_group};
+use tokio::process::{Child, Command};
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum OffSiteError {
@@ -16,6 +17,18 @@ pub(crate) enum OffSiteError {
     Failed { program: PathBuf, status: ExitStatus },
     #[error("cannot use {}", path.display())]
     Slot { path: PathBuf, source: io::Error },
+}
+
+/// Ends the program with all that it has started, which would otherwise go on writing without the lock.
+struct CopyProcess(Child);
+
+impl Drop for CopyProcess {
+    fn drop(&mut self) {
+        // A program that has ended has no id.
+        if let Some(group) = self.0.id().and_then(|id| Pid::from_raw(id.try_into().ok()?)) {
+            let _ = kill_process_group(group, Signal::KILL);
+        }
+    }
 }
 
 /// Runs `PROGRAM BACKUP SLOT CLUSTER`, and returns the slot. The caller holds the lock of `dir`, which has the backups.
@@ -37,8 +50,8 @@ pub(crate) async fn copy_off_site(
     let mut command = Command::new(program);
     command.arg(std::path::absolute(backup).map_err(not_started)?).args([slot, cluster]);
     // The standard output is for this command's own result.
-    let status = command.stdin(Stdio::null()).stdout(io::stderr()).kill_on_drop(true).status().await;
-    let status = status.map_err(not_started)?;
+    let child = command.stdin(Stdio::null()).stdout(io::stderr()).process_group(0).spawn().map_err(not_started)?;
+    let status = CopyProcess(child).0.wait().await.map_err(not_started)?;
     if !status.success() {
         return Err(OffSiteError::Failed { program: program.to_owned(), status });
     }

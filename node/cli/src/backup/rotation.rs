@@ -8,6 +8,7 @@ use super::check::{CheckOptions, check};
 use super::error::{NightlyError, disk};
 use super::keep::KeepRule;
 use super::layout::{UNFINISHED, is_unfinished, time_of};
+use super::scratch::ScratchDirectory;
 use super::user_keys;
 
 /// Held while backups are made or removed.
@@ -41,6 +42,8 @@ pub(crate) fn lock(dir: &Path) -> Result<File, NightlyError> {
             fs::remove_dir_all(&path).map_err(disk(&path))?;
         }
     }
+    // This removes the directory of an interrupted rescue. A full disk must not stop the caller, which may make room.
+    drop(ScratchDirectory::begin(dir));
     Ok(file)
 }
 

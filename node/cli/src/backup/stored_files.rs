@@ -66,9 +66,10 @@ impl FileDirectory {
         batches.collect::<io::Result<Vec<_>>>().map(|batches| batches.concat())
     }
 
-    /// Counts the intact files whose content is in the S3 store.
-    pub(super) fn count_without_content<'a>(&self, intact: impl IntoIterator<Item = &'a Uuid>) -> usize {
-        intact.into_iter().filter(|file| !self.path(**file, PARTS).exists()).count()
+    /// Counts those of the files whose content is in the S3 store.
+    pub(super) fn count_in_bucket<'a>(&self, key: &ClusterKey, files: impl IntoIterator<Item = &'a Uuid>) -> usize {
+        let Some(store) = self.store(key) else { return 0 };
+        files.into_iter().filter(|file| store.facts(**file).ok().flatten().is_some_and(|facts| facts.in_bucket)).count()
     }
 
     /// Reads a whole file for which no manifest has checksums. Its parts have their own.

@@ -4,7 +4,9 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use anyhow::{Result, ensure};
+use node_base::clock::unix_ms;
 use tests::cli::campanile;
+use tests::until;
 
 use super::site::{Site, json_of, text};
 
@@ -33,5 +35,23 @@ async fn the_slot_changes_only_after_a_success_and_a_failure_is_reported() -> Re
         ensure!((ended.code, report["copied_to"].as_str()) == expected, "{ended:?}");
     }
     ensure!(!is_warned().await?);
+    let switched_off = site.run(&site.backups(), &["--copy-with", ""]).await?;
+    ensure!(switched_off.code == Some(0) && json_of(&switched_off)?["copied_to"].is_null(), "{switched_off:?}");
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_first_backup_on_a_new_disk_is_newer_than_the_last_of_the_old_one() -> Result<()> {
+    let mut site = Site::start().await?;
+    let slots = tempfile::tempdir()?;
+    site.back_up_on(1).await?;
+    fs::rename(site.back_up_on(2).await?, slots.path().join("b"))?;
+    fs::remove_dir_all(site.backups())?;
+    fs::create_dir(site.backups())?;
+    // The numbers follow the clock, and the old disk has used two.
+    let later_ms = unix_ms() + 2_000;
+    site.write(3_000).await?;
+    until("two seconds have passed", async || Ok(unix_ms() > later_ms)).await?;
+    fs::rename(site.back_up_on(3).await?, slots.path().join("a"))?;
+    site.restores_whole(slots.path()).await
 }

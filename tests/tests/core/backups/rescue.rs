@@ -100,6 +100,11 @@ async fn a_node_that_was_away_gives_its_beginning_but_never_replaces_a_newer_bac
 
     let refused = rescue(&site, &[3], &site.backups()).await?;
     ensure!(refused.code == Some(1) && refused.err.contains("restore that backup"), "{refused:?}");
+    let own_key = std::mem::replace(&mut site.key, text(&site.temp.path().join("other key")));
+    done(&["backup", "key", "new", &site.key]).await?;
+    let refused = rescue(&site, &[2], &site.backups()).await?;
+    ensure!(refused.code == Some(3) && refused.err.contains("another backup key"), "{refused:?}");
+    site.key = own_key;
     let elsewhere = site.temp.path().join("elsewhere");
     let ended = rescue(&site, &[3], &elsewhere).await?;
     ensure!(json_of(&ended)?["rescued"][1]["last_ms"].is_u64(), "{ended:?}");
@@ -112,7 +117,8 @@ async fn a_node_that_was_away_gives_its_beginning_but_never_replaces_a_newer_bac
 async fn files_come_from_earlier_backups_or_are_named_and_the_audit_log_knows_the_rescue() -> Result<()> {
     let mut site = Site::start().await?;
     site.write(3_000).await?;
-    site.back_up_on(1).await?;
+    // As a slot that was fetched from another site.
+    fs::rename(site.back_up_on(1).await?, site.backups().join("a"))?;
     let never_saved = site.write(3_000).await?;
     site.stage.cluster.kill(1)?;
     fs::remove_dir_all(site.stage.cluster.config(1)?.node.data_dir.join("files"))?;

@@ -1,5 +1,6 @@
 //! Arguments of `campanile backup`.
 
+use std::ffi::OsString;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
@@ -155,7 +156,7 @@ pub(crate) struct RunArgs {
     /// Copy each new backup off site with this program. Its arguments are the backup's directory, a slot (a or b) and the
     /// cluster's id. The slot changes after each success
     #[arg(long, value_name = "PROGRAM", env = "CAMPANILE_BACKUP_COPY_WITH", hide_env_values = true)]
-    pub(crate) copy_with: Option<PathBuf>,
+    pub(crate) copy_with: Option<OsString>,
     /// Record that the files which no node and no backup has are lost. Later backups are complete without them
     #[arg(long)]
     pub(crate) accept_loss: bool,

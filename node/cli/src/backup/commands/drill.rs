@@ -10,7 +10,7 @@ use super::check::{BackupChoice, catalog, newest};
 use super::failures::{backup_failure, interrupted, run_blocking};
 use super::key::load_key;
 use super::lacks;
-use super::report::{made, summary, warn_of_moments};
+use super::report::{made, summary, warn_of_limits};
 use super::restore::{listen_for_signals, restore_failure};
 use crate::backup::{CheckedBackup, DrillError, DrillOptions, FoundBackup, OpenedFiles, Proof, drill};
 use crate::shared::output::{eprint, print, print_json};
@@ -32,6 +32,9 @@ pub(super) async fn run(args: DrillArgs) -> Result<(), CommandFailure> {
     }
     chosen.require_restorable(false)?;
     let lack = chosen.lack_failure();
+    if !args.json {
+        warn_of_limits(&chosen.checked);
+    }
     let CheckedBackup { found, opened, verified, vault, files_dir, .. } = chosen.checked;
     let FoundBackup { messages: path, manifest, .. } = found;
     let (backup, vault) = opened.zip(vault).expect("a backup that can be restored is open");
@@ -70,7 +73,6 @@ pub(super) async fn run(args: DrillArgs) -> Result<(), CommandFailure> {
         print(report(&proof, &manifest, &path, args.nodes));
         print(format_args!("{} scheduled messages and reminders wait, and can be decrypted", proof.waiting));
         print(describe_files(proof.files.as_ref(), verified.with_files + proof.waiting_with_files));
-        warn_of_moments(&manifest);
     }
     lack.map_or(Ok(()), Err)
 }

@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::json;
 use storage::backup::BackupManifest;
 
+use crate::backup::CheckedBackup;
 use crate::shared::output::{eprint, mebibytes, table};
 
 /// The limit of a backup by `campanile backup rescue`.
@@ -14,6 +15,14 @@ pub(super) const RESCUED: &str = "this backup is from the disks of stopped nodes
 /// The way out for a cluster that has lost its majority.
 pub(crate) const WITHOUT_MAJORITY: &str = "start a node that is away. If most are lost for good, stop the others, and \
                                            save their data: campanile backup rescue --help";
+
+/// Says what an intact backup may lack.
+pub(super) fn warn_of_limits(checked: &CheckedBackup) {
+    match checked.rescued_from.is_empty() {
+        true => warn_of_moments(&checked.found.manifest),
+        false => eprint(format_args!("warning: {RESCUED}")),
+    }
+}
 
 /// Says so if the shards of a backup were cut at different moments.
 pub(super) fn warn_of_moments(manifest: &BackupManifest) {

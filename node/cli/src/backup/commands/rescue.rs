@@ -34,7 +34,9 @@ pub(super) async fn run(args: RescueArgs) -> Result<(), CommandFailure> {
     let _lock = backup::lock(&args.to).map_err(|error| failure(&error, &args.to))?;
     let to = args.to.clone();
     let scratch = args.scratch.clone().unwrap_or_else(|| to.clone());
-    let survivors = run_blocking(move || Survivors::open(nodes, &scratch, &to).map_err(|error| rescue_failure(&error)));
+    let same_key = key.clone();
+    let survivors =
+        run_blocking(move || Survivors::open(nodes, &scratch, &to, &same_key).map_err(|error| rescue_failure(&error)));
     let survivors = survivors.await?;
     let (config, keys) = survivors.first();
     let options = NightlyOptions {
@@ -74,8 +76,12 @@ fn describe(made: &NightlyBackup, survivors: &Survivors, key: &Path) -> String {
         rows.push(vec![shard.shard.to_string(), shard.node.to_string(), shard.last_ms.map_or("-".to_owned(), time)]);
     }
     let dir = shell_quoted(made.dir.display());
+    let in_bucket = match made.files.in_bucket {
+        0 => String::new(),
+        count => format!(" ({count} of them only in the S3 store)"),
+    };
     format!(
-        "{}\n\n{dir}: {} messages ({}), {} files, user keys and settings\n{RESCUED}\n\
+        "{}\n\n{dir}: {} messages ({}), {} files{in_bucket}, user keys and settings\n{RESCUED}\n\
          next: campanile backup restore {dir} --key {} --old-is-gone --to DIR",
         table(&rows),
         made.messages,
@@ -98,7 +104,7 @@ pub(super) fn rescue_failure(error: &RescueError) -> CommandFailure {
             failure.next("check both disks. --scratch DIR names one with room for the nodes' data")
         }
         RescueError::Open { .. } | RescueError::Read(_) => {
-            failure.next("leave out the damaged node, or try campanile node repair on a copy of its directory")
+            failure.next("leave out the damaged node, or restore the last backup")
         }
         RescueError::NoReplica { holders, .. } if holders.is_empty() => {
             failure.next("name more nodes with --config, or restore the last backup")
@@ -112,6 +118,9 @@ pub(super) fn rescue_failure(error: &RescueError) -> CommandFailure {
         RescueError::Behind { .. } => failure
             .detail("they were cut off or stopped before that backup was made")
             .next("restore that backup, or name more nodes with --config"),
+        RescueError::OtherKey { .. } => CommandFailure::new(Code::BackupKey, Exit::Configuration, error.to_string())
+            .detail("without that key, users who were erased while these nodes were away would come back")
+            .next("name that key. If it is lost, rescue into an empty directory, and repeat the erasures by hand"),
         RescueError::Backup(error) => backup_failure(error),
     }
 }

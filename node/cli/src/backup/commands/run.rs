@@ -92,8 +92,9 @@ async fn with_way_out(failure: CommandFailure, admin: &AdminClient) -> CommandFa
 
 /// Returns the slot that has the backup now, if the operator has named a program.
 async fn copy(args: &RunArgs, config: &NodeConfig, made: &Path) -> Result<Option<&'static str>, CommandFailure> {
-    let Some(program) = &args.copy_with else { return Ok(None) };
-    let copied = backup::copy_off_site(program, &args.to, &config.cluster.id, made).await;
+    // An empty variable switches the copy off.
+    let Some(program) = args.copy_with.as_ref().filter(|program| !program.is_empty()) else { return Ok(None) };
+    let copied = backup::copy_off_site(Path::new(program), &args.to, &config.cluster.id, made).await;
     copied.map(Some).map_err(|error: OffSiteError| not_copied(made).because(&error))
 }
 

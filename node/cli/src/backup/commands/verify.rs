@@ -6,10 +6,10 @@ use super::args::BackupVerifyArgs;
 use super::check::{BackupChoice, ChosenBackup, catalog};
 use super::key::load_key;
 use super::lacks;
-use super::report::{RESCUED, cuts, made, summary, warn_of_moments};
+use super::report::{cuts, made, summary, warn_of_limits};
 use crate::CommandFailure;
 use crate::backup::CheckedBackup;
-use crate::shared::output::{eprint, print, print_json};
+use crate::shared::output::{print, print_json};
 
 pub(super) fn run(args: &BackupVerifyArgs) -> Result<(), CommandFailure> {
     let key = args.key.as_deref().map(load_key).transpose()?;
@@ -24,10 +24,7 @@ pub(super) fn run(args: &BackupVerifyArgs) -> Result<(), CommandFailure> {
         return Err(failure);
     }
     if !args.json {
-        match checked.rescued_from.is_empty() {
-            true => warn_of_moments(&checked.found.manifest),
-            false => eprint(format_args!("warning: {RESCUED}")),
-        }
+        warn_of_limits(checked);
         print(cuts(&checked.found.manifest));
         print(format_args!("\n{}", report(checked)));
         unchecked(&chosen).iter().for_each(|part| print(format_args!("not checked: {part}")));

@@ -34,7 +34,7 @@ pub(crate) enum RescueError {
     TwoClusters(String, String),
     #[error("cannot copy {}", path.display())]
     Copy { path: PathBuf, source: io::Error },
-    #[error("cannot open the data of node {node}")]
+    #[error("cannot open a copy of the data of node {node}")]
     Open { node: NodeId, source: OpenError },
     #[error("cannot read a shard")]
     Read(#[from] StorageError),
@@ -42,6 +42,8 @@ pub(crate) enum RescueError {
     NoReplica { shard: ShardId, holders: Vec<NodeId> },
     #[error("the backup {} has more of shard {shard} than these nodes", backup.display())]
     Behind { shard: ShardId, backup: PathBuf },
+    #[error("the backup {} was made with another backup key", backup.display())]
+    OtherKey { backup: PathBuf },
     #[error(transparent)]
     Backup(#[from] BackupError),
 }
@@ -73,17 +75,22 @@ impl Survivors {
         nodes: Vec<(NodeConfig, NodeKeys)>,
         scratch: &Path,
         backups: &Path,
+        key: &BackupKey,
     ) -> Result<Self, RescueError> {
         let cluster = nodes[0].0.cluster.clone();
         if let Some((other, _)) = nodes.iter().find(|(config, _)| config.cluster.id != cluster.id) {
             return Err(RescueError::TwoClusters(cluster.id, other.cluster.id.clone()));
         }
+        let catalog = Catalog::within(backups)?;
+        let newest = catalog.of_cluster(&cluster.id).next();
+        // Its user keys may know of erasures that the nodes have missed.
+        if let Some(newest) = newest.filter(|newest| newest.manifest.key_check != key.check()) {
+            return Err(RescueError::OtherKey { backup: newest.dir.clone() });
+        }
         let scratch = ScratchDirectory::begin(scratch)?;
         let open = |(place, (config, keys))| Survivor::open(config, keys, scratch.dir().join(format!("{place}")));
         let nodes = nodes.into_iter().enumerate().map(open).collect::<Result<_, _>>()?;
         let mut survivors = Self { nodes, shards: Vec::new(), _scratch: scratch };
-        let catalog = Catalog::within(backups)?;
-        let newest = catalog.of_cluster(&cluster.id).next();
         for shard in (0..=cluster.shards).map(ShardId) {
             let (place, replica) = survivors.best_replica(shard)?;
             replica.apply_log(shard)?;
