@@ -4,7 +4,8 @@ use campanile_engine::EngineOptions;
 use protocol::proof::Challenge;
 use serde_json::{Value, json};
 
-use crate::phone::{Phone, START_MS, hello, refusal};
+use crate::disk::PhoneFiles;
+use crate::phone::{OPTIONS, Phone, START_MS, hello, refusal};
 
 #[test]
 fn a_silent_node_is_left_and_the_next_one_gets_the_same_message() {
@@ -59,7 +60,11 @@ fn a_clock_that_is_set_back_delays_no_attempt() {
 
 #[test]
 fn a_token_is_renewed_by_the_clock_of_the_service() {
-    let mut phone = Phone::online([].into());
+    // With one address, no ping is due meanwhile.
+    let options = OPTIONS.replace(r#""wss://one.test", "#, "");
+    let mut phone = Phone::start(&options, [].into(), PhoneFiles::new(), START_MS);
+    phone.command(json!({"type": "connect", "login": {"type": "token"}}));
+    phone.log_in(hello());
     phone.close(4003);
     let mut hello = hello();
     hello["expires_ms"] = json!(hello["time_ms"].as_u64().unwrap() + 15_000);
