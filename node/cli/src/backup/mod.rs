@@ -42,7 +42,7 @@ pub(crate) use error::NightlyError;
 pub(crate) use files::{MirrorError, MirrorOptions, Mirrored, mirror};
 pub(crate) use keep::KeepRule;
 pub(crate) use nightly::{NightlyBackup, NightlyOptions, NightlySource, back_up};
-pub(crate) use off_site::{OffSiteError, copy_off_site};
+pub(crate) use off_site::copy_off_site;
 pub(crate) use repair::{NodeRepair, RepairError, RepairReport};
 pub(crate) use rescue::{RescueError, Survivors};
 pub(crate) use reserve::is_on_own_disk;

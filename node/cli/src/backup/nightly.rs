@@ -190,7 +190,10 @@ async fn copy_files(options: &NightlyOptions<'_>, to: &Path, removes: bool) -> R
         NightlySource::Running(admin) => {
             mirror(admin, key, to, MirrorOptions { with_bucket: options.with_bucket, removes }).await
         }
-        NightlySource::Stopped(survivors) => Ok(survivors.copy_files(&FileDirectory(to.to_owned()))?),
+        NightlySource::Stopped(survivors) => {
+            survivors.copy_files(&FileDirectory(to.to_owned()))?;
+            Ok(Mirrored::default())
+        }
     }
 }
 
@@ -260,7 +263,7 @@ fn take_inventory(
             files.rescue(dir, &keys.cluster, &EarlierFiles::of(earlier, key, &keys.cluster)).map_err(disk(&dir.0))?;
         }
     }
-    if !options.with_bucket {
+    if let NightlySource::Stopped(_) = options.source {
         files.in_bucket = dir.count_in_bucket(&keys.cluster, files.files.keys());
     }
     if options.accept_loss {

@@ -69,7 +69,7 @@ pub(crate) struct FileInventory {
     /// Files that are nowhere, and whose loss is not accepted.
     pub(crate) missing: BTreeMap<Uuid, String>,
     pub(super) accepted: BTreeSet<Uuid>,
-    /// The number of files whose content is only in the S3 store.
+    /// In a rescue, the number of files whose content is only in the S3 store.
     pub(crate) in_bucket: usize,
 }
 

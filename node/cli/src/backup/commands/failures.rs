@@ -4,6 +4,7 @@ use storage::backup::BackupError;
 
 use crate::backup::CreateError;
 use crate::shared::admin::admin_failure;
+use crate::shared::output::eprint;
 use crate::{Code, CommandFailure, Exit};
 
 const RESUMES: &str = "from feature level 7 on, the next run goes on with what was copied, unless it has --full";
@@ -14,6 +15,13 @@ pub(super) async fn run_blocking<T: Send + 'static>(
     let join_failure =
         |error: tokio::task::JoinError| CommandFailure::new(Code::Backup, Exit::Failed, error.to_string());
     tokio::task::spawn_blocking(work).await.map_err(join_failure)?
+}
+
+/// The exit code is that of the first failure, and the operator reads all.
+pub(super) fn report_all(mut failures: impl Iterator<Item = CommandFailure>) -> Result<(), CommandFailure> {
+    let Some(first) = failures.next() else { return Ok(()) };
+    failures.for_each(eprint);
+    Err(first)
 }
 
 pub(super) fn create_failure(error: &CreateError) -> CommandFailure {

@@ -6,7 +6,7 @@ use node_base::quoting::shell_quoted;
 use serde_json::json;
 
 use super::args::RescueArgs;
-use super::failures::{backup_failure, run_blocking};
+use super::failures::{backup_failure, report_all};
 use super::key::load_key;
 use super::lacks;
 use super::report::{RESCUED, sizes, summary};
@@ -32,12 +32,8 @@ pub(super) async fn run(args: RescueArgs) -> Result<(), CommandFailure> {
         }
     }
     let _lock = backup::lock(&args.to).map_err(|error| failure(&error, &args.to))?;
-    let to = args.to.clone();
-    let scratch = args.scratch.clone().unwrap_or_else(|| to.clone());
-    let same_key = key.clone();
-    let survivors =
-        run_blocking(move || Survivors::open(nodes, &scratch, &to, &same_key).map_err(|error| rescue_failure(&error)));
-    let survivors = survivors.await?;
+    let scratch = args.scratch.as_ref().unwrap_or(&args.to);
+    let survivors = Survivors::open(nodes, scratch, &args.to, &key).map_err(|error| rescue_failure(&error))?;
     let (config, keys) = survivors.first();
     let options = NightlyOptions {
         source: NightlySource::Stopped(&survivors),
@@ -64,10 +60,7 @@ pub(super) async fn run(args: RescueArgs) -> Result<(), CommandFailure> {
     print_result(args.json, &output, || describe(&made, &survivors, &args.key))?;
     let logs = lacks::of_logs(made.missing_logs.as_deref());
     let lacks = [lacks::failure(&made.gaps), lacks::of_files(&made.files.missing), logs].into_iter().flatten();
-    let mut lacks = lacks.map(|lack| lack.next("name more nodes with --config, or restore this backup as it is"));
-    let Some(first) = lacks.next() else { return Ok(()) };
-    lacks.for_each(eprint);
-    Err(first)
+    report_all(lacks.map(|lack| lack.next("name more nodes with --config, or restore this backup as it is")))
 }
 
 fn describe(made: &NightlyBackup, survivors: &Survivors, key: &Path) -> String {

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::args::{PruneArgs, RunArgs};
-use super::failures::{backup_failure, create_failure, interrupted_backup};
+use super::failures::{backup_failure, create_failure, interrupted_backup, report_all};
 use super::key::load_key;
 use super::lacks;
 use super::note::note_backup;
@@ -14,8 +14,7 @@ use super::report::{WITHOUT_MAJORITY, sizes, summary, warn_of_moments};
 use super::rescue::rescue_failure;
 use super::restore::listen_for_signals;
 use crate::backup::{
-    self, CreateProgress, MirrorError, NightlyBackup, NightlyError, NightlyOptions, NightlySource, OffSiteError,
-    Rotation, back_up,
+    self, CreateProgress, MirrorError, NightlyBackup, NightlyError, NightlyOptions, NightlySource, Rotation, back_up,
 };
 use crate::shared::admin::{admin_failure, client_from_config};
 use crate::shared::files::{load_config, load_keys};
@@ -76,11 +75,7 @@ pub(super) async fn run(args: RunArgs) -> Result<(), CommandFailure> {
     }
     report(&made, &rotation, copied.as_ref().ok().copied().flatten(), &args);
     let removal = rotation.error.as_ref().map(|error| removal_failure(error, &made.dir));
-    let mut failures = lacks(&made).into_iter().chain(removal).chain(copied.err());
-    // The exit code is that of the first, and the operator reads all.
-    let Some(first) = failures.next() else { return Ok(()) };
-    failures.for_each(eprint);
-    Err(first)
+    report_all(lacks(&made).into_iter().chain(removal).chain(copied.err()))
 }
 
 async fn with_way_out(failure: CommandFailure, admin: &AdminClient) -> CommandFailure {
@@ -95,7 +90,7 @@ async fn copy(args: &RunArgs, config: &NodeConfig, made: &Path) -> Result<Option
     // An empty variable switches the copy off.
     let Some(program) = args.copy_with.as_ref().filter(|program| !program.is_empty()) else { return Ok(None) };
     let copied = backup::copy_off_site(Path::new(program), &args.to, &config.cluster.id, made).await;
-    copied.map(Some).map_err(|error: OffSiteError| not_copied(made).because(&error))
+    copied.map(Some).map_err(|error| not_copied(made).because(&error))
 }
 
 fn not_copied(made: &Path) -> CommandFailure {

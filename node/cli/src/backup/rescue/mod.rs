@@ -22,7 +22,6 @@ use storage::{OpenError, StorageError};
 use self::survivor::Survivor;
 use super::catalog::Catalog;
 use super::create::{CreatedBackup, about};
-use super::files::Mirrored;
 use super::scratch::ScratchDirectory;
 use super::stored_files::FileDirectory;
 
@@ -107,7 +106,7 @@ impl Survivors {
 
     /// The one that Raft would elect: it has all committed entries that any of the others has.
     fn best_replica(&self, shard: ShardId) -> Result<(usize, StoppedShard), RescueError> {
-        let replicas = self.nodes.iter().map(|node| StoppedShard::open(node.engine(), shard));
+        let replicas = self.nodes.iter().map(|node| StoppedShard::open(&node.engine, shard));
         let replicas = replicas.collect::<Result<Vec<_>, _>>()?.into_iter().enumerate();
         let end = |replica: &StoppedShard| replica.log.bounds().last.map(|last| (last.term, last.node, last.index));
         let best = replicas.filter(|(_, replica)| end(replica).is_some()).max_by_key(|(_, replica)| end(replica));
@@ -122,7 +121,7 @@ impl Survivors {
     }
 
     fn replica(&self, rescued: &RescuedShard) -> Result<StoppedShard, StorageError> {
-        StoppedShard::open(self.nodes[rescued.place].engine(), rescued.shard)
+        StoppedShard::open(&self.nodes[rescued.place].engine, rescued.shard)
     }
 
     pub(crate) fn ids(&self) -> Vec<NodeId> {
@@ -154,7 +153,7 @@ impl Survivors {
         let mut writer = IncrementalWriter::begin(target, key, &keys.cluster, about, BackupReuse::Nothing)?;
         writer.begin_cut(false);
         for rescued in &self.shards {
-            let spools = self.nodes[rescued.place].engine().spools();
+            let spools = self.nodes[rescued.place].engine.spools();
             let mut copy = self.replica(rescued)?.state.pin_for_copy().copy_layers(&spools)?;
             let mut receiver = LayerReceiver::new(&mut writer, rescued.shard, rescued.node);
             while let Some(request) = receiver.next_request() {
@@ -171,7 +170,7 @@ impl Survivors {
     fn copy_whole_shards(&self, mut writer: BackupWriter) -> Result<CreatedBackup, RescueError> {
         let mut gaps = super::Gaps::new();
         for rescued in &self.shards {
-            let mut copy = self.replica(rescued)?.state.copy(&self.nodes[rescued.place].engine().spools())?;
+            let mut copy = self.replica(rescued)?.state.copy(&self.nodes[rescued.place].engine.spools())?;
             let mut shard_writer = writer.shard(copy.cut())?;
             while let Some(chunk) = copy.next_chunk()? {
                 shard_writer.add(&chunk)?;
@@ -184,9 +183,8 @@ impl Survivors {
     }
 
     /// Adds the intact files of messages that `to` lacks.
-    pub(super) fn copy_files(&self, to: &FileDirectory) -> io::Result<Mirrored> {
+    pub(super) fn copy_files(&self, to: &FileDirectory) -> io::Result<()> {
         let key = &self.first().1.cluster;
-        let mut done = Mirrored::default();
         for node in &self.nodes {
             // A store lists its files once, so each node needs a new one.
             let copy = FileStore::at(&to.0, key)?;
@@ -198,10 +196,9 @@ impl Survivors {
                     copy.add_names(file, &store.all_names(file).ok().flatten().unwrap_or_default())?;
                 } else if from.examine(&store, file).is_ok() {
                     to.take(&from, file, false)?;
-                    done.copied += 1;
                 }
             }
         }
-        to.sync().map(|()| done)
+        to.sync()
     }
 }

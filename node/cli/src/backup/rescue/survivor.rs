@@ -17,7 +17,7 @@ pub(super) struct Survivor {
     pub(super) keys: NodeKeys,
     /// The copy of the data directory.
     pub(super) copy: PathBuf,
-    engine: Engine,
+    pub(super) engine: Engine,
     /// Keeps the node from starting. A directory that was copied may have none.
     _lock: Option<File>,
 }
@@ -33,16 +33,6 @@ impl Survivor {
         let options = EngineOptions { dir: copy.clone(), ..config.storage_options(&keys) };
         let engine = Engine::open(options).map_err(|source| RescueError::Open { node, source })?;
         Ok(Self { config, keys, copy, engine, _lock: lock })
-    }
-
-    pub(super) fn engine(&self) -> &Engine {
-        &self.engine
-    }
-}
-
-impl Drop for Survivor {
-    fn drop(&mut self) {
-        self.engine.clone().close();
     }
 }
 
