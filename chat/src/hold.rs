@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::containment::Contained;
 use crate::ids::{AppId, ConversationId, UserId};
 use crate::limits;
+use crate::restore::RestoreLock;
 
 /// Feature level 7, all shards except the metadata shard. The order of variants and fields is the log format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,6 +96,11 @@ impl LegalHolds {
         self.0.is_empty()
     }
 
+    /// True if no background job may delete anything, because the operator has not looked since a restore.
+    pub fn locks_deletion(&self) -> bool {
+        self.0.iter().any(|hold| hold.what == RestoreLock::Deletion.record())
+    }
+
     /// Returns a hold that forbids destroying the data.
     pub fn covering(&self, app: &AppId, data: Holdable<'_>) -> Option<&LegalHold> {
         self.0.iter().find(|hold| hold.what.app() == Some(app) && hold.covers(data))
@@ -104,7 +110,8 @@ impl LegalHolds {
     /// from one hold to another is always covered.
     pub fn changes_for(&self, copy: &Self) -> Vec<HoldCommand> {
         let ids = |holds: &Self| -> BTreeSet<(Contained, u64)> {
-            holds.0.iter().map(|hold| (hold.what.clone(), hold.since_ms)).collect()
+            let placed = holds.0.iter().filter(|hold| !RestoreLock::is_record(&hold.what));
+            placed.map(|hold| (hold.what.clone(), hold.since_ms)).collect()
         };
         let wanted = ids(self);
         let present = ids(copy);

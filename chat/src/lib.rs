@@ -14,7 +14,7 @@
 //! - [`feed`]: an index of an app's events for consumers outside the cluster; [`webhook`]: one kind of consumer.
 //! - [`filter`]: message filters of apps.
 //! - [`group`]: settings of groups.
-//! - [`hold`]: legal holds.
+//! - [`hold`]: legal holds; [`restore`]: the locks of a restored cluster.
 //! - [`import`]: history from other services.
 //! - [`later`]: scheduled messages and reminders; [`broadcast`]: messages of an app to many users.
 //! - [`level`]: feature levels, which decide about the commands that a cluster's log may have.
@@ -72,6 +72,7 @@ pub mod privacy;
 pub mod provider;
 pub mod push;
 pub mod render;
+pub mod restore;
 pub mod retention;
 pub mod sealed;
 pub mod staff;

@@ -1,8 +1,8 @@
-//! Directories that are built under a temporary name, so that they are complete or absent.
+//! Directories and files that are built under a temporary name, so that they are complete or absent.
 
 use std::ffi::OsStr;
 use std::fs::{self, DirBuilder, File};
-use std::io;
+use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 
@@ -30,12 +30,25 @@ pub fn is_free(target: &Path, staging: &Path) -> bool {
     }
 }
 
+/// Replaces the content of a file, so that it is the old or the new one after a crash. Durable on return.
+pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+    let next = path.with_extension("next");
+    let mut file = File::create(&next)?;
+    file.write_all(content)?;
+    file.sync_all()?;
+    fs::rename(next, path)?;
+    sync_parent(path)
+}
+
+fn sync_parent(path: &Path) -> io::Result<()> {
+    sync(path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))
+}
+
 /// Moves the finished directory to `target`. Durable on return.
 pub fn settle(staging: &Path, target: &Path) -> io::Result<()> {
     if staging.parent() != Some(target) {
         fs::rename(staging, target)?;
-        let parent = target.parent().filter(|parent| !parent.as_os_str().is_empty());
-        return sync(parent.unwrap_or(Path::new(".")));
+        return sync_parent(target);
     }
     for entry in fs::read_dir(staging)? {
         let entry = entry?;

@@ -63,13 +63,28 @@ impl S3Store {
 
     /// How many objects there are, as the store itself lists them.
     pub async fn objects(&self) -> Result<usize> {
-        // Its S3 door wants a signature; this one is behind it.
+        Ok(self.ask_filer("GET", "", b"").await?.matches("\"FullPath\"").count())
+    }
+
+    /// Deletes an object, or replaces its content, without the nodes' knowledge.
+    pub async fn change(&self, object: &str, content: Option<&[u8]>) -> Result<()> {
+        let answer = self.ask_filer(content.map_or("DELETE", |_| "PUT"), object, content.unwrap_or_default()).await?;
+        ensure!(answer.starts_with("HTTP/1.0 20"), "{answer}");
+        Ok(())
+    }
+
+    /// Its S3 door wants a signature; this one is behind it.
+    async fn ask_filer(&self, method: &str, object: &str, body: &[u8]) -> Result<String> {
         let port: u16 = self.endpoint.rsplit(':').next().context("a port")?.parse()?;
         let mut filer = TcpStream::connect(("127.0.0.1", port + 3)).await?;
-        filer.write_all(b"GET /buckets/files/chat/ HTTP/1.0\r\naccept: application/json\r\n\r\n").await?;
+        let length = body.len();
+        let head = format!(
+            "{method} /buckets/files/chat/{object} HTTP/1.0\r\naccept: application/json\r\ncontent-length: {length}\r\n\r\n"
+        );
+        filer.write_all(&[head.as_bytes(), body].concat()).await?;
         let mut answer = String::new();
         filer.read_to_string(&mut answer).await?;
-        Ok(answer.matches("\"FullPath\"").count())
+        Ok(answer)
     }
 }
 

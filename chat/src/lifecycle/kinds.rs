@@ -11,7 +11,9 @@ pub use super::UnderHold::{Changes, Kept};
 
 const END_LOGINS: &str = "deactivate again the users who were deactivated since the backup, and tell users that \
     passwords, logouts, blocks and bans are as they were then";
-const REVOKE: &str = "revoke again the API keys and staff accounts that were revoked since the backup";
+const REVOKE: &str =
+    "revoke again the API keys, incoming webhooks and staff accounts that were revoked since the backup";
+const REMOVE_MEMBERS: &str = "remove again the members, roles and invites that groups have lost since the backup";
 const SYNCHRONIZE: &str =
     "let each directory (SCIM, LDAP) synchronize: people who were disabled since the backup can log in";
 const CHECK_DEFERRED: &str = "look for scheduled messages and broadcasts that were withdrawn since the backup: \
@@ -33,7 +35,9 @@ pub const CLUSTER: Lifecycle = Lifecycle { restore: Renewed, ..BOOKKEEPING };
 pub const LEDGER: Lifecycle = Lifecycle { export: Lacks("certificates of erasures"), restore: Renewed, ..BOOKKEEPING };
 pub const APP_SETTINGS: Lifecycle = Lifecycle {
     export: Lacks("the app's settings, keys, policies, filters, webhooks and providers"),
-    restore: Repeat("repeat the changes of apps' settings, token keys, filters and retention since the backup"),
+    restore: Repeat(
+        "repeat the changes of apps' settings, token keys, webhooks, filters and retention since the backup",
+    ),
     ..BOOKKEEPING
 };
 pub const RETENTION: Lifecycle = Lifecycle { remains: UserId, ..APP_SETTINGS };
@@ -76,6 +80,7 @@ pub const SECRETS: Lifecycle = Lifecycle { copy: LeftOut(SECRET_VALUES), ..CREDE
 pub const PREFERENCES: Lifecycle = Lifecycle {
     copy: Part("profile"),
     export: Lacks("presence, privacy settings, and marks for staff and bots"),
+    restore: Repeat("limit again the accounts that were limited since the backup: campanile user kind"),
     ..USER_INDEX
 };
 pub const DEVICES: Lifecycle =
@@ -125,6 +130,7 @@ pub const MEMBERS: Lifecycle = Lifecycle {
     remains: UserId,
     hold: Changes,
     export: Lacks("read positions, followed threads, and deletions for oneself"),
+    restore: Repeat(REMOVE_MEMBERS),
     ..GROUPS
 };
 pub const LIVE_ROOMS: Lifecycle = Lifecycle {
@@ -144,6 +150,7 @@ pub const MODERATION: Lifecycle = Lifecycle {
     remains: UserId,
     copy: LeftOut("Groups' lists of bans, mutes, invites and requests to join."),
     export: Lacks("invites, requests to join, and mutes of former members"),
+    restore: Repeat(REMOVE_MEMBERS),
     ..BOOKKEEPING
 };
 pub const BANS: Lifecycle = Lifecycle { export: Carried, restore: Repeat(END_LOGINS), ..MODERATION };
@@ -189,7 +196,7 @@ pub const MESSAGES: Lifecycle = Lifecycle {
     export: Lacks(
         "earlier versions of messages, messages that expire after reading, and the targets of saved messages",
     ),
-    restore: Repeat("recall again the messages that moderators recalled since the backup"),
+    restore: Repeat("recall again the messages that were recalled since the backup"),
     ..MESSAGE_INDEX
 };
 pub const FILES: Lifecycle = Lifecycle {

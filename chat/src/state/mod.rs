@@ -34,12 +34,14 @@ mod roster;
 pub mod salvage;
 mod sequence;
 mod threads;
+pub mod undone;
 mod users;
 mod view;
 pub mod walk;
 
 pub use self::cluster::{checkpoint, closed_staff, ldap, outside, provider, root_token, staff, team};
 pub use apply::apply;
+pub use groups::pair_repairs;
 pub use incidents::{containment, incident, muting, notice};
 pub use privacy::disclosure;
 pub use users::{relist, reset_links};

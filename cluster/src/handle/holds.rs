@@ -7,6 +7,7 @@ use std::time::Duration;
 use chat::hold::{Holdable, LegalHold, LegalHolds};
 use chat::ids::{AppId, ShardId, UserId};
 use chat::level;
+use chat::restore::RestoreLock;
 use chat::state::{containment, hold};
 use futures_util::future::join_all;
 use tokio::time::{MissedTickBehavior, interval};
@@ -24,6 +25,17 @@ impl Cluster {
         holds::of_shard(&self.inner, ShardId::META).await
     }
 
+    /// Every background job asks this before it deletes. False from a restore until the operator allows deletion.
+    pub async fn may_delete(&self) -> bool {
+        self.legal_holds().await.is_ok_and(|holds| !holds.locks_deletion())
+    }
+
+    /// True from a restore with `--closed` until the operator opens the cluster, and while that cannot be read.
+    pub fn is_closed(&self) -> bool {
+        let lock = self.view(ShardId::META).map(|meta| containment::get(&meta, &RestoreLock::Access.record()));
+        !matches!(lock, Some(Ok(None)))
+    }
+
     /// Returns a hold that forbids erasing the user or destroying the user's key.
     pub async fn legal_hold_on(&self, app: &AppId, user: &UserId) -> Result<Option<LegalHold>, ProposeError> {
         let placed = self.legal_holds().await?;
@@ -39,7 +51,8 @@ impl Cluster {
         Ok(holds::with_conversations(&self.inner).await?.covering(app, person).cloned())
     }
 
-    /// Returns whether any hold is in force, without waiting. `None` until this node has caught up after its start.
+    /// Returns whether any hold or lock of a restore is in force, without waiting.
+    /// `None` until this node has caught up after its start.
     pub fn has_legal_holds(&self) -> Option<bool> {
         if !self.knows_holds.load(Ordering::Acquire) {
             return None;

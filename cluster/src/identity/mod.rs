@@ -196,6 +196,12 @@ impl Identity {
     }
 }
 
+impl Known {
+    fn has_regained(&self, shard: ShardId) -> bool {
+        !self.lineage.has_lost_data || self.regaining.get(&shard) == Some(&Regaining::Done)
+    }
+}
+
 /// After a loss of data.
 impl Identity {
     pub(crate) fn has_lost_data(&self) -> bool {
@@ -215,20 +221,21 @@ impl Identity {
 
     /// Returns whether this node has all entries of the shard that it has ever acknowledged.
     pub(crate) fn has_regained(&self, shard: ShardId) -> bool {
-        let known = self.known.lock();
-        !known.lineage.has_lost_data || known.regaining.get(&shard) == Some(&Regaining::Done)
+        self.known.lock().has_regained(shard)
     }
 
     /// Returns whether this node may vote and lead in the shard.
     pub(crate) fn counts_in(&self, shard: ShardId) -> bool {
-        self.has_regained(shard) && !self.is_kept_apart(shard)
+        let known = self.known.lock();
+        known.has_regained(shard) && !known.lineage.kept_apart.contains(&shard)
     }
 
     /// Returns whether this node may acknowledge the entries and heartbeats of `node`.
     pub(crate) fn follows(&self, shard: ShardId, node: NodeId) -> bool {
+        let known = self.known.lock();
         let is_confirmed =
-            || matches!(self.regaining(shard), Some(Regaining::Following { leader, .. }) if leader == node);
-        (self.has_regained(shard) || is_confirmed()) && !self.is_kept_apart(shard)
+            || matches!(known.regaining.get(&shard), Some(Regaining::Following { leader, .. }) if *leader == node);
+        (known.has_regained(shard) || is_confirmed()) && !known.lineage.kept_apart.contains(&shard)
     }
 
     pub(crate) fn regaining(&self, shard: ShardId) -> Option<Regaining> {

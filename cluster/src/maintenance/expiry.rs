@@ -66,7 +66,7 @@ async fn expire(inner: &Arc<ClusterInner>, replica: &Replica) -> Result<(), Stor
             match refresh_holds(inner, &mut known_holds).await {
                 HoldsCheck::Same => {}
                 HoldsCheck::Changed => continue,
-                HoldsCheck::Unknown => return Ok(()),
+                HoldsCheck::Wait => return Ok(()),
             }
         }
         let last = commands.len() < limits::EXPIRE_AT_ONCE;

@@ -51,12 +51,14 @@ pub(crate) async fn with_conversations(inner: &Arc<ClusterInner>) -> Result<Lega
 pub(super) enum HoldsCheck {
     Same,
     Changed,
-    Unknown,
+    /// They cannot be read, or a restore has locked all deletion.
+    Wait,
 }
 
 /// Runs between each plan and its commands, because a hold may be placed during a long sweep.
 pub(super) async fn refresh_holds(inner: &Arc<ClusterInner>, known: &mut Arc<LegalHolds>) -> HoldsCheck {
     match with_conversations(inner).await {
+        Ok(now) if now.locks_deletion() => HoldsCheck::Wait,
         Ok(now) if now == **known => HoldsCheck::Same,
         Ok(now) => {
             *known = Arc::new(now);
@@ -64,7 +66,7 @@ pub(super) async fn refresh_holds(inner: &Arc<ClusterInner>, known: &mut Arc<Leg
         }
         Err(error) => {
             tracing::debug!(%error, "retention waits until the legal holds can be read");
-            HoldsCheck::Unknown
+            HoldsCheck::Wait
         }
     }
 }
@@ -90,6 +92,10 @@ pub(crate) async fn update_copy(inner: &Arc<ClusterInner>, shard: ShardId) -> Re
 
 /// Removes the preserved content that no hold covers any more.
 pub(crate) async fn discard(inner: &Arc<ClusterInner>, shard: ShardId) -> Result<(), ProposeError> {
+    // The end of the lock changes the holds, so this runs again then.
+    if of_shard(inner, ShardId::META).await?.locks_deletion() {
+        return Ok(());
+    }
     let mut after: Option<Bytes> = None;
     loop {
         let page = read_fresh(inner, shard, move |view| hold::discardable(view, after)).await?;

@@ -135,7 +135,7 @@ impl ShardRetention {
                 match self.check_holds(inner).await {
                     HoldsCheck::Same => {}
                     HoldsCheck::Changed => continue,
-                    HoldsCheck::Unknown => return Ok(false),
+                    HoldsCheck::Wait => return Ok(false),
                 }
             }
             let done = join_all(commands.into_iter().map(|command| replica.proposer.propose(command)));

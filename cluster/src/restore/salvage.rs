@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use chat::codec::{self, Kind};
+use chat::codec::{self, CodecError, Kind};
 use chat::command::EntryBatch;
 use chat::ids::{AppId, ConversationId, NodeId, ShardId, UserId};
 use chat::state::salvage::{Salvage, SalvageSource, removals};
@@ -35,6 +35,10 @@ impl StoppedShard {
         Ok(Self { state: engine.state(shard)?, log: engine.log(shard)? })
     }
 
+    pub fn view(&self) -> RestoredView {
+        RestoredView::of(self.state.clone())
+    }
+
     /// True unless another node votes in the shard, and so has what this one has lost.
     pub fn is_only_replica(&self, node: NodeId) -> bool {
         let members = stored_members_from_bytes(&self.state.applied().membership);
@@ -43,7 +47,7 @@ impl StoppedShard {
 
     /// Reads all events, and returns those that are lost. With `stores`, they are replaced, durably.
     pub fn salvage(&self, texts: &Texts, stores: bool) -> Result<Vec<LostEvents>, StorageError> {
-        let view = RestoredView::of(self.state.clone());
+        let view = self.view();
         let mut source = StoredEntries { log: &self.log, texts, cursor: SegmentCursor::default(), last: None };
         let mut lost = Vec::new();
         let mut removals = None;
@@ -115,6 +119,14 @@ impl StoppedShard {
     }
 }
 
+/// The commands of a log record, if it has any.
+pub(super) fn batch_of(record: &LogRecord) -> Result<Option<EntryBatch>, CodecError> {
+    match &record.payload {
+        LogPayload::Batch(bytes) => codec::decode(Kind::Entry, bytes).map(Some),
+        LogPayload::Blank | LogPayload::Membership(_) => Ok(None),
+    }
+}
+
 struct StoredEntries<'a> {
     log: &'a LogStore,
     texts: &'a Texts,
@@ -145,10 +157,7 @@ impl SalvageSource<StorageError> for StoredEntries<'_> {
             Err(StorageError::Corrupt { .. }) => None,
             record => record?,
         };
-        let batch = record.and_then(|record| match &record.payload {
-            LogPayload::Batch(bytes) => codec::decode(Kind::Entry, bytes).ok().map(Rc::new),
-            LogPayload::Blank | LogPayload::Membership(_) => None,
-        });
+        let batch = record.and_then(|record| batch_of(&record).ok()?).map(Rc::new);
         self.last = Some((log_index, batch.clone()));
         Ok(batch)
     }

@@ -1,21 +1,15 @@
 //! Brings the copy of a stopped replica to the end of its log, for a backup from surviving disks (ADR 181).
 
-use chat::codec::{self, Kind};
 use chat::command::EntryBatch;
 use chat::ids::ShardId;
-use storage::{AppliedPosition, LogPayload, LogPosition, StorageError};
+use storage::{AppliedPosition, LogPosition, StorageError};
 
-use super::salvage::StoppedShard;
-use super::view::RestoredView;
+use super::salvage::{StoppedShard, batch_of};
 
 /// Elections and changes of members add entries without a time. This many of them are passed over.
 const UNTIMED_ENTRIES: usize = 1_000;
 
 impl StoppedShard {
-    pub fn view(&self) -> RestoredView {
-        RestoredView::of(self.state.clone())
-    }
-
     /// Applies all entries that the state lacks, durably. The stored commit position lags behind the acknowledgements,
     /// so this goes past it. It is only for a copy of the data directory: the majority may come back with other entries.
     pub fn apply_log(&self, shard: ShardId) -> Result<(), StorageError> {
@@ -42,12 +36,7 @@ impl StoppedShard {
     fn entry(&self, shard: ShardId, index: u64) -> Result<(LogPosition, Option<EntryBatch>), StorageError> {
         let corrupt = |what| StorageError::Corrupt { shard, space: "log", key: index.to_string(), what };
         let record = self.log.get(index)?.ok_or_else(|| corrupt("it is missing".to_owned()))?;
-        let batch = match &record.payload {
-            LogPayload::Batch(bytes) => {
-                Some(codec::decode(Kind::Entry, bytes).map_err(|error| corrupt(error.to_string()))?)
-            }
-            LogPayload::Blank | LogPayload::Membership(_) => None,
-        };
+        let batch = batch_of(&record).map_err(|error| corrupt(error.to_string()))?;
         Ok((record.position, batch))
     }
 }

@@ -3,13 +3,13 @@
 
 use chat::command::{Revoked, UserCommand};
 use chat::errors::ErrorCode;
-use chat::ids::DeviceId;
+use chat::ids::{DeviceId, ShardId};
 use chat::level;
 use chat::login::LoginCommand;
 use chat::sealed::SealedText;
-use chat::state::reset_links;
-use cluster::Cluster;
+use chat::state::{query, reset_links};
 use cluster::outcome::propose_for;
+use cluster::{Cluster, ShardView};
 use node_base::clock::unix_ms;
 use node_base::fresh_read::read_fresh;
 use storage::{TextKind, Texts};
@@ -130,7 +130,13 @@ pub async fn reset_link_works(
 ) -> Result<bool, ErrorCode> {
     let hash = kept::hash(secret);
     let shard = cluster.home_shard(app, user);
-    read_fresh(cluster, shard, |home| reset_links::works(home, app, user, hash, unix_ms())).await
+    // A link from before a restore may have been used since the backup.
+    let restored_ms = read_fresh(cluster, ShardId::META, query::restore_pause).await?.map(|pause| pause.restored_ms);
+    let works = |home: &ShardView| {
+        Ok(reset_links::asked_ms(home, app, user, hash)? > restored_ms
+            && reset_links::works(home, app, user, hash, unix_ms())?)
+    };
+    read_fresh(cluster, shard, works).await
 }
 
 /// Sets the password with a link, and ends all links and sessions of the user.

@@ -135,6 +135,8 @@ fn dispatch(command: CliCommand, server: Server) -> Result<(), CommandFailure> {
         CliCommand::Shard(command) => block_on(shard::run(command)),
         CliCommand::Cluster(ClusterSubcommand::Verify(args)) => block_on(cluster::verify::run(args)),
         CliCommand::Cluster(ClusterSubcommand::Scrub(args)) => block_on(cluster::scrub::run(args)),
+        CliCommand::Cluster(ClusterSubcommand::Open(at)) => block_on(cluster::restored::open(at)),
+        CliCommand::Cluster(ClusterSubcommand::AllowDeletion(at)) => block_on(cluster::restored::allow_deletion(at)),
         CliCommand::Audit(command) => audit::run(command),
         CliCommand::Evidence(command) => evidence::run(command),
         CliCommand::Backup(command) => block_on(backup::commands::run(command)),

@@ -2,7 +2,7 @@
 
 use cluster::ShardStatus;
 
-use crate::files::FileCounts;
+use crate::files::{BUCKET_UNREADABLE, FileCounts};
 
 const REPAIR: &str = "stop the node, and run campanile node repair --config FILE --backup DIR --key FILE";
 
@@ -47,13 +47,26 @@ impl KnownDamage {
     pub fn of_files(files: &FileCounts) -> Option<Self> {
         (files.missing > 0).then(|| Self {
             what: format!(
-                "{} files of messages are missing or damaged on all nodes; is data/files mounted?",
+                "{} files of messages are missing or damaged on all nodes, or in the S3 store; is data/files mounted?",
                 files.missing
             ),
             next: REPAIR,
             stops_shard: false,
             needs_operator: true,
         })
+    }
+
+    /// It is not known whether the files in the store are whole.
+    pub fn of_bucket(error: &str) -> Self {
+        let next = "look at the store and at [bucket] with campanile doctor --config FILE --outbound, and scrub again";
+        Self { what: format!("{BUCKET_UNREADABLE}: {error}"), next, stops_shard: false, needs_operator: false }
+    }
+
+    pub fn of_audit_log(fault: &str) -> Self {
+        let what = format!("no node that answered has an intact version of the audit log {fault}");
+        let next = "start the nodes that are away, and run campanile cluster scrub --config FILE. If that does not help, take \
+                    the file from a backup: docs/operate/verify-audit-logs.md";
+        Self { what, next, stops_shard: false, needs_operator: true }
     }
 
     /// One line with the next step.

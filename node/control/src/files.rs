@@ -4,6 +4,9 @@ use chat::ids::NodeId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+/// The beginning of the message with which a node refuses to copy a file because of the store.
+pub const BUCKET_UNREADABLE: &str = "the S3 store cannot be read";
+
 /// The response to `GET /v1/files/BATCH` of the admin listener: files whose ids have the same last byte.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileList {
@@ -14,6 +17,9 @@ pub struct FileList {
     /// hexadecimal digits. Empty while nodes have different ones. Earlier releases do not send this.
     #[serde(default)]
     pub names: Vec<String>,
+    /// Those of the files that this node has found missing or damaged everywhere.
+    #[serde(default)]
+    pub lost: Vec<Uuid>,
 }
 
 /// Files of a node.

@@ -40,6 +40,7 @@ pub mod receipts;
 pub mod recipients;
 pub mod register;
 pub mod renewal;
+pub mod restore;
 pub mod retention;
 pub mod rules;
 pub mod saved_settings;

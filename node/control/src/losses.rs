@@ -28,12 +28,7 @@ impl MissingFiles {
     }
 
     pub fn save(&self, data_dir: &Path) -> io::Result<()> {
-        let path = Self::path(data_dir);
-        let next = path.with_extension("next");
-        let mut file = File::create(&next)?;
-        file.write_all(&serde_json::to_vec(self)?)?;
-        file.sync_all()?;
-        fs::rename(next, path)
+        storage::place::replace(&Self::path(data_dir), &serde_json::to_vec(self)?)
     }
 }
 

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use crate::files::LeavingFiles;
+use crate::saved_settings::SavedSettings;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -93,6 +94,9 @@ pub struct Joined {
     pub ca_key: Zeroizing<String>,
     pub admin_token: Zeroizing<String>,
     pub apps: Vec<JoinedApp>,
+    /// The settings of the cluster, with their files. Earlier releases do not send them.
+    #[serde(default)]
+    pub settings: Option<SavedSettings>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

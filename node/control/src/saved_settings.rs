@@ -1,35 +1,24 @@
-//! The settings of a node in a backup: its configuration, with the files that it names. A restored node takes them over,
-//! except those that belong to one machine or one cluster.
+//! The settings of a node in a backup, and for a node that joins: its configuration, with the files that it names. Their
+//! [`SettingScope`] decides which of them a new node takes over.
 
 use std::fs;
 use std::io;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Component, Path, PathBuf};
 
 use ::security::text_files::read_text;
 use node_base::config::edit::ConfigText;
-use node_base::config::{ConfigError, NodeConfig};
+use node_base::config::{ConfigError, NodeConfig, SettingScope, without_overridden};
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 use zeroize::Zeroizing;
 
-/// Sections and keys that a new cluster and its machines have of their own.
-const OWN: [&str; 11] = [
-    "node",
-    "cluster.id",
-    "cluster.shards",
-    "cluster.members",
-    "cluster.level",
-    "cluster.joined",
-    "client.listen",
-    "peer",
-    "admin",
-    "keys",
-    "apps",
-];
+use crate::init::private_file;
+
 /// Sections that reach people and systems outside the cluster.
 const OUTSIDE: [&str; 5] = ["acme", "bucket", "calls.livekit", "notify", "security.syslog"];
-/// Keys that name files, besides those in [`OWN`].
+/// Keys that name files, besides those of [`SettingScope::Node`].
 const FILES: [&str; 19] = [
     "client.certificate",
     "client.private_key",
@@ -51,7 +40,7 @@ const FILES: [&str; 19] = [
     "security.syslog.certificate",
     "security.syslog.private_key",
 ];
-/// Keys in [`OWN`] that name files and directories.
+/// Keys of [`SettingScope::Node`] that name files and directories.
 const OWN_FILES: [&str; 9] = [
     "node.data_dir",
     "peer.certificate",
@@ -78,8 +67,9 @@ const SYSTEM_BUNDLES: [&str; 5] = [
 /// A node does not start with a certificate and a key that do not belong together.
 const CLIENT_PAIR: [&str; 2] = ["client.certificate", "client.private_key"];
 const GUARD_USERS: &str = "client.guard_users";
+const GUARD_ACCOUNTS: &str = "admin.guard_accounts";
 /// The directory of the saved files, beside the configuration that names them.
-const DIR: &str = "settings";
+pub(crate) const DIR: &str = "settings";
 
 /// The settings of a node, with secrets.
 #[derive(Serialize, Deserialize)]
@@ -94,7 +84,7 @@ pub struct SavedSettings {
     had_unlock: bool,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 struct SavedFile {
     key: String,
     /// The path below [`DIR`]. The first part is the value of the key.
@@ -102,7 +92,7 @@ struct SavedFile {
     text: String,
 }
 
-/// The settings of a restored node.
+/// The settings of a new node.
 pub struct CarriedSettings {
     /// The complete configuration.
     pub config: String,
@@ -116,14 +106,29 @@ pub struct CarriedSettings {
     pub left_out: Vec<(String, String)>,
 }
 
+impl CarriedSettings {
+    /// Writes the files into the directory of the configuration. Only the owner may read them.
+    pub fn write_files(&self, dir: &Path) -> io::Result<()> {
+        let outside = self.outside.iter().map(|text| (Path::new(SavedSettings::OUTSIDE), text));
+        for (path, text) in self.files.iter().map(|(path, text)| (path.as_path(), text)).chain(outside) {
+            let path = dir.join(path);
+            fs::DirBuilder::new().recursive(true).mode(0o700).create(path.parent().unwrap_or(dir))?;
+            private_file(&path, text).map_err(io::Error::other)?;
+        }
+        Ok(())
+    }
+}
+
 impl SavedSettings {
+    /// Beside the new configuration: sections that reach people and systems outside the cluster.
+    pub const OUTSIDE: &str = "settings/outside.toml";
     /// Beside the new configuration: the old one as the operator wrote it.
     pub const OLD_CONFIG: &str = "settings/campanile.toml.old";
 
     /// Reads a configuration and the files that it names. Values from the environment are not in it.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         let unreadable = |source| ConfigError::Read { path: path.to_owned(), source };
-        let text = read_text(path).map_err(unreadable)?;
+        let text = without_overridden(&read_text(path).map_err(unreadable)?);
         let base = path.parent().unwrap_or(Path::new(""));
         let document: Table = text.parse().map_err(|error: toml::de::Error| unreadable(io::Error::other(error)))?;
         let named = |key: &str| {
@@ -182,31 +187,69 @@ impl SavedSettings {
         serde_json::from_slice(bytes).map_err(io::Error::other)
     }
 
-    /// Completes `new`, the configuration of a new node at `path`. Sections that reach others only take effect with
-    /// `reaches_others`. Sections that the node could not use are left out.
+    /// Leaves only the settings of the cluster, and only files that stay in their directory.
+    pub fn of_cluster(&self) -> Self {
+        let mut old: Table = self.config.parse().unwrap_or_default();
+        let mut config = Table::new();
+        // A join has its own fields for the guards, with the values that are in force.
+        for key in SettingScope::Cluster.keys().into_iter().filter(|key| ![GUARD_USERS, GUARD_ACCOUNTS].contains(key)) {
+            if let Some(value) = remove(&mut old, key) {
+                insert(&mut config, key, value);
+            }
+        }
+        let is_wanted = |key: &str| SettingScope::of(key) == Some(SettingScope::Cluster);
+        let is_inside = |file: &SavedFile| file.path.components().all(|part| matches!(part, Component::Normal(_)));
+        Self {
+            config: config.to_string(),
+            files: self.files.iter().filter(|file| is_wanted(&file.key) && is_inside(file)).cloned().collect(),
+            missing: self.missing.iter().filter(|(key, _)| is_wanted(key)).cloned().collect(),
+            had_unlock: false,
+        }
+    }
+
+    /// Completes `new`, the configuration of a joining node at `path`, with the settings of the cluster.
+    pub fn carry_to_joining(&self, new: &str, path: &Path) -> Result<CarriedSettings, ConfigError> {
+        let saved = self.of_cluster();
+        saved.carry(saved.config.parse().map_err(unusable(path))?, new, path, SettingsTarget::Joining)
+    }
+
+    /// Completes `new`, the configuration of a restored node at `path`. Sections that reach others only take effect with
+    /// `reaches_others`.
     pub fn carry_over(&self, new: &str, path: &Path, reaches_others: bool) -> Result<CarriedSettings, ConfigError> {
         let fresh = NodeConfig::read(new, path)?;
-        let unusable =
-            |error: toml::de::Error| ConfigError::Read { path: path.to_owned(), source: io::Error::other(error) };
-        let mut old: Table = self.config.parse().map_err(unusable)?;
+        let mut old: Table = self.config.parse().map_err(unusable(path))?;
         // The new cluster serves the apps of the old one, which may not work with this guard.
-        let guard = value(&old, GUARD_USERS).or_else(|| value(&old, "admin.guard_accounts"));
+        let guard = value(&old, GUARD_USERS).or_else(|| value(&old, GUARD_ACCOUNTS));
         if fresh.client.guard_users && guard.and_then(Value::as_bool) != Some(true) {
             insert(&mut old, GUARD_USERS, Value::Boolean(false));
         }
-        for key in OWN {
+        // Every new cluster guards accounts.
+        for key in SettingScope::Node.keys().into_iter().chain([GUARD_ACCOUNTS]) {
             remove(&mut old, key);
         }
         if !fresh.client.listen.ip().is_loopback() {
             remove(&mut old, "client.tls");
             remove(&mut old, "client.local_pages");
         }
+        let mut carried = self.carry(old, new, path, SettingsTarget::Restored { reaches_others })?;
+        carried.files.push((PathBuf::from(Self::OLD_CONFIG), self.config.clone()));
+        Ok(carried)
+    }
+
+    /// Adds `old` to `new`. Sections that the node could not use are left out.
+    fn carry(
+        &self,
+        mut old: Table,
+        new: &str,
+        path: &Path,
+        target: SettingsTarget,
+    ) -> Result<CarriedSettings, ConfigError> {
         let mut left_out = Vec::from_iter(self.name_saved_files(&mut old));
         let mut taken = Table::new();
         for (name, section) in sections(old) {
             let mut tried = taken.clone();
             insert(&mut tried, &name, section);
-            let (config, outside) = compose(new, tried.clone(), reaches_others).map_err(unusable)?;
+            let (config, outside) = compose(new, tried.clone(), target).map_err(unusable(path))?;
             // The operator may append the rest later.
             match NodeConfig::read(&(config + "\n" + outside.as_deref().unwrap_or_default()), path) {
                 Ok(_) => taken = tried,
@@ -217,16 +260,9 @@ impl SavedSettings {
                 Err(error) => return Err(error),
             }
         }
-        let (config, outside) = compose(new, taken, reaches_others).map_err(unusable)?;
+        let (config, outside) = compose(new, taken, target).map_err(unusable(path))?;
         let files = self.files.iter().map(|file| (Path::new(DIR).join(&file.path), file.text.clone()));
-        let with_comments = (PathBuf::from(Self::OLD_CONFIG), self.config.clone());
-        Ok(CarriedSettings {
-            config,
-            outside,
-            files: files.chain([with_comments]).collect(),
-            missing: self.missing.clone(),
-            left_out,
-        })
+        Ok(CarriedSettings { config, outside, files: files.collect(), missing: self.missing.clone(), left_out })
     }
 
     /// Lets keys name the saved copies of their files, and removes keys without one. Returns what else it removed, and why.
@@ -249,6 +285,16 @@ impl SavedSettings {
         let reason = "only one of the two files is in the backup, so clients get the new cluster's certificate";
         Some((CLIENT_PAIR.join(" and "), reason.to_owned()))
     }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum SettingsTarget {
+    Joining,
+    Restored { reaches_others: bool },
+}
+
+fn unusable(path: &Path) -> impl Fn(toml::de::Error) -> ConfigError {
+    move |error| ConfigError::Read { path: path.to_owned(), source: io::Error::other(error) }
 }
 
 fn names_system_bundle(document: &Table, key: &str) -> bool {
@@ -276,14 +322,15 @@ fn sections(config: Table) -> Vec<(String, Value)> {
 }
 
 /// Returns the complete configuration, and the sections that reach others unless they are in it.
-fn compose(new: &str, mut old: Table, reaches_others: bool) -> Result<(String, Option<String>), toml::de::Error> {
+fn compose(new: &str, mut old: Table, target: SettingsTarget) -> Result<(String, Option<String>), toml::de::Error> {
     let mut outside = Table::new();
-    for key in OUTSIDE.iter().filter(|_| !reaches_others) {
+    for key in OUTSIDE.iter().filter(|_| target == SettingsTarget::Restored { reaches_others: false }) {
         if let Some(section) = remove(&mut old, key) {
             insert(&mut outside, key, section);
         }
     }
-    Ok((merge(new, old)?, (!outside.is_empty()).then(|| outside.to_string())))
+    let origin = if target == SettingsTarget::Joining { "cluster" } else { "backup" };
+    Ok((merge(new, old, origin)?, (!outside.is_empty()).then(|| outside.to_string())))
 }
 
 /// Makes a configuration independent of its place. Relative paths in it start at `base`.
@@ -302,7 +349,7 @@ pub fn with_absolute_paths(config: &str, base: &Path) -> Result<String, toml::de
 }
 
 /// Adds the old keys to the sections that the new configuration has, and the other sections at its end.
-fn merge(new: &str, old: Table) -> Result<String, toml::de::Error> {
+fn merge(new: &str, old: Table, origin: &str) -> Result<String, toml::de::Error> {
     let fresh: Table = new.parse()?;
     let mut text = ConfigText::new(new.to_owned());
     let mut rest = Table::new();
@@ -318,7 +365,7 @@ fn merge(new: &str, old: Table) -> Result<String, toml::de::Error> {
         }
     }
     let text = text.into_text();
-    Ok(if rest.is_empty() { text } else { format!("{text}\n# These settings are from the backup.\n{rest}") })
+    Ok(if rest.is_empty() { text } else { format!("{text}\n# These settings are from the {origin}.\n{rest}") })
 }
 
 fn small_text(file: &Path) -> io::Result<String> {
@@ -367,167 +414,5 @@ fn insert(table: &mut Table, path: &str, value: Value) {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use super::*;
-    use crate::init::{ClusterLayout, InitOptions, create};
-    use node_base::config::DEFAULT;
-
-    fn cluster(dir: &Path, port: u16) -> ClusterLayout {
-        create(&InitOptions::local(dir, 1, 1, port)).unwrap().layout
-    }
-
-    #[test]
-    fn a_new_node_has_the_old_settings_and_its_own_addresses_and_keys() {
-        let dir = tempfile::tempdir().unwrap();
-        let old = cluster(&dir.path().join("old"), 7400).config(1);
-        fs::write(old.with_file_name("smtp.secret"), "one").unwrap();
-        fs::write(old.with_file_name("public.pem"), "certificate").unwrap();
-        fs::write(old.with_file_name("public.key"), "key").unwrap();
-        let more = r#"
-[rates]
-logins_per_ip = 7 # an office
-[security]
-geoip_city = "gone.mmdb"
-[notify]
-operator = "Example"
-[notify.mail]
-server = "smtp.example.org:465"
-from = "Chat <chat@example.org>"
-user = "chat"
-password_file = "smtp.secret"
-[notify.page]
-mail = ["oncall@example.org"]
-"#;
-        let mut text = ConfigText::new(fs::read_to_string(&old).unwrap() + more);
-        text.set("client", "url", "wss://chat.example.org").unwrap();
-        text.set("client", "certificate", "public.pem").unwrap();
-        text.set("client", "private_key", "public.key").unwrap();
-        text.set("cluster", "heartbeat", "150ms").unwrap();
-        fs::write(&old, text.into_text()).unwrap();
-        let saved = SavedSettings::from_bytes(&SavedSettings::read(&old).unwrap().to_bytes()).unwrap();
-
-        let path = cluster(&dir.path().join("new"), 7500).config(1);
-        let new = fs::read_to_string(&path).unwrap();
-        let mut fresh = NodeConfig::load(&path).unwrap();
-        let carried = saved.carry_over(&new, &path, false).unwrap();
-        assert_eq!(carried.missing, [("security.geoip_city".to_owned(), old.with_file_name("gone.mmdb"))]);
-        let secret = (PathBuf::from("settings/smtp.secret"), "one".to_owned());
-        assert!(carried.files.contains(&secret) && carried.files.len() == 4, "with the old text");
-        let config = NodeConfig::read(&carried.config, &path).unwrap();
-        let settings = path.with_file_name("settings");
-        fresh.rates.logins_per_ip = 7;
-        fresh.client.url = Some("wss://chat.example.org".to_owned());
-        fresh.client.certificate = settings.join("public.pem");
-        fresh.client.private_key = settings.join("public.key");
-        fresh.cluster.heartbeat = std::time::Duration::from_millis(150);
-        assert_eq!(config, fresh, "a copy sends no notices");
-
-        let appended = format!("{}\n{}", carried.config, carried.outside.unwrap());
-        let whole = saved.carry_over(&new, &path, true).unwrap();
-        assert!(whole.outside.is_none());
-        let config = NodeConfig::read(&whole.config, &path).unwrap();
-        assert_eq!(NodeConfig::read(&appended, &path).unwrap(), config);
-        assert_eq!(config.notify.page.mail, ["oncall@example.org"]);
-        assert_eq!(config.notify.mail.as_ref().unwrap().password_file, Some(settings.join("smtp.secret")));
-        let moved = with_absolute_paths(&whole.config, path.parent().unwrap()).unwrap();
-        assert_eq!(NodeConfig::read(&moved, Path::new("/etc/campanile/campanile.toml")).unwrap(), config);
-    }
-
-    /// Saves a configuration, which may name the file `there`, and carries it over to a new node.
-    fn carried_over(old: &str) -> (SavedSettings, CarriedSettings, NodeConfig) {
-        let dir = tempfile::tempdir().unwrap();
-        let old_path = dir.path().join("campanile.toml");
-        fs::write(&old_path, old).unwrap();
-        fs::write(dir.path().join("there"), "text").unwrap();
-        let saved = SavedSettings::from_bytes(&SavedSettings::read(&old_path).unwrap().to_bytes()).unwrap();
-        let path = Path::new("/new/campanile.toml");
-        let carried = saved.carry_over("[client]\ncertificate = \"new.pem\"\nprivate_key = \"new.key\"\n", path, true);
-        let carried = carried.unwrap();
-        let config = NodeConfig::read(&carried.config, path).unwrap();
-        (saved, carried, config)
-    }
-
-    #[test]
-    fn a_restore_does_not_switch_on_the_guard_of_users() {
-        let (saved, ..) = carried_over("[rates]\nlogins_per_ip = 7\n");
-        let path = Path::new("/new/campanile.toml");
-        let carried = saved.carry_over("[admin]\nguard_accounts = true\n", path, true).unwrap();
-        assert!(!NodeConfig::read(&carried.config, path).unwrap().client.guard_users);
-    }
-
-    #[test]
-    fn only_the_systems_authorities_are_left_to_the_new_machine() {
-        let (_, carried, config) = carried_over(
-            r#"
-[client]
-certificate = "/etc/ssl/no-such-chat.pem"
-private_key = "there"
-[notify]
-ca = "/etc/pki/tls/certs/ca-bundle.crt"
-[security.syslog]
-address = "logs.example.org:6514"
-ca = "/etc/ssl/certs/ca-certificates.crt"
-"#,
-        );
-        assert_eq!(config.notify.ca, Path::new("/etc/pki/tls/certs/ca-bundle.crt"));
-        assert_eq!(config.security.syslog.unwrap().ca, Path::new("/etc/ssl/certs/ca-certificates.crt"));
-        assert_eq!(carried.missing, [("client.certificate".to_owned(), PathBuf::from("/etc/ssl/no-such-chat.pem"))]);
-        assert_eq!(config.client.certificate, Path::new("/new/new.pem"));
-        assert_eq!(config.client.private_key, Path::new("/new/new.key"), "half of a pair is not used");
-        let left_out: Vec<_> = carried.left_out.iter().map(|(what, _)| what.as_str()).collect();
-        assert_eq!(left_out, ["client.certificate and client.private_key"]);
-    }
-
-    #[test]
-    fn a_secret_that_was_not_saved_costs_only_its_section() {
-        let (saved, carried, config) = carried_over(
-            r#"
-[rates]
-logins_per_ip = 7
-[notify]
-operator = "Example"
-webhook_key = "there"
-[notify.mail]
-server = "smtp.example.org:465"
-from = "Chat <chat@example.org>"
-user = "chat"
-password_file = "gone"
-[[notify.apps]]
-id = "main"
-webhooks = ["https://backend.example.org/campanile"]
-"#,
-        );
-        assert!(config.rates.logins_per_ip == 7 && config.notify.operator == "Example");
-        assert!(config.notify.mail.is_none() && config.notify.apps.len() == 1);
-        let reason = "notify.mail.user: `user` and `password_file` belong together";
-        assert_eq!(carried.left_out, [("[notify.mail]".to_owned(), reason.to_owned())]);
-        let files: Vec<_> = carried.files.iter().map(|(path, _)| path.to_str().unwrap()).collect();
-        assert_eq!(files, ["settings/there", SavedSettings::OLD_CONFIG]);
-        assert!(!saved.had_unlock());
-    }
-
-    #[test]
-    fn the_secret_that_unlocks_the_keys_is_remembered_but_not_saved() {
-        let (saved, carried, config) = carried_over("[keys]\nunlock = \"there\"\n");
-        assert!(saved.had_unlock() && config.keys.unlock.is_none());
-        assert_eq!(carried.files.len(), 1, "only the old text");
-    }
-
-    #[test]
-    fn every_key_that_names_a_file_is_known_here() {
-        let last = |key: &'static str| key.rsplit('.').next().unwrap();
-        let known: BTreeSet<&str> = FILES.into_iter().map(last).collect();
-        let mut section = "";
-        for line in DEFAULT.lines().map(|line| line.trim_start_matches("# ")) {
-            if let Some(name) = line.strip_prefix('[') {
-                section = name.trim_start_matches('[').split(['.', ']']).next().unwrap();
-            }
-            let Some((key, value)) = line.split_once(" = \"") else { continue };
-            let names_file =
-                [".secret\"", ".pem\"", ".mmdb\"", ".toml\"", ".crt\""].iter().any(|end| value.ends_with(end));
-            assert!(!names_file || OWN.contains(&section) || known.contains(key), "{section}.{key}");
-        }
-    }
-}
+#[path = "saved_settings_tests.rs"]
+mod tests;

@@ -1,5 +1,7 @@
 //! JSON types of the admin listener.
 
+use std::collections::BTreeMap;
+
 use chat::ids::{AppId, ShardId, UserId};
 pub use cluster::DiskSpace;
 use cluster::{ClockState, ClusterStatus, ShardStatus};
@@ -11,6 +13,7 @@ use zeroize::Zeroizing;
 use crate::damage::KnownDamage;
 use crate::files::FileCounts;
 use crate::fitness::{FaultKind, NodeFault, lags};
+use crate::restore::RestoreLocks;
 
 /// `GET /v1/status`: the cluster as this node sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,14 +38,39 @@ pub struct NodeStatus {
     /// The fingerprints of the certificate authorities that the node trusts. Earlier releases report none.
     #[serde(default)]
     pub authorities: Vec<String>,
+    #[serde(default)]
+    pub restore: RestoreLocks,
+    #[serde(default)]
+    pub audit_logs: AuditLogsStatus,
+    /// Why the node could not read from the S3 store at its last attempt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bucket_error: Option<String>,
+    /// A digest of each setting of the cluster that does not have its default here. Earlier releases report none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settings: Option<BTreeMap<String, String>>,
     #[serde(flatten)]
     pub cluster: ClusterStatus,
 }
 
+/// The audit logs on a node: its own, and its copies.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AuditLogsStatus {
+    /// A scrub is verifying them.
+    pub checking: bool,
+    /// The faults that no other node could repair.
+    pub damage: Vec<String>,
+}
+
 impl NodeStatus {
-    /// The damage of its shards and of files that is not repaired.
+    /// The damage of its shards, files and audit logs that is not repaired.
     pub fn damage(&self) -> Vec<KnownDamage> {
-        self.cluster.shards.iter().filter_map(KnownDamage::of_shard).chain(KnownDamage::of_files(&self.files)).collect()
+        self.cluster.shards.iter().filter_map(KnownDamage::of_shard).chain(self.damage_outside_shards()).collect()
+    }
+
+    pub fn damage_outside_shards(&self) -> impl Iterator<Item = KnownDamage> {
+        let bucket = self.bucket_error.as_deref().map(KnownDamage::of_bucket);
+        let logs = self.audit_logs.damage.iter().map(|fault| KnownDamage::of_audit_log(fault));
+        KnownDamage::of_files(&self.files).into_iter().chain(bucket).chain(logs)
     }
 
     /// Number of shards that the node leads.

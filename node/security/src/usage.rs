@@ -53,6 +53,37 @@ pub enum RecordedOperation {
 }
 
 impl RecordedOperation {
+    /// True if it can take access away from somebody, so that a restore names it when it undoes it.
+    pub fn is_protective(self) -> bool {
+        match self {
+            Self::LeaveGroup
+            | Self::AdministerGroup
+            | Self::ChangePrivacy
+            | Self::RevokeLogins
+            | Self::ChangeContact
+            | Self::ChangeConsent
+            | Self::AskRight
+            | Self::ChangePassword
+            | Self::ChangeFactors
+            | Self::ResetPassword
+            | Self::AddFactor
+            | Self::ChangeMailAddress
+            | Self::RestoreMailAddress => true,
+            Self::ReadHistory
+            | Self::ReadMembers
+            | Self::ReadContacts
+            | Self::ReadProfiles
+            | Self::ReadDevices
+            | Self::CreateGroup
+            | Self::JoinGroup
+            | Self::ChangeProfile
+            | Self::AskResetLink
+            | Self::PrepareFactor
+            | Self::AskMailAddress
+            | Self::SignUp => false,
+        }
+    }
+
     /// True for the records from which a former mail address is restored. Their objects need no consent.
     pub fn is_address_history(self) -> bool {
         matches!(self, Self::ChangeMailAddress | Self::RestoreMailAddress)

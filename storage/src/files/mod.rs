@@ -244,6 +244,13 @@ impl FileStore {
         Ok(true)
     }
 
+    /// Notes that the parts of a file are on this disk again, after the bucket has lost them.
+    pub fn taken_back(&self, file: Uuid) -> io::Result<()> {
+        let _lock = self.lock(file)?;
+        let Some(facts) = self.read_facts(file)? else { return Ok(()) };
+        self.update_facts(file, &FileFacts { in_bucket: false, ..facts }).map(drop)
+    }
+
     /// Prevents new messages from using the file, if its names still have this digest. Returns false if they have
     /// changed.
     pub fn retire(&self, file: Uuid, names: u128) -> io::Result<bool> {

@@ -38,6 +38,7 @@ mod backups {
     mod off_site;
     mod rescue;
     mod site;
+    mod undone;
 }
 
 mod bench {

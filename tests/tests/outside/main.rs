@@ -18,6 +18,7 @@ mod services {
     mod off_site;
     mod old_tls;
     mod reader;
+    mod restored;
     mod shell;
     mod virus_scan;
 }

@@ -9,4 +9,5 @@ pub(crate) mod members;
 pub(crate) mod membership;
 pub(crate) mod moderation;
 pub(crate) mod pair;
+pub mod pair_repairs;
 pub(crate) mod writers;

@@ -119,7 +119,7 @@ fn head<V: View>(view: &V, app: &AppId, conversation: &ConversationId) -> Result
     Ok(query::conversation(view, app, conversation)?.map_or(0, |conversation| conversation.head))
 }
 
-fn for_each_record<V: View>(
+pub(crate) fn for_each_record<V: View>(
     view: &V,
     prefix: &[u8],
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), V::Error>,

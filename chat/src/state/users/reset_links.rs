@@ -25,6 +25,11 @@ pub fn works<V: View>(home: &V, app: &AppId, user: &UserId, hash: [u8; 32], now_
     Ok(of_last_day(home, app, user, now_ms)?.iter().any(is_open) && is_eligible(home, app, user)?)
 }
 
+/// Returns the time at which the link with this hash was made, unless it has ended.
+pub fn asked_ms<V: View>(home: &V, app: &AppId, user: &UserId, hash: [u8; 32]) -> Result<Option<u64>, V::Error> {
+    Ok(of_last_day(home, app, user, 0)?.iter().find(|link| link.hash == Some(hash)).map(|link| link.asked_ms))
+}
+
 /// A link only replaces a password that the user could log in with. It never opens a new way in.
 fn is_eligible<V: View>(home: &V, app: &AppId, user: &UserId) -> Result<bool, V::Error> {
     for key in [key::directory::linked_account(app, user), key::deactivated(app, user), key::erasure(app, user)] {

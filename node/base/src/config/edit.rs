@@ -11,7 +11,7 @@ pub struct ConfigText(String);
 
 impl ConfigText {
     pub fn new(text: String) -> Self {
-        Self(text)
+        Self(super::without_overridden(&text))
     }
 
     pub fn into_text(self) -> String {

@@ -6,6 +6,7 @@
 mod acme;
 mod bucket;
 mod calls;
+mod carried;
 mod document;
 pub mod edit;
 mod files;
@@ -14,6 +15,7 @@ mod outbound;
 mod parse;
 mod problem;
 mod rules;
+mod scopes;
 mod secret;
 mod security;
 mod units;
@@ -34,10 +36,12 @@ pub use ::security::syslog::SyslogSection;
 pub use acme::AcmeSection;
 pub use bucket::BucketSection;
 pub use calls::{CallsSection, LiveKitSection, RelayOnly, RelayTransport, RelayUrl};
+pub use carried::{mark_carried, without_overridden};
 pub use notify::host_in_url;
 pub use notify::{AppRecipients, MailEncryption, MailSection, NotifySection, Recipients};
 pub use outbound::{AppNetworks, HostPattern, NamedServer, OutboundSection};
 pub use problem::{ConfigProblem, ProblemLocation};
+pub use scopes::{SettingScope, all_settings};
 pub use secret::{SecretError, is_guessable, read_secret_text, read_token};
 pub use security::SecuritySection;
 
@@ -75,6 +79,9 @@ pub struct NodeConfig {
     pub log: LogSection,
     #[serde(default)]
     pub apps: Vec<AppSection>,
+    /// The file from which a running node has read this.
+    #[serde(skip)]
+    pub file: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]

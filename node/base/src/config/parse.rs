@@ -31,6 +31,7 @@ pub(super) fn parse_with_warnings(
     environment: &BTreeMap<String, String>,
     base: &Path,
 ) -> Result<(NodeConfig, Vec<ConfigProblem>), Vec<ConfigProblem>> {
+    let text = &super::without_overridden(text);
     let defaults = DeTable::parse(DEFAULT).expect("a test reads it").into_inner();
     let variables = environment.iter().filter_map(|(name, text)| Variable::new(name, text));
     let variables: Vec<Variable<'_>> = variables.collect();

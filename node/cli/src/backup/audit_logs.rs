@@ -1,6 +1,8 @@
 //! The audit logs in a backup. A restored cluster keeps them as copies, like those of removed nodes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -17,6 +19,8 @@ use storage::backup::{
     AUDIT_PART, AuditFileReceiver, Backup, BackupError, IncrementalWriter, StreamFrame, StreamSealer,
 };
 use uuid::Uuid;
+
+use super::files::copy_synced;
 
 /// A day may expire while it is read, and the node may still be busy with the last shard.
 const ATTEMPTS: usize = 8;
@@ -88,12 +92,17 @@ pub(crate) async fn read_frames(
     anyhow::bail!("they did not arrive completely")
 }
 
-/// Gives the logs to the new nodes, whose own will be in `audits`.
-pub(super) fn restore_logs(backup: &Backup, meta: &MemoryState, audits: &[PathBuf]) -> Result<(), BackupError> {
+/// Gives the logs to the new nodes, whose own will be in `audits`. `later` has directories with newer versions of some.
+pub(super) fn restore_logs(
+    backup: &Backup,
+    later: &BTreeMap<LogSource, PathBuf>,
+    meta: &MemoryState,
+    audits: &[PathBuf],
+) -> Result<(), BackupError> {
     // All logs are of former clusters, so the new one needs no name here.
     let keepers = LogKeepers::new("", (1..).zip(audits).map(|(node, _)| (node, String::new())).collect());
     for (node, audit) in (1..).zip(audits) {
-        restore_to_node(backup, meta, audit, |source| keepers.of(source).contains(&node))?;
+        restore_to_node(backup, later, meta, audit, |source| keepers.of(source).contains(&node))?;
     }
     Ok(())
 }
@@ -101,6 +110,7 @@ pub(super) fn restore_logs(backup: &Backup, meta: &MemoryState, audits: &[PathBu
 /// It also notes the old nodes of which this one gets no logs, so that answers can name them.
 fn restore_to_node(
     backup: &Backup,
+    later: &BTreeMap<LogSource, PathBuf>,
     meta: &MemoryState,
     audit: &Path,
     is_kept: impl Fn(&LogSource) -> bool,
@@ -108,7 +118,12 @@ fn restore_to_node(
     let failed = |source| BackupError::Io { what: "cannot restore the audit logs beside", path: audit.into(), source };
     let empty = LogCopies::beside(audit).map_err(failed)?;
     let now_ms = unix_ms();
+    for (source, from) in later {
+        let copy = || if is_kept(source) { copy_tree(from, &empty.dir(source)?) } else { empty.end(source, now_ms) };
+        copy().map_err(failed)?;
+    }
     backup.read_audit_logs(|piece| match is_kept(&piece.source) {
+        _ if later.contains_key(&piece.source) => Ok(()),
         true => empty.write(&piece).map_err(failed),
         false if piece.path == COPY_STATE => empty.end(&piece.source, now_ms).map_err(failed),
         false => Ok(()),
@@ -121,6 +136,18 @@ fn restore_to_node(
         copies.end(&source, head.ended_ms.unwrap_or(now_ms)).map_err(failed)?;
     }
     Ok(())
+}
+
+fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
+    if !from.is_dir() {
+        return copy_synced(from, to);
+    }
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let name = entry?.file_name();
+        copy_tree(&from.join(&name), &to.join(&name))?;
+    }
+    File::open(to)?.sync_all()
 }
 
 /// Verifies the logs that [`restore_logs`] has written, and returns the first fault of each. Blocks.

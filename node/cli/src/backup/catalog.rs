@@ -85,8 +85,14 @@ impl FoundBackup {
     }
 
     /// The number of entries that the cluster's logs had.
-    fn position(&self) -> u64 {
+    pub(super) fn position(&self) -> u64 {
         self.manifest.cuts.iter().fold(0, |sum, cut| sum.saturating_add(cut.index))
+    }
+
+    /// The time at which it was begun, in Unix milliseconds.
+    pub(super) fn begun_ms(&self) -> u64 {
+        let (seconds, nanoseconds) = self.manifest.backup.get_timestamp().map_or((0, 0), |time| time.to_unix());
+        seconds * 1_000 + u64::from(nanoseconds / 1_000_000)
     }
 
     /// The time on the clock that made it.

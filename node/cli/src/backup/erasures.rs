@@ -37,7 +37,7 @@ pub(super) fn repeat_erasures(
                 after = page.items.last().map(|(user, _)| user.clone());
                 for (user, _) in page.items {
                     let at_home = |command| (home, Command::User { app: app.clone(), user: user.clone(), command });
-                    if !vault.has_any(&[vault.subject(app.as_str(), Some(user.as_str()))]) {
+                    if is_erased(vault, &app, &user) {
                         repeated.erasures.push(at_home(UserCommand::Erase { step: ErasureStep::Again }));
                     } else if let Some(change) = withdrawal_of(view, vault, &app, &user)? {
                         repeated.withdrawals.push(at_home(UserCommand::Consent { change }));
@@ -50,6 +50,10 @@ pub(super) fn repeat_erasures(
         }
     }
     Ok(repeated)
+}
+
+pub(super) fn is_erased(vault: &VaultContents, app: &AppId, user: &UserId) -> bool {
+    !vault.has_any(&[vault.subject(app.as_str(), Some(user.as_str()))])
 }
 
 /// Returns the change that ends the consent that the backup has of a user although its keys are destroyed.

@@ -11,7 +11,7 @@ use storage::files::{FileFacts, FileStore, PartFor, SealedPart};
 use uuid::Uuid;
 
 use node_control::client::{AdminClient, AdminError};
-use node_control::files::FileList;
+use node_control::files::{BUCKET_UNREADABLE, FileList};
 use serde_json::json;
 
 #[derive(Debug, thiserror::Error)]
@@ -22,6 +22,8 @@ pub(crate) enum MirrorError {
     Disk(#[from] io::Error),
     #[error("file {0} was not received completely")]
     CutShort(Uuid),
+    #[error("{0}")]
+    Bucket(String),
 }
 
 /// Result of an update.
@@ -36,6 +38,10 @@ pub(crate) struct Mirrored {
     pub(crate) incomplete: bool,
     /// Files that the nodes list, but cannot give whole.
     pub(crate) unreadable: Vec<Uuid>,
+    /// Files that the nodes list, and know to be lost. The copy may have them from an earlier run.
+    pub(crate) lost: Vec<Uuid>,
+    /// Why the S3 store cannot be read. From then on, only the names of its files were copied.
+    pub(crate) bucket_error: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -57,8 +63,9 @@ pub(crate) async fn mirror(
     let copy = FileStore::at(to, key)?;
     let mut done = Mirrored::default();
     for batch in 0..=u8::MAX {
-        let FileList { files, complete, names } = admin.list_files(&format!("{batch:02x}")).await?;
+        let FileList { files, complete, names, lost } = admin.list_files(&format!("{batch:02x}")).await?;
         done.incomplete |= !complete;
+        done.lost.extend(lost);
         for (index, file) in files.iter().enumerate() {
             // A file with damaged metadata is copied again.
             let is_copied = copy
@@ -69,8 +76,11 @@ pub(crate) async fn mirror(
             if is_copied && let Some(names) = names.get(index) {
                 done.incomplete |= !update_names(admin, &copy, *file, names).await?;
             }
-            let copied =
-                if is_copied { Ok(true) } else { copy_file(admin, &copy, (*file, with_bucket), &mut done).await };
+            let copied = if is_copied {
+                Ok(true)
+            } else {
+                copy_what_is_readable(admin, &copy, (*file, with_bucket), &mut done).await
+            };
             match copied {
                 Err(MirrorError::CutShort(file)) => {
                     copy.remove(file)?;
@@ -105,6 +115,23 @@ async fn update_names(admin: &AdminClient, copy: &FileStore, file: Uuid, names: 
     Ok(true)
 }
 
+/// A file that was cut short is asked for again, because only a new request can say that the store is the reason.
+async fn copy_what_is_readable(
+    admin: &AdminClient,
+    copy: &FileStore,
+    (file, with_bucket): (Uuid, bool),
+    done: &mut Mirrored,
+) -> Result<bool, MirrorError> {
+    let mut is_repeated = false;
+    loop {
+        match copy_file(admin, copy, (file, with_bucket && done.bucket_error.is_none()), done).await {
+            Err(MirrorError::CutShort(_)) if !is_repeated => is_repeated = true,
+            Err(MirrorError::Bucket(reason)) if done.bucket_error.is_none() => done.bucket_error = Some(reason),
+            copied => return copied,
+        }
+    }
+}
+
 /// Copies a file. Returns false if it is not complete yet, was deleted meanwhile, or is unavailable.
 async fn copy_file(
     admin: &AdminClient,
@@ -113,6 +140,9 @@ async fn copy_file(
     done: &mut Mirrored,
 ) -> Result<bool, MirrorError> {
     let mut frames = match admin.copy_file(&file, &json!({ "without_bucket": !with_bucket })).frames().await {
+        Err(AdminError::Refused { problem }) if problem.message.starts_with(BUCKET_UNREADABLE) => {
+            return Err(MirrorError::Bucket(problem.message));
+        }
         Err(error @ AdminError::Refused { .. }) => {
             done.incomplete |= error.has_code(ErrorCode::Unavailable);
             return Ok(false);

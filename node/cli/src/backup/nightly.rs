@@ -77,7 +77,7 @@ impl NightlyBackup {
     }
 
     pub(crate) fn has_all_files(&self) -> bool {
-        !self.mirrored.incomplete && self.files.missing.is_empty()
+        !self.mirrored.incomplete && self.mirrored.bucket_error.is_none() && self.files.missing.is_empty()
     }
 }
 
@@ -137,7 +137,11 @@ async fn make(
     // Files are copied before and after the messages, so that one that is deleted meanwhile is there, too.
     let before = copy_files(options, &files_dir.0, true).await?;
     let created = Box::pin(copy_messages(options, earlier.first().copied(), &part(MESSAGES), progress)).await?;
-    let after = copy_files(options, &files_dir.0, false).await?;
+    let after = match options.source {
+        NightlySource::Running(_) => copy_files(options, &files_dir.0, false).await?,
+        // Stopped nodes do not change.
+        NightlySource::Stopped(_) => Mirrored::default(),
+    };
     let CreatedBackup { manifest, gaps, messages, missing_logs, .. } = created;
     let backup = Backup::open(&part(MESSAGES), key)?;
     let messages = messages.map_or_else(|| read_back(&backup), Ok)?;

@@ -16,7 +16,7 @@ use super::error::{NightlyError, disk};
 use super::layout::FILES;
 use super::manifest::{FileChecksums, FileUses, ManifestContents};
 use super::needed::{NeededFiles, update_uses};
-use super::stored_files::FileDirectory;
+use super::stored_files::{FileDirectory, PARTS};
 
 /// An earlier backup of the same cluster.
 pub(super) struct EarlierFiles<'a> {
@@ -133,6 +133,10 @@ impl FileInventory {
 
     pub(super) fn accept_loss(&mut self) {
         self.accepted.extend(std::mem::take(&mut self.missing).into_keys());
+    }
+
+    pub(crate) fn has_parts(&self, file: &Uuid) -> bool {
+        self.files.get(file).is_some_and(|checksums| checksums.contains_key(PARTS))
     }
 
     pub(crate) fn count(&self) -> usize {

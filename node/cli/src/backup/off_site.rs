@@ -1,8 +1,8 @@
 //! Hands a new backup to the operator's program, which copies it off site (ADR 182). There are two slots, and the
 //! program gets the same one until it succeeds, so the other one is always whole.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 
@@ -55,14 +55,6 @@ pub(crate) async fn copy_off_site(
     if !status.success() {
         return Err(OffSiteError::Failed { program: program.to_owned(), status });
     }
-    save_slot(&path, slot).map_err(unusable)?;
+    storage::place::replace(&path, format!("{slot}\n").as_bytes()).map_err(unusable)?;
     Ok(slot)
-}
-
-fn save_slot(path: &Path, slot: &str) -> io::Result<()> {
-    let next = path.with_extension("next");
-    let mut file = File::create(&next)?;
-    writeln!(file, "{slot}")?;
-    file.sync_all()?;
-    fs::rename(next, path)
 }

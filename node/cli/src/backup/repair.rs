@@ -242,21 +242,27 @@ impl NodeRepair<'_> {
         let own = FileDirectory(self.data_dir.join("files"));
         let store = storage::files::FileStore::at(&own.0, self.cluster_key)?;
         let is_alone = StoppedShard::open(self.engine, ShardId::META)?.is_only_replica(self.node);
+        // Only a running node can ask the S3 store, so its list says what the store has lost.
+        let is_in_bucket = |file: &Uuid| store.facts(*file).ok().flatten().is_some_and(|facts| facts.in_bucket);
+        let lost_in_bucket: BTreeSet<Uuid> =
+            listed.missing.union(&listed.accepted).copied().filter(is_in_bucket).collect();
+        let is_damaged =
+            |file: &Uuid| own.examine(&store, *file).is_err() || lost_in_bucket.contains(file) && is_in_bucket(file);
         if let Some((from, files)) =
             self.backup.and_then(|backup| Some((backup.files_dir.as_ref()?, &backup.intact_files)))
         {
             let is_wanted = |file: &&Uuid| is_alone || listed.missing.contains(file) || listed.accepted.contains(file);
-            for file in files.iter().filter(is_wanted).filter(|file| own.examine(&store, **file).is_err()) {
+            for file in files.iter().filter(is_wanted).filter(|file| is_damaged(file)) {
                 own.take_damaged(from, &store, *file)?;
-                report.repaired_files += 1;
+                report.repaired_files += usize::from(!is_damaged(file));
             }
             own.sync()?;
         }
         if is_alone {
             list.missing.extend(FileDirectory::ids(&store)?.into_iter().filter(|file| !listed.accepted.contains(file)));
         }
-        list.missing.retain(|file| own.examine(&store, *file).is_err());
-        list.accepted.retain(|file| own.examine(&store, *file).is_err());
+        list.missing.retain(is_damaged);
+        list.accepted.retain(is_damaged);
         report.lost_files.clone_from(&list.missing);
         if !list.missing.is_empty() && self.note_loss(&format!("files={}", list.missing.len()))? {
             list.accepted.append(&mut list.missing);

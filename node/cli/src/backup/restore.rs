@@ -3,20 +3,22 @@
 //! apps.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use chat::app::AppCommand;
-use chat::command::{ClusterCommand, Command, EntryBatch, ListChange};
-use chat::ids::{AppId, KeyId, NodeId, ShardId};
-use chat::limits::{APPS, RESTORED_LIST_ENTRIES};
+use chat::command::{ClusterCommand, Command, EntryBatch};
+use chat::ids::{AppId, KeyId, NodeId, ShardId, UserId};
+use chat::limits::APPS;
 use chat::state::memory::MemoryState;
 use chat::state::outside::{self, OutsideKind, OutsideLink};
+use chat::state::query;
 use chat::state::record::ClusterSettings;
-use chat::state::{query, relist};
 use chat::webhook::WebhookCommand;
 use cluster::{LostEvents, RestoredShard, RestoredView};
+use storage::audit::copies::LogSource;
 use storage::backup::{Backup, BackupError, BackupGap, Staging};
 use storage::vault::{Vault, VaultContents};
 use storage::{Engine, OpenError, SnapshotChunk, StorageError, Texts, WordSealer, hex};
@@ -29,7 +31,9 @@ use node_control::saved_settings::SavedSettings;
 
 use super::audit_logs::restore_logs;
 use super::erasures::{RepeatedErasures, repeat_erasures};
+use super::locks;
 use super::settings::{RestoredSettings, restore_settings};
+use super::shard_repairs::ShardRepairs;
 use super::stored_files::FileDirectory;
 
 #[derive(Debug, thiserror::Error)]
@@ -52,6 +56,8 @@ pub(crate) enum BackupRestoreError {
     NoSettings,
     #[error("the copy of user keys has generation {found}, but the backup needs {needed}")]
     OldKeys { found: u32, needed: u32 },
+    #[error("the cluster of this backup cannot be closed, because {0}")]
+    NotClosable(String),
     #[error("cannot store a shard")]
     Shard(#[from] cluster::ShardRestoreError),
     #[error("cannot read a restored shard")]
@@ -81,6 +87,10 @@ pub(crate) struct RestoreOptions {
     pub(crate) files: Option<(FileDirectory, BTreeSet<Uuid>)>,
     /// The old cluster does not run any more, so the new one may reach the same people and systems.
     pub(crate) old_is_gone: bool,
+    /// The new cluster admits only staff until it is opened.
+    pub(crate) is_closed: bool,
+    /// The directories of audit logs that are newer than the backup's.
+    pub(crate) later_logs: BTreeMap<LogSource, PathBuf>,
 }
 
 /// Result of a restore.
@@ -102,6 +112,10 @@ pub(crate) struct RestoredCluster {
     pub(crate) repeated_erasures: usize,
     /// Number of users who withdrew consent after the backup.
     pub(crate) repeated_withdrawals: usize,
+    /// Users who are to be erased once deletion is allowed.
+    pub(crate) waiting_erasures: Vec<(AppId, UserId)>,
+    /// The reason why deletion is not paused.
+    pub(crate) why_no_locks: Option<String>,
     /// Apps whose signing keys are not in the new cluster's directory.
     pub(crate) apps_without_key: Vec<String>,
     /// Disabled links to people and systems outside.
@@ -129,6 +143,10 @@ pub(crate) fn restore(
     let meta = metadata(backup)?;
     let settings = query::cluster_settings(&meta).unwrap_or_else(|never| match never {});
     let settings = settings.ok_or(BackupRestoreError::NoSettings)?;
+    let why_no_locks = locks::why_no_locks(&meta);
+    if let Some(reason) = why_no_locks.clone().filter(|_| options.is_closed) {
+        return Err(BackupRestoreError::NotClosable(reason));
+    }
     let (vault, destroyed_keys) = destroy_erased_keys(&meta, options.vault.clone())?;
     let origin = Origin { cluster_key: backup.cluster_key()?, vault, apps: apps(&meta, options.new_app_keys)? };
     let staging = Staging::begin(&options.init.dir)?;
@@ -145,22 +163,13 @@ pub(crate) fn restore(
         texts: Texts::new(Vault::for_reading(origin.vault.clone())),
         lost_events: BTreeMap::new(),
     };
-    let words = WordSealer::new(&origin.cluster_key);
-    let links =
-        outside::switch_off(&meta, |sealed| switched_off(&words, sealed)).unwrap_or_else(|never| match never {});
-    let mut changes = replace_keys(&meta, &origin.apps);
-    let disabled_links = match options.old_is_gone {
-        true => {
-            changes.extend(links.iter().filter_map(enable_webhook));
-            Vec::new()
-        }
-        false => links,
-    };
-    for link in &disabled_links {
-        changes.extend(link.commands.iter().map(|command| app_command(&link.app, command.clone())));
-    }
+    let (app_changes, disabled_links) = app_changes(&meta, &origin, options.old_is_gone);
+    let commands = MetaCommands { first: locks::first_commands(&meta, options.is_closed)?, app_changes };
+    let mut waiting_erasures = Vec::new();
     let follow_up = work.restore_first_node(|views| {
-        follow_up(views, &settings, &created, changes, repeat_erasures(views, &meta, &origin.vault)?)
+        waiting_erasures = locks::waiting_erasures(views, &origin.vault)?;
+        let repairs = ShardRepairs::find(views, &origin.vault, backup.manifest().one_moment)?;
+        follow_up(repairs, &settings, &created, commands, repeat_erasures(views, &meta, &origin.vault)?)
     })?;
     on_node_done(1, options.init.nodes);
     for node in 2..=NodeId::from(options.init.nodes) {
@@ -169,7 +178,7 @@ pub(crate) fn restore(
     }
     let configs: Vec<_> = (1..=NodeId::from(options.init.nodes)).map(|node| created.layout.config(node)).collect();
     let audits: Result<Vec<_>, _> = configs.iter().map(|it| NodeConfig::load(it).map(|it| it.audit_dir())).collect();
-    restore_logs(backup, &meta, &audits?)?;
+    restore_logs(backup, &options.later_logs, &meta, &audits?)?;
     if let Some((from, files)) = &options.files {
         let to = FileDirectory(NodeConfig::load(&configs[0])?.node.data_dir.join("files"));
         for file in files {
@@ -198,10 +207,27 @@ pub(crate) fn restore(
         destroyed_keys,
         repeated_erasures,
         repeated_withdrawals,
+        waiting_erasures,
+        why_no_locks,
         apps_without_key,
         disabled_links,
         settings,
     })
+}
+
+/// Returns the commands for the apps' keys and links to the outside, and the links that they leave disabled.
+fn app_changes(meta: &MemoryState, origin: &Origin, old_is_gone: bool) -> (Vec<Command>, Vec<OutsideLink>) {
+    let words = WordSealer::new(&origin.cluster_key);
+    let Ok(links) = outside::switch_off(meta, |sealed| switched_off(&words, sealed));
+    let mut changes = replace_keys(meta, &origin.apps);
+    if old_is_gone {
+        changes.extend(links.iter().filter_map(enable_webhook));
+        return (changes, Vec::new());
+    }
+    for link in &links {
+        changes.extend(link.commands.iter().map(|command| app_command(&link.app, command.clone())));
+    }
+    (changes, links)
 }
 
 /// [`ClusterCommand::Restored`] disables all webhooks. This enables one again.
@@ -288,11 +314,17 @@ struct FollowUp {
     repeated_withdrawals: usize,
 }
 
+/// The commands of the metadata shard around [`ClusterCommand::Restored`].
+struct MetaCommands {
+    first: Vec<Command>,
+    app_changes: Vec<Command>,
+}
+
 fn follow_up(
-    views: &[RestoredView],
+    repairs: ShardRepairs,
     settings: &ClusterSettings,
     created: &Created,
-    changes: Vec<Command>,
+    MetaCommands { first, app_changes }: MetaCommands,
     RepeatedErasures { erasures, withdrawals }: RepeatedErasures,
 ) -> Result<FollowUp, BackupRestoreError> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -301,21 +333,12 @@ fn follow_up(
     let stream_epoch = new_epoch(settings.stream_epoch)?;
     let nodes = (1..).zip(&created.addresses).map(|(node, at)| (node, at.peer.to_string())).collect();
     let restored = ClusterCommand::Restored { cluster: created.cluster.clone(), stream_epoch, nodes };
-    let first: Vec<EntryBatch> = [Command::Cluster(restored)].into_iter().chain(changes).map(batch).collect();
-    let mut batches = BTreeMap::from([(ShardId::META, first)]);
-    let mut repaired_list_entries = 0;
-    let mut homes: BTreeMap<ShardId, Vec<ListChange>> = BTreeMap::new();
-    for (home, entry) in relist::find_repairs(views)? {
-        homes.entry(home).or_default().push(entry);
-        repaired_list_entries += 1;
-    }
-    for (home, entries) in homes {
-        let entries = entries.chunks(RESTORED_LIST_ENTRIES).map(<[ListChange]>::to_vec);
-        batches.insert(home, entries.map(|entries| batch(Command::ListsRestored { entries })).collect());
-    }
+    let of_meta = first.into_iter().chain([Command::Cluster(restored)]).chain(app_changes);
+    let mut batches = BTreeMap::from([(ShardId::META, of_meta.map(batch).collect::<Vec<_>>())]);
+    let repaired_list_entries = repairs.list_entries;
     let repeated_erasures = erasures.len();
     let repeated_withdrawals = withdrawals.len();
-    for (home, command) in erasures.into_iter().chain(withdrawals) {
+    for (home, command) in repairs.commands.into_iter().chain(erasures).chain(withdrawals) {
         batches.entry(home).or_default().push(batch(command));
     }
     Ok(FollowUp { batches, stream_epoch, repaired_list_entries, repeated_erasures, repeated_withdrawals })

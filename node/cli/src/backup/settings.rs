@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::{self, Write};
 use std::net::SocketAddr;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use node_base::config::NodeConfig;
@@ -14,7 +14,7 @@ use node_control::saved_settings::{CarriedSettings, SavedSettings, with_absolute
 pub(crate) struct RestoredSettings {
     /// Keys that are not set, because their files were not in the backup.
     pub(crate) missing: Vec<(String, PathBuf)>,
-    /// Settings that reach others are in a file of their own, [`OUTSIDE`].
+    /// Settings that reach others are in a file of their own, [`SavedSettings::OUTSIDE`].
     pub(crate) is_quiet: bool,
     /// Clients got a certificate that is not the cluster's.
     pub(crate) own_certificate: bool,
@@ -27,9 +27,6 @@ pub(crate) struct RestoredSettings {
     /// The old node needed `[keys] unlock`, and the new ones do not.
     pub(crate) had_unlock: bool,
 }
-
-/// Beside the configuration: sections that reach people and systems outside the cluster.
-pub(crate) const OUTSIDE: &str = "settings/outside.toml";
 
 /// Completes the configurations of new nodes.
 pub(super) fn restore_settings(
@@ -56,15 +53,7 @@ pub(super) fn restore_settings(
 }
 
 fn write(config: &Path, carried: &CarriedSettings) -> io::Result<()> {
-    let dir = config.parent().unwrap_or(Path::new(""));
-    let outside = carried.outside.iter().map(|text| (Path::new(OUTSIDE), text));
-    for (path, text) in carried.files.iter().map(|(path, text)| (path.as_path(), text)).chain(outside) {
-        let path = dir.join(path);
-        if let Some(parent) = path.parent() {
-            fs::DirBuilder::new().recursive(true).mode(0o700).create(parent)?;
-        }
-        write_private(&path, text)?;
-    }
+    carried.write_files(config.parent().unwrap_or(Path::new("")))?;
     fs::remove_file(config)?;
     write_private(config, &carried.config)
 }
@@ -76,7 +65,7 @@ pub(crate) fn move_config(config: &Path, to: &Path) -> io::Result<()> {
     let base = config.parent().unwrap_or(Path::new("/"));
     let absolute = |file: &Path| with_absolute_paths(&fs::read_to_string(file)?, base).map_err(io::Error::other);
     // These sections will be appended to the configuration in its new place.
-    let outside = base.join(OUTSIDE);
+    let outside = base.join(SavedSettings::OUTSIDE);
     if outside.exists() {
         fs::write(&outside, absolute(&outside)?)?;
     }
@@ -114,7 +103,8 @@ mod tests {
 
         let moved = temp.path().join("etc/campanile.toml");
         move_config(&config, &moved).unwrap();
-        let appended = fs::read_to_string(&moved).unwrap() + &fs::read_to_string(node.join(OUTSIDE)).unwrap();
+        let appended =
+            fs::read_to_string(&moved).unwrap() + &fs::read_to_string(node.join(SavedSettings::OUTSIDE)).unwrap();
         fs::write(&moved, appended).unwrap();
         let loaded = NodeConfig::load(&moved).unwrap();
         assert_eq!(loaded.node.data_dir, node.join("data"));

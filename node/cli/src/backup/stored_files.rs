@@ -14,7 +14,7 @@ use uuid::Uuid;
 use super::files::copy_synced;
 use super::manifest::FileChecksums;
 
-const PARTS: &str = "parts";
+pub(super) const PARTS: &str = "parts";
 const NAMES: &str = "names";
 /// The metadata comes last, because a file exists once it has that.
 const EXTENSIONS: [&str; 3] = [PARTS, NAMES, "about"];
@@ -131,7 +131,9 @@ impl FileDirectory {
     /// The same for a file that is damaged here. Intact metadata stays, because it may know of more messages.
     pub(super) fn take_damaged(&self, from: &Self, store: &FileStore, file: Uuid) -> io::Result<()> {
         let has_facts = store.facts(file).is_ok_and(|facts| facts.is_some());
-        self.take_some(from, file, if has_facts { &[PARTS] } else { &EXTENSIONS }, false)
+        self.take_some(from, file, if has_facts { &[PARTS] } else { &EXTENSIONS }, false)?;
+        // The node moves it to the S3 store again.
+        if has_facts && self.path(file, PARTS).exists() { store.taken_back(file) } else { Ok(()) }
     }
 
     fn take_some(&self, from: &Self, file: Uuid, extensions: &[&str], shares: bool) -> io::Result<()> {

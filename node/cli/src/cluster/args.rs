@@ -8,6 +8,7 @@ use clap::{Args, Subcommand};
 use super::root_token::RootTokenArgs;
 use crate::shared::admin::NodesArgs;
 use crate::shared::arguments::replicas;
+use crate::shared::at::AdminTarget;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterSubcommand {
@@ -68,6 +69,19 @@ Examples:
   campanile cluster scrub --dir chat
   campanile cluster scrub --config chat/node-1/campanile.toml --no-wait")]
     Scrub(ScrubArgs),
+    /// Admit users, API keys and webhooks to a cluster that was restored with --closed
+    #[command(after_help = "\
+Examples:
+  campanile cluster open --config restored/node-1/campanile.toml")]
+    Open(AdminTarget),
+    /// Let a restored cluster erase users and delete old data again
+    #[command(after_help = "\
+Whatever is due is then deleted at once, for good. Before that, place the legal holds again that came after the backup, and cancel
+the erasures that were cancelled after it.
+
+Examples:
+  campanile cluster allow-deletion --config restored/node-1/campanile.toml")]
+    AllowDeletion(AdminTarget),
 }
 
 #[derive(Debug, Args)]

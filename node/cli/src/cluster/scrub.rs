@@ -33,6 +33,9 @@ struct NodeScrub {
     stuck: Vec<String>,
     #[serde(skip)]
     next: Option<&'static str>,
+    /// An audit log is damaged, or the S3 store was not checked.
+    #[serde(skip)]
+    has_other_damage: bool,
 }
 
 pub(crate) async fn run(args: ScrubArgs) -> Result<(), CommandFailure> {
@@ -58,7 +61,7 @@ async fn wait_until_done(admin: &AdminClient) -> Result<NodeStatus, CommandFailu
     let mut scrub_ended: Option<Instant> = None;
     loop {
         let status = status(admin).await?;
-        if status.cluster.scrub.at.is_none() && !status.files.checking {
+        if status.cluster.scrub.at.is_none() && !status.files.checking && !status.audit_logs.checking {
             let waited = scrub_ended.get_or_insert_with(Instant::now).elapsed();
             let pending =
                 status.cluster.shards.iter().any(|shard| shard.integrity.pending > 0 && !shard.integrity.hopeless);
@@ -81,6 +84,7 @@ fn summarize(status: &NodeStatus) -> NodeScrub {
         repaired: sum(|shard| shard.integrity.repaired),
         pending: sum(|shard| shard.integrity.pending),
         missing_files: status.files.missing,
+        has_other_damage: status.damage_outside_shards().next().is_some(),
         next: damage.iter().max_by_key(|damage| damage.needs_operator).map(|damage| damage.next),
         stuck: damage.into_iter().map(|damage| damage.what).collect(),
     }
@@ -100,7 +104,7 @@ fn report(scrubbed: &[NodeScrub]) -> String {
 /// Succeeds if every record was checked and no damage is left.
 fn verdict(scrubbed: &[NodeScrub]) -> Result<(), CommandFailure> {
     let unfinished = scrubbed.iter().find_map(|node| Some((node.node, node.scrub.failed.as_deref()?)));
-    let damaged = scrubbed.iter().filter(|node| node.pending + node.missing_files > 0);
+    let damaged = scrubbed.iter().filter(|node| node.pending + node.missing_files > 0 || node.has_other_damage);
     let damaged: Vec<String> = damaged.map(|node| node.node.to_string()).collect();
     let message = match unfinished {
         Some((node, why)) => format!("node {node} did not check all records: {why}"),
@@ -120,7 +124,17 @@ mod tests {
         let scrub =
             ScrubProgress { shards_done: 5, records: 70, bytes: 9_000, damaged, failed, ..ScrubProgress::default() };
         let stuck = if pending > 0 { vec!["shard 2: no peer answers".to_owned()] } else { Vec::new() };
-        NodeScrub { node: 2, scrub, found: damaged, repaired, pending, missing_files: 0, stuck, next: None }
+        NodeScrub {
+            node: 2,
+            scrub,
+            found: damaged,
+            repaired,
+            pending,
+            missing_files: 0,
+            stuck,
+            next: None,
+            has_other_damage: false,
+        }
     }
 
     #[test]

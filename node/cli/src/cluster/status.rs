@@ -9,7 +9,6 @@ use chat::limits::CLOCK_APART_MS;
 use cluster::{ClusterStatus, DiskSpace, Integrity, OtherClock, ShardDigest, ShardStatus};
 use futures_util::future::join_all;
 use node_control::client::{AdminClient, AdminError};
-use node_control::damage::KnownDamage;
 use node_control::deferred::DeferredWait;
 use node_control::files::{ClusterFiles, FileCounts};
 use node_control::fitness::{FaultKind, NodeFault};
@@ -24,6 +23,7 @@ use crate::deferred::{wait_lines, waiting_work};
 use crate::shared::admin::{admin_failure, more_telling, targets};
 use crate::shared::cluster_nodes::{ClusterNodes, node_options};
 use crate::shared::copies::{self, files_missing};
+use crate::shared::node_settings::{self, SAME_SETTINGS, SettingDifferences};
 use crate::shared::output::{bytes, pluralize, print_result, table};
 use crate::shared::when::span;
 
@@ -43,6 +43,8 @@ struct NodeAnswer {
     /// Overdue deferred work of the whole cluster, from the same node.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     deferred_waiting: BTreeMap<DeferredWait, u64>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    differing_settings: SettingDifferences,
     #[serde(skip_serializing_if = "Option::is_none")]
     digests: Option<Vec<ShardDigest>>,
     /// The reason if there is no status.
@@ -62,9 +64,14 @@ pub(crate) async fn run(args: StatusArgs) -> Result<(), CommandFailure> {
     let last_error = errors.into_iter().fold(None, more_telling);
     if let Some(index) = best_informed(&answers) {
         let client = &targets[index].1;
+        let known: Vec<_> =
+            answers[index..].iter().chain(&answers[..index]).filter_map(|it| it.status.as_ref()).collect();
+        let (files, settings) =
+            tokio::join!(async { client.cluster_files().await }, node_settings::differences(client, &known));
         let answer = &mut answers[index];
         // An earlier release does not have this request.
-        answer.cluster_files = client.cluster_files().await.ok();
+        answer.cluster_files = files.ok();
+        answer.differing_settings = settings;
         // Without a majority, or on an unfit node, the request would only delay the status.
         if answer.status.as_ref().is_some_and(|status| is_fit(status) && status.cluster.stopped_writes().is_none()) {
             answer.deferred_waiting = waiting_work(client).await;
@@ -102,6 +109,7 @@ async fn ask(
         status: None,
         cluster_files: None,
         deferred_waiting: BTreeMap::new(),
+        differing_settings: BTreeMap::new(),
         digests: None,
         error: None,
     };
@@ -139,7 +147,10 @@ fn report(answers: &[NodeAnswer]) -> String {
         ));
         parts.extend(cluster.stopped_writes().map(|why| format!("NO WRITES: {why}")));
         parts.extend(cluster.lacks_majority().then(|| format!("next: {WITHOUT_MAJORITY}")));
+        let reminders = super::restored::reminders(first.restore, " --config FILE");
+        parts.extend(reminders.into_iter().map(|(found, next)| format!("RESTORED: {found}\nnext: {next}")));
         parts.push(nodes(answers, first));
+        parts.extend(settings(answers));
         parts.extend(fault_lines(answers));
         parts.push(shards(&answered, first));
         parts.extend(clocks(&answered));
@@ -230,6 +241,12 @@ fn fault_lines(answers: &[NodeAnswer]) -> Option<String> {
     (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
+fn settings(answers: &[NodeAnswer]) -> Option<String> {
+    let lines = answers.iter().flat_map(|answer| node_settings::describe(&answer.differing_settings));
+    let lines: String = lines.map(|line| format!("SETTINGS: {line}\n")).collect();
+    (!lines.is_empty()).then(|| format!("{lines}next: {SAME_SETTINGS}"))
+}
+
 /// Shards as one node sees them, and the lag of each replica.
 fn shards(answered: &[(&NodeAnswer, &NodeStatus)], seen_by: &NodeStatus) -> String {
     let shards = &seen_by.cluster.shards;
@@ -312,9 +329,7 @@ fn damage(answered: &[(&NodeAnswer, &NodeStatus)]) -> Option<String> {
                 "DAMAGE on node {node}, {name}: {found} found, {repaired} repaired{removed}{state}{last}{stuck}"
             ));
         }
-        lines.extend(
-            KnownDamage::of_files(&status.files).map(|damage| format!("DAMAGE on node {node}: {}", damage.what)),
-        );
+        lines.extend(status.damage_outside_shards().map(|damage| format!("DAMAGE on node {node}: {}", damage.what)));
         let scrub = &status.cluster.scrub;
         if scrub.began_ms > 0 {
             let progress = scrub.at.map_or_else(|| "ended".to_owned(), |shard| format!("at {}", shard_name(shard)));

@@ -56,6 +56,10 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
         files: Default::default(),
         shared_address: None,
         authorities: Vec::new(),
+        restore: Default::default(),
+        audit_logs: Default::default(),
+        bucket_error: None,
+        settings: None,
         cluster: ClusterStatus {
             cluster: "c".into(),
             node: id,
@@ -71,6 +75,7 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
     NodeAnswer {
         admin: format!("https://{id}"),
         status: Some(status),
+        differing_settings: Default::default(),
         deferred_waiting: Default::default(),
         cluster_files: Some(ClusterFiles { known: true, ..ClusterFiles::default() }),
         digests: None,
@@ -114,6 +119,7 @@ fn nodes_shards_and_lag_are_shown_and_a_silent_node_is_named() {
     let silent = NodeAnswer {
         admin: "https://3".into(),
         status: None,
+        differing_settings: Default::default(),
         deferred_waiting: Default::default(),
         cluster_files: None,
         digests: None,

@@ -9,7 +9,7 @@ use clap::{Arg, Command, CommandFactory};
 
 use super::tree::Cli;
 use crate::golden::{is_page, page_path};
-use node_base::config::DEFAULT;
+use node_base::config::{DEFAULT, SettingScope};
 
 /// An argument that at least this many commands share is described once, in `commands.md`.
 const COMMON: usize = 20;
@@ -218,7 +218,22 @@ fn settings_page() -> String {
         writeln!(page, "{block}").unwrap();
         open = true;
     }
-    page + "```\n"
+    page + "```\n" + &scopes_section()
+}
+
+fn scopes_section() -> String {
+    let keys = |scope: SettingScope| scope.keys().iter().map(|key| format!("`{key}`")).collect::<Vec<_>>().join(", ");
+    format!(
+        "\n## Whom a setting belongs to\n\nThe name of a section stands for all of its keys.\n\n\
+         - **The node.** Each new node gets its own: {}.\n\
+         - **The machine.** A restore carries these over, and a join does not: {}.\n\
+         - **The cluster.** A restore and a join carry these over, and `cluster status` names those in which nodes differ: {}.\n\n\
+         A join marks the lines that it carried with `# from the cluster`. If the file has the same key without that mark, \
+         your own line counts.\n",
+        keys(SettingScope::Node),
+        keys(SettingScope::Machine),
+        keys(SettingScope::Cluster)
+    )
 }
 
 #[test]

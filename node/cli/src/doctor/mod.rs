@@ -211,6 +211,7 @@ async fn ask_services(admin: Option<&AdminClient>, facts: &LocalFacts) -> Vec<Re
     if let Some(admin) = admin {
         checks.push(("identities", identities::examine(admin, shown).boxed_local()));
         checks.push(("deferred work", deferred::examine(admin, shown).boxed_local()));
+        checks.push(("other nodes", settings::compare_nodes(admin).boxed_local()));
         checks.push(("settings", settings::examine_apps(admin, config).boxed_local()));
     }
     join_all(checks.into_iter().map(|(name, check)| within(name, REQUESTS_DEADLINE, check))).await

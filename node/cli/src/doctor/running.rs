@@ -7,6 +7,7 @@ use node_control::status::{NodeStatus, Readiness};
 
 use super::backups;
 use super::finding::Finding;
+use crate::cluster::restored::reminders;
 use crate::shared::when::span;
 use crate::top::answers::NodeAnswers;
 
@@ -27,6 +28,8 @@ pub(crate) fn judge(answers: &NodeAnswers, config: &str, now_ms: u64) -> Vec<Fin
     findings.extend(damage(status, config));
     findings.push(backups::judge(&answers.page, status.uptime_ms, config, now_ms));
     findings.push(level(status, config));
+    let reminders = reminders(status.restore, &format!(" --config {config}"));
+    findings.extend(reminders.into_iter().map(|(found, next)| Finding::warning("restore", found, next)));
     findings
 }
 

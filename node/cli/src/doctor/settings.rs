@@ -5,6 +5,7 @@ use node_control::client::AdminClient;
 use security::data::nearest::did_you_mean;
 
 use super::{Finding, TIMEOUT};
+use crate::shared::node_settings::{self, SAME_SETTINGS};
 
 const FOUND: &str = "a value matches nothing, or is incomplete";
 const NEXT: &str = "correct it, and restart the node";
@@ -24,4 +25,11 @@ pub(super) async fn examine_apps(admin: &AdminClient, config: &NodeConfig) -> Ve
         Finding::warning("settings", FOUND, NEXT).about(about)
     };
     named.filter(|(_, app)| !known.contains(app)).map(finding).collect()
+}
+
+/// Other checks report a node that does not answer.
+pub(super) async fn compare_nodes(admin: &AdminClient) -> Vec<Finding> {
+    let Ok(status) = admin.status().await else { return Vec::new() };
+    let differences = node_settings::describe(&node_settings::differences(admin, &[&status]).await);
+    differences.into_iter().map(|found| Finding::warning("settings", found, SAME_SETTINGS)).collect()
 }

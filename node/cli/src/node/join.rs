@@ -15,7 +15,7 @@ use serde_json::json;
 use super::args::NodeJoinArgs;
 use crate::shared::admin::{admin_failure, client_from_config};
 use crate::shared::cluster_nodes::ClusterNodes;
-use crate::shared::output::{print, print_json};
+use crate::shared::output::{eprint, print, print_json};
 use crate::shared::set_aside::EarlierNode;
 use crate::shared::{copies, installed};
 use crate::{Code, CommandFailure, Exit};
@@ -46,6 +46,9 @@ pub(crate) async fn join(args: NodeJoinArgs) -> Result<(), CommandFailure> {
     let restart = options.config.as_deref().and_then(installed::restart_command);
     let config = shell_quoted(joined.config.display()).to_string();
     let wait_command = format!("campanile cluster status --config {config} --wait");
+    for lack in &joined.lacks {
+        eprint(format_args!("warning: copy these settings of the cluster from another node: {lack}"));
+    }
     if args.json {
         print_json(&json!({
             "node": joined.node,

@@ -15,7 +15,8 @@ use node_base::quoting::shell_quoted;
 const PARENT_GONE_GRACE: Duration = Duration::from_secs(10);
 
 pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<(), CommandFailure> {
-    let (config, warnings) = load_config_with_warnings(path)?;
+    let (mut config, warnings) = load_config_with_warnings(path)?;
+    config.file = Some(path.to_owned());
     let problems = config.check_files();
     if !problems.is_empty() {
         let message = format!("{} names things that cannot be used", path.display());

@@ -150,7 +150,7 @@ fn overview(containments: &[ActiveContainment]) -> String {
 }
 
 /// Long because every kind has a text.
-fn describe(what: &Contained) -> String {
+pub(crate) fn describe(what: &Contained) -> String {
     match what {
         Contained::AccountLocked { app, user } => format!("user {user} of {app} is locked"),
         Contained::AccountMuted { app, user } => format!("user {user} of {app} is muted"),

@@ -137,6 +137,10 @@ endpoints! {
     POST "/v1/files/{file}/copy" copy_file(file) query: Value => Stream, [Operator], Change("backup.copy_file", "file={file}");
     /// records which `parts` were backed up, for monitoring. Command: `backup run`
     POST "/v1/backups" backup_done() body: BackupDone => IgnoredAny, [Operator], Change("backup.done", ".parts");
+    /// admits users, API keys and webhooks after a [restore](../operate/restore.md). Command: `cluster open`
+    POST "/v1/restore/open" open_cluster() => ContainmentChanged, [Operator], Change("restore.open", "");
+    /// lets a restored cluster delete again. Command: `cluster allow-deletion`
+    POST "/v1/restore/allow-deletion" allow_deletion() => ContainmentChanged, [Operator], Change("restore.allow_deletion", "");
 
     "Apps":
     /// all apps. Command: `app list`

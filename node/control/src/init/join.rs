@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use chat::command::NodeFacts;
 use chat::ids::NodeId;
 use node_base::certificates;
+use node_base::config::mark_carried;
 use rustls_pki_types::DnsName;
 use storage::vault::VaultContents;
 use storage::{ClusterKey, NodeKey, place};
@@ -15,11 +16,12 @@ use zeroize::Zeroizing;
 
 use super::elsewhere::SeparateConfig;
 use super::files::{self, private_dir, private_file, public_file};
-use super::settings::InitSettings;
+use super::settings::{InitSettings, render};
 use super::{Addresses, InitError, InitWriteError, data, line, save_keys, save_vault, write_config};
 use crate::client::{AdminClient, AdminError};
 use crate::join_token::NodeJoinToken;
 use crate::nodes::{Joined, NodeJoin};
+use crate::saved_settings::{self, with_absolute_paths};
 
 pub struct JoinOptions {
     /// The node's own directory. It is created.
@@ -63,6 +65,8 @@ pub struct JoinedNode {
     pub cluster: String,
     pub config: PathBuf,
     pub addresses: Addresses,
+    /// The settings of the cluster that the operator has to add by hand, each with the reason.
+    pub lacks: Vec<String>,
 }
 
 /// Asks the cluster to accept this node, and creates its directory.
@@ -97,13 +101,16 @@ pub async fn join(options: &JoinOptions) -> Result<JoinedNode, NodeJoinError> {
     let version = env!("CARGO_PKG_VERSION").to_owned();
     let joined = request_join(&options.token, &NodeJoin { secret, request, facts, level, version }).await?;
     let built = build(&staging, &joined, &options.token.ca_pem(), (&listeners, &options.zone), config.as_ref());
-    let built = built.and_then(|()| Ok(files::hand_over(&staging)?));
-    let settled = built.and_then(|()| Ok(place::settle(&staging, &dir).map_err(files::write_error(&dir))?));
+    let settled = built.and_then(|lacks| {
+        files::hand_over(&staging)?;
+        place::settle(&staging, &dir).map_err(files::write_error(&dir))?;
+        Ok(lacks)
+    });
     if settled.is_err() {
         config.iter().for_each(SeparateConfig::remove);
     }
-    settled?;
-    Ok(JoinedNode { node: joined.node, cluster: joined.cluster, config: dir.join("campanile.toml"), addresses })
+    let lacks = settled?;
+    Ok(JoinedNode { node: joined.node, cluster: joined.cluster, config: dir.join("campanile.toml"), addresses, lacks })
 }
 
 /// The key of this node's certificate. An earlier attempt may have left it.
@@ -142,18 +149,19 @@ async fn request_join(token: &NodeJoinToken, join: &NodeJoin) -> Result<Joined, 
     Err(last_error)
 }
 
+/// Returns the settings that the node lacks.
 fn build(
     staging: &Path,
     joined: &Joined,
     ca_pem: &str,
     (addresses, zone): (&Addresses, &str),
     config: Option<&SeparateConfig>,
-) -> Result<(), NodeJoinError> {
+) -> Result<Vec<String>, NodeJoinError> {
     // Removes what an earlier attempt left, except the key.
     for name in ["node.pem", "ca.pem", "campanile.toml"] {
         remove(&staging.join(name), |path| std::fs::remove_file(path))?;
     }
-    for name in ["keys", "data"] {
+    for name in ["keys", "data", saved_settings::DIR] {
         remove(&staging.join(name), |path| std::fs::remove_dir_all(path))?;
     }
     let keys = staging.join("keys");
@@ -187,9 +195,34 @@ fn build(
         apps: &apps,
         node_dir: config.map(SeparateConfig::node_dir),
     };
-    write_config(&staging.join("campanile.toml"), &settings, config)?;
+    let path = staging.join("campanile.toml");
+    let (text, lacks) = with_cluster_settings(joined, &settings, &path)?;
+    write_config(&path, &text, config)?;
     data::create(&staging.join("data"), &node_key, &joined.cluster, joined.node, joined.level)?;
-    Ok(files::sync_dir(staging)?)
+    files::sync_dir(staging)?;
+    Ok(lacks)
+}
+
+/// Writes the files of the cluster's settings beside `path`. Returns the node's configuration, and what it lacks.
+fn with_cluster_settings(
+    joined: &Joined,
+    settings: &InitSettings<'_>,
+    path: &Path,
+) -> Result<(String, Vec<String>), NodeJoinError> {
+    let own = render(settings);
+    let Some(saved) = &joined.settings else {
+        return Ok((own, vec!["all of them: the node that answered did not send its settings".to_owned()]));
+    };
+    let unusable = || NodeJoinError::Answer("its settings cannot be read");
+    let carried = saved.carry_to_joining(&own, path).map_err(|_| unusable())?;
+    carried.write_files(path.parent().unwrap_or(path)).map_err(files::write_error(path))?;
+    let text = match settings.node_dir {
+        Some(dir) => with_absolute_paths(&carried.config, dir).map_err(|_| unusable())?,
+        None => carried.config,
+    };
+    let missing = carried.missing.iter().map(|(key, file)| format!("{key}: {} could not be sent", file.display()));
+    let left_out = carried.left_out.iter().map(|(what, reason)| format!("{what}: {reason}"));
+    Ok((mark_carried(&text, &own), missing.chain(left_out).collect()))
 }
 
 fn remove(path: &Path, remove_path: impl FnOnce(&Path) -> std::io::Result<()>) -> Result<(), InitWriteError> {

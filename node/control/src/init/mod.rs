@@ -327,21 +327,16 @@ fn build_node(
         apps: &apps,
         node_dir: config.map(SeparateConfig::node_dir),
     };
-    write_config(&layout.config(node), &settings, config)?;
+    write_config(&layout.config(node), &settings::render(&settings), config)?;
     data::create(&dir.join("data"), &node_key, &plan.cluster, node, plan.level)?;
     Ok(files::sync_dir(&dir)?)
 }
 
 /// Writes the configuration to `path` in the node's directory, or to its separate location.
-fn write_config(
-    path: &Path,
-    settings: &InitSettings<'_>,
-    separate_config: Option<&SeparateConfig>,
-) -> Result<(), InitWriteError> {
-    let text = settings::render(settings);
+fn write_config(path: &Path, text: &str, separate_config: Option<&SeparateConfig>) -> Result<(), InitWriteError> {
     match separate_config {
-        Some(elsewhere) => elsewhere.write(&text, path),
-        None => private_file(path, &text),
+        Some(elsewhere) => elsewhere.write(text, path),
+        None => private_file(path, text),
     }
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use chat::ids::NodeId;
-use chat::{level, limits};
+use chat::limits;
 use cluster::Cluster;
 use cluster::process_clock::{sure_ms, unix_ms};
 use futures_util::future::join_all;
@@ -181,7 +181,13 @@ impl LogFetch<'_> {
         if !(self.keeper.options.has_space)() {
             return Err(io::Error::other("this node's disk is nearly full"));
         }
+        let is_new = self.keeper.copies.heads().get(source).is_none_or(|kept| kept.as_of_ms == 0);
         if self.catch_up(source).await? {
+            drop(lock);
+            // Bytes that have been on another disk for long may be damaged.
+            if is_new || !is_original {
+                self.keeper.check(self.cluster, source).await;
+            }
             return Ok(());
         }
         if is_original {
@@ -210,20 +216,10 @@ impl LogFetch<'_> {
         Ok(())
     }
 
-    async fn offered(&self, source: &LogSource) -> io::Result<LogCopyState> {
-        let has_notes = self.cluster.level() >= level::FEWER_CHECKPOINTS;
-        let question = if has_notes { LogCopyQuestion::StateWithNotes } else { LogCopyQuestion::State };
-        match self.ask(question(source.clone())).await? {
-            LogCopyAnswer::State(state) => Ok(state),
-            LogCopyAnswer::StateWithNotes(state, provisional) => Ok(LogCopyState { provisional, ..state }),
-            _ => Err(unexpected()),
-        }
-    }
-
     /// Returns false, and leaves the copy as it is, if the peer's files do not continue it.
     async fn catch_up(&self, source: &LogSource) -> io::Result<bool> {
         let kept = self.keeper.on_disk(source, |copies, source| copies.state(source)).await?;
-        let offered = self.offered(source).await?;
+        let offered = self.keeper.state_on(self.cluster, self.peer, source).await?;
         let Some(files) = caught_up(&kept.files, offered.files, self.keeper.first_days()) else { return Ok(false) };
         for (path, end) in &files {
             let start = kept.files.get(path).copied().unwrap_or(0);

@@ -1,14 +1,16 @@
 //! Finds the nodes that have the logs of a node, for answers and for backups.
 
+use std::cell::RefCell;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io;
 
+use bytes::Bytes;
 use chat::ids::NodeId;
 use cluster::Cluster;
 use futures_util::future::join_all;
-use storage::audit::copies::{LogGap, LogKeepers, LogSource, each_piece};
-use storage::audit::{Day, LogCopyHead, LogCopyState};
+use storage::audit::copies::{LogGap, LogKeepers, LogSource, LogVersion, each_piece};
+use storage::audit::{Day, LogCopyHead, LogCopyState, LogName};
 use storage::backup::{AuditFileStamp, StreamFrame};
 use tokio::runtime::Handle;
 
@@ -154,6 +156,22 @@ impl LogKeeper {
         answer.map_err(|error| io::Error::other(format!("node {node}: {error}")))
     }
 
+    /// Reads pieces of the logs as a node has them. The reader blocks.
+    pub(super) fn piece_reader<'a>(
+        &'a self,
+        cluster: &'a Cluster,
+        holder: NodeId,
+        source: &'a LogSource,
+    ) -> impl Fn(&str, u64, u64) -> io::Result<Bytes> + 'a {
+        move |path, offset, end| {
+            let question = LogCopyQuestion::Piece { source: source.clone(), path: path.to_owned(), offset, end };
+            match self.ask_blocking(cluster, holder, question)? {
+                LogCopyAnswer::Piece(bytes) if bytes.len() as u64 == end - offset => Ok(bytes),
+                _ => Err(unexpected()),
+            }
+        }
+    }
+
     fn offer(&self, cluster: &Cluster, holder: NodeId, source: &LogSource, since_ns: u64) -> io::Result<LogOffer> {
         let question = LogCopyQuestion::StateWithStamps { source: source.clone(), since_ns };
         match self.ask_blocking(cluster, holder, question)? {
@@ -172,13 +190,11 @@ impl LogKeeper {
         names_files: bool,
         send: &impl Fn(StreamFrame) -> io::Result<()>,
     ) -> io::Result<()> {
-        let read = |path: &str, offset, end| {
-            let question = LogCopyQuestion::Piece { source: source.clone(), path: path.to_owned(), offset, end };
-            match self.ask_blocking(cluster, holder, question)? {
-                LogCopyAnswer::Piece(bytes) if bytes.len() as u64 == end - offset => Ok(bytes),
-                _ => Err(unexpected()),
-            }
-        };
+        let mut holders = self.other_holders(cluster, source, holder);
+        holders.insert(0, (holder, state.clone()));
+        let versions =
+            ComparedLogs { keeper: self, cluster, source, holders: holders.into(), intact: RefCell::default() };
+        let read = |path: &str, offset, end| versions.read(path, offset, end);
         let is_wanted = |path: &str, _| {
             let Some(stamp) = stamps.remove(path).filter(|_| names_files) else { return Ok(true) };
             let follows = stamp.follows;
@@ -186,5 +202,46 @@ impl LogKeeper {
             send(StreamFrame::AuditFile(stamp)).map(|()| follows)
         };
         each_piece(read, source, state, is_wanted, |piece| send(StreamFrame::Audit(piece)))
+    }
+}
+
+/// The versions of one node's logs. To verify all of a log for each backup would take too long, so that is done only if
+/// two holders disagree.
+struct ComparedLogs<'a> {
+    keeper: &'a LogKeeper,
+    cluster: &'a Cluster,
+    source: &'a LogSource,
+    /// The first one has the files that are sent.
+    holders: RefCell<Vec<(NodeId, LogCopyState)>>,
+    intact: RefCell<BTreeMap<(NodeId, LogName), bool>>,
+}
+
+impl ComparedLogs<'_> {
+    /// Returns a piece of the first holder, or of an intact one if that is damaged.
+    fn read(&self, path: &str, offset: u64, end: u64) -> io::Result<Bytes> {
+        let read_from = |(node, state): &(NodeId, LogCopyState)| {
+            let end = end.min(state.files.get(path).copied().unwrap_or(0));
+            (offset < end).then(|| self.keeper.piece_reader(self.cluster, *node, self.source)(path, offset, end))
+        };
+        let mut holders = self.holders.borrow_mut();
+        let bytes = read_from(&holders[0]).ok_or_else(unexpected)??;
+        match holders.iter().enumerate().skip(1).find_map(|(place, other)| Some((place, read_from(other)?))) {
+            Some((_, Ok(second))) if !bytes.starts_with(&second) => {}
+            // A node that hangs must not delay every piece.
+            Some((place, Err(_))) => {
+                holders.remove(place);
+                return Ok(bytes);
+            }
+            _ => return Ok(bytes),
+        }
+        let log = path.split('/').next().and_then(LogName::named).ok_or_else(unexpected)?;
+        let intact = holders.iter().filter(|holder| self.is_intact(holder, log)).find_map(|it| read_from(it)?.ok());
+        Ok(intact.map_or(bytes.clone(), |intact| [&intact[..], &bytes[intact.len()..]].concat().into()))
+    }
+
+    fn is_intact(&self, (node, state): &(NodeId, LogCopyState), log: LogName) -> bool {
+        let read = self.keeper.piece_reader(self.cluster, *node, self.source);
+        let verify = || LogVersion { source: self.source, log, state, read: &read }.find_fault().is_none();
+        *self.intact.borrow_mut().entry((*node, log)).or_insert_with(verify)
     }
 }

@@ -1,11 +1,13 @@
 //! Keeps copies of other nodes' audit logs, so that they outlive their node (ADR 133 and 168).
 //!
 //! Each node fetches what is new in the logs that it keeps (`fetch`), from nodes that answer with their own logs and with
-//! their copies (`serve`). Whoever needs other logs looks for their holders (`find`).
+//! their copies (`serve`). Whoever needs other logs looks for their holders (`find`). Damage is
+//! repaired from other holders (`repair`).
 
 mod fetch;
 mod find;
 mod message;
+mod repair;
 mod serve;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,12 +25,13 @@ use cluster::process_clock::{sure_ms, unix_ms};
 use cluster::{CallError, Cluster};
 use parking_lot::Mutex;
 use storage::audit::copies::{FirstDays, LOG_KEEPERS, LogCopies, LogKeepers, LogSource};
-use storage::audit::{CommittedLengths, Day, LogCopyHead, LogName};
+use storage::audit::{CommittedLengths, Day, LogCopyHead, LogCopyState, LogName};
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex as AsyncMutex, MutexGuard, OwnedMutexGuard};
 
 pub use self::find::{HeldLogs, OtherLogs};
 pub use self::message::{LogCopyAnswer, LogCopyMessage, LogCopyQuestion};
+use self::repair::LogChecks;
 use crate::journal::RecordRetention;
 use crate::message::SecurityLog;
 
@@ -38,6 +41,8 @@ pub struct LogKeeperOptions {
     pub log: SecurityLog,
     pub lengths: CommittedLengths,
     pub retention: RecordRetention,
+    /// The interval at which all logs are verified. Zero: only on request.
+    pub check_every: Duration,
     /// Copies must not fill a disk that the replicas need.
     pub has_space: Box<dyn Fn() -> bool + Send + Sync>,
     pub send: fn(&Cluster, NodeId, LogCopyMessage) -> Result<(), CallError>,
@@ -60,6 +65,7 @@ pub struct LogKeeper {
     /// Held while this node has clients.
     in_use: AsyncMutex<()>,
     is_closed: AtomicBool,
+    checks: LogChecks,
 }
 
 const TIMEOUT: Duration = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
@@ -101,14 +107,16 @@ impl LogKeeper {
             lengths_checked: Mutex::default(),
             in_use: AsyncMutex::new(()),
             is_closed: AtomicBool::new(false),
+            checks: LogChecks::default(),
         }))
     }
 
-    /// Begins to fetch, to answer and to remove expired records.
+    /// Begins to fetch, to answer, to repair and to remove expired records.
     pub fn start(self: &Arc<Self>, cluster: &Cluster) {
         if self.started.set((cluster.clone(), Handle::current())).is_ok() {
             tokio::spawn(self.clone().keep_fetching(cluster.clone()));
             tokio::spawn(self.clone().keep_tidy(cluster.clone()));
+            tokio::spawn(self.clone().keep_intact(cluster.clone()));
         }
     }
 
@@ -138,6 +146,17 @@ impl LogKeeper {
     async fn ask(&self, cluster: &Cluster, peer: NodeId, question: LogCopyQuestion) -> io::Result<LogCopyAnswer> {
         let send = |number| (self.options.send)(cluster, peer, LogCopyMessage::Ask { number, question });
         self.calls.ask(peer, TIMEOUT, send).await.map_err(io::Error::other)?.map_err(io::Error::other)
+    }
+
+    /// Returns the files that a peer has of some logs.
+    async fn state_on(&self, cluster: &Cluster, peer: NodeId, source: &LogSource) -> io::Result<LogCopyState> {
+        let has_notes = cluster.level() >= level::FEWER_CHECKPOINTS;
+        let question = if has_notes { LogCopyQuestion::StateWithNotes } else { LogCopyQuestion::State };
+        match self.ask(cluster, peer, question(source.clone())).await? {
+            LogCopyAnswer::State(state) => Ok(state),
+            LogCopyAnswer::StateWithNotes(state, provisional) => Ok(LogCopyState { provisional, ..state }),
+            _ => Err(unexpected()),
+        }
     }
 
     /// Returns `None` while the metadata shard cannot be read.

@@ -89,7 +89,7 @@ impl LogKeeper {
         }
     }
 
-    fn state(&self, own: &LogSource, source: &LogSource) -> io::Result<LogCopyState> {
+    pub(super) fn state(&self, own: &LogSource, source: &LogSource) -> io::Result<LogCopyState> {
         if source != own {
             return self.copies.state(source);
         }
@@ -97,7 +97,7 @@ impl LogKeeper {
         Ok(self.options.lengths.state(self.own_head(own)))
     }
 
-    fn dir(&self, own: &LogSource, source: &LogSource) -> io::Result<PathBuf> {
+    pub(super) fn dir(&self, own: &LogSource, source: &LogSource) -> io::Result<PathBuf> {
         if source == own { Ok(self.options.audit.clone()) } else { self.copies.dir(source) }
     }
 }

@@ -5,11 +5,12 @@
 
 mod keepers;
 mod plan;
+mod repair;
 mod source;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write};
+use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -22,10 +23,12 @@ use serde::{Deserialize, Serialize};
 
 pub use self::keepers::{LOG_KEEPERS, LogKeepers};
 pub use self::plan::{FirstDays, caught_up};
+pub use self::repair::{LogVersion, PieceReader};
 pub use self::source::{LogGap, LogSource};
 use super::lengths::{COPY_STATE, CommittedLengths, LogCopyHead, LogCopyState};
 use super::{Day, LogName};
 use crate::limits::AUDIT_PIECE_BYTES;
+use crate::place;
 
 /// Bytes of one file of a node's logs. Backups store it, so its fields do not change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -242,10 +245,5 @@ impl LogCopies {
 
 fn save(dir: &Path, state: &LogCopyState) -> io::Result<()> {
     fs::create_dir_all(dir)?;
-    let next = dir.join("copy.next");
-    let mut file = File::create(&next)?;
-    file.write_all(&state.encode())?;
-    file.sync_all()?;
-    fs::rename(next, dir.join(COPY_STATE))?;
-    File::open(dir)?.sync_all()
+    place::replace(&dir.join(COPY_STATE), &state.encode())
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use chat::codec::{self, Kind};
 
 use super::{DAY, START, event, files, open, verified};
-use crate::audit::copies::{LogCopies, LogPiece, LogSource, each_piece, read_piece};
+use crate::audit::copies::{LogCopies, LogPiece, LogSource, LogVersion, each_piece, read_piece};
 use crate::audit::verify::{AuditTrust, verify};
 use crate::audit::{Day, IntactRecords, LogCopyHead, LogCopyState, LogDamage, LogDirectory, LogName};
 
@@ -67,6 +67,41 @@ fn a_copy_verifies_after_a_broken_transfer_and_while_it_expires() {
 
     copies.expire(&source, [Day::of(START + 3 * DAY); 4]).unwrap();
     assert!(!dir.join("login").exists());
+}
+
+#[test]
+fn each_damaged_file_is_repaired_from_an_intact_version_and_from_no_other() {
+    let [own, intact, rewritten] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let [state, _] = [&own, &rewritten].map(|dir| {
+        let mut logs = open(dir.path());
+        for now_ms in [START, START + DAY] {
+            event(&mut logs, LogName::Login, now_ms, "a");
+            logs.checkpoint(now_ms).unwrap();
+        }
+        logs.lengths().state(LogCopyHead::default())
+    });
+    let whole = files(own.path(), LogName::Login);
+    fs::create_dir(intact.path().join("login")).unwrap();
+    whole.iter().for_each(|(name, bytes)| fs::write(intact.path().join("login").join(name), bytes).unwrap());
+    let source = LogSource { cluster: "c".to_owned(), node: 1 };
+    let [read_own, read_intact, read_rewritten] =
+        [&own, &intact, &rewritten].map(|dir| move |path: &str, offset, end| read_piece(dir.path(), path, offset, end));
+    let version = LogVersion { source: &source, log: LogName::Login, state: &state, read: &read_own };
+    assert_eq!(version.find_fault(), None);
+    for (name, bytes) in whole.iter().filter(|(_, bytes)| !bytes.is_empty()) {
+        let path = format!("login/{name}");
+        let mut changed = bytes.clone();
+        changed[bytes.len() / 2] ^= 1;
+        for damaged in [&changed[..], &bytes[..bytes.len() / 2]] {
+            fs::write(own.path().join(&path), damaged).unwrap();
+            let fault = version.find_fault().expect(name);
+            let repair = |read| version.repair(own.path(), &fault, &LogVersion { read, ..version }).unwrap();
+            assert!(repair(&read_own).is_empty(), "{name}");
+            assert!(name == "keys" || repair(&read_rewritten).is_empty(), "{name}");
+            assert_eq!(repair(&read_intact), std::slice::from_ref(&path));
+            assert_eq!(files(own.path(), LogName::Login), whole);
+        }
+    }
 }
 
 #[test]

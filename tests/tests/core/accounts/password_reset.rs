@@ -123,7 +123,7 @@ pub(crate) fn body_of(mail: &str) -> Result<String> {
     })
 }
 
-fn secret_in(mail: &str) -> Result<String> {
+pub(crate) fn secret_in(mail: &str) -> Result<String> {
     let body = body_of(mail)?;
     let (_, rest) = body.split_once("/#user=alice&reset=").with_context(|| format!("a link: {body}"))?;
     Ok(rest.split_whitespace().next().context("a secret")?.to_owned())

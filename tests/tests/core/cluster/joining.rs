@@ -145,3 +145,28 @@ async fn a_removed_node_is_refused_and_its_id_is_not_given_again() -> Result<()>
     alice.send_text(Target::User(user("bob")), "still here").await?;
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_join_carries_the_settings_and_the_status_names_one_that_differs() -> Result<()> {
+    let settings = "\n[rates]\nlogins_per_ip = 70\n[retention]\nkeep_copies = \"48h\"\n[storage]\ncache = \"32 MiB\"\n";
+    let mut stage = TestStage::configured(1, 1, settings).await?;
+    let joined = stage.cluster.join("", None).await?;
+    let carried = stage.cluster.config(joined)?;
+    ensure!(carried.rates.logins_per_ip == 70 && carried.storage.cache_bytes != 32 << 20);
+
+    // A script for an earlier release appends a section that the join has carried.
+    let config = stage.config_file(joined);
+    std::fs::write(&config, std::fs::read_to_string(&config)? + "\n[rates]\nlogins_per_ip = 71\n")?;
+    stage.cluster.start(joined)?;
+    stage.cluster.wait_ready(joined, DEADLINE).await?;
+    let status = done(&["cluster", "status", "--config", &stage.config_file(1)]).await?;
+    let doctor = tests::cli::campanile(&["doctor", "--config", &config]).await?.out;
+    for report in [status, doctor] {
+        let differences: Vec<_> = report.lines().filter(|line| line.contains(" differs between ")).collect();
+        ensure!(
+            matches!(differences[..], [line] if line.contains("rates.logins_per_ip differs between node 1 and node 2")),
+            "{report}"
+        );
+    }
+    Ok(())
+}

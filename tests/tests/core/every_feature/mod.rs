@@ -16,6 +16,7 @@ mod provider;
 mod scene;
 mod shown;
 mod talk;
+mod undone;
 mod words;
 
 use anyhow::{Context, Result, ensure};
@@ -84,6 +85,7 @@ async fn story(scene: &mut Scene) -> Result<()> {
         census::keeps_only_what_is_declared,
         census::lacks_nothing,
         operations::verify_policy,
+        undone::restore_names_every_act,
     ];
     Ok(())
 }

@@ -153,6 +153,7 @@ pub(super) async fn rescue_and_restore(scene: &mut Scene) -> Result<()> {
     scene.run("backup rescue --key @backup.key --to @rescued").await;
     restore(scene, "rescued", "after-rescue").await?;
     scene.run("deferred resume").await;
+    scene.run("cluster allow-deletion").await;
     is_unchanged(scene).await?;
     the_look_is_known(scene).await;
     Ok(())

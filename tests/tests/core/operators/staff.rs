@@ -136,6 +136,8 @@ GET    /v1/deferred                    operator security privacy auditor
 GET    /v1/apps/{app}/deferred         operator security privacy auditor app_admin
 POST   /v1/apps/{app}/deferred/stop    operator security app_admin
 POST   /v1/deferred/resume             operator
+POST   /v1/restore/open                operator
+POST   /v1/restore/allow-deletion      operator
 POST   /v1/join-tokens                 -
 DELETE /v1/join-tokens                 operator security
 PUT    /v1/level                       operator

@@ -295,10 +295,14 @@ async fn restored(home: &Path, backup: &str, more: &[&str]) -> Result<TestStage>
     let to = path(dir.path(), "again");
     let port = LocalCluster::free_port(1)?.to_string();
     let restore = ["backup", "restore", &backup, "--key", &key, "--to", &to, "--nodes", "1", "--port", &port];
-    done(&[&restore[..], more].concat()).await?;
+    done(&[&restore[..], &["--closed"], more].concat()).await?;
     std::fs::create_dir_all(dir.path().join("again/apps"))?;
     std::fs::copy(home.join("apps/main.key"), dir.path().join("again/apps/main.key"))?;
-    Box::pin(TestStage::of(LocalCluster::open(Path::new(&to))?, dir)).await
+    let stage = Box::pin(TestStage::of(LocalCluster::open(Path::new(&to))?, dir)).await?;
+    let admin = stage.cluster.admin(1)?;
+    ensure!(stage.logged_in("alice", "early", 1).await.is_err(), "the cluster is not closed");
+    ensure!(admin.open_cluster().await?.changed && admin.allow_deletion().await?.changed);
+    Ok(stage)
 }
 
 /// The two nightly backups of a level.

@@ -1,6 +1,7 @@
 //! Audit logs outlive their node: a removal, a lost disk and a restore.
 
-use std::path::Path;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use node_control::client::AdminClient;
@@ -9,7 +10,7 @@ use node_control::privacy::DataReads;
 use serde_json::Value;
 use storage::audit::copies::{LogCopies, LogSource};
 use storage::audit::{LogDirectory, newest_segment};
-use tests::cli::{done, refused};
+use tests::cli::{campanile, done, refused};
 use tests::{DEADLINE, TestStage, until};
 
 async fn reads(admin: &AdminClient) -> Result<DataReads> {
@@ -81,17 +82,82 @@ async fn who_looked_is_known_after_a_loss_a_removal_and_a_restore() -> Result<()
     ensure!(nodes(&found) == [2, 3, 3] && found.gaps.len() == 2, "{found:?}");
     ensure!(found.gaps.iter().all(|gap| gap.former_cluster.is_some() && gap.since_ms > 0), "{found:?}");
 
-    // The last record of a copy is damaged. Answers keep the others and name a gap, and the drill finds it.
-    let log = Path::new(&copy).join("admin");
-    let segment = log.join(newest_segment(&LogDirectory::new(&log))?.context("no segment")?);
-    let mut bytes = std::fs::read(&segment)?;
-    *bytes.last_mut().context("no record")? ^= 1;
-    std::fs::write(&segment, bytes)?;
+    // The last record of a copy is damaged. Answers keep the others and name a gap.
+    flip_last_byte(Path::new(&copy))?;
     let found = reads(&admin).await?;
     ensure!(nodes(&found) == [2, 3, 3] && found.missing == [3], "{found:?}");
+
+    // Without an intact copy, the scrub and the drill find it.
+    flip_last_byte(&LogCopies::beside(&stage.cluster.config(2)?.audit_dir())?.dir(&third)?)?;
+    refused(&["cluster", "scrub", "--config", &config], 1, "damaged records are left").await?;
+    ensure!(campanile(&["doctor", "--config", &config]).await?.out.contains("node-3/admin/"));
     let damaged = temp.path().join("damaged").display().to_string();
     done(&["backup", "create", "--config", &config, "--key", &key, "--to", &damaged]).await?;
     refused(&["backup", "drill", &damaged, "--key", &key, "--people", &people], 1, "node-3/admin/").await?;
+    Ok(())
+}
+
+fn newest_admin_segment(logs: &Path) -> Result<PathBuf> {
+    let log = logs.join("admin");
+    Ok(log.join(newest_segment(&LogDirectory::new(&log))?.context("no segment")?))
+}
+
+fn flip(file: &Path, at: u64) -> Result<()> {
+    let file = std::fs::OpenOptions::new().read(true).write(true).open(file)?;
+    let mut byte = [0];
+    file.read_exact_at(&mut byte, at)?;
+    Ok(file.write_all_at(&[byte[0] ^ 1], at)?)
+}
+
+fn flip_last_byte(logs: &Path) -> Result<()> {
+    let segment = newest_admin_segment(logs)?;
+    flip(&segment, segment.metadata()?.len() - 1)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_bad_bit_reaches_no_backup_and_no_new_copy_and_the_scrub_repairs_it() -> Result<()> {
+    let mut stage = TestStage::start(3, 1).await?;
+    let config = stage.config_file(1);
+    let cluster = stage.cluster.config(1)?.cluster.id.clone();
+    // The directory in which a node has the logs of another one, or its own.
+    let logs = |stage: &TestStage, holder, node| {
+        let audit = stage.cluster.config(holder)?.audit_dir();
+        let source = LogSource { cluster: cluster.clone(), node };
+        anyhow::Ok(if holder == node { audit } else { LogCopies::beside(&audit)?.dir(&source)? })
+    };
+    let is_intact = async |dir: PathBuf| {
+        anyhow::Ok(campanile(&["audit", "verify", &dir.display().to_string(), "--copy"]).await?.code == Some(0))
+    };
+    for node in [1, 3] {
+        look_at_alice(&stage, node).await?;
+    }
+    done(&["node", "remove", "3", "--config", &config, "--yes"]).await?;
+    stage.cluster.forget(3);
+    let search = ["audit", "search", "--config", &stage.config_file(2), "--all-nodes", "--log", "admin"];
+    until("node 2 has the logs of node 1", async || Ok(done(&search).await?.contains("node.remove"))).await?;
+    for node in [1, 3] {
+        flip(&newest_admin_segment(&logs(&stage, 1, node)?)?, 200)?;
+        ensure!(!is_intact(logs(&stage, 1, node)?).await?);
+    }
+
+    let temp = tempfile::tempdir()?;
+    let [key, backups] = ["key", "backups"].map(|name| temp.path().join(name).display().to_string());
+    std::fs::create_dir(&backups)?;
+    done(&["backup", "key", "new", &key]).await?;
+    done(&["backup", "run", "--config", &config, "--key", &key, "--to", &backups]).await?;
+    done(&["backup", "drill", &backups, "--key", &key]).await?;
+
+    let joined = stage.cluster.join("", None).await?;
+    stage.cluster.start(joined)?;
+    for node in [1, 3] {
+        until("the new node has an intact copy", async || is_intact(logs(&stage, joined, node)?).await).await?;
+    }
+    done(&["cluster", "scrub", "--config", &config]).await?;
+    for node in [1, 3] {
+        ensure!(is_intact(logs(&stage, 1, node)?).await?, "the logs of node {node}");
+    }
+    let search = ["audit", "search", "--config", &config, "--log", "admin"];
+    ensure!(done(&search).await?.contains("log.repair"), "a repair leaves no trace");
     Ok(())
 }
 

@@ -299,6 +299,7 @@ fn restore(machine: &Machine, office: &mut Office) -> Result<()> {
         printed.contains("left to do by hand") && printed.contains(&format!("let wss://{NAME} lead to")),
         "{printed}"
     );
+    machine.shell("until campanile cluster open; do sleep 1; done; campanile cluster allow-deletion")?;
     machine.shell(&format!(
         "grep -q 10.0.0.10 {CONFIG}; cp $(sed -n 's/^ca = \"\\(.*\\)\"/\\1/p' {CONFIG}) trusted.pem"
     ))?;

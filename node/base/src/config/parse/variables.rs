@@ -2,23 +2,14 @@
 
 use security::data::nearest::nearest;
 
-use crate::config::DEFAULT;
+use crate::config::all_settings;
 
 /// The variable of each key in the printed default, also of those that it shows in a comment. Keys of inner tables have
 /// no variable.
 pub(super) fn all() -> Vec<String> {
-    let is_name = |name: &&str| name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'));
-    let mut section = None;
-    let mut names = Vec::new();
-    for line in DEFAULT.lines().map(|line| line.trim_start_matches("# ")) {
-        if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
-            section = Some(name).filter(is_name);
-        } else if let (Some(section), Some(key)) = (section, line.split_once(" = ").map(|(key, _)| key).filter(is_name))
-        {
-            names.push(format!("CAMPANILE_{section}__{key}").to_ascii_uppercase());
-        }
-    }
-    names
+    let keys = all_settings().into_iter().map(|(key, _)| key);
+    let of_sections = keys.filter(|key| key.matches('.').count() == 1 && !key.starts_with("apps."));
+    of_sections.map(|key| format!("CAMPANILE_{}", key.replace('.', "__")).to_ascii_uppercase()).collect()
 }
 
 /// The variable that was probably meant by `name`. Switches of the program, such as `CAMPANILE_CONFIG`, are near to none.

@@ -93,7 +93,7 @@ On a machine with the package, leave out --to: the restored node takes the place
 
 Examples:
   campanile backup restore /mnt/disk/backups --key backup.key --to chat2 --nodes 1
-  sudo campanile backup restore /mnt/disk/backups --key backup.key --old-is-gone
+  sudo campanile backup restore /mnt/disk/backups --key backup.key --old-is-gone --closed
   campanile backup restore backups/monday --key backup.key --people people.keys --to chat2 --nodes 3 --dry-run
   campanile backup restore backups/monday --key backup.key --people people.keys --to chat2 --nodes 3
   campanile backup restore backups/monday --key backup.key --people people.keys --to chat2 --host 10.0.0.1")]
@@ -320,6 +320,13 @@ pub(crate) struct RestoreArgs {
     /// The old cluster will never run again: keep webhooks, notifications, notices and the S3 store enabled
     #[arg(long)]
     pub(crate) old_is_gone: bool,
+    /// Admit only staff until `campanile cluster open`: no users, API keys or webhooks
+    #[arg(long)]
+    pub(crate) closed: bool,
+    /// A newer backup, or the data directory of an old node. Its audit logs are kept, and later acts are listed. Can be
+    /// repeated [default: the backups beside this one]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) later: Vec<PathBuf>,
     /// Number of nodes, 1 to 64. A majority of them must be running [default: 3, or 1 without --to]
     #[arg(long)]
     pub(crate) nodes: Option<u16>,

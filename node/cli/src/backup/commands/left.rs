@@ -1,10 +1,11 @@
 //! What an operator has to do by hand after a restore.
 
+use chat::ids::{AppId, UserId};
 use chat::state::outside::{OutsideKind, OutsideLink};
 
 use super::args::RestoreArgs;
 use super::lacks::message_count;
-use crate::backup::{OUTSIDE, RestoredCluster, RestoredSettings};
+use crate::backup::{RestoredCluster, RestoredSettings};
 use node_base::quoting::shell_quoted;
 use node_control::init::ClusterLayout;
 use node_control::saved_settings::SavedSettings;
@@ -21,6 +22,7 @@ pub(super) fn left_to_do(restored: &RestoredCluster, args: &RestoreArgs, without
         );
     }
     left.extend(undone_acts(restored, needs_sudo));
+    left.extend(locks(restored, args.closed, needs_sudo));
     if without_files > 0 {
         left.push(missing_files_notice(without_files));
     }
@@ -61,7 +63,7 @@ fn undone_acts(restored: &RestoredCluster, needs_sudo: bool) -> Vec<String> {
     let config = shell_quoted(restored.created.layout.config(1).display()).to_string();
     let mut left = vec![
         format!(
-            "the restore has undone what was done after the backup. Before people use this cluster:\n{acts}\n{OLD_COPY}"
+            "the restore has undone what was done after the backup, also where no list above shows it. Before people use this cluster:\n{acts}\n{OLD_COPY}"
         ),
         format!(
             "look at the overdue scheduled messages, reminders and open broadcasts: they may have been sent or withdrawn since. \
@@ -76,6 +78,32 @@ fn undone_acts(restored: &RestoredCluster, needs_sudo: bool) -> Vec<String> {
                 .to_owned(),
         );
     }
+    left
+}
+
+/// The commands that end what the restore has locked.
+fn locks(restored: &RestoredCluster, is_closed: bool, needs_sudo: bool) -> Vec<String> {
+    let config = shell_quoted(restored.created.layout.config(1).display()).to_string();
+    let command =
+        |words: &str| format!("\n{}campanile {words} --config {config}", if needs_sudo { "sudo " } else { "" });
+    let mut left = Vec::new();
+    if !restored.waiting_erasures.is_empty() {
+        let keep = |(app, user): &(AppId, UserId)| command(&format!("user keep --app {app} {}", shell_quoted(user)));
+        let commands: String = restored.waiting_erasures.iter().map(keep).collect();
+        left.push(format!(
+            "these users are to be erased. Cancel the erasures that were cancelled after the backup:{commands}"
+        ));
+    }
+    left.extend(
+        is_closed.then(|| format!("only staff is admitted. Then open the cluster:{}", command("cluster open"))),
+    );
+    left.push(match &restored.why_no_locks {
+        None => format!(
+            "the cluster deletes nothing, and begins no erasure. Once the legal holds are in place, allow it:{}",
+            command("cluster allow-deletion")
+        ),
+        Some(reason) => format!("the cluster deletes what is due as soon as it starts, because {reason}"),
+    });
     left
 }
 
@@ -133,7 +161,7 @@ fn settings_left(settings: &RestoredSettings, restored: &RestoredCluster, needs_
     if settings.is_quiet {
         let append = |node| {
             let config = layout.config(node);
-            let outside = config.with_file_name(OUTSIDE);
+            let outside = config.with_file_name(SavedSettings::OUTSIDE);
             let from = shell_quoted(outside.display());
             let to = shell_quoted(config.display());
             // A redirection is made by the operator's own shell, without sudo.
@@ -171,7 +199,7 @@ pub(super) fn numbered(left: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chat::ids::{AppId, KeyId};
+    use chat::ids::KeyId;
     use clap::Parser;
     use node_control::init::{Addresses, Created};
 
@@ -191,6 +219,8 @@ mod tests {
             destroyed_keys: 0,
             repeated_erasures: 0,
             repeated_withdrawals: 0,
+            waiting_erasures: vec![(AppId::new("shop").unwrap(), UserId::new("hal").unwrap())],
+            why_no_locks: None,
             apps_without_key: Vec::new(),
             disabled_links: links,
             settings,
@@ -217,6 +247,8 @@ mod tests {
             "2. the restore has undone",
             chat::datamap::to_repeat_after_restore()[0],
             "\n       campanile deferred resume --config chat2/node-1/campanile.toml",
+            "\n       campanile user keep --app shop hal --config chat2/node-1/campanile.toml",
+            "\n       campanile cluster allow-deletion --config chat2/node-1/campanile.toml",
             "the files of 3 messages are missing",
             "delete the old cluster's backups",
             "let wss://chat.example.org lead to the new machine",
@@ -226,7 +258,7 @@ mod tests {
             assert!(left.contains(expected), "{expected} is not in\n{left}");
         }
         let gone = RestoredSettings { is_quiet: false, ..settings };
-        assert_eq!(left_to_do(&restored(Some(gone), Vec::new()), &args(" --old-is-gone"), 0).len(), 6);
+        assert_eq!(left_to_do(&restored(Some(gone), Vec::new()), &args(" --old-is-gone"), 0).len(), 8);
     }
 
     #[test]

@@ -12,6 +12,7 @@ pub(crate) mod report;
 mod rescue;
 mod restore;
 pub(crate) mod run;
+mod undone;
 mod verify;
 
 use std::time::Instant;
@@ -156,7 +157,10 @@ async fn files(args: FilesArgs) -> Result<(), CommandFailure> {
     };
     let options = MirrorOptions { with_bucket: !args.without_bucket, removes: true };
     let done = backup::mirror(&admin, &keys.cluster, &args.to, options).await.map_err(failure)?;
-    let Mirrored { files, copied, bytes: size, removed, incomplete, unreadable } = done;
+    let Mirrored { files, copied, bytes: size, removed, incomplete, unreadable, bucket_error, .. } = done;
+    if let Some(reason) = bucket_error {
+        return Err(failure(MirrorError::Bucket(reason)));
+    }
     if let Some(file) = unreadable.first() {
         return Err(failure(MirrorError::CutShort(*file)));
     }

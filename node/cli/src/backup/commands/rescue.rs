@@ -75,7 +75,7 @@ fn describe(made: &NightlyBackup, survivors: &Survivors, key: &Path) -> String {
     };
     format!(
         "{}\n\n{dir}: {} messages ({}), {} files{in_bucket}, user keys and settings\n{RESCUED}\n\
-         next: campanile backup restore {dir} --key {} --old-is-gone --to DIR",
+         next: campanile backup restore {dir} --key {} --old-is-gone --closed --to DIR",
         table(&rows),
         made.messages,
         sizes(&made.manifest),

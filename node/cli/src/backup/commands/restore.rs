@@ -7,6 +7,7 @@ use std::time::Instant;
 use chat::state::outside::{OutsideKind, OutsideLink};
 use serde_json::{Value, json};
 use storage::backup::{Backup, BackupError, BackupKey, BackupManifest};
+use storage::vault::VaultContents;
 
 use super::args::RestoreArgs;
 use super::check::{self, BackupChoice, catalog};
@@ -15,8 +16,10 @@ use super::key::load_key;
 use super::lacks;
 use super::left::{left_to_do, missing_files_notice, numbered};
 use super::report::{RESCUED, cuts, made, summary};
+use super::undone;
 use crate::backup::{
-    self, BackupRestoreError, Catalog, CheckedBackup, FoundBackup, Interrupt, RestoreOptions, RestoredCluster,
+    self, BackupRestoreError, Catalog, CheckedBackup, FoundBackup, Interrupt, LaterHistory, LaterSearch,
+    RestoreOptions, RestoredCluster,
 };
 use crate::shared::files::load_config;
 use crate::shared::installed;
@@ -32,6 +35,7 @@ pub(super) async fn run(args: RestoreArgs) -> Result<(), CommandFailure> {
     let catalog = catalog(&args.backup)?;
     let named = args.backup.clone();
     let choice = BackupChoice { key: Some(key.clone()), people: args.people.clone(), files: args.files.clone() };
+    let later_key = key.clone();
     // Nothing is written yet, so a signal may end the process at once.
     let chosen = run_blocking(move || {
         refuse_several_clusters(&named, &catalog, &key)?;
@@ -40,8 +44,15 @@ pub(super) async fn run(args: RestoreArgs) -> Result<(), CommandFailure> {
     let source = chosen.await?;
     source.require_restorable(args.accept_loss)?;
     let target = RestoreTarget::of(&args, source.checked.found.manifest.shards)?;
+    let named = args.later.clone();
+    let (source, later) = run_blocking(move || {
+        let (backup, vault) = opened(&source.checked);
+        let later = LaterSearch { found: &source.checked.found, backup, key: &later_key, vault }.run(&named);
+        Ok((source, later.map_err(|error| backup_failure(&error))?))
+    })
+    .await?;
     if args.dry_run {
-        return target.describe(&source.checked);
+        return target.describe(&source.checked, &later);
     }
     // Without --to, the restored node takes the place of the one that the package made.
     let earlier = match target.config.as_ref().filter(|_| args.to.is_none()) {
@@ -50,13 +61,17 @@ pub(super) async fn run(args: RestoreArgs) -> Result<(), CommandFailure> {
     };
     let interrupt = listen_for_signals()?;
     let flag = interrupt.flag();
-    let restoring = run_blocking(move || restore_blocking(&args, &source.checked, &target, &flag)).await;
+    let restoring = run_blocking(move || restore_blocking(&args, &source.checked, &later, &target, &flag)).await;
     match (&restoring, earlier) {
         (Err(_), Some(earlier)) => earlier.bring_back(),
         (Ok(as_json), Some(earlier)) if !as_json => print(format_args!("\n{}", earlier.report())),
         _ => {}
     }
     restoring.map(drop)
+}
+
+fn opened(source: &CheckedBackup) -> (&Backup, &VaultContents) {
+    source.opened.as_ref().zip(source.vault.as_ref()).expect("a backup that can be restored is open")
 }
 
 /// The newest backup of a directory may be of the wrong cluster: the timer of a new machine backs up its empty one.
@@ -146,13 +161,13 @@ impl RestoreTarget {
     }
 
     /// For `--dry-run`.
-    fn describe(&self, source: &CheckedBackup) -> Result<(), CommandFailure> {
+    fn describe(&self, source: &CheckedBackup, later: &LaterHistory) -> Result<(), CommandFailure> {
         let addresses = node_control::init::check(&self.init).map_err(|error| restore_failure(&error.into()))?;
         let dir = &self.init.dir;
         if std::fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some()) {
             return Err(backup_failure(&BackupError::Exists { dir: dir.clone() }));
         }
-        print(cuts(&source.found.manifest));
+        print(format_args!("{}\n\n{}", cuts(&source.found.manifest), undone::report(later)));
         print(format_args!(
             "\n{}\nthe restore would create {} node(s) with {} shards in {}, clients at {}{}\n\
              next: the same without --dry-run",
@@ -174,11 +189,11 @@ impl RestoreTarget {
 fn restore_blocking(
     args: &RestoreArgs,
     source: &CheckedBackup,
+    later: &LaterHistory,
     target: &RestoreTarget,
     interrupted: &AtomicBool,
 ) -> Result<bool, CommandFailure> {
-    let (backup, vault) =
-        source.opened.as_ref().zip(source.vault.clone()).expect("a backup that can be restored is open");
+    let (backup, vault) = opened(source);
     let manifest = &source.found.manifest;
     let begun = Instant::now();
     let on_node_done = |node, nodes| {
@@ -188,11 +203,13 @@ fn restore_blocking(
     };
     let options = RestoreOptions {
         init: target.init.clone(),
-        vault,
+        vault: vault.clone(),
         files: source.files_dir.clone().map(|dir| (dir, source.intact_files.clone())),
         new_app_keys: args.new_app_keys,
         settings: source.settings.clone(),
         old_is_gone: args.old_is_gone,
+        is_closed: args.closed,
+        later_logs: later.kept_logs(&source.found),
     };
     let restored = backup::restore(backup, &source.verified.gaps, &options, interrupted, on_node_done)
         .map_err(|error| restore_failure(&error))?;
@@ -216,12 +233,14 @@ fn restore_blocking(
         restored.lost_events.iter().for_each(|(shard, lost)| missing.entry(*shard).or_default().extend(lost.clone()));
         output["missing"] = lacks::events_json(&missing);
         output["messages_without_files"] = json!(without_files(source));
+        output["undone"] = undone::as_json(later);
         output["left_to_do"] = json!(left);
         print_json(&output);
     } else {
         let restart = target.config.as_deref().and_then(installed::restart_command);
         print(format_args!("restored {}\n", origin(source)));
         print(report(&restored, manifest, begun, restart));
+        print(format_args!("\n{}", undone::report(later)));
         print(format_args!("\nleft to do by hand:\n{}", numbered(&left)));
     }
     Ok(args.json)
@@ -259,6 +278,7 @@ fn restored_json(restored: &RestoredCluster, manifest: &BackupManifest) -> Value
         "nodes": restored.created.addresses.len(), "lists_put_right": restored.repaired_list_entries, "keys_destroyed": restored.destroyed_keys,
         "erasures_repeated": restored.repeated_erasures, "withdrawals_repeated": restored.repeated_withdrawals,
         "messages_missing": restored.missing_messages, "apps_without_signing_key": restored.apps_without_key,
+        "erasures_waiting": restored.waiting_erasures.iter().map(|(app, user)| json!({ "app": app, "user": user })).collect::<Vec<_>>(),
         "backup": summary(manifest, restored.created.layout.dir()),
         "switched_off": restored.disabled_links.iter().map(outside_json).collect::<Vec<_>>(),
     })
@@ -317,6 +337,8 @@ pub(super) fn restore_failure(error: &BackupRestoreError) -> CommandFailure {
             | InitError::Unreachable { .. }
             | InitError::Plaintext,
         ) => CommandFailure::new(Code::Argument, Exit::Usage, message).next("campanile backup restore --help"),
+        BackupRestoreError::NotClosable(_) => CommandFailure::new(Code::Argument, Exit::Usage, message)
+            .next("omit --closed, and keep clients away by other means"),
         BackupRestoreError::Interrupted => interrupted(),
         _ => CommandFailure::new(Code::Backup, Exit::Failed, message).because(error).detail("nothing is left behind"),
     }

@@ -1,5 +1,6 @@
 //! `campanile backup run` and `campanile backup prune`.
 
+use std::collections::BTreeMap;
 use std::io::{self, IsTerminal};
 use std::path::Path;
 
@@ -108,12 +109,18 @@ fn lacks(made: &NightlyBackup) -> Vec<CommandFailure> {
     });
     let missing = lacks::of_files(&made.files.missing).map(|failure| {
         let damaged = made.mirrored.unreadable.iter().filter(|file| made.files.missing.contains_key(file));
-        let damaged = damaged.map(|file| format!("the nodes have file {}, but it is damaged", file.simple()));
+        let damaged = damaged.map(|file| format!("the nodes have file {}, but it is damaged on their disks or in the S3 store", file.simple()));
         damaged.fold(failure, CommandFailure::detail).next(
             "see that the nodes' data/files is mounted. If these files are lost for good, run this command with --accept-loss",
         )
     });
-    let rescued = &made.files.rescued;
+    let unread = made.mirrored.bucket_error.as_ref().map(|reason| {
+        lack(format!("the backup has only the names of some files, because {reason}"))
+            .next("mend the store or [bucket]: the next backup has the files, too")
+    });
+    let listed = made.mirrored.lost.iter().filter(|file| made.files.has_parts(file));
+    let listed = listed.map(|file| (*file, "it is missing or damaged on the nodes or in the S3 store".to_owned()));
+    let rescued = &listed.chain(made.files.rescued.clone()).collect::<BTreeMap<_, _>>();
     let lost = (!rescued.is_empty() && unreached.is_none()).then(|| {
         let message = format!("no node has {} files of messages; the new backup has them from an earlier one", rescued.len());
         let from = shell_quoted(made.dir.display()).to_string();
@@ -123,7 +130,7 @@ fn lacks(made: &NightlyBackup) -> Vec<CommandFailure> {
         ))
     });
     let logs = lacks::of_logs(made.missing_logs.as_deref());
-    [lacks::failure_of_new(&made.gaps), unreached, missing, lost, logs].into_iter().flatten().collect()
+    [lacks::failure_of_new(&made.gaps), unreached, unread, missing, lost, logs].into_iter().flatten().collect()
 }
 
 fn warn_of_strays(rotation: &Rotation) {

@@ -161,7 +161,16 @@ pub(crate) async fn drill(
     let init = InitOptions::local(&dir, options.nodes, backup.manifest().shards, port);
     // All apps get new keys, so that the drill can read as their backends do.
     let vault = options.vault.clone();
-    let wanted = RestoreOptions { vault, init, new_app_keys: true, settings: None, files: None, old_is_gone: false };
+    let wanted = RestoreOptions {
+        vault,
+        init,
+        new_app_keys: true,
+        settings: None,
+        files: None,
+        old_is_gone: false,
+        is_closed: false,
+        later_logs: Default::default(),
+    };
     let flag = interrupt.flag();
     // Always awaited: it checks the flag itself, and writes into the directory that is removed.
     let restoring = tokio::task::spawn_blocking(move || {

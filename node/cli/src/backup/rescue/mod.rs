@@ -185,18 +185,23 @@ impl Survivors {
     /// Adds the intact files of messages that `to` lacks.
     pub(super) fn copy_files(&self, to: &FileDirectory) -> io::Result<()> {
         let key = &self.first().1.cluster;
-        for node in &self.nodes {
+        let from = self.nodes.iter().map(|node| FileDirectory(node.config.node.data_dir.join("files")));
+        let disks: Vec<_> = from.filter_map(|from| Some((from.store(key)?, from))).collect();
+        for (store, from) in &disks {
             // A store lists its files once, so each node needs a new one.
             let copy = FileStore::at(&to.0, key)?;
-            let from = FileDirectory(node.config.node.data_dir.join("files"));
-            let Some(store) = from.store(key) else { continue };
-            for file in FileDirectory::ids(&store)? {
-                if copy.facts(file)?.is_some() {
-                    // This node may know of more messages with the file. Without any, a restored node would delete it.
-                    copy.add_names(file, &store.all_names(file).ok().flatten().unwrap_or_default())?;
-                } else if from.examine(&store, file).is_ok() {
-                    to.take(&from, file, false)?;
+            for file in FileDirectory::ids(store)? {
+                if copy.facts(file)?.is_none() && from.examine(store, file).is_ok() {
+                    to.take(from, file, false)?;
                 }
+            }
+        }
+        // Each node may know of other messages with a file, also one whose copy is damaged. Without any, a restored node
+        // would delete the file.
+        let copy = FileStore::at(&to.0, key)?;
+        for (store, _) in &disks {
+            for file in FileDirectory::ids(store)? {
+                copy.add_names(file, &store.all_names(file).ok().flatten().unwrap_or_default())?;
             }
         }
         to.sync()

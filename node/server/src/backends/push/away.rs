@@ -50,7 +50,8 @@ impl PushNotifier {
     }
 
     fn apps_with_mail(&self) -> Vec<(AppId, AwayMail)> {
-        let Some(meta) = self.0.audience.cluster.view(ShardId::META) else { return Vec::new() };
+        let cluster = &self.0.audience.cluster;
+        let Some(meta) = cluster.view(ShardId::META).filter(|_| !cluster.is_closed()) else { return Vec::new() };
         let all = query::apps(&meta, limits::APPS).unwrap_or_default();
         let mail = |app: AppId| {
             let mail = apps::push(&meta, &app).ok()?.mail.filter(|mail| mail.switched_on().is_none())?;

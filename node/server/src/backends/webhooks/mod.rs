@@ -81,6 +81,7 @@ impl WebhookService {
             clock.tick().await;
             running.retain(|_, runner| !runner.is_finished());
             match self.all_webhooks() {
+                Ok(_) if self.0.cluster.is_closed() => {}
                 Ok(all) => {
                     for (app, id, webhook) in all.into_iter().filter(|(.., webhook)| webhook.off.is_none()) {
                         running
@@ -154,7 +155,11 @@ impl WebhookService {
                     Some(now_ms) => reviews.step(cluster, *shard, &app, now_ms).await?,
                     None => Vec::new(),
                 };
-                for command in feeds.chain(expired) {
+                let commands: Vec<Command> = feeds.chain(expired).collect();
+                if !commands.is_empty() && !cluster.may_delete().await {
+                    return Ok(());
+                }
+                for command in commands {
                     if let Err(error) = cluster.propose(*shard, command).await {
                         tracing::debug!(%shard, %error, "cleanup of an event feed failed, will retry");
                     }

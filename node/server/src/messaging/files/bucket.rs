@@ -48,6 +48,8 @@ pub(crate) enum BucketError {
 pub(crate) struct Bucket {
     store: AmazonS3,
     prefix: Path,
+    /// The bucket and its store, for operators.
+    name: String,
 }
 
 impl Bucket {
@@ -93,7 +95,16 @@ impl Bucket {
             store = store.with_endpoint(endpoint);
         }
         let prefix = Path::parse(&section.prefix).context("the bucket's prefix is not a valid object path")?;
-        Ok(Self { store: store.build()?, prefix })
+        let service = if section.endpoint.is_empty() { "AWS" } else { &section.endpoint };
+        Ok(Self { store: store.build()?, prefix, name: format!("{} at {service}", section.name) })
+    }
+
+    /// Names the bucket with the error.
+    pub(super) fn describe(&self, error: &BucketError) -> String {
+        match error {
+            BucketError::Store(reason) => format!("{}: {reason}", self.name),
+            BucketError::File(_) => error.to_string(),
+        }
     }
 
     /// Uploads a sealed file from the disk, with a few MiB in memory at a time. The object is either complete or

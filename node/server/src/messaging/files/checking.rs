@@ -53,6 +53,7 @@ pub(crate) async fn run(files: FileService, history: HistoryReader, every: Durat
             files.check_messages(&history).await;
         }
         let _ = timeout(LOOK_EVERY, list.has_work.notified()).await;
+        files.retry_bucket().await;
         files.look_again(LOOKED_FOR).await;
     }
 }
@@ -107,7 +108,7 @@ impl FileService {
         self.0.missing.replace(new).await;
     }
 
-    /// Returns `None` if that is unknown because nodes do not respond.
+    /// Returns `None` if that is unknown because nodes or the bucket do not respond.
     async fn is_whole(&self, file: Uuid, reads_parts: bool) -> Option<bool> {
         let has_all_nodes =
             || self.cluster().is_ok_and(|cluster| cluster.reached().iter().all(|(_, reached)| *reached));
@@ -117,11 +118,19 @@ impl FileService {
             Err(FileFailure::Missing) => return has_all_nodes().then_some(false),
             copies => copies.ok()?,
         };
-        if !reads_parts || copies.all().iter().any(|(_, seen)| seen.facts.in_bucket) {
+        let size = copies.longest().facts.size;
+        if copies.are_in_bucket() {
+            return match self.bucket_has(file, size, reads_parts).await? {
+                // A node that was not asked may still have its parts.
+                false if !reads_parts => Box::pin(self.is_whole(file, true)).await,
+                is_whole => (is_whole || has_all_nodes()).then_some(is_whole),
+            };
+        }
+        if !reads_parts {
             return Some(true);
         }
         let mut reader = self.sealed_reader(file, copies.all()).ok()?;
-        let parts = copies.longest().facts.size.div_ceil(FILE_PART_BYTES as u64);
+        let parts = size.div_ceil(FILE_PART_BYTES as u64);
         for number in 0..parts {
             if reader.part(number, parts).await.is_none() {
                 return has_all_nodes().then_some(false);

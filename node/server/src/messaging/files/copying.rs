@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use chat::errors::ErrorCode;
 use chat::ids::NodeId;
 use chat::limits::FILE_PART_BYTES;
 use chat::stored::Record;
-use node_control::files::FileList;
+use node_base::operator_error::OperatorRefusal;
+use node_control::files::{BUCKET_UNREADABLE, FileList};
 use storage::BACKUP_FRAME_BYTES;
 use storage::files::{FileFacts, NamedBy};
 use tokio::sync::mpsc;
@@ -34,6 +36,12 @@ fn common_digest(held: &[(NodeId, FileCopy)]) -> Option<u128> {
     if known.len() > 1 { None } else { Some(known.first().copied().unwrap_or(0)) }
 }
 
+impl From<FileFailure> for OperatorRefusal {
+    fn from(failure: FileFailure) -> Self {
+        Self::new(failure.into(), failure.to_string())
+    }
+}
+
 impl FileService {
     /// Lists the files of all nodes in one of the 256 directories.
     pub(crate) async fn list(&self, batch: u8) -> Result<FileList, FileFailure> {
@@ -42,15 +50,26 @@ impl FileService {
         Ok(FileList {
             names: names.map(Option::unwrap_or_default).collect(),
             complete: compared.silent.is_empty(),
+            lost: compared.files.keys().copied().filter(|file| self.0.missing.contains(*file)).collect(),
             files: compared.files.into_keys().collect(),
         })
     }
 
     /// Returns frames with a length prefix: the file's metadata, then its parts. The stream ends early if a part cannot
     /// be read.
-    pub(crate) async fn copy_out(&self, file: Uuid, copied: CopiedParts) -> Result<mpsc::Receiver<Bytes>, FileFailure> {
+    pub(crate) async fn copy_out(
+        &self,
+        file: Uuid,
+        copied: CopiedParts,
+    ) -> Result<mpsc::Receiver<Bytes>, OperatorRefusal> {
         let whole = self.find_copies(file, |seen| seen.facts.is_whole).await?;
         let facts = whole.longest().facts.clone();
+        if copied == CopiedParts::All && whole.are_in_bucket() {
+            // A stream that ends early could not say why.
+            let unreadable =
+                |reason| OperatorRefusal::new(ErrorCode::Unavailable, format!("{BUCKET_UNREADABLE}: {reason}"));
+            self.is_in_bucket(file, facts.size, false).await.map_err(unreadable)?;
+        }
         let members = self.members()?;
         let mut named_by = Vec::new();
         for (node, _) in whole.all() {

@@ -25,6 +25,11 @@ impl FoundCopies {
         &self.0
     }
 
+    /// True if these nodes have only the file's metadata.
+    pub(super) fn are_in_bucket(&self) -> bool {
+        self.0.iter().all(|(_, status)| status.facts.in_bucket)
+    }
+
     /// The copy with the most bytes.
     pub(super) fn longest(&self) -> &FileStatus {
         let states = self.0.iter().map(|(_, status)| status);

@@ -104,6 +104,9 @@ impl FileCollector {
             // This node gets the missing names at the next comparison.
             return Ok(());
         }
+        if !self.files.cluster()?.may_delete().await {
+            return Ok(());
+        }
         let removed = self.files.remove_everywhere(file, &facts, own, &digests).await;
         removed.map_err(|error| {
             tracing::warn!(event = "file_not_removed", %error, "cannot remove a file without a message, will retry");

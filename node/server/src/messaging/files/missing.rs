@@ -44,6 +44,10 @@ impl MissingList {
         self.files.lock().clone()
     }
 
+    pub(super) fn contains(&self, file: Uuid) -> bool {
+        self.files.lock().missing.contains(&file)
+    }
+
     pub(super) fn count(&self) -> u64 {
         self.files.lock().missing.len() as u64
     }

@@ -16,6 +16,7 @@
 
 mod address;
 mod bucket;
+mod bucket_copies;
 mod buffers;
 mod checking;
 mod comparing;
@@ -142,6 +143,7 @@ struct ServiceInner {
     quota_turns: QuotaTurns,
     requests_to_all: AtomicU64,
     bucket: Option<Bucket>,
+    bucket_error: Mutex<Option<String>>,
     scan: Option<VirusScan>,
     /// Files that this node is to move to the bucket.
     offload_queue: OffloadQueue,
@@ -180,6 +182,7 @@ impl FileService {
             requests_to_all: AtomicU64::default(),
             bucket,
             scan,
+            bucket_error: Mutex::default(),
             offload_queue: OffloadQueue::default(),
             figures: ComparedFigures::default(),
             missing: MissingList::open(data_dir),

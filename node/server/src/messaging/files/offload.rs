@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use parking_lot::Mutex;
-use storage::files::{FileFacts, sealed_bytes};
+use storage::files::FileFacts;
 use tokio::sync::Notify;
 use uuid::Uuid;
 
@@ -58,8 +58,9 @@ impl FileService {
         Ok(blocking(move || store.facts(file)).await?)
     }
 
-    /// Moves a file if this node is the first of those that have it.
-    async fn offload_file(&self, file: Uuid) -> Result<(), BucketError> {
+    /// Moves a file if this node is the first of those that have its parts. They are removed once the bucket has given
+    /// all of them back.
+    pub(super) async fn offload_file(&self, file: Uuid) -> Result<(), BucketError> {
         let (Some(bucket), Ok(members)) = (&self.0.bucket, self.members()) else {
             return Ok(());
         };
@@ -68,15 +69,18 @@ impl FileService {
         };
         let Ok(copies) = self.find_some_copies(file, members.copies(), |_| true).await else { return Ok(()) };
         let seen = copies.all();
-        let size = sealed_bytes(facts.size);
-        if seen.iter().any(|(_, seen)| seen.facts.in_bucket) && bucket.size(file).await? == Some(size) {
+        let is_in_bucket = async || self.is_in_bucket(file, facts.size, true).await.map_err(BucketError::Store);
+        if seen.iter().any(|(_, seen)| seen.facts.in_bucket) && is_in_bucket().await? {
             // This node was not reachable when the others were notified.
             let store = self.0.store.clone();
             blocking(move || store.offloaded(file)).await?;
             return Ok(());
         }
-        let whole = |node| seen.iter().any(|(other, seen)| *other == node && seen.facts.is_whole);
-        if members.ranked(file).into_iter().find(|node| whole(*node)) != Some(members.own) {
+        let has_parts =
+            |node| seen.iter().any(|(other, seen)| *other == node && seen.facts.is_whole && !seen.facts.in_bucket);
+        // After a repair from a backup, the only node with parts need not be a home of the file.
+        let first = members.ranked(file).into_iter().find(|node| has_parts(*node));
+        if first.map_or(!copies.are_in_bucket(), |first| first != members.own) {
             return Ok(());
         }
         bucket.put(file, &self.0.store.parts_path(file)).await?;
@@ -84,7 +88,11 @@ impl FileService {
             // The file was removed meanwhile.
             return bucket.delete(file).await;
         }
-        self.request_each(seen.iter().map(|(node, _)| *node), FileRequest::Offloaded(file), RESPONSE_TIMEOUT).await;
+        if !is_in_bucket().await? {
+            return Err(BucketError::Store("a file was read back damaged, so it stays on the nodes".to_owned()));
+        }
+        let holders: BTreeSet<_> = seen.iter().map(|(node, _)| *node).chain([members.own]).collect();
+        self.request_each(holders, FileRequest::Offloaded(file), RESPONSE_TIMEOUT).await;
         tracing::debug!(event = "file_offloaded", bytes = facts.size, "a file is in the bucket");
         Ok(())
     }

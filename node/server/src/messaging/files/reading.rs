@@ -7,18 +7,16 @@ use chat::body::FileKey;
 use chat::ids::NodeId;
 use chat::limits::FILE_PART_BYTES;
 use futures_util::{Stream, stream};
-use storage::files::{FileSealer, SEALED_PART_BYTES, SealedPart};
+use storage::files::{FileSealer, SealedPart};
 use uuid::Uuid;
 
+use super::bucket_copies::BucketReader;
 use super::finding::{FoundCopies, unless_missing};
 use super::peers::FileStatus;
 use super::window::ReadAhead;
 use super::{FileFailure, FileService};
 
 const PART: u64 = FILE_PART_BYTES as u64;
-
-/// Number of parts that are read from the bucket in one request, because each request takes time.
-const BUCKET_PARTS: u64 = 8;
 
 /// Reads the sealed parts of a complete file, from any node that has them or from the bucket.
 pub(super) struct SealedReader {
@@ -28,8 +26,7 @@ pub(super) struct SealedReader {
     homes: Vec<NodeId>,
     /// Reads from the node that had the last part.
     source: Option<ReadAhead>,
-    /// Parts that were read from the bucket in advance, with the number of the first one.
-    bucket_buffer: (u64, Bytes),
+    from_bucket: BucketReader,
 }
 
 /// Reads and opens one file.
@@ -60,7 +57,7 @@ impl FileService {
         let here = seen.iter().filter(|(_, seen)| seen.facts.is_whole && !seen.facts.in_bucket);
         let mut homes: Vec<NodeId> = here.map(|(node, _)| *node).collect();
         homes.sort_by_key(|node| *node != own);
-        Ok(SealedReader { files: self.clone(), file, homes, source: None, bucket_buffer: (0, Bytes::new()) })
+        Ok(SealedReader { files: self.clone(), file, homes, source: None, from_bucket: BucketReader::default() })
     }
 }
 
@@ -79,7 +76,11 @@ impl SealedReader {
             }
         }
         // The file may have moved to the bucket meanwhile.
-        self.part_from_bucket(number).await
+        let part = self.part_from_bucket(number).await;
+        if part.is_none() {
+            self.files.0.missing.suspect(self.file);
+        }
+        part
     }
 
     async fn part_from_nodes(&mut self, number: u64, end: u64) -> Option<SealedPart> {
@@ -98,19 +99,11 @@ impl SealedReader {
     }
 
     async fn part_from_bucket(&mut self, number: u64) -> Option<SealedPart> {
-        let bucket = self.files.0.bucket.as_ref()?;
-        let offset = |first: u64| usize::try_from(number.checked_sub(first)? * SEALED_PART_BYTES).ok();
-        if offset(self.bucket_buffer.0).is_none_or(|at| at >= self.bucket_buffer.1.len()) {
-            let from = number * SEALED_PART_BYTES;
-            let read = bucket.read(self.file, from, from + BUCKET_PARTS * SEALED_PART_BYTES).await;
-            let read = read.inspect_err(
-                |error| tracing::warn!(event = "file_unreadable", %error, "cannot read a file from the bucket"),
-            );
-            self.bucket_buffer = (number, read.ok()??);
-        }
-        let at = offset(self.bucket_buffer.0)?;
-        let bytes = &self.bucket_buffer.1;
-        SealedPart::of_bytes(bytes.get(at..bytes.len().min(at + SEALED_PART_BYTES as usize))?)
+        let read = self.from_bucket.part(self.files.0.bucket.as_ref()?, self.file, number).await;
+        read.inspect_err(
+            |error| tracing::warn!(event = "file_unreadable", %error, "cannot read a file from the bucket"),
+        )
+        .ok()?
     }
 }
 

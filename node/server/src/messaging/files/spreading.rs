@@ -231,6 +231,10 @@ impl FileService {
         if node != members.own {
             return self.request(node, FileRequest::Remove(file)).await.map(drop);
         }
+        // The bucket may have lost the file, and a repair may have put the only parts here.
+        if self.0.bucket.is_some() && self.find_copies(file, |seen| seen.facts.in_bucket).await.is_ok() {
+            Box::pin(self.offload_file(file)).await.ok()?;
+        }
         let files = self.clone();
         let view = members.view();
         // If the members have changed, a home may have removed its copy meanwhile.

@@ -2,6 +2,7 @@
 //! files to the operator's bucket.
 
 use std::io;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use chat::limits::{FILE_PART_BYTES, FILES_PAGE, SCRUB_BYTES_PER_S};
@@ -24,6 +25,7 @@ const CHECKED_BYTES_PER_S: f64 = 64.0 * 1024.0 * 1024.0;
 /// Runs as long as the node.
 pub(crate) async fn run(files: FileService, history: HistoryReader, every: Duration, replace_after: Duration) {
     files.check_bucket().await;
+    files.offload_batches(0..=u8::MAX).await;
     tokio::spawn(files.clone().offload());
     tokio::spawn(files.clone().run_comparisons(every, replace_after));
     for _ in 0..BATCHES_AT_ONCE {
@@ -71,14 +73,7 @@ impl Sweep {
             }
             first = last + 1;
         }
-        if self.files.0.bucket.is_some() {
-            let store = self.files.0.store.clone();
-            let batches = self.batch..=end;
-            let entries = move || batches.map(|batch| store.entries(batch, None, FILES_PAGE)).collect();
-            let entries: Vec<Vec<(Uuid, FileEntry)>> = blocking(entries).await.unwrap_or_default();
-            let here = entries.into_iter().flatten().filter(|(_, entry)| entry.is_whole && !entry.in_bucket);
-            here.for_each(|(file, _)| self.files.offload_soon(file));
-        }
+        self.files.offload_batches(self.batch..=end).await;
         self.batch = end.wrapping_add(1);
     }
 
@@ -103,15 +98,39 @@ impl Sweep {
 }
 
 impl FileService {
-    /// Checks all parts on this disk.
+    /// Queues the files in some directories that are not in the bucket yet.
+    async fn offload_batches(&self, batches: RangeInclusive<u8>) {
+        if self.0.bucket.is_none() {
+            return;
+        }
+        let store = self.0.store.clone();
+        let entries = move || batches.map(|batch| store.entries(batch, None, FILES_PAGE)).collect();
+        let entries: Vec<Vec<(Uuid, FileEntry)>> = blocking(entries).await.unwrap_or_default();
+        let here = entries.into_iter().flatten().filter(|(_, entry)| entry.is_whole && !entry.in_bucket);
+        here.for_each(|(file, _)| self.offload_soon(file));
+    }
+
+    /// Checks all parts of this node's files, on its disk and in the bucket.
     pub(super) async fn repair_all_parts(&self) {
         for batch in 0..=u8::MAX {
             let store = self.0.store.clone();
             for file in blocking(move || store.batch(batch)).await.unwrap_or_default() {
-                let bytes = self.repair_file(file).await;
+                let bytes = self.repair_file(file).await + self.check_object(file).await;
                 sleep(Duration::from_secs_f64(bytes as f64 / CHECKED_BYTES_PER_S)).await;
             }
         }
+    }
+
+    /// Reads a file that is in the bucket. Returns the number of bytes that were checked.
+    async fn check_object(&self, file: Uuid) -> u64 {
+        let store = self.0.store.clone();
+        let facts = blocking(move || store.facts(file)).await.ok().flatten();
+        let Some(facts) = facts.filter(|facts| facts.in_bucket) else { return 0 };
+        let is_whole = self.bucket_has(file, facts.size, true).await;
+        if is_whole == Some(false) {
+            self.0.missing.suspect(file);
+        }
+        is_whole.map_or(0, |_| facts.size)
     }
 
     /// Returns the number of bytes that were checked.

@@ -6,6 +6,7 @@ use chat::containment::{Contained, SecurityCommand};
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::limits;
+use chat::restore::RestoreLock;
 use chat::state::{containment, query};
 use cluster::{Cluster, ShardView};
 use node_base::apps::secret::is_api_key_id;
@@ -113,7 +114,7 @@ async fn show(cluster: &Cluster) -> Result<Vec<ActiveContainment>, OperatorRefus
     let meta = metadata::read(cluster).await?;
     let now_ms = unix_ms();
     let all = containment::all(&meta)?.into_iter();
-    let active = all.filter(|(_, containment)| containment.until_ms > now_ms);
+    let active = all.filter(|(what, containment)| containment.until_ms > now_ms && !RestoreLock::is_record(what));
     Ok(active.map(|(what, containment)| ActiveContainment { what, containment }).collect())
 }
 

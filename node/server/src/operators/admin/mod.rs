@@ -28,6 +28,7 @@ mod privacy;
 mod providers;
 mod push;
 mod requests;
+mod restore;
 mod retention;
 mod routes;
 mod rules;

@@ -1,5 +1,6 @@
 //! The parts of the running node that handlers of the admin listener use.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -17,9 +18,10 @@ use node_base::operator_error::OperatorRefusal;
 use node_base::tls::PublicCertificate;
 use node_control::damage::KnownDamage;
 use node_control::init::trust::fingerprint;
-use node_control::status::{Assessment, NewUser, NodeStatus, Readiness, StorageStatus};
+use node_control::status::{Assessment, AuditLogsStatus, NewUser, NodeStatus, Readiness, StorageStatus};
 use security::SecurityLog;
 use security::addresses::Proxies;
+use security::copies::LogKeeper;
 use storage::{Engine, TextKind, Texts};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -39,6 +41,7 @@ use crate::operators::compaction::CompactionWatch;
 use crate::operators::disk_space::DiskSpaceWatch;
 use crate::operators::importing::ImportService;
 use crate::people::access::AccountAccess;
+use crate::people::containment::Containments;
 use crate::people::later::LaterService;
 use crate::people::notify::Notifier;
 use crate::people::privacy::ClaimsService;
@@ -63,6 +66,10 @@ pub struct NodeParts {
     pub claims: ClaimsService,
     pub texts: Texts,
     pub proxies: Proxies,
+    pub(crate) log_keeper: Arc<LogKeeper>,
+    pub(crate) containments: Containments,
+    /// The digests of the cluster's settings with which the node has started.
+    pub(crate) settings: BTreeMap<String, String>,
     pub(crate) connection_limit: ConnectionLimit,
     pub(crate) metrics: Arc<ClientMetrics>,
     pub(crate) usage: Arc<UsageCounts>,
@@ -119,6 +126,10 @@ impl NodeParts {
             files: self.files.counts(),
             shared_address: self.proxies.shared_address(),
             authorities: self.authorities.certificates().iter().map(fingerprint).collect(),
+            restore: self.containments.restore_locks(),
+            audit_logs: AuditLogsStatus { checking: self.log_keeper.is_checking(), damage: self.log_keeper.damage() },
+            bucket_error: self.files.bucket_error(),
+            settings: Some(self.settings.clone()),
             cluster: self.cluster.status(),
         }
     }

@@ -18,7 +18,7 @@ use super::staff::{AdminCaller, StaffService, accounts, authenticate, factors, l
 use super::{
     app_people, apps, case_files, containments, deferred, directories, disclosures, evidence, exports, filters,
     identities, imports, incidents, keys, ldap, node_queries, nodes, opened, privacy, providers, push, requests,
-    retention, rules, spreadsheets, usage, user_lists, webhooks,
+    restore, retention, rules, spreadsheets, usage, user_lists, webhooks,
 };
 use crate::clients::server_api::serve_staff;
 
@@ -144,6 +144,8 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         Name::list_deferred => route.to(deferred::list),
         Name::app_deferred => route.to(deferred::list_of_app),
         Name::stop_deferred => route.to(deferred::stop),
+        Name::open_cluster => route.to(restore::open),
+        Name::allow_deletion => route.to(restore::allow_deletion),
         Name::resume_deferred => route.to(deferred::resume),
         Name::retire_api_key => route.to(deferred::retire_api_key),
         Name::list_rules => route.to(rules::list),

@@ -44,7 +44,7 @@ use crate::backends::push::PushNotifier;
 use crate::backends::webhooks::WebhookService;
 use crate::clients::server_api::{self, StaffApi, WrongKeys};
 use crate::ldap::LdapService;
-use crate::messaging::files::{CopiedParts, FileFailure};
+use crate::messaging::files::CopiedParts;
 use crate::messaging::filters::MessageFilters;
 use crate::operators::node_reports::NodeReports;
 use crate::operators::nodes::NodesService;
@@ -275,6 +275,7 @@ pub(super) async fn try_outbound(
 pub(super) async fn scrub(node: web::Data<NodeParts>) -> HttpResponse {
     node.cluster.scrub();
     node.files.request_check();
+    node.log_keeper.request_check();
     HttpResponse::NoContent().finish()
 }
 
@@ -353,7 +354,7 @@ pub(super) async fn list_files(node: web::Data<NodeParts>, batch: web::Path<Stri
     let Ok(batch) = u8::from_str_radix(&batch, 16) else {
         return refusal_response(&OperatorRefusal::new(ErrorCode::InvalidField, "expected two hexadecimal digits"));
     };
-    respond(node.files.list(batch).await.map_err(file_refusal))
+    respond(node.files.list(batch).await.map_err(OperatorRefusal::from))
 }
 
 #[derive(serde::Deserialize)]
@@ -378,12 +379,8 @@ pub(super) async fn copy_file(
     };
     match node.files.copy_out(file.into_inner(), copied).await {
         Ok(frames) => stream_response(frames),
-        Err(failure) => refusal_response(&file_refusal(failure)),
+        Err(refusal) => refusal_response(&refusal),
     }
-}
-
-fn file_refusal(failure: FileFailure) -> OperatorRefusal {
-    OperatorRefusal::new(failure.into(), failure.to_string())
 }
 
 /// Starts to hand over leaderships and clients. The status shows the progress.

@@ -26,6 +26,7 @@ use node_control::join_token::NodeJoinToken;
 use node_control::nodes::{
     CreatedJoinToken, Joined, JoinedApp, JoinedMember, NewJoinToken, NodeJoin, PlacementPlan, Rebalance, ShardPlacement,
 };
+use node_control::saved_settings::SavedSettings;
 use security::record::secret_hash;
 use storage::vault::Vault;
 use storage::{ClusterKey, NodeKey};
@@ -66,6 +67,7 @@ pub struct NodesService {
     client_tls: bool,
     guard_accounts: bool,
     guard_users: bool,
+    config_file: Option<PathBuf>,
     /// This node's own admin listener.
     admin: String,
     losses: AcceptedLosses,
@@ -91,6 +93,7 @@ impl NodesService {
             client_tls: config.client.tls,
             guard_accounts: config.admin.guard_accounts,
             guard_users: config.client.guard_users,
+            config_file: config.file.clone(),
             admin: config.admin_address(),
             losses: AcceptedLosses::default(),
         }
@@ -193,7 +196,14 @@ impl NodesService {
             ca_key: Zeroizing::new(authority.private_key()),
             admin_token,
             apps: self.apps()?,
+            settings: self.cluster_settings(),
         })
+    }
+
+    /// Without them the node still joins, and says what it lacks.
+    fn cluster_settings(&self) -> Option<SavedSettings> {
+        let unreadable = |error: &_| tracing::warn!(%error, "cannot read the settings for a joining node");
+        Some(SavedSettings::read(self.config_file.as_ref()?).inspect_err(unreadable).ok()?.of_cluster())
     }
 
     /// The metadata shard, as this node has applied it.

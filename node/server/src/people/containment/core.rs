@@ -8,6 +8,7 @@ use std::sync::Arc;
 use chat::containment::{Contained, LogPart, LoginScope};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, DeviceId, KeyId, UserId};
+use chat::restore::RestoreLock;
 use chat::wire::Device;
 use node_auth::{Identity, Login, SignedToken};
 
@@ -160,7 +161,9 @@ impl ContainedSet {
     }
 
     pub(super) fn freezes(&self, app: &AppId) -> bool {
-        self.all.contains_key(&Contained::AppFrozen { app: app.clone() })
+        !self.all.is_empty()
+            && (self.contains(&Contained::AppFrozen { app: app.clone() })
+                || self.contains(&RestoreLock::Access.record()))
     }
 
     /// True if the logins that the user's device had at `at_ms` were ended.

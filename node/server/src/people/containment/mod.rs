@@ -18,6 +18,7 @@ use chat::command::{Command, Revoked};
 use chat::containment::{Contained, Containment, LoginScope, SecurityCommand, is_playbook_step};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, DeviceId, KeyId, ShardId};
+use chat::restore::RestoreLock;
 use chat::state::containment;
 use chat::wire::Device;
 use cluster::Cluster;
@@ -25,6 +26,7 @@ use cluster::outcome::propose;
 use node_auth::{Identity, Login, SignedToken};
 use node_base::clock::unix_ms;
 use node_base::log_level;
+use node_control::restore::RestoreLocks;
 use parking_lot::{Mutex, RwLock};
 use security::SecurityLog;
 use tokio::sync::Notify;
@@ -249,6 +251,15 @@ impl Containments {
 
     pub(crate) fn freezes(&self, app: &AppId) -> bool {
         self.0.contained.read().freezes(app)
+    }
+
+    /// Reads only memory, because the status is needed while the disk hangs.
+    pub(crate) fn restore_locks(&self) -> RestoreLocks {
+        let since_ms = |lock: RestoreLock| self.0.contained.read().span(&lock.record()).map(|span| span.since_ms);
+        RestoreLocks {
+            closed_since_ms: since_ms(RestoreLock::Access),
+            deletion_paused_since_ms: since_ms(RestoreLock::Deletion),
+        }
     }
 
     pub(crate) fn refusal(&self, login: &Login, device: &DeviceId) -> Option<ErrorCode> {

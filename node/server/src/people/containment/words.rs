@@ -16,7 +16,9 @@ pub(crate) fn held_back(code: ErrorCode) -> Option<&'static str> {
             "Your password is no longer valid, because somebody else may know it. Ask whoever runs this service for a new \
              one."
         }
-        ErrorCode::AppFrozen => "Nobody can log in now, because of a security incident. Please try again later.",
+        ErrorCode::AppFrozen => {
+            "Nobody can log in now, because of maintenance or a security incident. Please try again later."
+        }
         ErrorCode::LoginRevoked => "You were logged out here. Please log in again.",
         ErrorCode::ClientDenied => {
             "This version of the app is not let in any more, because it is not safe. Please install the newest one."

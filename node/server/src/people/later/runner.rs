@@ -132,8 +132,11 @@ impl LaterService {
         parked.len() < before
     }
 
-    /// Finds nothing while the node's clock is off. Blocks on storage.
+    /// Finds nothing while the node's clock is off, or a restored cluster is closed. Blocks on storage.
     fn find_due(&self, quiet: &mut QuietShards, parked: &ParkedItems) -> Vec<LaterDue> {
+        if self.containments.restore_locks().closed_since_ms.is_some() {
+            return Vec::new();
+        }
         let Ok(WorkClock { now_ms, .. }) = work_clock() else { return Vec::new() };
         let mut all = Vec::new();
         for shard in (1..=self.cluster.shards()).map(ShardId) {

@@ -145,6 +145,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         log: security.clone(),
         lengths,
         retention: config.security.retention(),
+        check_every: config.storage.scrub_every,
         has_space: has_space.clone(),
         send: |cluster, node, message| cluster.send_message(node, Topic::AuditCopies.encode(&message)),
     });

@@ -52,6 +52,10 @@ fn readings() -> NodeReadings {
         files: Default::default(),
         shared_address: None,
         authorities: Vec::new(),
+        restore: Default::default(),
+        audit_logs: Default::default(),
+        bucket_error: None,
+        settings: None,
         cluster: ClusterStatus {
             cluster: "c".into(),
             node: 1,

@@ -53,7 +53,7 @@ enum ErasureError {
     /// The id is still reserved in other capitals.
     #[error(transparent)]
     Spelling(#[from] RegistrationError),
-    #[error("a legal hold keeps the data")]
+    #[error("a legal hold, or the lock of a restore, keeps the data")]
     Held,
     #[error("the node is stopping")]
     Ending,
@@ -169,7 +169,7 @@ impl Eraser {
     async fn require_not_held(&self, ErasureDue { app, user }: &ErasureDue) -> Result<(), ErasureError> {
         // A restore may bring back records whose key is destroyed. A hold has no use for them.
         let has_key = self.vault.keys(self.vault.name(app.as_str(), Some(user.as_str()))).is_ok();
-        if has_key && self.cluster.legal_hold_on(app, user).await?.is_some() {
+        if has_key && (!self.cluster.may_delete().await || self.cluster.legal_hold_on(app, user).await?.is_some()) {
             return Err(ErasureError::Held);
         }
         Ok(())

@@ -1,0 +1,94 @@
+//! The lines that `campanile node join` has taken from the cluster. They give way to a section or a key that the operator
+//! adds: scripts for earlier releases append the same settings after a join, and TOML allows nothing twice (ADR 184).
+
+use std::collections::BTreeSet;
+
+const MARK: &str = " # from the cluster";
+
+/// Marks the settings that `text` has in addition to `own`.
+pub fn mark_carried(text: &str, own: &str) -> String {
+    let mut own = own.lines().peekable();
+    let mark = |line: &str| {
+        let is_own = own.next_if_eq(&line).is_some();
+        format!("{line}{}\n", if is_own || line.is_empty() || line.starts_with('#') { "" } else { MARK })
+    };
+    let marked: String = text.lines().map(mark).collect();
+    // A text of several lines has no place for comments.
+    if marked.parse::<toml::Table>().ok() == text.parse().ok() { marked } else { text.to_owned() }
+}
+
+/// Empties the marked lines whose section or key is also there without a mark. All lines keep their numbers.
+pub fn without_overridden(text: &str) -> String {
+    let is_marked = |line: &str| line.trim_end().ends_with(MARK);
+    let lines: Vec<&str> = text.split_inclusive('\n').collect();
+    let sections = || lines.chunk_by(|_, next| !is_header(next));
+    let mut own = BTreeSet::new();
+    for section in sections() {
+        own.extend(section.iter().filter(|line| !is_marked(line)).map(|line| (name(section), key(line))));
+    }
+    let mut kept = String::new();
+    for section in sections() {
+        let is_overridden = |line: &str| is_marked(line) && own.contains(&(name(section), key(line)));
+        // A key of the operator must not slip into the section before it.
+        let is_replaced =
+            is_overridden(section[0]) && section.iter().all(|line| is_marked(line) || key(line).is_empty());
+        let is_dropped =
+            |line: &str| if is_replaced { is_marked(line) } else { !is_header(line) && is_overridden(line) };
+        kept.extend(section.iter().map(|line| if is_dropped(line) { "\n" } else { line }));
+    }
+    kept
+}
+
+fn is_header(line: &str) -> bool {
+    line.trim_start().starts_with('[')
+}
+
+fn without_spaces(line: &str) -> String {
+    line.split('#').next().unwrap_or_default().split_whitespace().collect()
+}
+
+/// The key of a line, or its header. Empty for a comment.
+fn key(line: &str) -> String {
+    without_spaces(line.split('=').next().unwrap_or_default())
+}
+
+/// The header of a section. An entry of a list is known by its id.
+fn name(section: &[&str]) -> String {
+    let header = key(section[0]);
+    let id = section.iter().find(|line| header.starts_with("[[") && key(line) == "id");
+    header + &id.map(|line| without_spaces(line)).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const OWN: &str = "# Node 2.\n[client]\ntls = true\n";
+    const JOINED: &str = "# Node 2.\n[client]\ntls12 = true\ntls = true\n\n[bucket]\nname = \"a\"\nprefix = \"b\"\n\n[[notify.apps]]\nid = \"a\"\n";
+
+    fn read(edit: impl Fn(String) -> String) -> Option<toml::Table> {
+        let edited = edit(mark_carried(JOINED, OWN));
+        let kept = without_overridden(&edited);
+        assert_eq!(kept.lines().count(), edited.lines().count());
+        kept.parse().ok()
+    }
+
+    #[test]
+    fn what_the_operator_adds_replaces_what_the_join_has_carried() {
+        assert_eq!(read(|text| text), JOINED.parse().ok());
+        let appended = |more: &'static str| read(|text| text + more).unwrap();
+        assert_eq!(appended("[ bucket ] # ours\r\nname = \"c\"\r\n")["bucket"].to_string(), "{ name = \"c\" }");
+        let apps = |more| appended(more)["notify"]["apps"].as_array().unwrap().len();
+        assert_eq!(["[[notify.apps]]\nid = \"a\"\n", "[[notify.apps]]\nid = \"b\"\n"].map(apps), [1, 2]);
+        let inserted = read(|text| text.replace("[client]\n", "[client]\ntls12=false\n")).unwrap();
+        assert_eq!(inserted["client"]["tls12"].as_bool(), Some(false));
+        assert_eq!(read(|text| text + "[client]\n"), None, "the operator's own lines are never dropped");
+        assert_eq!(read(|text| text.replace("prefix", "region = \"r\"\nprefix") + "[bucket]\n"), None);
+    }
+
+    #[test]
+    fn a_text_of_several_lines_stays_as_it_is() {
+        let text = format!("{OWN}[notify]\ncontact = \"\"\"\none\ntwo\"\"\"\n");
+        assert_eq!(mark_carried(&text, OWN), text);
+    }
+}
