@@ -87,7 +87,8 @@ impl LaterSearch<'_> {
         changes.retain(|change| match change {
             // The restore repeats erasures, and must not name those whom they concern.
             UndoneChange::InApp { app, people, .. } => !people.iter().any(|user| is_erased(self.vault, app, user)),
-            UndoneChange::Restriction(_, containment) => containment.until_ms > now_ms,
+            // The copies of a legal hold on the other shards have no author.
+            UndoneChange::Restriction(_, containment) => containment.until_ms > now_ms && !containment.by.is_empty(),
             _ => true,
         });
         later.changes = changes;

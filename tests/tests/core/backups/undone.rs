@@ -62,7 +62,9 @@ async fn a_closed_cluster_admits_only_staff_and_the_restore_names_whom_it_lets_b
     let body = json!({"kind": "text", "text": "a slip"});
     let send = json!({"type": "send", "to": {"group": group}, "client_msg_id": Uuid::now_v7(), "body": body});
     let seq = ask(&mut alice, 1, send).await?["seq"].take();
-    ask(&mut alice, 1, json!({"type": "add_invite", "group": group, "code": "a-long-code-for-guests"})).await?;
+    let code = "a-long-code-for-guests";
+    ask(&mut alice, 1, json!({"type": "add_invite", "group": group, "code": code, "life_ms": 3_600_000, "uses": 1}))
+        .await?;
     run(stage, "app set main --password-reset on").await?;
     run(stage, &format!("hooks add main members http://127.0.0.1:{}/events --event member.*", hooks.port)).await?;
     run(stage, "user erase hal --yes").await?;
@@ -75,7 +77,7 @@ async fn a_closed_cluster_admits_only_staff_and_the_restore_names_whom_it_lets_b
     run(stage, "security block --user cat --how kept --reason court").await?;
     for request in [
         json!({"type": "kick", "group": group, "user": "bob"}),
-        json!({"type": "revoke_invite", "group": group, "code": "a-long-code-for-guests"}),
+        json!({"type": "revoke_invite", "group": group, "code": code}),
         json!({"type": "recall", "conversation": chat, "seq": seq}),
         json!({"type": "block", "user": "cat"}),
     ] {

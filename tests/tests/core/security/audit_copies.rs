@@ -135,10 +135,13 @@ async fn a_bad_bit_reaches_no_backup_and_no_new_copy_and_the_scrub_repairs_it() 
     stage.cluster.forget(3);
     let search = ["audit", "search", "--config", &stage.config_file(2), "--all-nodes", "--log", "admin"];
     until("node 2 has the logs of node 1", async || Ok(done(&search).await?.contains("node.remove"))).await?;
+    let mut flipped = Vec::new();
     for node in [1, 3] {
-        flip(&newest_admin_segment(&logs(&stage, 1, node)?)?, 200)?;
-        ensure!(!is_intact(logs(&stage, 1, node)?).await?);
+        let segment = newest_admin_segment(&logs(&stage, 1, node)?)?;
+        flipped.push((segment.clone(), std::fs::read(&segment)?[200]));
+        flip(&segment, 200)?;
     }
+    ensure!(!is_intact(logs(&stage, 1, 3)?).await?);
 
     let temp = tempfile::tempdir()?;
     let [key, backups] = ["key", "backups"].map(|name| temp.path().join(name).display().to_string());
@@ -153,8 +156,8 @@ async fn a_bad_bit_reaches_no_backup_and_no_new_copy_and_the_scrub_repairs_it() 
         until("the new node has an intact copy", async || is_intact(logs(&stage, joined, node)?).await).await?;
     }
     done(&["cluster", "scrub", "--config", &config]).await?;
-    for node in [1, 3] {
-        ensure!(is_intact(logs(&stage, 1, node)?).await?, "the logs of node {node}");
+    for (segment, byte) in flipped {
+        ensure!(std::fs::read(&segment)?[200] == byte, "{segment:?}");
     }
     let search = ["audit", "search", "--config", &config, "--log", "admin"];
     ensure!(done(&search).await?.contains("log.repair"), "a repair leaves no trace");

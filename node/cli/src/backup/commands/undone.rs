@@ -30,7 +30,7 @@ pub(super) fn report(later: &LaterHistory) -> String {
         (true, _) => "later acts are unknown: no newer backup is beside this one. --later names one, or an old node's data directory"
             .to_owned(),
         (false, true) => format!("no later act that takes access away is in {sources}"),
-        (false, false) => format!("the restore undoes these later acts, as far as {sources} shows them:"),
+        (false, false) => format!("the restore undoes these later acts, according to {sources}:"),
     };
     let warnings = later.warnings.iter().map(|warning| format!("warning: {warning}"));
     // Subjects have what callers sent.
