@@ -5,7 +5,6 @@
 
 use uuid::Uuid;
 
-use crate::command::Command;
 use crate::containment::{Contained, SecurityCommand};
 use crate::ids::{AppId, ConversationId, GroupId};
 
@@ -32,12 +31,12 @@ impl RestoreLock {
         [Self::Deletion, Self::Access].into_iter().any(|lock| lock.record() == *what)
     }
 
-    pub fn lock(self) -> Command {
+    pub fn lock(self) -> SecurityCommand {
         let reason = "the cluster was restored".to_owned();
-        Command::Security(SecurityCommand::Contain { what: self.record(), for_ms: 1, reason, by: APP.to_owned() })
+        SecurityCommand::Contain { what: self.record(), for_ms: 1, reason, by: APP.to_owned() }
     }
 
-    pub fn unlock(self) -> Command {
-        Command::Security(SecurityCommand::Release { what: self.record(), by: APP.to_owned() })
+    pub fn unlock(self) -> SecurityCommand {
+        SecurityCommand::Release { what: self.record(), by: APP.to_owned() }
     }
 }

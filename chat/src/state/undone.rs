@@ -40,7 +40,7 @@ const RULES: [(Space, Rule); 11] = [
     (Space::Ban, ban),
     (Space::Invite, invite),
     (Space::GroupSettings, group_settings),
-    (Space::Annotation, recall),
+    (Space::Annotation, recall_or_edit),
     (Space::Pair, pair),
     (Space::Factors, factors),
     (Space::Erasure, erasure),
@@ -159,17 +159,22 @@ fn group_settings(shard: &ShardComparison, app: &AppId, rest: &[u8], versions: V
     Some((Vec::new(), format!("{} {what}", shard.group(app, rest)?)))
 }
 
-fn recall(shard: &ShardComparison, app: &AppId, rest: &[u8], versions: Versions<'_>) -> Found {
-    let [None, Some(Annotation { recalled: Some(recall), .. })] = decode(versions) else { return None };
+fn recall_or_edit(shard: &ShardComparison, app: &AppId, rest: &[u8], versions: Versions<'_>) -> Found {
+    let [None, Some(Annotation { recalled, edits, .. })] = decode(versions) else { return None };
     let (part, seq) = key::split_part(rest)?;
     let id = key::conversation_of(part)?;
     let seq = u64::from_be_bytes(seq.try_into().ok()?);
-    if recall.expired || seq > shard.conversations.get(&(app.clone(), id.clone()))?.head {
-        return None;
-    }
+    let head = shard.conversations.get(&(app.clone(), id.clone())).filter(|known| seq <= known.head)?.head;
     let place = shard.group(app, part).unwrap_or_else(|| id.to_string());
-    let text = format!("{} recalled message {seq} in {place}", recall.by);
-    Some((id.peer_of(&recall.by).cloned().into_iter().chain([recall.by]).collect(), text))
+    let mut people = match &id {
+        ConversationId::Private(one, other) => vec![one.clone(), other.clone()],
+        ConversationId::Group(_) => Vec::new(),
+    };
+    let Some(recall) = recalled else {
+        return (edits.last()?.seq > head).then(|| (people, format!("message {seq} in {place} was edited")));
+    };
+    people.push(recall.by.clone());
+    (!recall.expired).then(|| (people, format!("{} recalled message {seq} in {place}", recall.by)))
 }
 
 fn pair(_: &ShardComparison, _: &AppId, rest: &[u8], versions: Versions<'_>) -> Found {
@@ -272,7 +277,7 @@ mod tests {
             (in_group(C::SetRole { user: user("bob"), role: Role::Admin }), &[]),
             (in_group(C::Invite { users: vec![user("dan")] }), &[]),
             (by("ann", &group(2), create("New", &["bob"])), &[]),
-            (RestoreLock::Deletion.lock(), &[]),
+            (Command::Security(RestoreLock::Deletion.lock()), &[]),
         ];
         for (command, expected) in rows {
             assert_eq!(changes_by(command.clone()), expected, "{command:?}");

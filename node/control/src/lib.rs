@@ -33,6 +33,7 @@ pub mod losses;
 pub mod nodes;
 pub mod notices;
 pub mod privacy;
+mod private_files;
 pub mod providers;
 pub mod push;
 pub mod push_credentials;

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 use zeroize::Zeroizing;
 
-use crate::init::private_file;
+use crate::private_files::private_file;
 
 /// Sections that reach people and systems outside the cluster.
 const OUTSIDE: [&str; 5] = ["acme", "bucket", "calls.livekit", "notify", "security.syslog"];
@@ -82,6 +82,9 @@ pub struct SavedSettings {
     /// The node needed `[keys] unlock`. That secret is in no backup.
     #[serde(default)]
     had_unlock: bool,
+    /// For a joining node: the variables with which the answering node sets settings of the cluster.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    variables: Vec<String>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -139,7 +142,8 @@ impl SavedSettings {
         let is_shared = named("client.certificate") == named("peer.certificate");
         // The environment counts here: it names the secret in containers.
         let had_unlock = NodeConfig::read(&text, path).is_ok_and(|config| config.keys.unlock.is_some());
-        let mut saved = Self { config: text, files: Vec::new(), missing: Vec::new(), had_unlock };
+        let mut saved =
+            Self { config: text, files: Vec::new(), missing: Vec::new(), had_unlock, variables: Vec::new() };
         for key in FILES {
             let Some(file) = named(key) else { continue };
             let is_own = CLIENT_PAIR.contains(&key) && is_shared || names_system_bundle(&document, key);
@@ -204,7 +208,20 @@ impl SavedSettings {
             files: self.files.iter().filter(|file| is_wanted(&file.key) && is_inside(file)).cloned().collect(),
             missing: self.missing.iter().filter(|(key, _)| is_wanted(key)).cloned().collect(),
             had_unlock: false,
+            variables: Vec::new(),
         }
+    }
+
+    /// Notes those of an environment's variables that set settings of the cluster.
+    #[must_use]
+    pub fn with_variables(self, names: impl Iterator<Item = String>) -> Self {
+        let key = |name: &str| Some(name.strip_prefix("CAMPANILE_")?.replace("__", ".").to_ascii_lowercase());
+        let is_wanted = |name: &String| key(name).and_then(|key| SettingScope::of(&key)) == Some(SettingScope::Cluster);
+        Self { variables: names.filter(is_wanted).collect(), ..self }
+    }
+
+    pub fn variables(&self) -> &[String] {
+        &self.variables
     }
 
     /// Completes `new`, the configuration of a joining node at `path`, with the settings of the cluster.

@@ -108,7 +108,7 @@ impl FileStore {
             let Ok(file) = Uuid::try_parse(id) else { continue };
             match end {
                 "about" => directory.files.push(file),
-                "names" | "parts" | "new" => {
+                "names" | "parts" | "sums" | "new" => {
                     if end == "names" {
                         directory.listed.insert(file);
                     }

@@ -5,6 +5,7 @@
 //! files/3f/3f0c…e1.parts   the sealed parts of a file, each with a checksum
 //! files/3f/3f0c…e1.about   its metadata with the first messages that refer to it, sealed with the cluster's key
 //! files/3f/3f0c…e1.names   all further messages, if there are many
+//! files/3f/3f0c…e1.sums    the checksums of its parts, once these are in the bucket
 //! ```
 //!
 //! Parts are sealed with the file's key, which is in the messages that refer to the file and nowhere else
@@ -239,9 +240,33 @@ impl FileStore {
     pub fn offloaded(&self, file: Uuid) -> io::Result<bool> {
         let _lock = self.lock(file)?;
         let Some(facts) = self.read_facts(file)? else { return Ok(false) };
+        if facts.is_whole && !facts.in_bucket {
+            self.keep_checksums(file, facts.size)?;
+        }
         self.update_facts(file, &FileFacts { is_whole: true, in_bucket: true, ..facts })?;
         if_exists(fs::remove_file(self.path(file, "parts")))?;
         Ok(true)
+    }
+
+    /// Keeps none if a part is damaged here.
+    fn keep_checksums(&self, file: Uuid, size: u64) -> io::Result<()> {
+        let mut sums = Vec::new();
+        for number in 0..size.div_ceil(FILE_PART_BYTES as u64) {
+            let Some(part) = self.part(file, number)? else { return Ok(()) };
+            sums.extend_from_slice(&part.bytes()[..CHECKSUM_BYTES]);
+        }
+        sums.extend_from_slice(&sealer::checksum(&sums));
+        private_options().write(true).create(true).truncate(true).open(self.path(file, "sums"))?.write_all(&sums)
+    }
+
+    /// True if this node knows that a part is not the one of this place. Its own checksum does not show that.
+    pub fn is_misplaced(&self, file: Uuid, number: u64, part: &SealedPart) -> io::Result<bool> {
+        let stored = if_exists(fs::read(self.path(file, "sums")))?.unwrap_or_default();
+        let (sums, check) = stored.split_at(stored.len().saturating_sub(CHECKSUM_BYTES));
+        if sealer::checksum(sums) != *check {
+            return Ok(self.part(file, number)?.is_some_and(|own| own != *part));
+        }
+        Ok(sums.chunks(CHECKSUM_BYTES).nth(number as usize) != Some(&part.bytes()[..CHECKSUM_BYTES]))
     }
 
     /// Notes that the parts of a file are on this disk again, after the bucket has lost them.
@@ -295,7 +320,7 @@ impl FileStore {
 
     /// Removes the metadata first: parts without metadata are removed when the node starts.
     fn unlink(&self, file: Uuid) -> io::Result<()> {
-        for extension in ["about", "names", "parts"] {
+        for extension in ["about", "names", "parts", "sums"] {
             if_exists(fs::remove_file(self.path(file, extension)))?;
         }
         Ok(())

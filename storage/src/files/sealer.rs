@@ -41,7 +41,7 @@ impl SealedPart {
     }
 }
 
-fn checksum(sealed: &[u8]) -> [u8; CHECKSUM_BYTES] {
+pub(super) fn checksum(sealed: &[u8]) -> [u8; CHECKSUM_BYTES] {
     let mut check = [0; CHECKSUM_BYTES];
     check.copy_from_slice(&blake3::hash(sealed).as_bytes()[..CHECKSUM_BYTES]);
     check

@@ -1,4 +1,4 @@
-//! The lines that `campanile node join` has taken from the cluster. They give way to a section or a key that the operator
+//! The lines that `campanile node join` has taken from the cluster. They give way to a key that the operator
 //! adds: scripts for earlier releases append the same settings after a join, and TOML allows nothing twice (ADR 184).
 
 use std::collections::BTreeSet;
@@ -12,12 +12,30 @@ pub fn mark_carried(text: &str, own: &str) -> String {
         let is_own = own.next_if_eq(&line).is_some();
         format!("{line}{}\n", if is_own || line.is_empty() || line.starts_with('#') { "" } else { MARK })
     };
-    let marked: String = text.lines().map(mark).collect();
-    // A text of several lines has no place for comments.
+    let marked: String = with_single_lines(text).lines().map(mark).collect();
     if marked.parse::<toml::Table>().ok() == text.parse().ok() { marked } else { text.to_owned() }
 }
 
-/// Empties the marked lines whose section or key is also there without a mark. All lines keep their numbers.
+/// A text of several lines has no place for comments.
+fn with_single_lines(text: &str) -> String {
+    let mut joined = String::new();
+    let mut open = String::new();
+    for line in text.split_inclusive('\n') {
+        if open.is_empty() && (line.starts_with('#') || !["\"\"\"", "'''"].iter().any(|quote| line.contains(quote))) {
+            joined.push_str(line);
+            continue;
+        }
+        open.push_str(line);
+        for (key, value) in open.parse::<toml::Table>().unwrap_or_default() {
+            joined += &format!("{key} = {}\n", serde_json::json!(value));
+            open.clear();
+        }
+    }
+    joined + &open
+}
+
+/// Empties the marked lines whose key is also there without a mark. A marked section moves into the operator's of that
+/// name. The operator's keys there, and all later lines, keep their numbers.
 pub fn without_overridden(text: &str) -> String {
     let is_marked = |line: &str| line.trim_end().ends_with(MARK);
     let lines: Vec<&str> = text.split_inclusive('\n').collect();
@@ -26,15 +44,20 @@ pub fn without_overridden(text: &str) -> String {
     for section in sections() {
         own.extend(section.iter().filter(|line| !is_marked(line)).map(|line| (name(section), key(line))));
     }
+    let is_overridden = |section: &[&str], line: &str| is_marked(line) && own.contains(&(name(section), key(line)));
+    // A section in which the operator has written stays, and is then reported as a duplicate.
+    let moves = |section: &&[&str]| {
+        is_overridden(section, section[0]) && section.iter().all(|line| is_marked(line) || key(line).is_empty())
+    };
     let mut kept = String::new();
-    for section in sections() {
-        let is_overridden = |line: &str| is_marked(line) && own.contains(&(name(section), key(line)));
-        // A key of the operator must not slip into the section before it.
-        let is_replaced =
-            is_overridden(section[0]) && section.iter().all(|line| is_marked(line) || key(line).is_empty());
-        let is_dropped =
-            |line: &str| if is_replaced { is_marked(line) } else { !is_header(line) && is_overridden(line) };
-        kept.extend(section.iter().map(|line| if is_dropped(line) { "\n" } else { line }));
+    for section in sections().filter(|section| !moves(section)) {
+        let moved = sections().filter(|other| moves(other) && name(other) == name(section)).flatten();
+        let moved = moved.map(|line| if is_header(line) { &"\n" } else { line });
+        let keys = moved.chain(&section[1..]).map(|line| if is_overridden(section, line) { "\n" } else { line });
+        let keys: String = keys.collect();
+        kept += section[0];
+        kept += if section[0].ends_with('\n') || keys.is_empty() { "" } else { "\n" };
+        kept += &keys;
     }
     kept
 }
@@ -74,10 +97,13 @@ mod tests {
     }
 
     #[test]
-    fn what_the_operator_adds_replaces_what_the_join_has_carried() {
+    fn a_key_that_the_operator_adds_replaces_the_carried_one() {
         assert_eq!(read(|text| text), JOINED.parse().ok());
         let appended = |more: &'static str| read(|text| text + more).unwrap();
-        assert_eq!(appended("[ bucket ] # ours\r\nname = \"c\"\r\n")["bucket"].to_string(), "{ name = \"c\" }");
+        assert_eq!(
+            appended("[ bucket ] # ours\r\nname = \"c\"\r\n")["bucket"].to_string(),
+            "{ name = \"c\", prefix = \"b\" }"
+        );
         let apps = |more| appended(more)["notify"]["apps"].as_array().unwrap().len();
         assert_eq!(["[[notify.apps]]\nid = \"a\"\n", "[[notify.apps]]\nid = \"b\"\n"].map(apps), [1, 2]);
         let inserted = read(|text| text.replace("[client]\n", "[client]\ntls12=false\n")).unwrap();
@@ -87,8 +113,9 @@ mod tests {
     }
 
     #[test]
-    fn a_text_of_several_lines_stays_as_it_is() {
+    fn a_text_of_several_lines_is_marked_like_any_other() {
         let text = format!("{OWN}[notify]\ncontact = \"\"\"\none\ntwo\"\"\"\n");
-        assert_eq!(mark_carried(&text, OWN), text);
+        let appended = without_overridden(&(mark_carried(&text, OWN) + "[notify]"));
+        assert_eq!(appended.parse::<toml::Table>().unwrap(), text.parse().unwrap());
     }
 }

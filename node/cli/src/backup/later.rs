@@ -1,7 +1,7 @@
 //! Finds what was done after a backup, in newer backups and in the audit logs on old disks (ADR 183). These may be
 //! damaged: that is often the reason for an older backup. So whatever cannot be read becomes a warning.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
@@ -11,7 +11,7 @@ use chat::ids::ShardId;
 use chat::state::undone::{ShardComparison, UndoneChange};
 use node_base::clock::unix_ms;
 use storage::SnapshotChunk;
-use storage::audit::copies::{LogCopies, LogPiece, LogSource};
+use storage::audit::copies::{LogCopies, LogPiece, LogSource, LogVersion, read_piece};
 use storage::audit::{LogArchive, LogCopyHead, LogCopyState, LogDirectory, LogName, keys_of};
 use storage::backup::{Backup, BackupError, BackupKey};
 use storage::vault::VaultContents;
@@ -20,6 +20,7 @@ use tempfile::TempDir;
 use super::catalog::{Catalog, FoundBackup};
 use super::erasures::is_erased;
 use super::later_acts::{LaterAct, read_acts};
+use super::layout::PEOPLE;
 
 /// Bytes of a log's file that are copied at once.
 const PIECE_BYTES: u64 = 1 << 20;
@@ -36,6 +37,8 @@ pub(crate) struct LaterHistory {
     pub(crate) warnings: Vec<String>,
     /// For each node whose logs go on after the backup: the newest copy, and its directory.
     logs: BTreeMap<LogSource, (LogCopyHead, PathBuf)>,
+    /// Those of `logs` that do not verify. Their acts are listed, but they replace no log of the backup.
+    damaged: BTreeSet<LogSource>,
     /// They have the copies.
     scratch: Vec<TempDir>,
 }
@@ -45,13 +48,14 @@ pub(crate) struct LaterSearch<'a> {
     pub(crate) found: &'a FoundBackup,
     pub(crate) backup: &'a Backup,
     pub(crate) key: &'a BackupKey,
-    pub(crate) vault: &'a VaultContents,
+    /// It learns of the keys that newer backups have destroyed.
+    pub(crate) vault: &'a mut VaultContents,
 }
 
 impl LaterSearch<'_> {
     /// Looks beside the backup and in `named`, which has backups and data directories. Fails only if one of `named` is
     /// neither. Blocks.
-    pub(crate) fn run(&self, named: &[PathBuf]) -> Result<LaterHistory, BackupError> {
+    pub(crate) fn run(self, named: &[PathBuf]) -> Result<LaterHistory, BackupError> {
         let (disks, catalogs): (Vec<_>, Vec<_>) = named.iter().partition(|dir| dir.join("audit").is_dir());
         let mut catalogs = catalogs.into_iter().map(|dir| Catalog::of(dir)).collect::<Result<Vec<_>, _>>()?;
         let parent = self.found.dir.canonicalize().ok().and_then(|dir| Catalog::within(dir.parent()?).ok());
@@ -64,6 +68,12 @@ impl LaterSearch<'_> {
         let mut later = LaterHistory::default();
         let unreadable = catalogs.iter().flat_map(|catalog| &catalog.unreadable);
         later.warnings.extend(unreadable.map(ToString::to_string));
+        for file in newer.iter().filter_map(|other| other.part(PEOPLE)) {
+            match self.key.load_vault(&file, &self.found.manifest.cluster) {
+                Ok(keys) => _ = self.vault.merge(&keys),
+                Err(error) => later.warnings.push(format!("cannot read the user keys in {}: {error}", file.display())),
+            }
+        }
         let compared = later.read_newest(&newer, "state", |later, other| self.compare(later, other));
         later.read_newest(&newer, "audit logs", |later, other| self.take_logs_of_backup(later, other));
         for disk in disks {
@@ -134,16 +144,31 @@ impl LaterSearch<'_> {
         Ok(self.take_copies(later, &copies)?)
     }
 
+    /// Takes the newest copy of each node's logs, but a damaged one only for want of another.
     fn take_copies(&self, later: &mut LaterHistory, copies: &LogCopies) -> io::Result<()> {
         for (source, head) in copies.heads() {
-            let known_ms = later.logs.get(&source).map_or(self.found.begun_ms(), |(known, _)| known.as_of_ms);
-            if source.cluster == self.found.manifest.cluster
-                && head.as_of_ms > known_ms
-                && copies.short_files(&source)?.is_empty()
+            let known = later.logs.get(&source).filter(|_| !later.damaged.contains(&source));
+            let known_ms = known.map_or(self.found.begun_ms(), |(known, _)| known.as_of_ms);
+            if source.cluster != self.found.manifest.cluster
+                || head.as_of_ms <= known_ms
+                || !copies.short_files(&source)?.is_empty()
             {
-                let dir = copies.dir(&source)?;
-                later.logs.insert(source, (head, dir));
+                continue;
             }
+            let dir = copies.dir(&source)?;
+            let state = copies.state(&source)?;
+            let read = |path: &str, offset, end| read_piece(&dir, path, offset, end);
+            let fault_in = |log| LogVersion { source: &source, log, state: &state, read: &read }.find_fault();
+            if let Some(fault) = LogName::ALL.into_iter().find_map(fault_in) {
+                later.warnings.push(format!("later audit logs of node {} are damaged: {fault}", source.node));
+                if later.logs.contains_key(&source) {
+                    continue;
+                }
+                later.damaged.insert(source.clone());
+            } else {
+                later.damaged.remove(&source);
+            }
+            later.logs.insert(source, (head, dir));
         }
         Ok(())
     }
@@ -152,7 +177,9 @@ impl LaterSearch<'_> {
 impl LaterHistory {
     /// The newer logs that a restore keeps in place of the backup's. One that was begun anew since lacks the older records.
     pub(crate) fn kept_logs(&self, restored: &FoundBackup) -> BTreeMap<LogSource, PathBuf> {
-        let continued = self.logs.iter().filter(|(_, (head, _))| head.replaced_ms < Some(restored.begun_ms()));
+        let continued = self.logs.iter().filter(|(source, (head, _))| {
+            head.replaced_ms < Some(restored.begun_ms()) && !self.damaged.contains(source)
+        });
         continued.map(|(source, (_, dir))| (source.clone(), dir.clone())).collect()
     }
 

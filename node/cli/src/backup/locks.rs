@@ -17,7 +17,7 @@ use super::erasures::is_erased;
 pub(super) fn why_no_locks(meta: &MemoryState) -> Option<String> {
     let Ok(level) = query::level(meta);
     let Ok(blocks) = containment::all(meta);
-    if !level::is_allowed(&RestoreLock::Deletion.lock(), level) {
+    if !level::is_allowed(&Command::Security(RestoreLock::Deletion.lock()), level) {
         return Some(format!("it has feature level {level}"));
     }
     (blocks.len() + 2 > limits::CONTAINMENTS as usize).then(|| "its list of blocks is full".to_owned())
@@ -33,9 +33,10 @@ pub(super) fn first_commands(meta: &MemoryState, is_closed: bool) -> Result<Vec<
     let hashes = RootHashes { token: random()?, metrics: random()? };
     let command = Box::new(StaffCommand::ReplaceRoot { hashes, configured: random()?, seed: random()? });
     let access = if is_closed { RestoreLock::Access.lock() } else { RestoreLock::Access.unlock() };
-    let commands = [Command::Cluster(ClusterCommand::Staff { command }), RestoreLock::Deletion.lock(), access];
+    let locks = [RestoreLock::Deletion.lock(), access].map(Command::Security);
+    let commands = [Command::Cluster(ClusterCommand::Staff { command })].into_iter().chain(locks);
     let Ok(level) = query::level(meta);
-    Ok(commands.into_iter().filter(|command| level::is_allowed(command, level)).collect())
+    Ok(commands.filter(|command| level::is_allowed(command, level)).collect())
 }
 
 /// The users who are to be erased, and still have their keys.

@@ -51,6 +51,6 @@ pub(crate) use off_site::copy_off_site;
 pub(crate) use repair::{NodeRepair, RepairError, RepairReport};
 pub(crate) use rescue::{RescueError, Survivors};
 pub(crate) use reserve::is_on_own_disk;
-pub(crate) use restore::{BackupRestoreError, Gaps, RestoreOptions, RestoredCluster, restore};
+pub(crate) use restore::{BackupRestoreError, Gaps, RestoreOptions, RestoredCluster, require_closable, restore};
 pub(crate) use rotation::{Rotation, lock, prune};
 pub(crate) use settings::{RestoredSettings, move_config};

@@ -144,9 +144,6 @@ pub(crate) fn restore(
     let settings = query::cluster_settings(&meta).unwrap_or_else(|never| match never {});
     let settings = settings.ok_or(BackupRestoreError::NoSettings)?;
     let why_no_locks = locks::why_no_locks(&meta);
-    if let Some(reason) = why_no_locks.clone().filter(|_| options.is_closed) {
-        return Err(BackupRestoreError::NotClosable(reason));
-    }
     let (vault, destroyed_keys) = destroy_erased_keys(&meta, options.vault.clone())?;
     let origin = Origin { cluster_key: backup.cluster_key()?, vault, apps: apps(&meta, options.new_app_keys)? };
     let staging = Staging::begin(&options.init.dir)?;
@@ -213,6 +210,11 @@ pub(crate) fn restore(
         disabled_links,
         settings,
     })
+}
+
+/// A restore with [`RestoreOptions::is_closed`] needs this check first.
+pub(crate) fn require_closable(backup: &Backup) -> Result<(), BackupRestoreError> {
+    locks::why_no_locks(&metadata(backup)?).map_or(Ok(()), |reason| Err(BackupRestoreError::NotClosable(reason)))
 }
 
 /// Returns the commands for the apps' keys and links to the outside, and the links that they leave disabled.

@@ -3,8 +3,8 @@
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
-use super::files::{self, private_file};
 use super::{InitError, InitWriteError};
+use crate::private_files::{self as files, private_file};
 
 /// The location of the configuration of a single new node.
 #[derive(Debug, Clone)]

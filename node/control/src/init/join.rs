@@ -15,12 +15,12 @@ use storage::{ClusterKey, NodeKey, place};
 use zeroize::Zeroizing;
 
 use super::elsewhere::SeparateConfig;
-use super::files::{self, private_dir, private_file, public_file};
 use super::settings::{InitSettings, render};
 use super::{Addresses, InitError, InitWriteError, data, line, save_keys, save_vault, write_config};
 use crate::client::{AdminClient, AdminError};
 use crate::join_token::NodeJoinToken;
 use crate::nodes::{Joined, NodeJoin};
+use crate::private_files::{self as files, private_dir, private_file, public_file};
 use crate::saved_settings::{self, with_absolute_paths};
 
 pub struct JoinOptions {
@@ -222,7 +222,9 @@ fn with_cluster_settings(
     };
     let missing = carried.missing.iter().map(|(key, file)| format!("{key}: {} could not be sent", file.display()));
     let left_out = carried.left_out.iter().map(|(what, reason)| format!("{what}: {reason}"));
-    Ok((mark_carried(&text, &own), missing.chain(left_out).collect()))
+    let unset = saved.variables().iter().filter(|name| std::env::var_os(name).is_none());
+    let unset = unset.map(|name| format!("{name}: the node that answered has it in its environment"));
+    Ok((mark_carried(&text, &own), missing.chain(left_out).chain(unset).collect()))
 }
 
 fn remove(path: &Path, remove_path: impl FnOnce(&Path) -> std::io::Result<()>) -> Result<(), InitWriteError> {

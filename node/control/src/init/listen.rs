@@ -13,9 +13,9 @@ use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, ServerName};
 use security::text_files::read_text;
 
-use super::files::{InitWriteError, private_file, replace};
 use super::renew::{RenewError, renew_for};
 use super::{Addresses, InitError, check_host};
+use crate::private_files::{InitWriteError, private_file, replace};
 
 /// Where a node is to be reached from now on.
 #[derive(Debug, Clone, Copy)]

@@ -9,7 +9,6 @@
 
 mod data;
 mod elsewhere;
-mod files;
 pub mod join;
 mod layout;
 pub mod listen;
@@ -29,13 +28,12 @@ use storage::vault::{SealedFiles, Vault, VaultContents};
 use storage::{ClusterKey, NodeKey, place};
 use zeroize::Zeroizing;
 
+use crate::private_files::{self as files, private_dir, public_file};
 use elsewhere::SeparateConfig;
-use files::{private_dir, public_file};
 use settings::InitSettings;
 
-pub use files::InitWriteError;
-pub(crate) use files::replace;
-pub use files::{hand_over, private_file};
+pub(crate) use crate::private_files::replace;
+pub use crate::private_files::{InitWriteError, hand_over, private_file};
 pub use layout::{Addresses, ClusterLayout, MAIN_APP};
 pub use renew::{RenewError, renew, renew_for, renew_running};
 

@@ -10,7 +10,7 @@ use node_base::tls::CertificateFiles;
 use rustls_pki_types::ServerName;
 use time::OffsetDateTime;
 
-use super::files::{InitWriteError, private_file, public_file, replace};
+use crate::private_files::{InitWriteError, private_file, public_file, replace};
 use crate::renewal::is_early;
 
 #[derive(Debug, thiserror::Error)]

@@ -11,7 +11,7 @@ use rustls_pki_types::pem::PemObject;
 use security::text_files::read_pem;
 use storage::NodeKey;
 
-use super::files::{InitWriteError, private_file, public_file, replace, write_error};
+use crate::private_files::{InitWriteError, private_file, public_file, replace, write_error};
 
 #[derive(Debug, thiserror::Error)]
 pub enum TrustError {

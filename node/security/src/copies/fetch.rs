@@ -191,6 +191,13 @@ impl LogFetch<'_> {
             return Ok(());
         }
         if is_original {
+            // The damage may be in this node's copy.
+            drop(lock);
+            self.keeper.check(self.cluster, source).await;
+            let _lock = self.keeper.lock(source).await;
+            if self.catch_up(source).await? {
+                return Ok(());
+            }
             self.keeper.on_disk(source, |copies, source| copies.set_aside(source, unix_ms())).await?;
         }
         Err(io::Error::other(format!("the logs of node {} do not continue this node's copy", source.node)))

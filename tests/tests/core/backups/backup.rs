@@ -439,6 +439,7 @@ async fn a_backup_that_lacks_messages_says_which_and_is_restored_around_them() -
     ensure!(found == expected, "{found:?}");
     ensure!(alice.send_text(Target::User(user("bob")), "nine").await?.seq == 9);
     // Deleting goes over them.
+    done(&["cluster", "allow-deletion", "--config", &file.to_string_lossy()]).await?;
     let policy = Some(RetentionLimits { max_age_ms: None, max_count: Some(3) });
     restored.admin(1)?.call(&RetentionChange { app: app(), conversation: None, policy }).await?;
     until("what is old is deleted", async || Ok(shown(&alice, &talk).await?.len() == 3)).await

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tests::attachments::ask;
-use tests::cli::{campanile, done};
+use tests::cli::{campanile, done, refused};
 use tests::http::HttpBackend;
 use tests::outside::HookReceiver;
 use tests::slow_mail::SlowMailServer;
@@ -103,9 +103,12 @@ async fn a_closed_cluster_admits_only_staff_and_the_restore_names_whom_it_lets_b
     has_all(&kept, &["user.keep", "user.deactivate"])?;
 
     let backend = door(&stage)?;
-    let refusal = stage.logged_in("bob", "desk", 1).await.err().context("bob is let in")?;
+    let refusal = stage.logged_in("zoe", "desk", 1).await.err().context("zoe is let in")?;
     ensure!(format!("{refusal:#}").contains("app_frozen"), "{refusal:#}");
     backend.refused("GET", "/v1/users/bob", None, 403, "app_frozen").await?;
+    refused(&["user", "show", "zoe", "--config", &stage.config_file(1)], 1, "zoe").await?;
+    let new: Value = run(&stage, "app api-key create main --name again --all-scopes --json").await?.parse()?;
+    backend.with_key(new["key"].as_str().context("a key")?).get("/v1/users/bob").await?;
     has_all(&run(&stage, "cluster status").await?, &["cluster open", "cluster allow-deletion"])?;
     let doctor = campanile(&["doctor", "--config", &stage.config_file(1)]).await?;
     has_all(&doctor.out, &["cluster open", "cluster allow-deletion"])?;
@@ -145,4 +148,24 @@ async fn a_damaged_newer_backup_stops_no_restore_and_a_closed_cluster_is_restore
     let (open, report) = restore(&again, &again.back_up_on(4).await?, &[]).await?;
     has_all(&report, &["later acts are unknown"])?;
     open.logged_in("bob", "desk", 1).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copied_backup_learns_of_erasures_from_the_later_ones() -> Result<()> {
+    let site = Site::start().await?;
+    let elsewhere = tempfile::tempdir_in(site.backups().parent().context("a directory")?)?;
+    let copy = elsewhere.path().join("copy");
+    std::fs::rename(site.back_up_on(1).await?, &copy)?;
+    run(&site.stage, "app set main --cooling-off 0").await?;
+    run(&site.stage, "user erase bob --yes").await?;
+    until("bob is erased", async || {
+        let refusal = site.stage.logged_in("bob", "desk", 1).await.err();
+        Ok(format!("{refusal:?}").contains("user_erased"))
+    })
+    .await?;
+    site.back_up_on(2).await?;
+    let (restored, report) = restore(&site, &copy, &["--later", &text(&site.backups())]).await?;
+    has_all(&report, &["1 erasure(s)"])?;
+    ensure!(restored.logged_in("bob", "desk", 1).await.is_err());
+    Ok(())
 }

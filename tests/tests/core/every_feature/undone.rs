@@ -140,7 +140,7 @@ async fn prepare(scene: &Scene) -> Result<Vec<(&'static str, String)>> {
     for line in [
         &format!("app key add shop second --public-key {}", public.display()),
         "app client add shop com.example.chat",
-        "app set main --cooling-off 7d",
+        "app set main --cooling-off 7",
         "user erase ulf --yes",
         "identity link uma --directory acme --subject 17",
         "staff add val --role security --to @val.token",
@@ -154,7 +154,7 @@ async fn prepare(scene: &Scene) -> Result<Vec<(&'static str, String)>> {
     scene
         .user("tina")
         .await?
-        .does(json!({"type": "add_invite", "group": group, "code": "a-long-code-for-late-guests"}))
+        .does(json!({"type": "add_invite", "group": group, "code": "a-long-code-for-late-guests", "life_ms": 3_600_000, "uses": 1}))
         .await?;
     let invites = scene.run_json(&format!("group invites {group}")).await?;
     let scim_key = made("app api-key create main --name later --directory later", "key").await?;
@@ -213,7 +213,8 @@ pub(super) async fn restore_names_every_act(scene: &mut Scene) -> Result<()> {
             }
         };
         let words: Vec<&str> = act.splitn(4, ' ').collect();
-        scene.call(&door, &words[1..3].join(" "), words[3].parse()?).await?;
+        let answer = scene.call(&door, &words[1..3].join(" "), words[3].parse()?).await;
+        scene.note(answer);
     }
     scene.run("backup run --key @backup.key --to @late").await;
     let restore = "backup restore @late/2020-01-01T020000Z --key @backup.key --to @unused --nodes 1 --json";

@@ -41,16 +41,20 @@ pub(super) async fn run(args: RestoreArgs) -> Result<(), CommandFailure> {
         refuse_several_clusters(&named, &catalog, &key)?;
         choice.check(&catalog)
     });
-    let source = chosen.await?;
+    let mut source = chosen.await?;
     source.require_restorable(args.accept_loss)?;
     let target = RestoreTarget::of(&args, source.checked.found.manifest.shards)?;
     let named = args.later.clone();
     let (source, later) = run_blocking(move || {
-        let (backup, vault) = opened(&source.checked);
-        let later = LaterSearch { found: &source.checked.found, backup, key: &later_key, vault }.run(&named);
+        let CheckedBackup { found, opened, vault, .. } = &mut source.checked;
+        let (backup, vault) = opened.as_ref().zip(vault.as_mut()).expect("a backup that can be restored is open");
+        let later = LaterSearch { found, backup, key: &later_key, vault }.run(&named);
         Ok((source, later.map_err(|error| backup_failure(&error))?))
     })
     .await?;
+    if args.closed {
+        backup::require_closable(opened(&source.checked).0).map_err(|error| restore_failure(&error))?;
+    }
     if args.dry_run {
         return target.describe(&source.checked, &later);
     }

@@ -169,8 +169,14 @@ impl Api {
     }
 
     fn check_not_frozen(&self, valid: &ValidKey) -> Result<(), ApiProblem> {
-        if valid.app_record.frozen || self.services.containments.freezes(&valid.app) {
+        let containments = &self.services.containments;
+        if valid.app_record.frozen || containments.is_frozen_by_block(&valid.app) {
             return Err(ErrorCode::AppFrozen.into());
+        }
+        // An older key may have been revoked after the backup. With a new one, staff repeat recalls and bans.
+        if containments.restore_locks().closed_since_ms.is_some_and(|since_ms| valid.key.created_ms <= since_ms) {
+            let message = "the cluster was restored: only new API keys work until campanile cluster open";
+            return Err(ApiProblem::new(ErrorCode::AppFrozen, message));
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use chat::limits::FILE_PART_BYTES;
-use storage::files::{SEALED_PART_BYTES, SealedPart, sealed_bytes};
+use storage::files::{FileStore, SEALED_PART_BYTES, SealedPart, sealed_bytes};
 use uuid::Uuid;
 
 use super::FileService;
@@ -60,11 +60,7 @@ impl FileService {
         }
         let mut reader = BucketReader::default();
         for number in (0..size.div_ceil(FILE_PART_BYTES as u64)).take_while(|_| reads_parts) {
-            let Some(part) = reader.part(bucket, file, number).await? else { return Ok(false) };
-            // A part's checksum does not show that it is from the right place.
-            let store = self.0.store.clone();
-            let own = blocking(move || store.part(file, number)).await.ok().flatten();
-            if own.is_some_and(|own| own.bytes() != part.bytes()) {
+            if reader.part(bucket, &self.0.store, file, number).await?.is_none() {
                 return Ok(false);
             }
         }
@@ -81,10 +77,11 @@ pub(super) struct BucketReader {
 }
 
 impl BucketReader {
-    /// `None` if the part is missing or damaged.
+    /// `None` if the part is missing, damaged, or from another place.
     pub(super) async fn part(
         &mut self,
         bucket: &Bucket,
+        store: &FileStore,
         file: Uuid,
         number: u64,
     ) -> Result<Option<SealedPart>, BucketError> {
@@ -99,6 +96,9 @@ impl BucketReader {
                 0
             }
         };
-        Ok(SealedPart::of_bytes(&self.bytes[at..self.bytes.len().min(at + SEALED_PART_BYTES as usize)]))
+        let part = SealedPart::of_bytes(&self.bytes[at..self.bytes.len().min(at + SEALED_PART_BYTES as usize)]);
+        let store = store.clone();
+        let checked = move || Ok(part.filter(|part| !store.is_misplaced(file, number, part).unwrap_or(false)));
+        Ok(blocking(checked).await?)
     }
 }

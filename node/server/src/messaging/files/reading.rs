@@ -99,7 +99,7 @@ impl SealedReader {
     }
 
     async fn part_from_bucket(&mut self, number: u64) -> Option<SealedPart> {
-        let read = self.from_bucket.part(self.files.0.bucket.as_ref()?, self.file, number).await;
+        let read = self.from_bucket.part(self.files.0.bucket.as_ref()?, &self.files.0.store, self.file, number).await;
         read.inspect_err(
             |error| tracing::warn!(event = "file_unreadable", %error, "cannot read a file from the bucket"),
         )

@@ -20,7 +20,7 @@ pub(super) async fn allow_deletion(node: Data<NodeParts>) -> HttpResponse {
 }
 
 async fn unlock(cluster: &Cluster, lock: RestoreLock) -> Result<ContainmentChanged, OperatorRefusal> {
-    let command = lock.unlock();
+    let command = chat::command::Command::Security(lock.unlock());
     if !chat::level::is_allowed(&command, cluster.level()) {
         return Ok(ContainmentChanged { changed: false });
     }

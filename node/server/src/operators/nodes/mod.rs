@@ -203,7 +203,8 @@ impl NodesService {
     /// Without them the node still joins, and says what it lacks.
     fn cluster_settings(&self) -> Option<SavedSettings> {
         let unreadable = |error: &_| tracing::warn!(%error, "cannot read the settings for a joining node");
-        Some(SavedSettings::read(self.config_file.as_ref()?).inspect_err(unreadable).ok()?.of_cluster())
+        let saved = SavedSettings::read(self.config_file.as_ref()?).inspect_err(unreadable).ok()?;
+        Some(saved.of_cluster().with_variables(std::env::vars_os().filter_map(|(name, _)| name.into_string().ok())))
     }
 
     /// The metadata shard, as this node has applied it.

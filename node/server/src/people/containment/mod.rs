@@ -253,6 +253,11 @@ impl Containments {
         self.0.contained.read().freezes(app)
     }
 
+    /// As [`Self::freezes`], without the lock of a restore.
+    pub(crate) fn is_frozen_by_block(&self, app: &AppId) -> bool {
+        self.0.contained.read().contains(&Contained::AppFrozen { app: app.clone() })
+    }
+
     /// Reads only memory, because the status is needed while the disk hangs.
     pub(crate) fn restore_locks(&self) -> RestoreLocks {
         let since_ms = |lock: RestoreLock| self.0.contained.read().span(&lock.record()).map(|span| span.since_ms);

@@ -16,7 +16,7 @@ pub struct InitWriteError {
     pub source: std::io::Error,
 }
 
-pub(super) fn write_error(path: &Path) -> impl FnOnce(std::io::Error) -> InitWriteError {
+pub(crate) fn write_error(path: &Path) -> impl FnOnce(std::io::Error) -> InitWriteError {
     let path = path.to_owned();
     move |source| InitWriteError { path, source }
 }
@@ -27,7 +27,7 @@ pub fn private_file(path: &Path, content: &str) -> Result<(), InitWriteError> {
 }
 
 /// Creates a file with mode 644. It must not exist.
-pub(super) fn public_file(path: &Path, content: &str) -> Result<(), InitWriteError> {
+pub(crate) fn public_file(path: &Path, content: &str) -> Result<(), InitWriteError> {
     file(path, content, 0o644)
 }
 
@@ -38,7 +38,7 @@ fn file(path: &Path, content: &str, mode: u32) -> Result<(), InitWriteError> {
 }
 
 /// Creates a directory with mode 700. It must not exist.
-pub(super) fn private_dir(path: &Path) -> Result<(), InitWriteError> {
+pub(crate) fn private_dir(path: &Path) -> Result<(), InitWriteError> {
     DirBuilder::new().mode(0o700).create(path).map_err(write_error(path))
 }
 
@@ -81,12 +81,12 @@ fn give(dir: &OwnedFd, owner: (Option<Uid>, Option<Gid>)) -> rustix::io::Result<
 }
 
 /// Syncs a directory, which makes the names in it durable.
-pub(super) fn sync_dir(path: &Path) -> Result<(), InitWriteError> {
+pub(crate) fn sync_dir(path: &Path) -> Result<(), InitWriteError> {
     File::open(path).and_then(|dir| dir.sync_all()).map_err(write_error(path))
 }
 
 /// Renames a file or a directory. A directory that it replaces must be empty.
-pub(super) fn rename(from: &Path, to: &Path) -> Result<(), InitWriteError> {
+pub(crate) fn rename(from: &Path, to: &Path) -> Result<(), InitWriteError> {
     std::fs::rename(from, to).map_err(write_error(to))
 }
 
@@ -111,7 +111,7 @@ pub(crate) fn replace(
 
 /// The path where something is built before it gets its final name: beside it, so that the rename stays within one file
 /// system.
-pub(super) fn sibling(target: &Path, suffix: &str) -> PathBuf {
+pub(crate) fn sibling(target: &Path, suffix: &str) -> PathBuf {
     let mut name = target.file_name().unwrap_or_default().to_os_string();
     name.push(suffix);
     target.with_file_name(name)
