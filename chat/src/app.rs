@@ -491,7 +491,7 @@ impl AppCommand {
             Self::RemoveTokenKey { .. } | Self::RevokeApiKey { .. } | Self::SetFrozen { .. } => 0,
             Self::CompleteSpellings { .. } => 0,
             #[cfg(feature = "latest")]
-            Self::Team { .. } => 2 * limits::NAME_BYTES + 20 * crate::team::NEWCOMER_GROUPS + 512,
+            Self::Team { .. } => 2 * limits::NAME_BYTES + 40 * crate::team::NEWCOMER_GROUPS + 512,
         }
     }
 }

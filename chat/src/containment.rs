@@ -117,6 +117,17 @@ pub fn is_playbook_step(by: &str) -> bool {
     by.starts_with(STEP_PREFIX)
 }
 
+/// Marks, in its reason, a playbook's lock or throttle of an account that leaves the owner's devices alone.
+pub const NEW_DEVICES_ONLY: &str = ", new devices only";
+
+impl Containment {
+    /// True if a playbook has made the restriction, so that it spares what is known to be a user's own.
+    pub fn spares_known(&self, what: &Contained) -> bool {
+        let is_of_account = matches!(what, Contained::AccountLocked { .. } | Contained::AccountThrottled { .. });
+        is_playbook_step(&self.by) && (!is_of_account || self.reason.contains(NEW_DEVICES_ONLY))
+    }
+}
+
 /// The incident of the playbook step that is the initiator. None for people.
 pub fn incident_of_step(by: &str) -> Option<u64> {
     by.strip_prefix(STEP_PREFIX)?.split_once(',')?.0.parse().ok()

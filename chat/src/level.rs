@@ -17,7 +17,7 @@ use crate::webhook::WebhookCommand;
 /// The level of clusters without a stored level, and of releases that do not report one.
 pub const OLDEST: u16 = 1;
 /// The highest level that this release supports. It supports all lower ones too.
-pub const NEWEST: u16 = 8;
+pub const NEWEST: u16 = 9;
 /// The highest level that a release has. A new log command, and any change in what `apply` decides or writes, needs the
 /// next one.
 pub const CLOSED: u16 = 8;
@@ -134,6 +134,9 @@ pub const LIVE_ROOMS: u16 = 7;
 /// From this level on, a playbook can take "contained" back.
 pub const CONTAINED_IS_CHECKED: u16 = 8;
 
+/// From this level on, grants name their makers and end with them, and an erasure's caller names the heirs of groups.
+pub const GRANTS: u16 = 9;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -234,6 +237,13 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  audit logs keep one checkpoint a minute, and each is on three nodes; \
                  typing and signals go only to the nodes that they concern; an erasure that an intruder asked for is cancelled; \
                  invitations, sign-up, limited accounts, incoming webhooks, and an app's own name and logo",
+    },
+    FeatureLevel {
+        level: 9,
+        description: "invitations and incoming webhooks end with the staff account that made them; \
+                 an invite stays ended when its maker gets the right back; \
+                 groups know who let a member in, so that what an intruder granted is taken back; \
+                 only a colleague inherits the group of an erased owner; newcomers wait for a quarantined group",
     },
 ];
 
@@ -369,9 +379,10 @@ pub fn required_level(command: &Command) -> u16 {
                 ..
             } => 6,
             #[cfg(feature = "latest")]
+            ClusterCommand::App { command: AppCommand::Team { command }, .. } => command.required_level(),
+            #[cfg(feature = "latest")]
             ClusterCommand::App {
-                command: AppCommand::Team { .. } | AppCommand::Webhook { command: WebhookCommand::Move { .. }, .. },
-                ..
+                command: AppCommand::Webhook { command: WebhookCommand::Move { .. }, .. }, ..
             } => TEAMS,
             ClusterCommand::App {
                 command: AppCommand::Webhook { .. } | AppCommand::Push { .. } | AppCommand::Filter { .. },

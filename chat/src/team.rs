@@ -1,5 +1,5 @@
 //! What an app chooses for a team: its name and logo, ways in for newcomers, and addresses at which tools post.
-//! Everything here needs feature level 8.
+//! Everything here needs at least feature level 8.
 
 use serde::{Deserialize, Serialize};
 
@@ -72,7 +72,7 @@ impl TeamChange {
     }
 }
 
-/// The maker of an invitation. An invitation works only while its maker exists.
+/// The maker of an invitation or an incoming webhook. These work only while their maker could make them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum InvitationMaker {
@@ -80,6 +80,16 @@ pub enum InvitationMaker {
     Root,
     Staff(KeyId),
     ApiKey(KeyId),
+}
+
+impl std::fmt::Display for InvitationMaker {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Root => f.write_str("root"),
+            Self::Staff(name) => write!(f, "staff {name}"),
+            Self::ApiKey(id) => write!(f, "API key {id}"),
+        }
+    }
 }
 
 /// A link with which people make accounts. Its id is in the key.
@@ -133,6 +143,29 @@ pub enum TeamCommand {
         group: GroupId,
         author: UserId,
     },
+    /// Level 9: the incoming webhook works only while its maker could add it.
+    SetHookMaker {
+        id: KeyId,
+        by: InvitationMaker,
+    },
+    /// Level 9: the groups that a newcomer ([`newcomer_mark`]) joins at a later login. An empty list ends the wait.
+    SetWaiting {
+        newcomer: [u8; 16],
+        groups: Vec<GroupId>,
+    },
+}
+
+impl TeamCommand {
+    #[cfg(feature = "latest")]
+    pub(crate) fn required_level(&self) -> u16 {
+        match self {
+            Self::AddInvitation { .. }
+            | Self::RevokeInvitation { .. }
+            | Self::TakeInvitation { .. }
+            | Self::AddIncomingHook { .. } => 8,
+            Self::SetHookMaker { .. } | Self::SetWaiting { .. } => 9,
+        }
+    }
 }
 
 /// Returns the hash by which an invitation recognises an account that it created.

@@ -1940,3 +1940,27 @@ fn the_index_by_author() {
     state("author_entry", AuthorEntry {});
     state("author_indexing", AuthorIndexing { log_index: 300, spaces_done: 1, after: Some("key".into()) });
 }
+
+#[test]
+fn grants() {
+    use chat::state::record::{HookMaker, MemberGrants, WaitingNewcomer};
+    use chat::team::{InvitationMaker, TeamCommand};
+
+    let id = chat::ids::KeyId::new("k1").unwrap();
+    let groups = vec![GroupId(Uuid::from_u128(7))];
+    let by = InvitationMaker::Staff(id.clone());
+    let mut maker = HookMaker::default();
+    maker.by = by.clone();
+    state("hook_maker", maker);
+    let mut waiting = WaitingNewcomer::default();
+    waiting.groups.clone_from(&groups);
+    state("waiting_newcomer", waiting);
+    let came_by = serde_json::json!({"by": "ann", "made_ms": TIME_MS, "invite": [1, 2, 3, 4, 5, 6, 7, 8]});
+    let mut grants = MemberGrants::default();
+    grants.came_by = serde_json::from_value(came_by).unwrap();
+    grants.invites = vec![([9; 8], TIME_MS)];
+    state("member_grants", grants);
+    let of_team = [TeamCommand::SetHookMaker { id, by }, TeamCommand::SetWaiting { newcomer: [9; 16], groups }];
+    let of_app = |command| Command::Cluster(ClusterCommand::App { app: app(), command: AppCommand::Team { command } });
+    golden(Kind::Entry, "entry_grants", &EntryBatch { time_ms: TIME_MS, commands: of_team.map(of_app).to_vec() });
+}

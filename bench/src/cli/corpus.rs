@@ -1,5 +1,6 @@
 //! `campanile-bench corpus`.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use clap::Args;
@@ -68,6 +69,9 @@ fn show(seed: u64, score: &Score, blamed: f64) {
     for (kind, (all, found)) in &score.attacks {
         print(&format!("    {kind}: {found} of {all}"));
     }
+    let list = |names: &BTreeSet<String>| names.iter().map(String::as_str).collect::<Vec<_>>().join(" ");
+    print(&format!("    findings on busy days: {}", list(&score.busy_findings)));
+    print(&format!("    {} innocent people restricted: {}", score.restricted.len(), list(&score.restricted)));
     for alarm in &score.false_alarms {
         print(&format!("    false: {alarm}"));
     }

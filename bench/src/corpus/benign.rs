@@ -181,7 +181,7 @@ impl<'w> Benign<'w> {
     }
 
     fn read(&mut self, facts: &SignalFacts, at_ms: u64, first: bool) {
-        let flags = if first { Flags::default().with(Flag::FirstSync) } else { Flags::default() };
+        let flags = if first { Flags::default().with(Flag::FirstSync).with(Flag::NewDevice) } else { Flags::default() };
         let pages = if first { self.rng.between(5, 60) } else { self.rng.spread(0.3, 9.0) as u64 };
         for page in 0..pages {
             let now_ms = at_ms + 1_000 + page * self.rng.between(300, 4_000);

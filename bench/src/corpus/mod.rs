@@ -2,11 +2,13 @@
 //! from a seed, so that results can be reproduced.
 //!
 //! [`world`] defines users and networks, [`benign`] the users' behaviour, [`attacks`] the attacks; none of them knows
-//! the rules. Signals have only what a node can see. [`replay()`] plays the week to three nodes and their coordinator, and counts attacks found, attacks missed
+//! the rules. [`busy_days`] adds innocent people who cross the rules' thresholds. Signals have only what a node can see. [`replay()`] plays the week to three nodes and their coordinator, and counts attacks found, attacks missed
 //! and false alarms. `campanile-bench corpus` prints the result.
 
 mod attacks;
 mod benign;
+mod busy_days;
+mod harm;
 mod label;
 mod replay;
 pub(crate) mod rng;
@@ -37,6 +39,7 @@ impl SignalCorpus {
         benign.people(logins);
         benign.others();
         let mut items = benign.items;
+        items.extend(busy_days::signals());
         let mut made = benign.logins;
         made.sort_by_cached_key(|login| login.at_ms);
         let mut attacker = attacks::Attacker::new(&world, &made);
@@ -72,6 +75,16 @@ mod tests {
         let signals =
             |seed| SignalCorpus::generate(seed, 2_000).items.into_iter().map(|item| item.signal).collect::<Vec<_>>();
         assert!(signals(7) == signals(7) && signals(7) != signals(8));
+    }
+
+    #[test]
+    fn of_the_busy_days_only_the_first_one_of_a_new_office_restricts_people() {
+        let corpus = SignalCorpus { items: busy_days::signals(), attacks: Vec::new() };
+        let score = replay(&corpus, &Arc::new(Ruleset::shipped()));
+        let found = ["A03.ip", "A01.ceiling", "B02.related", "B03.mentions", "D01.user"];
+        assert!(found.iter().all(|rule| score.busy_findings.contains(*rule)), "{:?}", score.busy_findings);
+        assert!(score.restricted.iter().all(|name| name.starts_with("busy-founder")), "{:?}", score.restricted);
+        assert!(!score.restricted.is_empty(), "the count finds those whom a block keeps out");
     }
 
     #[test]

@@ -9,6 +9,8 @@ use security::detect::{Alert, DetectionDelta, RuleEngine, Ruleset};
 use serde::Serialize;
 
 use super::SignalCorpus;
+use super::busy_days::is_of_busy_day;
+use super::harm::Harm;
 use super::label::{AttackKind, LabelledSignal};
 
 /// Detection results for a corpus.
@@ -20,6 +22,10 @@ pub struct Score {
     pub attacks: BTreeMap<AttackKind, (usize, usize)>,
     /// Alerts that benign users triggered: rule and key.
     pub false_alarms: Vec<String>,
+    /// The rules that fired on the days on which innocent people cross thresholds. They are no false alarms.
+    pub busy_findings: BTreeSet<String>,
+    /// Innocent people whom the shipped playbooks would restrict without asking anybody.
+    pub restricted: BTreeSet<String>,
     /// Alerts that attackers triggered.
     pub true_alarms: usize,
     /// Processing time of all engines on one thread, in seconds.
@@ -51,7 +57,10 @@ struct CorpusReplay<'c> {
     found: BTreeMap<usize, u64>,
     reported: BTreeSet<(String, u64)>,
     false_alarms: Vec<String>,
+    busy_findings: BTreeSet<String>,
     true_alarms: usize,
+    rules: &'c Ruleset,
+    harm: Harm,
 }
 
 /// Plays the corpus. The index of a signal determines its node.
@@ -74,7 +83,10 @@ pub fn replay(corpus: &SignalCorpus, rules: &Arc<Ruleset>) -> Score {
         found: BTreeMap::new(),
         reported: BTreeSet::new(),
         false_alarms: Vec::new(),
+        busy_findings: BTreeSet::new(),
         true_alarms: 0,
+        rules,
+        harm: Harm::new(),
     };
     let started = Instant::now();
     let mut since = 0;
@@ -87,6 +99,7 @@ pub fn replay(corpus: &SignalCorpus, rules: &Arc<Ruleset>) -> Score {
         if let Some(attack) = item.attack {
             play.began[attack].get_or_insert(now_ms);
         }
+        play.harm.observe(item);
         let alerts = nodes[number * 7 / 3 % NODES].observe(&item.signal);
         play.record_alerts(alerts, item.attack);
     }
@@ -124,12 +137,18 @@ impl CorpusReplay<'_> {
         let decided = decided.or(stolen.filter(|_| alert.family() == "A08"));
         // An alert about earlier logins with a sprayed password follows another alert, and no signal.
         let sprayed = alert.facts.tag.as_deref().and_then(|tag| self.sprayed.get(tag)).copied();
-        if let Some(attack) = decided.or(sprayed.filter(|_| alert.family() == "A05")) {
+        let attack = decided.or(sprayed.filter(|_| alert.family() == "A05"));
+        if self.rules.rule(&alert.rule).is_some_and(|rule| !rule.asks) {
+            self.harm.answer(&alert, attack.is_none());
+        }
+        if let Some(attack) = attack {
             self.true_alarms += 1;
             let about = self.corpus.attacks[attack].kind.families().contains(&alert.family());
             if about {
                 self.found.entry(attack).or_insert(alert.at_ms);
             }
+        } else if is_of_busy_day(&alert.facts) {
+            self.busy_findings.insert(alert.rule);
         } else if self.reported.insert((alert.correlation(), alert.at_ms / 3_600_000)) {
             // A node and the coordinator may raise the same alert, which counts once.
             self.false_alarms.push(format!("{} {:?}", alert.correlation(), alert.measured));
@@ -154,6 +173,8 @@ impl CorpusReplay<'_> {
             benign_logins: self.corpus.benign_logins(),
             attacks,
             false_alarms: self.false_alarms,
+            busy_findings: self.busy_findings,
+            restricted: self.harm.restricted,
             true_alarms: self.true_alarms,
             seconds,
             first_alert_s: (at(0.5), at(0.99)),

@@ -4,7 +4,7 @@ use crate::command::{Command, ConversationCommand, EntryBatch, Outcome};
 use crate::errors::ErrorCode;
 use crate::state::cluster::{self, founding, level};
 use crate::state::directory::{self, DirectoryScope};
-use crate::state::groups::{group, joining, live, membership, moderation, pair};
+use crate::state::groups::{admission, group, joining, live, membership, moderation, pair};
 use crate::state::incidents::containment;
 use crate::state::messages::review::HeldContent;
 use crate::state::messages::{annotate, broadcast, call, life, message, poll, read, retention, review};
@@ -116,11 +116,17 @@ fn dispatch<V: View>(
         ConversationCommand::Leave => membership::leave(overlay, scope),
         ConversationCommand::Invite { users } => membership::invite(overlay, scope, users),
         ConversationCommand::Kick { user } => membership::kick(overlay, scope, user),
-        ConversationCommand::SetRole { user, role } => group::set_role(overlay, scope, user, *role),
+        ConversationCommand::SetRole { user, role } => {
+            let outcome = group::set_role(overlay, scope, user, *role)?;
+            admission::remove_ended_invites(overlay, scope, outcome)
+        }
         ConversationCommand::MarkRead { seq } => read::mark(overlay, scope, *seq),
         ConversationCommand::MarkReadFor { seq, viewers } => read::mark_for(overlay, scope, *seq, viewers),
         ConversationCommand::Thread { thread, change } => following::change(overlay, scope, *thread, *change),
-        ConversationCommand::ChangeGroup { change } => group::change(overlay, scope, change),
+        ConversationCommand::ChangeGroup { change } => {
+            let outcome = group::change(overlay, scope, change)?;
+            admission::remove_ended_invites(overlay, scope, outcome)
+        }
         ConversationCommand::SetPicture { picture } => group::set_picture(overlay, scope, picture),
         ConversationCommand::SetLive { rate } => live::set(overlay, scope, *rate),
         ConversationCommand::Ban { user, duration_ms } => moderation::ban(overlay, scope, user, *duration_ms),

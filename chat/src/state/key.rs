@@ -43,7 +43,7 @@ use space::{of_app, of_cluster};
 
 pub(crate) use app::{
     account_kind, accounts, api_key, api_keys, app_counts, app_files, app_inbox, app_logo, app_team, deactivated,
-    incoming_hook, invitation, invitations, profiles, reads_all,
+    hook_maker, incoming_hook, invitation, invitations, profiles, reads_all, waiting_newcomer,
 };
 pub(crate) use call::{call, call_due, calls, calls_due, calls_due_at, open_call, open_calls, parse_call};
 pub(crate) use disclosure::{disclosure, disclosure_head, disclosures, parse_disclosure};
@@ -183,6 +183,10 @@ pub(crate) fn nickname(app: &AppId, conversation: &ConversationId, user: &UserId
 
 pub(crate) fn muted_leaver(app: &AppId, conversation: &ConversationId, user: &UserId) -> Bytes {
     of_app(app, Space::MutedLeaver, &[ConversationPart::new(conversation).get()], user.as_str().as_bytes())
+}
+
+pub(crate) fn member_grants(app: &AppId, conversation: &ConversationId, user: &UserId) -> Bytes {
+    of_app(app, Space::MemberGrants, &[ConversationPart::new(conversation).get()], user.as_str().as_bytes())
 }
 
 pub(crate) fn closed_invites(app: &AppId, conversation: &ConversationId, user: &UserId) -> Bytes {

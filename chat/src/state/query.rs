@@ -305,6 +305,26 @@ pub fn invites<V: View>(
     Ok(invites.filter(|(_, invite)| invite.expires_ms > now_ms).collect())
 }
 
+/// The members of a group who came by a grant, or have made invites.
+pub fn member_grants<V: View>(
+    view: &V,
+    app: &AppId,
+    group: &ConversationId,
+) -> Result<Vec<(UserId, super::record::MemberGrants)>, V::Error> {
+    let prefix = key::all_in(app, group, key::Space::MemberGrants);
+    let mut all = Vec::new();
+    let mut after = None;
+    loop {
+        let page = view.scan(&prefix, after.as_deref(), limits::LIST_PAGE)?;
+        let user = |key: &[u8]| UserId::new(std::str::from_utf8(&key[prefix.len()..]).ok()?).ok();
+        all.extend(page.iter().filter_map(|(key, value)| Some((user(key)?, Record::from_bytes(value)))));
+        after = page.get(limits::LIST_PAGE - 1).map(|(key, _)| key.clone());
+        if after.is_none() {
+            return Ok(all);
+        }
+    }
+}
+
 /// The user who made the invite with this code.
 pub fn invite_maker<V: View>(
     view: &V,

@@ -9,6 +9,7 @@ use crate::group::invites::{groups_text, invitation_table, until};
 use crate::group::{group_ids, text, wrong_argument};
 use crate::shared::arguments::duration_ms;
 use crate::shared::at::AdminTarget;
+use crate::shared::output::table;
 
 #[derive(Debug, Args)]
 pub(crate) struct InvitingApp {
@@ -48,7 +49,7 @@ Examples:
         #[arg(long)]
         name: Option<String>,
     },
-    /// List the invitations that can still be used, with the groups that they lead into
+    /// List the invitations that can still be used, with their makers and groups, and the accounts that came by any
     List(InvitingApp),
     /// End an invitation. The accounts that it has made stay
     Revoke {
@@ -82,7 +83,7 @@ pub(super) async fn run(command: InvitationSubcommand) -> Result<(), CommandFail
         }
         InvitationSubcommand::List(InvitingApp { at, app }) => {
             let list = at.client()?.list_invitations(&app).await?;
-            at.print(&list, || rows(list["invitations"].as_array().map(Vec::as_slice).unwrap_or_default()))
+            at.print(&list, || describe(&list))
         }
         InvitationSubcommand::Revoke { to: InvitingApp { at, app }, invitation } => {
             if at.client()?.revoke_invitation(&app, &invitation).await?["duplicate"] == true {
@@ -94,9 +95,16 @@ pub(super) async fn run(command: InvitationSubcommand) -> Result<(), CommandFail
     }
 }
 
-fn rows(invitations: &[Value]) -> String {
-    if invitations.is_empty() {
-        return "no invitation is open\nnext: campanile invitation add --help".to_owned();
+fn describe(list: &Value) -> String {
+    let part = |name: &str| list[name].as_array().map(Vec::as_slice).unwrap_or_default();
+    let open = match part("invitations") {
+        [] => "no invitation is open\nnext: campanile invitation add --help".to_owned(),
+        open => invitation_table(open),
+    };
+    let mut rows = vec![["ACCOUNT", "CAME BY", "NAME", "MADE BY"].map(str::to_owned).to_vec()];
+    for invitation in part("invitations").iter().chain(part("ended")) {
+        let row = |account| [account, &invitation["invitation"], &invitation["name"], &invitation["made_by"]].map(text);
+        rows.extend(invitation["accounts"].as_array().into_iter().flatten().map(|account| row(account).to_vec()));
     }
-    invitation_table(invitations)
+    if rows.len() > 1 { format!("{open}\n\n{}", table(&rows)) } else { open }
 }

@@ -154,6 +154,12 @@ pub struct ApiKeyInfo {
     /// The group of an incoming webhook.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub posts_to: Option<GroupId>,
+    /// The maker of an incoming webhook, if it is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub made_by: Option<String>,
+    /// The incoming webhook posts no more, because its maker could not add it now.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_stopped: bool,
 }
 
 impl From<chat::app::AppSettings> for AppSettingsInfo {

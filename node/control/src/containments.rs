@@ -32,3 +32,21 @@ pub struct ActiveContainment {
 pub struct ContainmentChanged {
     pub changed: bool,
 }
+
+/// The result of ending a block, or of a false alarm.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Unblocked {
+    pub changed: bool,
+    /// The measures of playbooks that have ended.
+    pub ended: Vec<Contained>,
+    /// The addresses and users that rules of the same kind do not suspect for 30 days.
+    pub trusted: Vec<String>,
+    /// Further addresses of a false alarm. They may be those of a real attack.
+    pub not_trusted: Vec<String>,
+    /// Users whose passwords stay void.
+    pub void_passwords: Vec<String>,
+    /// The number of users who were told that a notice was a false alarm.
+    pub corrected: usize,
+    pub incidents: Vec<u64>,
+}

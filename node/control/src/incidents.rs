@@ -199,6 +199,9 @@ pub struct NewIncident {
 pub struct IncidentDone {
     pub changed: bool,
     pub incident: IncidentInfo,
+    /// What a false alarm has undone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undone: Option<crate::containments::Unblocked>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -31,6 +31,8 @@ pub struct CheckedUser {
     pub profile: Profile<String>,
     pub email: Option<String>,
     pub deactivated: bool,
+    #[serde(default)]
+    pub kind: chat::user::AccountKind,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -59,6 +59,8 @@ pub struct UserLine {
     pub fields: BTreeMap<String, String>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub deactivated: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub kind: chat::user::AccountKind,
 }
 
 /// A group. Settings that are missing are those of its kind.

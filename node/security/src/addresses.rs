@@ -2,7 +2,7 @@
 //! own address is never counted or blocked, because it stands for all its clients.
 
 mod gateways;
-mod shared;
+mod unnamed;
 
 use std::hash::Hash;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -12,8 +12,8 @@ use std::time::Instant;
 use ipnet::IpNet;
 use parking_lot::{Mutex, RwLock};
 
-use shared::AddressUse;
-pub use shared::SharedAddress;
+use unnamed::AddressUse;
+pub use unnamed::SharedAddress;
 
 /// More addresses than this are not logged.
 const LOGGED_MAX: usize = 16;

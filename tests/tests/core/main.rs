@@ -142,6 +142,7 @@ mod security {
     mod audit;
     mod audit_copies;
     mod audit_proofs;
+    mod bystanders;
     mod containment;
     mod containment_data;
     mod containment_kinds;
@@ -152,6 +153,7 @@ mod security {
     mod hands;
     mod incident_cli;
     mod incidents;
+    mod office;
     mod officer_day;
     mod officers;
     mod one_attack;

@@ -16,7 +16,7 @@ use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::privacy::consent;
 use crate::state::record::{
     ApiKey, App, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts, AppSpellings,
-    IncomingHook, Profiles, ReadsAll, Record, ScimKey, TokenKey,
+    HookMaker, IncomingHook, Profiles, ReadsAll, Record, ScimKey, TokenKey,
 };
 use crate::state::users::push;
 use crate::state::view::View;
@@ -284,6 +284,9 @@ fn revoke_api_key<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, id: &KeyId
     }
     if overlay.load::<IncomingHook>(&key::incoming_hook(id))?.is_some() {
         overlay.remove(key::incoming_hook(id));
+    }
+    if overlay.load::<HookMaker>(&key::hook_maker(id))?.is_some() {
+        overlay.remove(key::hook_maker(id));
     }
     if overlay.load::<ScimKey>(&key::directory::scim_key(id))?.is_some() {
         overlay.remove(key::directory::scim_key(id));

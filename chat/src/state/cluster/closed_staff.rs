@@ -2,7 +2,7 @@
 //!
 //! **Invariant:** a name has an open account or a closed one, never both, and a person of a provider has one name.
 
-use super::{provider, staff};
+use super::{provider, staff, team};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::ids::KeyId;
@@ -30,6 +30,7 @@ pub(super) fn close<V: View>(overlay: &mut Overlay<'_, V>, name: &KeyId, is_revo
 }
 
 fn store<V: View>(overlay: &mut Overlay<'_, V>, name: &KeyId, closed: &ClosedStaff) -> ApplyResult<(), V> {
+    team::end_grants_of(overlay, name)?;
     overlay.remove(key::staff(name));
     overlay.remove(key::provider::staff(name.as_str()));
     overlay.store(key::closed_staff(name.as_str()), closed);

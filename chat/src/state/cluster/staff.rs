@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::{closed_staff, root_token};
+use super::{closed_staff, root_token, team};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::ids::KeyId;
@@ -37,6 +37,7 @@ pub(super) fn delete<V: View>(overlay: &mut Overlay<'_, V>, name: &KeyId) -> App
     if exists {
         overlay.remove(key::staff(name));
     }
+    team::end_grants_of(overlay, name)?;
     factors::forget_staff(overlay, name)?;
     if overlay.load::<LinkedStaff>(&key::directory::linked_staff(name))?.is_some() {
         overlay.remove(key::directory::linked_staff(name));
@@ -62,6 +63,8 @@ fn add<V: View>(overlay: &mut Overlay<'_, V>, name: &KeyId, new: &NewStaff) -> A
     }
     require(overlay.load::<ClosedStaff>(&key::closed_staff(name.as_str()))?.is_none(), ErrorCode::AccountExists)?;
     require(overlay.scan(&key::all_staff(), limits::STAFF)?.len() < limits::STAFF, ErrorCode::LimitReached)?;
+    // An earlier account of this name may have been revoked at a lower feature level.
+    team::end_grants_of(overlay, name)?;
     let account = StaffAccount { roles, app, hash, created_ms: now_ms, expires_ms, seen_ms: 0, by };
     overlay.store(key::staff(name), &account);
     Ok(done(false))
@@ -147,4 +150,21 @@ mod tests {
         }
         assert_eq!(add(&mut meta, "one-more", new(&[StaffRole::Auditor], 1)), rejected(ErrorCode::LimitReached));
     }
+}
+
+/// The number of people who can approve the steps of playbooks, or can once they log in at their provider.
+pub fn officers<V: View>(view: &V, now_ms: u64) -> Result<usize, V::Error> {
+    let approves = |account: &StaffAccount| {
+        [StaffRole::Security, StaffRole::Privacy].iter().any(|role| account.roles.contains(role))
+    };
+    let mut count = closed_staff::all(view)?.iter().filter(|(_, closed)| !closed.is_revoked).count();
+    for (name, account) in all(view)? {
+        count += usize::from(approves(&account) && !has_expired(view, &name, &account, now_ms)?);
+    }
+    Ok(count)
+}
+
+/// True if the account's token is too old. An account from a provider has none, and opens with each login.
+pub fn has_expired<V: View>(view: &V, name: &KeyId, account: &StaffAccount, now_ms: u64) -> Result<bool, V::Error> {
+    Ok(account.expires_ms <= now_ms && view.get(&key::provider::staff(name.as_str()))?.is_none())
 }

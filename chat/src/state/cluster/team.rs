@@ -6,15 +6,15 @@ use super::app::{require_app, store_api_key};
 use crate::app::NewApiKey;
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
-use crate::ids::{AppId, KeyId};
+use crate::ids::{AppId, GroupId, KeyId};
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
-use crate::state::record::{AppLogo, AppTeam, IncomingHook, Record};
+use crate::state::record::{AppLogo, AppTeam, HookMaker, IncomingHook, Record, WaitingNewcomer};
 use crate::state::view::View;
-use crate::state::{key, query};
+use crate::state::{apps, key, query};
 use crate::team::{
     INVITATION_USES, INVITATIONS, Invitation, InvitationMaker, NEWCOMER_GROUPS, TeamChange, TeamCommand,
 };
-use crate::{limits, text};
+use crate::{level, limits, text};
 
 /// Returns true if the setting had the value before.
 #[cfg_attr(not(feature = "latest"), allow(dead_code, reason = "only that feature has the command"))]
@@ -67,6 +67,24 @@ pub(super) fn apply<V: View>(
                 last4: last4.clone(),
             };
             store_api_key(overlay, app, id, &key, None, Some(IncomingHook::new(*group, author.clone())))
+        }
+        TeamCommand::SetHookMaker { id, by } => {
+            require(overlay.load::<IncomingHook>(&key::incoming_hook(id))?.is_some(), ErrorCode::NoSuchResource)?;
+            let is_set = overlay.load::<HookMaker>(&key::hook_maker(id))?.is_some();
+            if !is_set {
+                overlay.store(key::hook_maker(id), &HookMaker { by: by.clone(), is_ended: false });
+            }
+            Ok(done(is_set))
+        }
+        TeamCommand::SetWaiting { newcomer, groups } => {
+            require(groups.len() <= 2 * NEWCOMER_GROUPS, ErrorCode::InvalidField)?;
+            let key = key::waiting_newcomer(app, newcomer);
+            let before: WaitingNewcomer = overlay.load(&key)?.unwrap_or_default();
+            match groups.is_empty() {
+                true => overlay.remove(key),
+                false => overlay.store(key, &WaitingNewcomer { groups: groups.clone() }),
+            }
+            Ok(done(before.groups == *groups))
         }
     }
 }
@@ -138,6 +156,28 @@ pub(super) fn end_invitations<V: View>(overlay: &mut Overlay<'_, V>) -> ApplyRes
     Ok(())
 }
 
+/// Ends the invitations and incoming webhooks that the staff account of this name has made.
+pub(super) fn end_grants_of<V: View>(overlay: &mut Overlay<'_, V>, name: &KeyId) -> ApplyResult<(), V> {
+    if overlay.level < level::GRANTS {
+        return Ok(());
+    }
+    let by = InvitationMaker::Staff(name.clone());
+    for (app, _) in query::apps(&*overlay, limits::APPS).map_err(ApplyError::View)? {
+        for (id, invitation) in invitations(&*overlay, &app).map_err(ApplyError::View)? {
+            if invitation.by == by && invitation.expires_ms > 0 {
+                end_invitation(overlay, key::invitation(&app, &id), invitation);
+            }
+        }
+        for (id, _) in apps::api_keys(&*overlay, &app).map_err(ApplyError::View)? {
+            if overlay.load::<HookMaker>(&key::hook_maker(&id))?.is_some_and(|maker| maker.by == by && !maker.is_ended)
+            {
+                overlay.store(key::hook_maker(&id), &HookMaker { by: by.clone(), is_ended: true });
+            }
+        }
+    }
+    Ok(())
+}
+
 fn load<V: View, T: Record>(meta: &V, key: &[u8]) -> Result<Option<T>, V::Error> {
     Ok(meta.get(key)?.as_deref().map(T::from_bytes))
 }
@@ -183,6 +223,15 @@ pub fn is_open<V: View>(meta: &V, invitation: &Invitation, now_ms: u64) -> Resul
 /// `None` for other API keys.
 pub fn incoming_hook<V: View>(meta: &V, id: &KeyId) -> Result<Option<IncomingHook>, V::Error> {
     load(meta, &key::incoming_hook(id))
+}
+
+pub fn hook_maker<V: View>(meta: &V, id: &KeyId) -> Result<Option<HookMaker>, V::Error> {
+    load(meta, &key::hook_maker(id))
+}
+
+/// The groups that a newcomer has yet to join.
+pub fn waiting_groups<V: View>(meta: &V, app: &AppId, mark: &[u8; 16]) -> Result<Vec<GroupId>, V::Error> {
+    Ok(load::<V, WaitingNewcomer>(meta, &key::waiting_newcomer(app, mark))?.unwrap_or_default().groups)
 }
 
 #[cfg(test)]

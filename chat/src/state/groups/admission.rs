@@ -1,13 +1,15 @@
 //! Who may come into a group, and who may bring others in. A right that was passed on is checked when it is used.
 
 use super::{group, moderation, writers};
+use crate::app::is_system;
+use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::ids::UserId;
-use crate::level::since;
+use crate::level::{self, since};
 use crate::limits;
 use crate::permission::Permission;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
-use crate::state::record::{ClosedInvites, Invite, Record};
+use crate::state::record::{ClosedInvites, GroupGrant, Invite, MemberGrants, Record};
 use crate::state::view::View;
 use crate::state::{key, sequence};
 
@@ -73,6 +75,10 @@ pub(crate) fn close_invites<V: View>(
     if overlay.level < since::ACCESS_ENDS {
         return Ok(());
     }
+    let grants = key::member_grants(scope.app, scope.conversation, user);
+    if overlay.load::<MemberGrants>(&grants)?.is_some() {
+        overlay.remove(grants);
+    }
     let mut codes = Vec::new();
     for (key, invite) in overlay.scan(&key::invites(scope.app, scope.conversation), limits::GROUP_INVITES)? {
         match Invite::from_bytes(&invite).by == *user {
@@ -83,6 +89,69 @@ pub(crate) fn close_invites<V: View>(
     if user != scope.actor && !codes.is_empty() {
         overlay.store(key::closed_invites(scope.app, scope.conversation, user), &ClosedInvites { codes });
     }
+    Ok(())
+}
+
+/// After a change of roles or rights: the invites that it has ended must not return with the next one.
+pub(crate) fn remove_ended_invites<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    outcome: Outcome,
+) -> ApplyResult<Outcome, V> {
+    if overlay.level >= level::GRANTS && matches!(outcome, Outcome::Applied { duplicate: false, .. }) {
+        for (key, invite) in overlay.scan(&key::invites(scope.app, scope.conversation), limits::GROUP_INVITES)? {
+            if !works(overlay, scope, &Invite::from_bytes(&invite))? {
+                overlay.remove(key);
+            }
+        }
+    }
+    Ok(outcome)
+}
+
+fn grants_of<V: View>(
+    overlay: &Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    user: &UserId,
+) -> ApplyResult<MemberGrants, V> {
+    Ok(overlay.load(&key::member_grants(scope.app, scope.conversation, user))?.unwrap_or_default())
+}
+
+/// Notes the time of the actor's new invite.
+pub(crate) fn note_invite<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    code: &[u8; 32],
+) -> ApplyResult<(), V> {
+    if overlay.level < level::GRANTS || is_system(scope.actor) {
+        return Ok(());
+    }
+    let stored = overlay.scan(&key::invites(scope.app, scope.conversation), limits::GROUP_INVITES)?;
+    let mut grants = grants_of(overlay, scope, scope.actor)?;
+    grants.invites.retain(|(end, _)| !code.ends_with(end) && stored.iter().any(|(key, _)| key.ends_with(end)));
+    grants.invites.extend(code.last_chunk().map(|end| (*end, overlay.time_ms)));
+    overlay.store(key::member_grants(scope.app, scope.conversation, scope.actor), &grants);
+    Ok(())
+}
+
+/// Notes that the member `by` lets `user` in: now, or by the invite with this code.
+pub(crate) fn note_entry<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    user: &UserId,
+    by: &UserId,
+    code: Option<&[u8; 32]>,
+) -> ApplyResult<(), V> {
+    if overlay.level < level::GRANTS || is_system(by) && code.is_none() {
+        return Ok(());
+    }
+    let made_ms = match code {
+        Some(code) => grants_of(overlay, scope, by)?.made_ms(code),
+        None => overlay.time_ms,
+    };
+    let came_by =
+        Some(GroupGrant { by: by.clone(), made_ms, invite: code.and_then(|code| code.last_chunk().copied()) });
+    overlay
+        .store(key::member_grants(scope.app, scope.conversation, user), &MemberGrants { came_by, invites: Vec::new() });
     Ok(())
 }
 

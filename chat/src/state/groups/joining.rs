@@ -108,6 +108,7 @@ pub(crate) fn answer<V: View>(
     }
     admission::require_admissible(overlay, scope, user)?;
     require(settings.holds(conversation.members + 1), ErrorCode::LimitReached)?;
+    admission::note_entry(overlay, scope, user, scope.actor, None)?;
     add_with_event(overlay, scope, conversation, user, 0)
 }
 
@@ -137,6 +138,7 @@ pub(crate) fn add_invite<V: View>(
     }
     require(working < limits::GROUP_INVITES, ErrorCode::LimitReached)?;
     overlay.store(key, &Invite { by: scope.actor.clone(), expires_ms: now_ms.saturating_add(life_ms), uses });
+    admission::note_invite(overlay, scope, code)?;
     Ok(done(false))
 }
 
@@ -158,6 +160,7 @@ pub(crate) fn revoke_invite<V: View>(
 fn use_invite<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandScope<'_>, code: &[u8; 32]) -> ApplyResult<(), V> {
     let key = key::invite(scope.app, scope.conversation, code);
     let mut invite = valid_invite(overlay, scope, code)?;
+    admission::note_entry(overlay, scope, scope.actor, &invite.by, Some(code))?;
     invite.uses -= 1;
     if invite.uses == 0 {
         overlay.remove(key);

@@ -47,6 +47,7 @@ pub(crate) fn invite<V: View>(
     require(!new.is_empty(), ErrorCode::AlreadyMember)?;
     require(settings.holds(conversation.members + new.len() as u64), ErrorCode::LimitReached)?;
     for user in &new {
+        admission::note_entry(overlay, scope, user, scope.actor, None)?;
         add_member(overlay, scope, &mut conversation, user, 0)?;
     }
     let event = Event::Joined { users: new, by: scope.actor.clone() };

@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use crate::codec::{self, Kind};
 use crate::command::Outcome;
-use crate::containment::{Contained, Containment, SecurityCommand, is_playbook_step};
+use crate::containment::{Contained, Containment, SecurityCommand};
 use crate::errors::ErrorCode;
 use crate::event::Committed;
 use crate::hold::{LegalHold, LegalHolds};
@@ -79,8 +79,9 @@ fn contain<V: View>(
         Some(stored) if stored.until_ms >= until_ms => return Ok(done(true)),
         Some(stored) => stored.since_ms,
     };
-    let (reason, by, by_step) = (reason.to_owned(), by.to_owned(), is_playbook_step(by));
-    overlay.store(key, &Containment { since_ms, until_ms, reason, by });
+    let containment = Containment { since_ms, until_ms, reason: reason.to_owned(), by: by.to_owned() };
+    let by_step = containment.spares_known(&what);
+    overlay.store(key, &containment);
     overlay.emit(Committed::Contained { what, since_ms, until_ms, by_step });
     Ok(done(false))
 }

@@ -58,6 +58,14 @@ pub(crate) fn incoming_hook(id: &KeyId) -> Bytes {
     of_cluster(Space::IncomingHook, id.as_str().as_bytes())
 }
 
+pub(crate) fn hook_maker(id: &KeyId) -> Bytes {
+    of_cluster(Space::HookMaker, id.as_str().as_bytes())
+}
+
+pub(crate) fn waiting_newcomer(app: &AppId, mark: &[u8; 16]) -> Bytes {
+    of_app(app, Space::WaitingNewcomer, &[], mark)
+}
+
 pub(crate) fn account_kind(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::AccountKind, &[], user.as_str().as_bytes())
 }

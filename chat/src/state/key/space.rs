@@ -201,6 +201,9 @@ pub(crate) enum Space {
     AppLogo = 166,
     Invitation = 167,
     IncomingHook = 168,
+    MemberGrants = 169,
+    HookMaker = 187,
+    WaitingNewcomer = 188,
 }
 
 /// Passes the bytes of a key to `write`, in pieces. The pieces of `last` form one part.

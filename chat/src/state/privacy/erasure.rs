@@ -170,7 +170,9 @@ pub(crate) fn forget_member<V: View>(
         return Ok(done(!changed));
     }
     let Some(member) = member else { return Ok(done(!changed)) };
+    // From then on, the heir is named beforehand, because only other shards know who may own a group.
     if member.role == Role::Owner
+        && overlay.level < crate::level::GRANTS
         && let Some(heir) = find_heir(overlay, scope)?
     {
         conversation = transfer_ownership(overlay, scope, conversation, &heir)?;

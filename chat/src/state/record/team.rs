@@ -1,11 +1,11 @@
-//! Records of [`crate::team`] (metadata shard).
+//! Records of [`crate::team`] (metadata shard), and of who let whom into a group.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{GroupId, UserId};
 use crate::state::key::Space;
 use crate::stored;
-use crate::team::Invitation;
+use crate::team::{Invitation, InvitationMaker};
 
 /// The settings of [`crate::team::TeamChange`]. Without a record, nothing is chosen.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,6 +44,49 @@ impl IncomingHook {
     }
 }
 
+/// The maker of the incoming webhook in the key. Webhooks from before feature level 9 have none.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct HookMaker {
+    pub by: InvitationMaker,
+    /// The maker's account was closed. Another one of the same name does not bring the webhook back.
+    pub is_ended: bool,
+}
+
+/// The groups that were quarantined at the first login of the newcomer in the key.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct WaitingNewcomer {
+    pub groups: Vec<GroupId>,
+}
+
+/// A member's leave for others to come in.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct GroupGrant {
+    pub by: UserId,
+    /// The time at which it was given, not used. 0 for an invite from before feature level 9.
+    pub made_ms: u64,
+    /// The end of the hash of the invite's code, if it was one.
+    pub invite: Option<[u8; 8]>,
+}
+
+/// The grants that the member in the key has used and made.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct MemberGrants {
+    pub came_by: Option<GroupGrant>,
+    /// For each invite, the end of its code's hash, and the time at which it was made.
+    pub invites: Vec<([u8; 8], u64)>,
+}
+
+impl MemberGrants {
+    /// 0 for an invite from before feature level 9.
+    pub fn made_ms(&self, code: &[u8; 32]) -> u64 {
+        self.invites.iter().find(|(end, _)| code.ends_with(end)).map_or(0, |(_, made_ms)| *made_ms)
+    }
+}
+
 stored! {
     AppTeam in AppTeam: APP {
         title: G1, logo_version: G1, meeting_url: G1, direct_calls: G1, sign_up_domains: G1, welcome_groups: G1,
@@ -54,4 +97,7 @@ stored! {
         name: G1, hash: G1, by: G1, is_limited: G1, groups: G1, address: G1, expires_ms: G1, uses: G1, taken: G1,
     } => INVITATIONS;
     IncomingHook in IncomingHook: APP { group: G1, author: G1 } => APP_KEYS;
+    HookMaker in HookMaker: APP { by: G1, is_ended: G1 } => APP_KEYS;
+    WaitingNewcomer in WaitingNewcomer: APP { groups: G1 } => APP_SETTINGS;
+    MemberGrants in MemberGrants: MODERATION { came_by: G2, invites: G2 } => MODERATION;
 }

@@ -171,7 +171,7 @@ impl Directory {
     /// The directory's groups that the user is in. Fails if the user has any other conversation.
     async fn groups_of_empty(&self, user: &UserId) -> Result<Vec<GroupId>, DirectoryError> {
         let mut groups = Vec::new();
-        for id in self.possible_conversations(user).await? {
+        for id in self.app_groups().possible_conversations(user).await? {
             let read = |view: &ShardView| query::role(view, &self.app, &id, user);
             let role = read_fresh(&self.cluster, self.cluster.conversation_shard(&self.app, &id), read).await?;
             match id {

@@ -247,7 +247,7 @@ impl Directory {
     }
 
     pub(super) async fn leave_all_groups(&self, user: &UserId) -> Result<(), DirectoryError> {
-        for group in Box::pin(self.possible_groups(user)).await? {
+        for group in Box::pin(self.app_groups().possible_groups(user)).await? {
             if let Some(entry) = self.group(group).await? {
                 self.update_group(group, &entry, &[], std::slice::from_ref(user)).await?;
             }

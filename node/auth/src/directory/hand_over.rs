@@ -1,24 +1,37 @@
-//! Gives the groups that a disabled person owns to other members.
+//! Finds a user's groups, and gives those of a disabled or erased owner to other members.
 
 use std::collections::BTreeSet;
 
 use chat::command::{Command, ConversationCommand};
 use chat::errors::ErrorCode;
 use chat::group::{GroupSettings, Role};
-use chat::ids::{ConversationId, GroupId, ShardId, UserId};
+use chat::ids::{AppId, ConversationId, GroupId, ShardId, UserId};
 use chat::limits;
 use chat::state::query;
 use chat::user::AccountKind;
-use cluster::ShardView;
 use cluster::outcome::propose;
+use cluster::{Cluster, ShardView};
 use node_base::fresh_read::read_fresh;
 
-use super::Directory;
 use crate::{AccountStatus, Caller, account_status};
 
-impl Directory {
+/// The groups of one app.
+pub struct AppGroups {
+    pub cluster: Cluster,
+    pub app: AppId,
+}
+
+impl AppGroups {
+    fn home(&self, user: &UserId) -> ShardId {
+        self.cluster.home_shard(&self.app, user)
+    }
+
+    fn group_shard(&self, group: GroupId) -> ShardId {
+        self.cluster.conversation_shard(&self.app, &group.into())
+    }
+
     /// The groups that the user is or was a member of, up to this moment.
-    pub(super) async fn possible_groups(&self, user: &UserId) -> Result<BTreeSet<GroupId>, ErrorCode> {
+    pub async fn possible_groups(&self, user: &UserId) -> Result<BTreeSet<GroupId>, ErrorCode> {
         Ok(self.possible_conversations(user).await?.iter().filter_map(group_of).collect())
     }
 
@@ -47,23 +60,29 @@ impl Directory {
     /// The user stays a member, and so finds the groups again after a leave of absence.
     pub(super) async fn hand_over_groups(&self, user: &UserId) -> Result<(), ErrorCode> {
         for group in self.possible_groups(user).await? {
-            let id = ConversationId::from(group);
-            let read = |view: &ShardView| {
-                if query::role(view, &self.app, &id, user)? != Some(Role::Owner) {
-                    return Ok(None);
-                }
-                query::group_settings(view, &self.app, &id)
-            };
-            let settings = read_fresh(&self.cluster, self.group_shard(group), read).await?;
-            let Some(settings) = settings.filter(|settings| !settings.dissolved) else { continue };
-            let Some(heir) = Box::pin(self.find_heir(group, &settings)).await? else { continue };
-            self.set_role(group, heir, Role::Owner).await?;
-            self.set_role(group, user.clone(), Role::Member).await?;
+            if self.name_heir(group, user).await? {
+                self.set_role(group, user.clone(), Role::Member).await?;
+            }
         }
         Ok(())
     }
 
-    /// The first admin by id who can log in and is no bot, or else the first such member. A live room must not fall to
+    /// If the user owns the group, another member becomes its owner. Returns false if none does.
+    pub async fn name_heir(&self, group: GroupId, user: &UserId) -> Result<bool, ErrorCode> {
+        let id = ConversationId::from(group);
+        let read = |view: &ShardView| {
+            if query::role(view, &self.app, &id, user)? != Some(Role::Owner) {
+                return Ok(None);
+            }
+            query::group_settings(view, &self.app, &id)
+        };
+        let settings = read_fresh(&self.cluster, self.group_shard(group), read).await?;
+        let Some(settings) = settings.filter(|settings| !settings.dissolved) else { return Ok(false) };
+        let Some(heir) = Box::pin(self.find_heir(group, &settings)).await? else { return Ok(false) };
+        self.set_role(group, heir, Role::Owner).await.map(|()| true)
+    }
+
+    /// The first admin by id who can log in and is a colleague (no bot, webhook or limited account), or else the first such member. A live room must not fall to
     /// its audience.
     async fn find_heir(&self, group: GroupId, settings: &GroupSettings) -> Result<Option<UserId>, ErrorCode> {
         let id = ConversationId::from(group);

@@ -36,6 +36,7 @@ use crate::identity::Doubt;
 
 pub use crate::identity::{KnownPerson, OutsideIdentity, ProvisionedPerson};
 pub use facts::AppAccounts;
+pub use hand_over::AppGroups;
 pub use links::{check_profile_change, describe_link, forget_erased, is_staff_let_in, link_staff_login};
 
 /// How often a change is tried while other requests change the same person or group.
@@ -211,6 +212,10 @@ impl Directory {
 
     fn shard(&self) -> ShardId {
         self.cluster.home_shard(&self.app, &shard_key(&self.name))
+    }
+
+    fn app_groups(&self) -> AppGroups {
+        AppGroups { cluster: self.cluster.clone(), app: self.app.clone() }
     }
 
     fn home(&self, user: &UserId) -> ShardId {

@@ -86,7 +86,7 @@ impl Directory {
             self.submit(self.home(user), DirectoryCommand::SetEnabled { user: user.clone(), is_enabled }).await?;
         }
         if !is_enabled && (changes || before.is_enabled()) {
-            Box::pin(self.hand_over_groups(user)).await?;
+            Box::pin(self.app_groups().hand_over_groups(user)).await?;
         }
         Ok(changes)
     }

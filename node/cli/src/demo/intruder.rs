@@ -9,6 +9,7 @@ use chat::ids::{DeviceId, NodeId, UserId};
 use chat::incident::StepStatus;
 use chat::wire::Credentials;
 use node_control::client::AdminClient;
+use node_control::containments::Release;
 use node_control::incidents::{IncidentInfo, IncidentView, StepInfo};
 use node_control::local::LocalCluster;
 use security::playbook::Verb;
@@ -99,6 +100,8 @@ pub(super) async fn attack(cluster: &LocalCluster, node: NodeId) -> Result<Strin
     let from = unknown_address(&admin).await?;
     let intruder = DemoIntruder::new(cluster, node, from).await?;
     let victim = people::samples(people::TEAM).pop().ok_or("there are no sample users")?;
+    // After an earlier attack, the victim's password opens no new device.
+    admin.call(&Release { what: Contained::AccountLocked { app: main_app(), user: victim.user.clone() } }).await?;
     let name = &victim.user;
     let before = incident(&admin).await?;
     let inside = intruder.log_in(name, &victim.password).await.ok();
@@ -145,6 +148,7 @@ fn step_line(step: &StepInfo) -> Option<String> {
         Verb::NetChallenge => "logins from the address need a known device",
         Verb::NetThrottle => "the address is slowed",
         Verb::NetBlock => "the address is blocked",
+        Verb::AccountLock => "the guessed password opens no further device",
         Verb::SessionKill => "who got in before the alarm is put out",
         Verb::PasswordForceReset => "the guessed password becomes void",
         other => other.name(),

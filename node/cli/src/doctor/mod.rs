@@ -16,6 +16,7 @@ mod network;
 mod outbound;
 mod proxies;
 mod resources;
+mod restrictions;
 pub(crate) mod running;
 mod scanner;
 mod secrets;
@@ -211,6 +212,7 @@ async fn ask_services(admin: Option<&AdminClient>, facts: &LocalFacts) -> Vec<Re
     if let Some(admin) = admin {
         checks.push(("identities", identities::examine(admin, shown).boxed_local()));
         checks.push(("deferred work", deferred::examine(admin, shown).boxed_local()));
+        checks.push(("restrictions", restrictions::examine(admin, shown).boxed_local()));
         checks.push(("other nodes", settings::compare_nodes(admin).boxed_local()));
         checks.push(("settings", settings::examine_apps(admin, config).boxed_local()));
     }

@@ -29,6 +29,9 @@ pub(super) async fn list(target: &GroupTarget) -> Result<(), CommandFailure> {
     } else {
         eprint("warning: invitations of new people are left out, because this account cannot list them");
     }
+    if items(&page["joined"]).next().is_some() {
+        shown += &format!("\n\nmembers who came by a link:\n{}", page_text(&page, "joined", &["user", "by", "invite"]));
+    }
     at.print(&page, || shown)
 }
 
@@ -54,11 +57,12 @@ fn links_text(mut page: Value) -> String {
 }
 
 pub(crate) fn invitation_table(invitations: &[Value]) -> String {
-    let mut rows =
-        vec![["INVITATION", "NAME", "USES LEFT", "BY MAIL", "LIMITED", "UNTIL", "GROUPS"].map(str::to_owned).to_vec()];
+    let headings = ["INVITATION", "NAME", "USES LEFT", "BY MAIL", "LIMITED", "UNTIL", "MADE BY", "GROUPS"];
+    let mut rows = vec![headings.map(str::to_owned).to_vec()];
     for invitation in invitations {
         let fields = ["invitation", "name", "uses", "by_mail", "limited"].map(|field| text(&invitation[field]));
-        rows.push(fields.into_iter().chain([until(invitation), groups_text(groups_of(invitation))]).collect());
+        let more = [until(invitation), text(&invitation["made_by"]), groups_text(groups_of(invitation))];
+        rows.push(fields.into_iter().chain(more).collect());
     }
     table(&rows)
 }

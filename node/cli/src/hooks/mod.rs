@@ -122,10 +122,12 @@ async fn incoming(command: IncomingSubcommand) -> Result<(), CommandFailure> {
                 if keys.is_empty() {
                     return format!("app {app} has no incoming webhooks\nnext: campanile hooks incoming add --help");
                 }
-                let mut rows = vec![["ID", "NAME", "ENDS IN", "GROUP"].map(str::to_owned).to_vec()];
+                let mut rows = vec![["ID", "NAME", "ENDS IN", "GROUP", "MADE BY"].map(str::to_owned).to_vec()];
                 for key in &keys {
                     let group = key.posts_to.map(|group| group.0.to_string()).unwrap_or_default();
-                    rows.push(vec![key.id.to_string(), key.name.clone(), key.last4.clone(), group]);
+                    let stopped = if key.is_stopped { " (STOPPED: the maker has lost the right)" } else { "" };
+                    let maker = format!("{}{stopped}", key.made_by.as_deref().unwrap_or("unknown"));
+                    rows.push(vec![key.id.to_string(), key.name.clone(), key.last4.clone(), group, maker]);
                 }
                 table(&rows)
             })

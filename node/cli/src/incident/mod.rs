@@ -19,6 +19,7 @@ use security::evidence::age::MAGIC;
 use serde_json::json;
 use uuid::Uuid;
 
+use crate::security::describe_undone;
 use crate::shared::admin::warn_unknown_app;
 use crate::shared::at::AdminTarget;
 use crate::shared::download::{RUN_AGAIN, download, file_sha256, file_starts_with};
@@ -38,7 +39,9 @@ pub(super) async fn run(command: IncidentSubcommand) -> Result<(), CommandFailur
         }
         IncidentSubcommand::Show { at, incident, app } => {
             let view = at.client()?.incident(&incident, &json!({ "app": app })).await?;
-            at.print(&view, || show(&view, &at))
+            // The admin of one app may not list them.
+            let measures = if at.json || app.is_some() { None } else { at.client()?.list_containments().await.ok() };
+            at.print(&view, || show(&view, &measures.unwrap_or_default(), &at))
         }
         IncidentSubcommand::Declare { at, category, level, subjects, users, app, playbook, reason } => {
             let id = Uuid::now_v7();
@@ -119,13 +122,20 @@ fn ensure_confirmed(confirmation: &Confirmation, incident: u64, what: impl Displ
 
 fn show_change(at: &AdminTarget, done: IncidentDone) -> Result<(), CommandFailure> {
     at.print(&done, || {
-        let IncidentDone { changed, incident } = &done;
+        let IncidentDone { changed, incident, undone } = &done;
+        let undone = undone.as_ref().map(|undone| describe_undone(undone, at)).filter(|text| !text.is_empty());
+        let undone = undone.map_or_else(String::new, |text| format!("{text}\n"));
         let suffix = if *changed { "" } else { ", as it was" };
         let lowering = incident.lowering.as_ref().map_or_else(String::new, |lowering| {
             format!("{}: the level changes once a second person agrees\n", describe_lowering(lowering))
         });
         let stage = stage_name(incident.stage);
-        format!("incident {}: {}, {stage}{suffix}\n{lowering}{}", incident.id, level(incident), next(incident, at))
+        format!(
+            "incident {}: {}, {stage}{suffix}\n{undone}{lowering}{}",
+            incident.id,
+            level(incident),
+            next(incident, at)
+        )
     })
 }
 

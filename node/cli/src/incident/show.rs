@@ -1,8 +1,12 @@
 //! Describes an incident: its level, duties with deadlines, open approvals, history, and the next command.
 
+use std::collections::BTreeSet;
+
+use chat::containment::incident_of_step;
 use chat::incident::{Category, Level, Stage, StepStatus};
 use chat::state::record::Line;
 use node_base::clock::unix_ms;
+use node_control::containments::ActiveContainment;
 use node_control::incidents::{
     DutyInfo, IncidentInfo, IncidentView, LineInfo, LoweringInfo, RunInfo, StepInfo, initiator_name, stage_name,
     status_text,
@@ -12,6 +16,7 @@ use security::response::words::IncidentText;
 use serde_json::Value;
 
 use crate::CommandFailure;
+use crate::security::unblock_command;
 use crate::shared::at::AdminTarget;
 use crate::shared::output::{table, word};
 use crate::shared::when::{clock, day, span, time};
@@ -68,18 +73,38 @@ fn due_text(duty: &DutyInfo, now_ms: u64) -> String {
     }
 }
 
-pub(super) fn show(view: &IncidentView, at: &AdminTarget) -> String {
+/// `measures` are all that are in force.
+pub(super) fn show(view: &IncidentView, measures: &[ActiveContainment], at: &AdminTarget) -> String {
     let IncidentView { incident, runs, lines, .. } = view;
     let now_ms = unix_ms();
     let mut text = head(incident, now_ms);
     section(&mut text, "OWED", &duties(incident, now_ms, at));
     section(&mut text, "WAITS FOR APPROVAL", &asking(incident, runs, now_ms, at));
+    section(&mut text, "HELD BACK", &held_back(view, measures, at));
     section(&mut text, "FAILED", &failed(runs, lines));
     section(&mut text, "PLAYBOOKS", &run_steps(runs, now_ms));
     section(&mut text, "HISTORY (UTC)", &history(lines, runs));
     text.push('\n');
     text.push_str(&next(incident, at));
     text
+}
+
+/// The undo for each address and user that the incident restricts.
+fn held_back(view: &IncidentView, measures: &[ActiveContainment], at: &AdminTarget) -> String {
+    const LISTED: usize = 10;
+    let merged =
+        view.lines.iter().filter_map(|line| if let Line::Took { from } = line.line { Some(from) } else { None });
+    let incidents: Vec<u64> = merged.chain([view.incident.id]).collect();
+    let own =
+        measures.iter().filter(|it| incident_of_step(&it.containment.by).is_some_and(|id| incidents.contains(&id)));
+    let commands: BTreeSet<String> = own.filter_map(|it| unblock_command(&it.what, &at.options())).collect();
+    if commands.is_empty() {
+        return String::new();
+    }
+    // Addresses come first.
+    let listed: String = commands.iter().rev().take(LISTED).map(|command| format!("\n    {command}")).collect();
+    let more = if commands.len() > LISTED { "\n  campanile security blocks lists the others" } else { "" };
+    format!("  if one of these is innocent, one command frees it:{listed}{more}")
 }
 
 fn section(text: &mut String, title: &str, body: &str) {

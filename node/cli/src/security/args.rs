@@ -29,7 +29,7 @@ Examples:
   campanile security block --config chat/node-1/campanile.toml --user eve --how kept --reason case-17
   campanile security block --config chat/node-1/campanile.toml --node 3 --reason tampered")]
     Block(BlockArgs),
-    /// Lift a block
+    /// Lift a block, and all that playbooks hold against the same address or user
     #[command(after_help = "\
 Examples:
   campanile security unblock --config chat/node-1/campanile.toml --net 203.0.113.0/24

@@ -16,7 +16,8 @@ use crate::shared::output::{confirm, table};
 use crate::{Code, CommandFailure, Exit};
 use args::{BlockArgs, SecuritySubcommand};
 use node_base::clock::unix_ms;
-use node_control::containments::{ActiveContainment, NewContainment, Release};
+use node_base::quoting::shell_quoted;
+use node_control::containments::{ActiveContainment, NewContainment, Release, Unblocked};
 
 const PARTIAL_HOLD: &str =
     "\nrecalled and replaced texts are only kept from feature level 7 on: run campanile cluster upgrade";
@@ -105,10 +106,48 @@ async fn unblock(at: &AdminTarget, what: Contained, yes: bool) -> Result<(), Com
     let done = admin.call(&Release { what: what.clone() }).await?;
     let text = match done.changed {
         true if what.is_legal_hold() => format!("ended: {}\n{HOLD_END}", describe(&what)),
-        true => format!("ended: {}", describe(&what)),
+        // A node of an earlier release lists nothing.
+        true if done.ended.is_empty() => format!("ended: {}", describe(&what)),
+        true => describe_undone(&done, at),
         false => nothing_ended(&what, admin.list_containments().await.unwrap_or_default()),
     };
     at.print(&done, || text)
+}
+
+/// What an undo has ended, whom it trusts, and what it has left.
+pub(crate) fn describe_undone(undone: &Unblocked, at: &AdminTarget) -> String {
+    let options = at.options();
+    let mut lines: Vec<String> = undone.ended.iter().map(|what| format!("ended: {}", describe(what))).collect();
+    let mut list = |names: &[String], label: &str, hint: String| {
+        lines.extend((!names.is_empty()).then(|| format!("{label}: {} ({hint})", names.join(", "))));
+    };
+    list(
+        &undone.trusted,
+        "trusted for 30 days",
+        format!("campanile security rules{options} lists it, and unmute ends it"),
+    );
+    list(&undone.not_trusted, "not trusted", "rules go on watching".to_owned());
+    let reset = format!("set a new one, or run campanile security unblock{options} --user USER --how password-reset");
+    list(&undone.void_passwords, "password stays void", reset);
+    if undone.corrected > 0 {
+        lines.push(format!("{} users are told that their notice was a false alarm", undone.corrected));
+    }
+    lines.join("\n")
+}
+
+/// The command that undoes all that playbooks hold against an address or a user.
+pub(crate) fn unblock_command(what: &Contained, options: &str) -> Option<String> {
+    let target = match what {
+        Contained::NetBlocked { net } | Contained::NetChallenged { net } | Contained::NetThrottled { net } => {
+            format!("--net {net}")
+        }
+        Contained::AccountLocked { app, user }
+        | Contained::AccountMuted { app, user }
+        | Contained::AccountReadOnly { app, user }
+        | Contained::AccountThrottled { app, user } => format!("--app {app} --user {}", shell_quoted(user)),
+        _ => return None,
+    };
+    Some(format!("campanile security unblock{options} {target}"))
 }
 
 /// Names the other blocks of the same user or group, since `--how` is easily forgotten.

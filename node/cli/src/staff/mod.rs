@@ -40,7 +40,10 @@ pub(super) async fn run(command: StaffSubcommand) -> Result<(), CommandFailure> 
         StaffSubcommand::Revoke { at, name } => {
             let done = at.client()?.revoke_staff(&name).await?;
             at.print(&done, || match done.changed {
-                true => format!("{name} can no longer log in on any node"),
+                true => format!(
+                    "{name} can no longer log in on any node\nthe invitations and incoming webhooks that {name} has made stop: \
+                     campanile doctor counts such webhooks"
+                ),
                 false => format!("there was no account {name}, so nothing was revoked: see campanile staff list"),
             })
         }

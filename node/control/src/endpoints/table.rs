@@ -27,7 +27,7 @@ use crate::audit::{Agree, PersonSearch};
 use crate::backups::{AuditFilesQuery, BackupDone, CutIndexes, CutSteps};
 use crate::claims::ClaimVerdict;
 use crate::client::{AdminCall, AdminClient, AdminRequest, Stream, url_encode};
-use crate::containments::{ActiveContainment, ContainmentChanged, NewContainment, Release};
+use crate::containments::{ActiveContainment, ContainmentChanged, NewContainment, Release, Unblocked};
 use crate::deferred::{DeferredList, DeferredQuery, StopDeferred};
 use crate::disclosures::{DisclosureInfo, ErasedQuery, NewDisclosure, NewExport};
 use crate::files::{ClusterFiles, FileList};
@@ -488,7 +488,7 @@ endpoints! {
     POST "/v1/containments" contain() body: NewContainment => ContainmentChanged,
         [Security], Change("security.block", ".what .for_ms .reason");
     /// lifts one: `what`. Command: `security unblock`
-    POST "/v1/containments/release" release() body: Release => ContainmentChanged, [Security], Change("security.unblock", ".what");
+    POST "/v1/containments/release" release() body: Release => Unblocked, [Security], Change("security.unblock", ".what");
     /// [deferred work](../operate/deferred.md). Query: `api_key`, `waiting=true`. Command: `deferred list`
     GET "/v1/deferred" list_deferred() query: DeferredQuery => DeferredList, [Operator, Security, Privacy, Auditor], None;
     /// that of one app

@@ -198,6 +198,7 @@ impl LineChecker {
             profile,
             email,
             deactivated: line.deactivated,
+            kind: line.kind,
         }));
         Ok(())
     }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::alert::Alert;
 use super::signal::Field;
+use crate::addresses::subscriber_prefix;
 use crate::named::named;
 
 named! {
@@ -41,6 +42,23 @@ impl AttackKind {
             _ => return None,
         })
     }
+
+    /// True if a false alarm of this kind lets its rules trust the address. Otherwise they may trust the user, if
+    /// [`Self::trusts_users`].
+    pub fn trusts_addresses(self) -> bool {
+        !matches!(self, Self::Messages | Self::Copies)
+    }
+
+    /// False where the user is the one in danger: trust would leave the account unprotected.
+    pub fn trusts_users(self) -> bool {
+        matches!(self, Self::Messages | Self::Floods)
+    }
+}
+
+/// The one spelling of an address, or of the network of one subscriber. Other texts stay as they are.
+pub fn source_name(text: &str) -> String {
+    let address = text.split('/').next().and_then(|address| address.parse().ok());
+    address.map_or_else(|| text.to_owned(), |address| subscriber_prefix(address).to_string())
 }
 
 /// The rule of incidents that a person has declared.

@@ -9,9 +9,11 @@ use chat::limits;
 use serde::{Deserialize, Serialize};
 
 use super::alert::{Alert, AlertStanding, MeasuredTest};
+use super::attack::AttackKind;
 use super::delta::{Collector, DetectionDelta};
 use super::rule::{Mute, RESET, Rule, RuleMeasure, RuleScope, Ruleset};
-use super::signal::{Kind, Signal, SignalFacts};
+use super::shared::AddressUsers;
+use super::signal::{Flag, Kind, Signal, SignalFacts};
 use super::state::{KeyState, SignalMark};
 use super::table::BoundedTable;
 
@@ -62,6 +64,7 @@ pub struct RuleEngine {
     trials: BTreeMap<String, bool>,
     /// None in the coordinator's engine.
     collector: Option<Collector>,
+    addresses: AddressUsers,
     key: Vec<u8>,
 }
 
@@ -91,12 +94,28 @@ impl RuleEngine {
         let stats = vec![RuleStats::default(); count];
         let mutes = rules.mutes.clone();
         let key = Vec::new();
-        Self { rules, by_kind, tables, stats, mutes, trials: BTreeMap::new(), collector, key }
+        Self {
+            rules,
+            by_kind,
+            tables,
+            stats,
+            mutes,
+            trials: BTreeMap::new(),
+            collector,
+            addresses: AddressUsers::default(),
+            key,
+        }
     }
 
     /// Sets the mutes besides those of the table.
     pub fn set_mutes(&mut self, mutes: impl IntoIterator<Item = Mute>) {
         self.mutes = self.rules.mutes.iter().cloned().chain(mutes).collect();
+        // After a false alarm, its cool-down must not hide a real attack on the same account.
+        for (rule, table) in self.rules.rules.iter().zip(&mut self.tables) {
+            if AttackKind::of(rule.family()) == Some(AttackKind::Accounts) {
+                table.keys().iter().for_each(|key| table.get(key).into_iter().for_each(|state| state.fired_ms = None));
+            }
+        }
     }
 
     /// Sets the rules whose trial status differs from the table.
@@ -107,8 +126,21 @@ impl RuleEngine {
     /// Evaluates a signal of this node.
     pub fn observe(&mut self, signal: &Signal) -> Vec<Alert> {
         let mut alerts = Vec::new();
-        self.process(signal, 0, &mut alerts);
+        let marked = self.with_shared_address(signal);
+        self.process(marked.as_ref().unwrap_or(signal), 0, &mut alerts);
         alerts
+    }
+
+    /// Learns who is at the signal's address. Returns the signal with the flag, if the address is shared.
+    fn with_shared_address(&mut self, signal: &Signal) -> Option<Signal> {
+        let Signal { at_ms, facts, .. } = signal;
+        let ip = facts.ip?;
+        if signal.kind == Kind::LoginSuccess && facts.flags.has(Flag::KnownDevice) {
+            self.addresses.note(ip, (&facts.app, &facts.subject), &facts.device, *at_ms);
+        }
+        let flags = facts.flags.with(Flag::SharedAddress);
+        let marked = || Signal { facts: SignalFacts { flags, ..facts.clone() }, ..*signal };
+        self.addresses.is_shared(ip, facts.asn_kind, *at_ms).then(marked)
     }
 
     /// Evaluates the rules that follow from an alert of another node or of the coordinator.

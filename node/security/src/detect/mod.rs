@@ -16,6 +16,7 @@ pub mod file;
 mod geo;
 mod rule;
 mod series;
+pub mod shared;
 pub mod signal;
 mod state;
 mod table;

@@ -157,7 +157,7 @@ impl Rule {
         };
         let is_emitted = |kinds: &[Kind], flag: Flag| {
             let emitted: Vec<_> = kinds.iter().filter_map(|kind| kind.emitted_flags()).collect();
-            emitted.is_empty() || emitted.into_iter().flatten().any(|with| *with == flag)
+            flag == Flag::SharedAddress || emitted.is_empty() || emitted.into_iter().flatten().any(|with| *with == flag)
         };
         let mut idle: Vec<Flag> = flags(&self.when).into_iter().filter(|flag| !is_emitted(&self.on, *flag)).collect();
         for step in self.tests.iter().flat_map(|test| &test.matches).chain(&self.reset) {

@@ -25,13 +25,14 @@ named! {
         /// `reason`: `password_change`, `email_change`, `export`, `device_removed`.
         SensitiveAct = "sensitive_act",
         /// `object`: the conversation; `tag`: of the text, if it is long enough to compare; `amount`: mentioned users;
-        /// `media`; `exempt`: sent by staff or a bot; `count`: messages.
+        /// `media`; `exempt`: sent by staff or a bot; `related`: a repeated text goes to a colleague; `count`: messages.
         MessageSent = "message_sent",
         /// `object`: the group; `expected`: with an invitation.
         GroupJoined = "group_joined",
-        /// `amount`: messages read; `first_sync`.
+        /// `amount`: messages read; `first_sync`: the device's first session; `new_device`: that, or the first day of a
+        /// further device.
         HistoryRead = "history_read",
-        /// `object`: the user, if neither a contact nor a member of a common group; `first_sync`.
+        /// `object`: the user, if neither a contact nor a member of a common group; `first_sync`; `new_device`.
         ProfileRead = "profile_read",
         /// `staff`: the reader; `subject`: the user whose data was read; `reason`: `takeover` if a way into
         /// the account was changed; `watched`.
@@ -100,9 +101,9 @@ impl Kind {
             | Self::AppNotAuthorised
             | Self::ClaimFalse => DEVICE,
             Self::SessionUse => &[Flag::NewDevice, Flag::KnownDevice, Flag::FirstSync],
-            Self::MessageSent => &[Flag::Media, Flag::Exempt],
+            Self::MessageSent => &[Flag::Media, Flag::Exempt, Flag::Related],
             Self::SessionOpened => &[Flag::Exempt],
-            Self::HistoryRead | Self::ProfileRead => &[Flag::FirstSync],
+            Self::HistoryRead | Self::ProfileRead => &[Flag::FirstSync, Flag::NewDevice],
             Self::GroupJoined => &[Flag::NewDevice, Flag::KnownDevice, Flag::Expected],
             Self::NodePortRefused => &[Flag::Expected],
             Self::StaffRead => &[Flag::Watched],
@@ -168,6 +169,8 @@ named! {
         CommonClient = "common_client",
         /// Part of a drill. The names in it do not exist.
         Drill = "drill",
+        /// The address stands for several people. The engine sets it on signals of every kind.
+        SharedAddress = "shared_address",
     }
 }
 

@@ -144,7 +144,7 @@ pub fn check(rules: &Arc<Ruleset>, files: &[(&str, &str)]) -> Vec<TraceError> {
 const BEGIN_MS: u64 = 1_800_000_000_000;
 
 /// The signals of a shipped trace in which the rule fires, from [`BEGIN_MS`] on. None if all of them contain silence.
-pub(super) fn positive_signals(rule: &str) -> Option<Vec<Signal>> {
+pub(crate) fn positive_signals(rule: &str) -> Option<Vec<Signal>> {
     // A drill asks for many rules.
     static POSITIVE: LazyLock<Vec<TraceCase>> = LazyLock::new(|| {
         let cases = SHIPPED

@@ -1,7 +1,7 @@
 //! Finds more activity of an attacker from known clues: addresses lead to devices, devices to addresses. Pure.
 //!
-//! Users on devices that are known to be theirs are not followed. An address that several of them use is shared. It is
-//! not among the resulting networks, because blocking it would block these users.
+//! Users on devices that are known to be theirs are not followed. A shared address is not among the resulting networks, and
+//! makes nobody a victim (ADR 186).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -11,11 +11,34 @@ use chat::limits;
 use ipnet::IpNet;
 use storage::audit::BlindIndex;
 
+use crate::addresses::subscriber_prefix;
+use crate::detect::shared::AddressUsers;
 use crate::envelope::{Index, Indexed, net_of};
 use crate::record::Visit;
 
-/// An address is shared if this many users are there on their own devices.
-const SHARED_BY: usize = 3;
+/// A device guesses if it has failed at this many accounts.
+const GUESSED_ACCOUNTS: usize = 5;
+/// A login is part of an attack if its address has this many failures within this time of it, in milliseconds.
+const NEAR_FAILURES: usize = 5;
+const NEAR_MS: u64 = 3_600_000;
+
+/// What a visitor has achieved.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum VisitResult {
+    Refused,
+    /// The visitor was in the account, in a way that the search is about.
+    Entered,
+    Other,
+}
+
+/// The reason to take a login on a new device for the attacker's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Suspicion {
+    /// The device was in the alert, or has guessed.
+    Device,
+    /// It only came from the attacker's address, during the attack.
+    Address,
+}
 
 /// A fact by which records are searched.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,8 +75,14 @@ pub struct Pivot {
     ips: BTreeSet<IpAddr>,
     devices: BTreeSet<DeviceId>,
     subjects: BTreeSet<UserId>,
-    /// Users on their own devices, by address.
-    device_owners: BTreeMap<IpAddr, BTreeSet<UserId>>,
+    addresses: AddressUsers,
+    /// Addresses that the alerts know to be shared.
+    shared: BTreeSet<IpAddr>,
+    /// The devices of the alerts.
+    alerted: BTreeSet<DeviceId>,
+    /// The accounts at which each device has failed, and the times of failures of each subscriber.
+    tried: BTreeMap<DeviceId, BTreeSet<UserId>>,
+    failures: BTreeMap<IpAddr, BTreeSet<u64>>,
 }
 
 impl Pivot {
@@ -67,7 +96,30 @@ impl Pivot {
             }
             pivot.follow(clue);
         }
-        pivot
+        Self { alerted: pivot.devices.clone(), ..pivot }
+    }
+
+    #[must_use]
+    pub fn with_shared(self, addresses: impl Iterator<Item = IpAddr>) -> Self {
+        Self { shared: addresses.map(subscriber_prefix).collect(), ..self }
+    }
+
+    /// The search has only recent logins, so their age does not matter.
+    fn is_shared(&self, ip: IpAddr) -> bool {
+        self.shared.contains(&subscriber_prefix(ip)) || self.addresses.is_shared(ip, None, 0)
+    }
+
+    fn is_attackers(&self, device: &DeviceId) -> bool {
+        self.alerted.contains(device) || self.tried.get(device).is_some_and(|users| users.len() >= GUESSED_ACCOUNTS)
+    }
+
+    /// Judges a login on a new device, once all records are observed.
+    pub fn suspicion(&self, ip: IpAddr, device: Option<&DeviceId>, time_ms: u64) -> Option<Suspicion> {
+        if device.is_some_and(|device| self.is_attackers(device)) {
+            return Some(Suspicion::Device);
+        }
+        let near = self.failures.get(&subscriber_prefix(ip))?.range(time_ms.saturating_sub(NEAR_MS)..time_ms + NEAR_MS);
+        (near.count() >= NEAR_FAILURES && !self.is_shared(ip)).then_some(Suspicion::Address)
     }
 
     fn follow(&mut self, clue: Clue) {
@@ -95,21 +147,29 @@ impl Pivot {
         })
     }
 
-    /// Adds a record that was found. `logged_in`: the user was logged in, not only tried.
-    pub fn observe(&mut self, visit: &Visit, logged_in: bool) {
+    /// Adds a record that was found.
+    pub fn observe(&mut self, visit: &Visit, result: VisitResult, time_ms: u64) {
         if !self.is_connected(visit) {
             return;
         }
         let ip = visit.ip.to_canonical();
         let device = visit.device.as_ref().zip(visit.app.as_ref());
-        let of_attacker =
-            device.is_some_and(|(device, app)| self.seen.contains(&Clue::Device(app.clone(), device.id.clone())));
-        if visit.new_device == Some(false) && !of_attacker && !self.follow_users {
-            if let Some(user) = visit.user.clone().filter(|_| logged_in) {
-                self.device_owners.entry(ip).or_default().insert(user);
+        let is_known = visit.new_device == Some(false);
+        if is_known && result != VisitResult::Refused && device.is_some_and(|(own, _)| !self.is_attackers(&own.id)) {
+            self.addresses.note(ip, (&visit.app, &visit.user), device.map(|(device, _)| &device.id), time_ms);
+        }
+        if !is_known && result == VisitResult::Refused {
+            self.failures.entry(subscriber_prefix(ip)).or_default().insert(time_ms);
+            if let Some((device, _)) = device {
+                self.tried.entry(device.id.clone()).or_default().extend(visit.user.clone());
             }
+        }
+        let is_followed =
+            device.is_some_and(|(device, app)| self.seen.contains(&Clue::Device(app.clone(), device.id.clone())));
+        if is_known && !is_followed && !self.follow_users {
             return;
         }
+        let logged_in = result == VisitResult::Entered;
         self.ips.insert(ip);
         self.follow(Clue::Ip(ip));
         if let Some((device, app)) = device {
@@ -125,8 +185,7 @@ impl Pivot {
     }
 
     /// The values `cidrs`, `subjects` and `devices`.
-    pub fn results(self) -> BTreeMap<String, Vec<String>> {
-        let is_shared = |ip: &IpAddr| self.device_owners.get(ip).is_some_and(|people| people.len() >= SHARED_BY);
+    pub fn results(&self) -> BTreeMap<String, Vec<String>> {
         let cidr = |ip: &IpAddr| match ip {
             IpAddr::V4(ip) => format!("{ip}/32"),
             // A subscriber has at least a /64 and changes addresses within it.
@@ -135,7 +194,7 @@ impl Pivot {
                 format!("{a:x}:{b:x}:{c:x}:{d:x}::/64")
             }
         };
-        let mut cidrs: Vec<String> = self.ips.iter().filter(|ip| !is_shared(ip)).map(cidr).collect();
+        let mut cidrs: Vec<String> = self.ips.iter().filter(|ip| !self.is_shared(**ip)).map(cidr).collect();
         cidrs.dedup();
         let mut subjects: Vec<String> = self.subjects.iter().map(ToString::to_string).collect();
         let mut devices: Vec<String> = self.devices.iter().map(ToString::to_string).collect();
@@ -184,11 +243,11 @@ mod tests {
     fn an_address_leads_to_the_device_and_the_device_to_its_other_addresses() {
         let mut pivot = Pivot::new([ip("203.0.113.9")], false);
         assert_eq!(pivot.take_next(), [ip("203.0.113.9")]);
-        pivot.observe(&visit("203.0.113.9", "alice", "evil", true), true);
-        pivot.observe(&visit("203.0.113.9", "bob", "evil", true), false);
+        pivot.observe(&visit("203.0.113.9", "alice", "evil", true), VisitResult::Entered, 1);
+        pivot.observe(&visit("203.0.113.9", "bob", "evil", true), VisitResult::Refused, 1);
         let device = Clue::Device(AppId::new("main").unwrap(), DeviceId::new("evil").unwrap());
         assert_eq!(pivot.take_next(), [device]);
-        pivot.observe(&visit("2001:db8:1:2:3::4", "carol", "evil", false), true);
+        pivot.observe(&visit("2001:db8:1:2:3::4", "carol", "evil", false), VisitResult::Entered, 1);
         assert_eq!(pivot.take_next().len(), 1);
         let given = pivot.results();
         assert_eq!(given["cidrs"], ["203.0.113.9/32", "2001:db8:1:2::/64"]);
@@ -201,7 +260,7 @@ mod tests {
         let mut pivot = Pivot::new([ip("198.51.100.1"), ip("203.0.113.9")], false);
         pivot.take_next();
         for (number, user) in ["ann", "bea", "cid"].into_iter().enumerate() {
-            pivot.observe(&visit("198.51.100.1", user, &format!("own{number}"), false), true);
+            pivot.observe(&visit("198.51.100.1", user, &format!("own{number}"), false), VisitResult::Entered, 1);
         }
         assert_eq!(pivot.take_next(), []);
         let given = pivot.results();
@@ -210,12 +269,35 @@ mod tests {
     }
 
     #[test]
+    fn a_new_device_is_suspected_for_its_own_guesses_or_for_an_address_that_is_not_shared() {
+        let office = "198.51.100.1";
+        for (colleagues, of_laptop) in [(2, Some(Suspicion::Address)), (3, None)] {
+            let mut pivot = Pivot::new([ip(office)], false);
+            for number in 1..=colleagues {
+                let name = format!("colleague{number}");
+                pivot.observe(&visit(office, &name, &name, true), VisitResult::Entered, 1);
+                pivot.observe(&visit(office, &name, &name, false), VisitResult::Other, 2);
+            }
+            for number in 1..=5 {
+                pivot.observe(&visit(office, &format!("name{number}"), "evil", true), VisitResult::Refused, number);
+            }
+            let of = |device, time_ms| {
+                pivot.suspicion(office.parse().unwrap(), DeviceId::new(device).ok().as_ref(), time_ms)
+            };
+            assert_eq!(
+                [of("evil", 9), of("laptop", 9), of("laptop", 2 * NEAR_MS)],
+                [Some(Suspicion::Device), of_laptop, None]
+            );
+        }
+    }
+
+    #[test]
     fn a_suspect_is_followed_wherever_it_was() {
         let app = AppId::new("main").unwrap();
         let user = UserId::new("mal").unwrap();
         let mut pivot = Pivot::new([Clue::User(app, user)], true);
         pivot.take_next();
-        pivot.observe(&visit("203.0.113.9", "mal", "own", false), true);
+        pivot.observe(&visit("203.0.113.9", "mal", "own", false), VisitResult::Entered, 1);
         assert_eq!(pivot.results()["cidrs"], ["203.0.113.9/32"]);
     }
 }

@@ -18,6 +18,8 @@ use crate::detect::condition::ConditionValue;
 
 /// The result of a search with the logins of strangers to users' accounts: `USER TIME PLACE`.
 pub const STRANGER_LOGINS: &str = "logins";
+/// Those of its users who are suspected only for their address: `USER ADDRESS`.
+pub const BY_ADDRESS: &str = "by_address";
 /// A result with this name says that a search could not read all logs.
 pub const INCOMPLETE: &str = "incomplete";
 /// The longest pause before such a search is repeated, in milliseconds.
@@ -46,8 +48,10 @@ pub struct Context {
     pub users: u64,
     /// Nodes of which one may be isolated: every shard keeps a majority of its voters.
     pub dispensable: BTreeSet<String>,
-    /// Networks of mobile operators. Blocking them always needs approval.
-    pub carriers: BTreeSet<String>,
+    /// Addresses that stand for several people. Blocking or slowing them always needs approval.
+    pub shared: BTreeSet<String>,
+    /// The number of people who can approve, if it is known.
+    pub officers: Option<u8>,
     pub drill: bool,
     /// The incident was a false alarm, so all actions are undone now.
     pub false_alarm: bool,
@@ -321,6 +325,11 @@ impl<'a> RunStep<'a> {
     /// them again when that is over.
     fn targets(&self) -> Vec<String> {
         let mut targets = resolve(self.named_targets(), &self.context);
+        // The others must not wait for the approval that a shared address needs.
+        let needs_approval = |target: &String| is_shared_for(self.step().verb, &self.context, target);
+        if !targets.iter().all(needs_approval) {
+            targets.retain(|target| !needs_approval(target));
+        }
         let Some(covered) = self.context.covered.get(&self.number) else { return targets };
         targets.retain(|target| match (covered.get(target), self.step().ttl_ms) {
             (None, _) => true,
@@ -409,7 +418,7 @@ impl<'a> RunStep<'a> {
     /// True if people have approved the step for other addresses of the attack. Users, and networks that many share, are
     /// decided by name.
     fn is_decided(&self, approvers: u8, targets: &[String]) -> bool {
-        let is_shared = |target: &String| self.context.carriers.contains(target) || is_wide(target);
+        let is_shared = |target: &String| self.context.shared.contains(target) || is_wide(target);
         acts_on_networks(self.step().verb)
             && self.state().approved.len() >= usize::from(approvers)
             && !targets.iter().any(is_shared)
@@ -477,7 +486,8 @@ pub(super) fn required_approvers(
     let limits = step.verb.limits();
     let count = targets.len() as u64;
     let mut needed = step.approvers;
-    if count > limits.automatic_targets || (limits.automatic_targets == 0 && limits.approvers > 0) {
+    let is_free = step.is_urgent && step.costs_owner_nothing();
+    if count > limits.automatic_targets && !is_free || (limits.automatic_targets == 0 && limits.approvers > 0) {
         needed = needed.max(limits.approvers);
     }
     // Ending all sessions of an app is as grave as freezing it.
@@ -488,13 +498,19 @@ pub(super) fn required_approvers(
     let share = count as f64 / context.users.max(1) as f64;
     let too_many = limits.affects_users && count > playbook.max_users;
     let large_share = limits.affects_users && share > playbook.max_share && count > 1;
-    let carrier = acts_on_networks(step.verb)
-        && targets.iter().any(|target| context.carriers.contains(target) || is_wide(target));
+    let hits_many = |target: &String| is_shared_for(step.verb, context, target) || is_wide(target);
+    let is_crowded = acts_on_networks(step.verb) && targets.iter().any(hits_many);
     let grave = !limits.harmless && context.level.is_some_and(|level| level < playbook.max_level_auto);
-    if too_many || carrier || (!step.is_urgent && (large_share || grave)) {
+    if too_many || is_crowded || (!step.is_urgent && (large_share || grave)) {
         needed = needed.max(1);
     }
-    needed
+    // An operator who works alone can finish an incident. The gates of the operator's own playbooks stay as written.
+    context.officers.filter(|_| playbook.signer.is_none()).map_or(needed, |officers| needed.min(officers.max(1)))
+}
+
+/// True if the step would restrict several people at the address. A proof of work restricts nobody.
+fn is_shared_for(verb: Verb, context: &Context, target: &String) -> bool {
+    matches!(verb, Verb::NetBlock | Verb::NetThrottle) && context.shared.contains(target)
 }
 
 fn acts_on_networks(verb: Verb) -> bool {

@@ -270,6 +270,19 @@ impl Playbook {
     }
 }
 
+impl PlaybookStep {
+    /// True if the step acts on accounts or addresses, and their owners go on as before on their own devices.
+    pub fn costs_owner_nothing(&self) -> bool {
+        let argument = |name: &str| self.args.get(name).and_then(|values| values.first()).map(String::as_str);
+        match self.verb {
+            Verb::NetChallenge | Verb::AccountChallenge | Verb::NotifyUser => true,
+            Verb::AccountLock | Verb::AccountThrottle => argument("devices") == Some("new"),
+            Verb::SessionKill => matches!(argument("scope"), Some("intruder" | "token_family")),
+            _ => false,
+        }
+    }
+}
+
 impl StepFile {
     fn check(self, ids: &[String]) -> Result<PlaybookStep, String> {
         let name = self.id.clone();

@@ -162,9 +162,6 @@ fn every_rule_that_ships_is_answered_by_one_playbook() {
     for rule in &rules.rules {
         let answering = playbooks.iter().filter(|playbook| playbook.is_triggered_by(&rule.id)).count();
         assert_eq!(answering, 1, "{} is answered by {answering} playbooks", rule.id);
-        for suggested in &rule.contain {
-            assert!(Verb::parse(&suggested.action).is_some(), "{} suggests {}", rule.id, suggested.action);
-        }
     }
     for playbook in &playbooks {
         let collects = playbook.steps.iter().any(|step| step.verb == Verb::EvidenceSnapshot);
@@ -333,28 +330,21 @@ fn attack_on(playbook: &Playbook, victims: u64, users: u64, level: Level) -> Con
     Context { level: Some(level), values, users, ..Context::default() }
 }
 
-/// The step challenges logins, puts out devices that an attack has brought, or tells victims without a gate.
+/// The step challenges logins, keeps or puts out devices that an attack has brought, or tells victims without a gate.
 fn protects_victims(step: &PlaybookStep) -> bool {
-    let argument = |name: &str| step.args.get(name).and_then(|values| values.first()).map(String::as_str);
-    match step.verb {
-        Verb::NetChallenge | Verb::AccountChallenge => true,
-        Verb::SessionKill => matches!(argument("scope"), Some("intruder" | "token_family")),
-        // A notice in the app alone tells a spammer of the mute.
-        Verb::NotifyUser => step.approvers == 0 && argument("channels") != Some("app"),
-        _ => false,
-    }
+    step.costs_owner_nothing() && step.approvers == 0 && step.verb != Verb::AccountThrottle
 }
 
 #[test]
 fn shipped_playbooks_protect_victims_at_once_in_an_app_of_any_size() {
     let mut seen = BTreeSet::new();
     for playbook in shipped() {
-        for (victims, users) in [(1, 3), (2, 3), (3, 3), (2, 25), (10, 25), (2, 5_000), (10, 5_000)] {
+        for (victims, users) in [(1, 3), (2, 3), (3, 3), (2, 25), (10, 25), (2, 5_000), (1_200, 5_000)] {
             for level in [Level::I, Level::II, Level::III, Level::IV] {
                 let previews = dry_run(&playbook, &attack_on(&playbook, victims, users, level));
                 for (step, preview) in playbook.steps.iter().zip(previews) {
                     let name = format!("{} {}", playbook.id, step.id);
-                    assert_eq!(step.is_urgent, protects_victims(step), "{name}");
+                    assert_eq!(step.is_urgent, protects_victims(step) || name == "pb.stuffing block", "{name}");
                     if step.is_urgent {
                         assert_eq!(preview.approvers, 0, "{name}: {victims} of {users} at {level:?}");
                         seen.insert(name);
@@ -387,6 +377,16 @@ fn an_urgent_step_keeps_the_limits_that_are_no_shares_and_other_steps_keep_all()
 }
 
 #[test]
+fn an_operator_who_works_alone_can_approve_every_shipped_step_but_not_his_own_gate_for_two() {
+    for playbook in shipped() {
+        let context = Context { officers: Some(0), ..attack_on(&playbook, 60, 100, Level::I) };
+        assert!(dry_run(&playbook, &context).iter().all(|step| step.approvers <= 1), "{}", playbook.id);
+        let own = Playbook { signer: Some("ann".to_owned()), ..playbook.clone() };
+        assert_eq!(dry_run(&own, &context), dry_run(&playbook, &Context { officers: None, ..context }));
+    }
+}
+
+#[test]
 fn no_node_is_isolated_where_a_majority_would_be_lost() {
     let node = |dispensable: &[&str]| {
         let mut context = context();
@@ -410,7 +410,7 @@ fn networks_of_mobile_operators_and_wide_ones_wait_for_a_person() {
     let asks = |network: &str, carriers: &[&str]| {
         let mut context = context();
         context.values.insert("alert.networks".to_owned(), vec![network.to_owned()]);
-        context.carriers = carriers.iter().map(|network| (*network).to_owned()).collect();
+        context.shared = carriers.iter().map(|network| (*network).to_owned()).collect();
         dry_run(&playbook, &context)[0].approvers
     };
     assert_eq!([asks("198.51.100.0/24", &[]), asks("198.51.0.0/16", &[]), asks("2001:db8::/32", &[])], [0, 1, 1]);

@@ -13,11 +13,11 @@ use ipnet::IpNet;
 use super::StepResult;
 use super::tables::playbook_id;
 use super::words::{IncidentSealer, IncidentText};
-use crate::detect::attack::AttackKind;
-use crate::detect::signal::AsnKind;
+use crate::detect::attack::{AttackKind, source_name};
 use crate::detect::{Alert, Field, Flag, SignalFacts};
-use crate::playbook::decide::{AlertFacts, INCOMPLETE, STRANGER_LOGINS, merged_values};
-use crate::playbook::{Context, Playbook};
+use crate::playbook::decide::{AlertFacts, BY_ADDRESS, INCOMPLETE, STRANGER_LOGINS, merged_values};
+use crate::playbook::file::PlaybookStep;
+use crate::playbook::{Context, Playbook, dry_run};
 
 /// Lines per read.
 const LINES: usize = 200;
@@ -25,7 +25,7 @@ const LINES: usize = 200;
 /// attack must not fill it.
 const WIDEN_PAUSES: [(u32, u64); 4] = [(300, 1_000), (700, 10_000), (1_200, 60_000), (u32::MAX, 600_000)];
 /// The result of a step in which the coordinator records the targets.
-pub(super) const COVERED: &str = "covered";
+pub const COVERED: &str = "covered";
 
 /// A run of a playbook, with its results.
 #[derive(Debug, Clone, Default)]
@@ -65,13 +65,9 @@ pub(super) struct KnownAlarm {
 #[derive(Debug, Clone)]
 struct KnownAlert {
     facts: Arc<AlertFacts>,
-    /// The same without the network, for the alert of a mobile network among others: steps against networks would wait
-    /// for an approval because of it.
-    own_facts: Arc<AlertFacts>,
     kind: Option<AttackKind>,
     /// The address or user that it is about.
     key: Vec<String>,
-    is_mobile: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -104,6 +100,8 @@ pub(super) struct PlanInputs {
     /// The number of users of each app.
     pub(super) users: BTreeMap<String, u64>,
     pub(super) nodes: u64,
+    /// The number of people who can approve.
+    pub(super) officers: Option<u8>,
     /// Nodes of which any one can be isolated: every shard keeps a majority.
     pub(super) dispensable: BTreeSet<String>,
     /// The cluster's log may have commands that widen steps.
@@ -277,16 +275,13 @@ impl IncidentCase {
     pub(super) fn context(&self, playbook: &Playbook, inputs: &PlanInputs) -> Context {
         let run = self.runs.get(&playbook.id);
         let alerts: Vec<&KnownAlert> = self.alarms_of(playbook, inputs).collect();
-        let is_mobile = alerts.iter().all(|alert| alert.is_mobile);
-        let facts = |alert: &&KnownAlert| {
-            let facts = if alert.is_mobile && !is_mobile { &alert.own_facts } else { &alert.facts };
-            facts.clone()
-        };
-        let facts: Vec<Arc<AlertFacts>> = alerts.iter().map(facts).collect();
+        let facts: Vec<Arc<AlertFacts>> = alerts.iter().map(|alert| alert.facts.clone()).collect();
         let mut values = merged_values(facts.iter().map(|alert| &**alert));
         for (step, given) in run.into_iter().flat_map(|run| &run.results) {
             let Some(step) = playbook.steps.get(usize::from(*step)) else { continue };
-            let named = given.values.iter().map(|(name, values)| (format!("{}.{name}", step.id), values.clone()));
+            let cleared = cleared_users(given, inputs);
+            let kept = |all: &[String]| all.iter().filter(|one| !cleared.contains(one.as_str())).cloned().collect();
+            let named = given.values.iter().map(|(name, values)| (format!("{}.{name}", step.id), kept(values)));
             values.extend(named);
         }
         let category = serde_json::to_value(self.incident.category).unwrap_or_default();
@@ -298,8 +293,7 @@ impl IncidentCase {
             Some(app) => inputs.users.get(app).copied().unwrap_or_default(),
             None => inputs.users.values().sum(),
         };
-        let mobile = alerts.iter().filter(|alert| alert.is_mobile);
-        let carriers = mobile.filter_map(|alert| alert.facts.values.get("alert.networks")).flatten().cloned().collect();
+        let shared = facts.iter().flat_map(|alert| shared_networks(alert)).collect();
         let lines = self.incident.lines;
         let pause_ms = WIDEN_PAUSES.iter().find(|(below, _)| lines < *below).map(|(_, pause_ms)| *pause_ms);
         Context {
@@ -309,7 +303,8 @@ impl IncidentCase {
             numbers,
             users,
             dispensable: inputs.dispensable.clone(),
-            carriers,
+            shared,
+            officers: inputs.officers,
             drill: self.incident.drill,
             false_alarm: crate::response::planner::is_false_alarm(self.incident.stage),
             alerts: facts,
@@ -361,16 +356,42 @@ impl KnownAlert {
             [("alert.confidence", f64::from(alert.confidence) / 1_000.0), ("alert.repeats", f64::from(alert.repeats))];
         let numbers = numbers.map(|(name, number)| (name.to_owned(), number)).into();
         let facts = AlertFacts { at_ms, values: alert_values(alert), numbers };
-        let mut own_facts = facts.clone();
-        own_facts.values.remove("alert.networks");
         Self {
             facts: Arc::new(facts),
-            own_facts: Arc::new(own_facts),
             kind: AttackKind::of(alert.family()),
-            key: alert.key.iter().map(|(_, value)| value.clone()).collect(),
-            is_mobile: alert.facts.asn_kind == Some(AsnKind::Carrier),
+            key: alert.key.iter().map(|(_, value)| source_name(value)).collect(),
         }
     }
+}
+
+fn shared_networks(alert: &AlertFacts) -> impl Iterator<Item = String> {
+    alert
+        .values
+        .get("alert.networks")
+        .filter(|_| alert.values.contains_key("alert.address"))
+        .into_iter()
+        .flatten()
+        .cloned()
+}
+
+/// The users whom a search suspects only for an address that staff has found innocent.
+fn cleared_users<'r>(found: &'r StepResult, inputs: &PlanInputs) -> BTreeSet<&'r str> {
+    let pairs = found.values.get(BY_ADDRESS).into_iter().flatten().filter_map(|pair| pair.split_once(' '));
+    let is_innocent = |address: &str| inputs.innocent.contains(&(AttackKind::Accounts, source_name(address)));
+    pairs.filter(|(_, address)| is_innocent(address)).map(|(user, _)| user).collect()
+}
+
+/// The steps with which playbooks answer one alert without asking anybody, each with its targets. It leaves out those
+/// whose targets a search finds.
+pub fn automatic_steps<'p>(playbooks: &'p [Playbook], alert: &Alert) -> Vec<(&'p PlaybookStep, Vec<String>)> {
+    let facts = KnownAlert::new(alert, alert.at_ms).facts;
+    let (values, numbers) = (facts.values.clone(), facts.numbers.clone());
+    let shared = shared_networks(&facts).collect();
+    let context = Context { level: Some(alert.level), values, numbers, shared, ..Context::default() };
+    let answering = playbooks.iter().filter(|playbook| playbook.is_triggered_by(&alert.rule));
+    let steps = answering.flat_map(|playbook| playbook.steps.iter().zip(dry_run(playbook, &context)));
+    let automatic = steps.filter(|(_, preview)| preview.holds && preview.approvers == 0 && !preview.targets.is_empty());
+    automatic.map(|(step, preview)| (step, preview.targets)).collect()
 }
 
 impl KnownAlarm {
@@ -405,6 +426,8 @@ fn alert_values(alert: &Alert) -> BTreeMap<String, Vec<String>> {
         ("node", node),
         ("values", alert.values.clone()),
         ("asn_kind", facts.asn_kind.map(|kind| one(kind.name())).unwrap_or_default()),
+        ("address", if facts.flags.has(Flag::SharedAddress) { one("shared") } else { Vec::new() }),
+        ("device", if facts.flags.has(Flag::NewDevice) { one("new") } else { Vec::new() }),
         ("reason", facts.reason.as_deref().map(one).unwrap_or_default()),
         ("fix_within", if alert.family() == "V01" { one(fix_within(facts)) } else { Vec::new() }),
     ];

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use chat::command::{ClusterCommand, Command, Outcome};
 use chat::ids::ShardId;
 use chat::incident::{IncidentCommand, Initiator};
-use chat::state::query;
+use chat::state::{query, staff};
 use chat::{level, limits};
 use cluster::process_clock::{judges, unix_ms};
 use cluster::{Cluster, ShardView};
@@ -22,7 +22,7 @@ use super::muting::Mutes;
 use super::tables::{Tables, playbook_id};
 use super::words::{IncidentSealer, IncidentText};
 use super::{ActionError, Actions, CountUsers, StepResult};
-use crate::detect::attack::AttackKind;
+use crate::detect::attack::{AttackKind, source_name};
 use crate::playbook::{Context, EffectKey, Playbook, PlaybookEffect, end_command};
 use crate::response::planner::{self, PlannedStep};
 
@@ -274,9 +274,14 @@ impl Coordinator {
         state.inputs.dispensable = dispensable;
         state.inputs.widens = query::level(meta)? >= level::ONE_ATTACK;
         state.inputs.declares_again = query::level(meta)? >= level::CONTAINED_IS_CHECKED;
+        if !state.cases.is_empty() {
+            state.inputs.officers = staff::officers(meta, unix_ms())?.try_into().ok();
+        }
         // Other mutes are of single rules.
         let judged = self.mutes.all()?.into_iter();
-        state.inputs.innocent = judged.filter_map(|mute| AttackKind::parse(&mute.rule).zip(mute.value)).collect();
+        state.inputs.innocent = judged
+            .filter_map(|mute| AttackKind::parse(&mute.rule).zip(mute.value.as_deref().map(source_name)))
+            .collect();
         if state.users_counted.is_some_and(|at| at.elapsed() < USER_COUNT_INTERVAL) {
             return Ok(());
         }

@@ -12,7 +12,6 @@ use storage::ClusterKey;
 use super::*;
 use crate::detect::alert::{AlertStanding, Severity};
 use crate::detect::attack::AttackKind;
-use crate::detect::signal::AsnKind;
 use crate::detect::{Alert, Field, SignalFacts};
 use crate::playbook::end_command;
 use crate::response::StepResult;
@@ -283,7 +282,7 @@ fn a_machine_that_is_not_sure_declares_nothing_and_respects_who_is() {
     world.incident(IncidentCommand::AnswerLowering { incident: 1, asked, by, approve: true, reason });
     world.settle();
     assert_eq!(world.incident_record(1).internal, Level::IV, "people have lowered it");
-    world.raise(1, alert("D01.user", Level::III));
+    world.raise(1, alert("D07", Level::III));
     world.settle();
     assert_eq!(
         (world.incident_record(1).internal, world.incident_record(1).stage),
@@ -370,7 +369,7 @@ fn an_address_of_many_people_that_joins_an_attack_is_not_blocked_and_an_innocent
     world.innocent.insert((AttackKind::Messages, "203.0.113.1".to_owned()));
     world.raise(1, from("203.0.113.1"));
     let mut mobile = from("198.51.100.1");
-    mobile.facts.asn_kind = Some(AsnKind::Carrier);
+    mobile.facts.flags = mobile.facts.flags.with(crate::detect::Flag::SharedAddress);
     world.raise(1, mobile);
     world.raise(1, from("203.0.113.7"));
     world.settle();

@@ -12,6 +12,8 @@ mod attacks;
 mod case;
 mod coordinator;
 pub mod crew;
+#[cfg(test)]
+mod innocent_tests;
 mod muting;
 mod planner;
 pub mod service;
@@ -37,6 +39,7 @@ use super::watch::Detector;
 pub use crate::response::planner::MANUAL_RULE;
 pub use asked::pending_effect;
 pub use attacks::SubjectReader;
+pub use case::{COVERED, automatic_steps};
 use coordinator::Coordinator;
 pub use crew::ActionDispatcher;
 pub use muting::{Mutes, Trial};

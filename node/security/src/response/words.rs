@@ -78,7 +78,7 @@ fn shorten(words: &mut IncidentText) -> bool {
         IncidentText::Given(given) => {
             // Users come last: later steps protect and tell them. Of their logins one is enough to know that there are some.
             let can_be_cut = |name: &str, values: &[String]| values.len() > usize::from(name == "logins");
-            let details = ["devices", "cidrs", "logins"].into_iter();
+            let details = ["devices", "cidrs", "by_address", "logins"].into_iter();
             let mut details = details.filter(|name| given.values.get(*name).is_some_and(|all| can_be_cut(name, all)));
             let name = details.next().map(str::to_owned).or_else(|| {
                 let others = given.values.iter().filter(|(name, all)| can_be_cut(name, all));

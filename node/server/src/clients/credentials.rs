@@ -14,6 +14,7 @@ use chat::proof::Challenge;
 use chat::sealed::SealedText;
 use chat::state::{factors, provider, query};
 use chat::wire::{Credentials, FactorProof};
+use cluster::ShardView;
 use node_auth::factor::{FactorAttempt, FactorOwner, FactorRefusal};
 use node_auth::new_password::{NewPasswordError, seal_password};
 use node_auth::{
@@ -26,11 +27,12 @@ use node_base::refusal_log;
 use security::{LoginOutcome, Method, NotRecorded, Visitor};
 
 use crate::clients::services::Services;
-use crate::people::containment::words::held_back;
+use crate::people::containment::words::{NEW_DEVICES_LOCKED, held_back};
 
 /// The error that the client receives.
 pub(crate) type LoginRefusal = (ErrorCode, &'static str);
 
+const RECENT_DEVICE_MS: u64 = 24 * 3_600 * 1_000;
 const DIRECTORY_UNAVAILABLE: &str = "the organization's directory does not answer now";
 
 /// Reason why credentials are not checked.
@@ -124,7 +126,11 @@ pub(crate) async fn authenticate(
         visitor.tag = services.detector.tag(password);
     }
     let deadline = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
-    let result = tokio::time::timeout(deadline, services.authenticator.login(auth, device, purpose)).await;
+    let early_refusal = refusal_before_check(services, (auth, device)).await;
+    let result = match early_refusal {
+        Some(code) => Ok(Err(AuthError::Contained(code))),
+        None => tokio::time::timeout(deadline, services.authenticator.login(auth, device, purpose)).await,
+    };
     let check_containment = |login: Login| match services.containments.refusal(&login, device) {
         // A new password is what staff, or the user, has asked for.
         Some(ErrorCode::PasswordResetRequired) if matches!(purpose, LoginPurpose::ChangePassword(who) if !services.containments.is_password_void(who)) => {
@@ -149,7 +155,20 @@ pub(crate) async fn authenticate(
         None => None,
     };
     record_login(services, visitor, auth, LoginOutcome::refused(claimed.as_ref(), error)).await?;
-    Err((error.code(), refusal_message(error)))
+    let is_mild_lock = early_refusal == Some(ErrorCode::AccountLocked);
+    Err((error.code(), if is_mild_lock { NEW_DEVICES_LOCKED } else { refusal_message(error) }))
+}
+
+/// The check of a token may create an account, and that of a password would tell a guesser that it is right.
+async fn refusal_before_check(services: &Services, (auth, device): (&Credentials, &DeviceId)) -> Option<ErrorCode> {
+    if services.containments.restore_locks().closed_since_ms.is_some() {
+        return Some(ErrorCode::AppFrozen);
+    }
+    let is_password = matches!(auth, Credentials::Password { .. } | Credentials::NewPassword { .. });
+    let claimed = Authenticator::claimed_identity(auth).filter(|_| is_password)?;
+    let is_locked = services.containments.locks_new_devices(&claimed)
+        && is_new_device(services, &claimed, device).await != Some(false);
+    is_locked.then_some(ErrorCode::AccountLocked)
 }
 
 /// Requires the second factor of a user whose `auth` was accepted outside a session. An app vouches for the user of its
@@ -261,6 +280,20 @@ pub(crate) async fn is_new_device(services: &Services, identity: &Identity, devi
     let home = services.cluster.home_shard(&app, &user);
     let device_record = services.cluster.reading(home, move |view| query::device(view, &app, &user, &device).ok());
     device_record.await.flatten().map(|device_record| !device_record.as_ref().is_some_and(devices::is_known))
+}
+
+/// True on the first day of a device that is not the account's first. It may be a stranger's.
+pub(crate) async fn is_recent_device(
+    services: &Services,
+    Identity { app, user }: &Identity,
+    device: &DeviceId,
+) -> bool {
+    let read = |home: &ShardView| {
+        let came_ms = query::device(home, app, user, device).ok()??.first_seen_ms;
+        let has_older = || Some(query::devices(home, app, user).ok()?.iter().any(|(_, it)| it.first_seen_ms < came_ms));
+        Some(unix_ms() < came_ms + RECENT_DEVICE_MS && has_older()?)
+    };
+    Box::pin(services.cluster.reading(services.cluster.home_shard(app, user), read)).await.flatten() == Some(true)
 }
 
 /// Adds the name of a directory that does not answer to the message about it. The chat page looks for these words.

@@ -1,15 +1,17 @@
 //! Adds a newcomer to groups at the first login: to those of the invitation, and to those of all newcomers. A login that
-//! fails in between is repeated, so no account stays without them.
+//! fails in between is repeated, so no account stays without them. A quarantined group is joined at a later login.
 
 use std::time::Duration;
 
-use chat::command::ConversationAction;
+use chat::app::AppCommand;
+use chat::command::{ClusterCommand, Command, ConversationAction};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, GroupId, ShardId};
 use chat::state::{query, team};
-use chat::team::newcomer_mark;
+use chat::team::{TeamCommand, newcomer_mark};
 use chat::user::AccountKind;
 use chat::{level, limits};
+use cluster::outcome::propose;
 use cluster::{Cluster, ShardView};
 use node_auth::{Caller, Identity};
 use node_base::fresh_read::{read_failure, read_fresh};
@@ -19,10 +21,24 @@ use super::services::Services;
 use crate::messaging::conversation::{ActionFailure, RequestOrder, new_backend_session};
 use crate::messaging::router::ConversationRequest;
 
-/// Does nothing for a user who has logged in before.
-pub(super) async fn join_first_groups(services: &Services, identity: &Identity) -> Result<(), ErrorCode> {
+/// `may_be_first`: the user has not used the device before.
+pub(super) async fn join_first_groups(
+    services: &Services,
+    identity @ Identity { app, user }: &Identity,
+    may_be_first: bool,
+) -> Result<(), ErrorCode> {
     let deadline = Instant::now() + Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
-    for group in first_groups(&services.cluster, identity).await? {
+    let cluster = &services.cluster;
+    let meta = cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
+    let waiting = team::waiting_groups(&meta, app, &newcomer_mark(user)).map_err(read_failure)?;
+    let mut groups = if may_be_first { first_groups(cluster, identity).await? } else { Vec::new() };
+    groups.extend(waiting.iter().filter(|group| !groups.contains(group)).copied().collect::<Vec<_>>());
+    if groups.is_empty() {
+        return Ok(());
+    }
+    let restraint = services.containments.restraint(identity, 0);
+    let (quarantined, open): (Vec<_>, Vec<_>) = groups.into_iter().partition(|it| restraint.quarantines(&(*it).into()));
+    for group in open {
         let request = ConversationRequest {
             caller: Caller::service(identity.app.clone()),
             conversation: group.into(),
@@ -32,13 +48,26 @@ pub(super) async fn join_first_groups(services: &Services, identity: &Identity) 
         match services.router.request(request, deadline).await {
             Ok(_) | Err(ActionFailure::Rejected(ErrorCode::AlreadyMember)) => {}
             Err(ActionFailure::Rejected(code)) if !code.retryable() => {
-                let app = &identity.app;
                 tracing::warn!(event = "newcomer_not_added", %app, group = %group.0, why = code.name(), "a group does not take a newcomer");
             }
             Err(_) => return Err(ErrorCode::Unavailable),
         }
     }
-    Ok(())
+    match cluster.level() >= level::GRANTS {
+        _ if quarantined == waiting => Ok(()),
+        true => set_waiting(cluster, identity, quarantined).await,
+        false => {
+            tracing::warn!(event = "newcomer_not_added", %app, why = "group_quarantined", "a group does not take a newcomer");
+            Ok(())
+        }
+    }
+}
+
+async fn set_waiting(cluster: &Cluster, identity: &Identity, groups: Vec<GroupId>) -> Result<(), ErrorCode> {
+    let command =
+        AppCommand::Team { command: TeamCommand::SetWaiting { newcomer: newcomer_mark(&identity.user), groups } };
+    let command = Command::Cluster(ClusterCommand::App { app: identity.app.clone(), command });
+    propose(cluster, ShardId::META, command).await.map(drop)
 }
 
 async fn first_groups(cluster: &Cluster, Identity { app, user }: &Identity) -> Result<Vec<GroupId>, ErrorCode> {

@@ -209,9 +209,15 @@ impl RateLimits {
         self.staff_passwords.check(name)
     }
 
-    pub(crate) fn request(&self, app: &AppId, user: &UserId, ip: IpAddr) -> Result<(), RateExceeded> {
+    pub(crate) fn request(
+        &self,
+        app: &AppId,
+        user: &UserId,
+        ip: IpAddr,
+        is_new_device: bool,
+    ) -> Result<(), RateExceeded> {
         self.proxies.unless_proxy(ip).map_or(Ok(()), |ip| self.throttles.check_address(ip, true))?;
-        self.throttles.check_user(app, user)?;
+        self.throttles.check_user(app, user, is_new_device)?;
         if self.users.0.is_none() {
             return Ok(());
         }
@@ -289,7 +295,7 @@ mod tests {
         let app = AppId::new("main").unwrap();
         let none = RatesSection::none();
         let rates = RateLimits::new(&RatesSection { requests_per_user: 1, ..none }, Proxies::new(&[]));
-        let ask = |name: &str| rates.request(&app, &user(name), IpAddr::from([127, 0, 0, 1]));
+        let ask = |name: &str| rates.request(&app, &user(name), IpAddr::from([127, 0, 0, 1]), false);
         assert_eq!((ask("ann"), ask("ann")), (Ok(()), Ok(())), "a burst passes");
         let RateExceeded { retry_after_ms } = ask("ann").unwrap_err();
         assert!((1..=1_001).contains(&retry_after_ms), "{retry_after_ms}");

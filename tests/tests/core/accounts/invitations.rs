@@ -90,7 +90,7 @@ async fn colleagues_and_a_client_come_in_with_confirmed_addresses() -> Result<()
     let visitor = backend.with_key("");
     let boss = json!({"user": "boss", "password": PASSWORD, "mail_address": "boss@bell.example"});
     backend.done("POST", "/v1/users/import", Some(json!({"users": [boss]}))).await?;
-    staff(&stage, "group create All --owner boss").await?;
+    let all = staff(&stage, "group create All --owner boss").await?["group"].take();
     staff(&stage, "group create Case --owner boss").await?;
     assert_eq!(sign_up(&visitor, &mail, None, "ann@bell.example").await?.name(), "forbidden");
     assert_eq!(visitor.get("/app.json").await?, visitor.get("/app.json?app=none").await?);
@@ -108,6 +108,13 @@ async fn colleagues_and_a_client_come_in_with_confirmed_addresses() -> Result<()
     ensure!(groups_after_login(&stage, &backend, "ann@bell.example").await?.is_empty(), "a removal holds");
     staff(&stage, &format!("user deactivate {}", text(ann)?)).await?;
     assert_eq!(sign_up(&visitor, &mail, None, "ann@bell.example").await?.name(), "account_exists");
+    assert_eq!(sign_up(&visitor, &mail, None, "ann+2@bell.example").await?.name(), "forbidden");
+
+    staff(&stage, &format!("security block --group {} --for 1h --reason spam", text(&all)?)).await?;
+    ensure!(sign_up(&visitor, &mail, None, "boss+2@bell.example").await?.status == 200);
+    ensure!(groups_after_login(&stage, &backend, "boss+2@bell.example").await?.is_empty(), "it is quarantined");
+    staff(&stage, &format!("security unblock --group {}", text(&all)?)).await?;
+    assert_eq!(groups_after_login(&stage, &backend, "boss+2@bell.example").await?, ["All"]);
 
     staff(&stage, "invitation add --limited --group Case --mail carol@client.example").await?;
     let secret = secret_in(&body_of(&mail.texts().pop().context("a mail")?)?)?;
@@ -116,7 +123,8 @@ async fn colleagues_and_a_client_come_in_with_confirmed_addresses() -> Result<()
     assert_eq!(backend.get(&format!("/v1/users/{}", text(&carol)?)).await?["kind"], "limited");
     assert_eq!(groups_after_login(&stage, &backend, "carol@client.example").await?, ["Case"]);
     assert_eq!(sign_up(&visitor, &mail, Some(&secret), "carol@client.example").await?.name(), "invite_invalid");
-    assert_eq!(staff(&stage, "invitation list").await?["invitations"], json!([]));
+    let list = staff(&stage, "invitation list").await?;
+    assert_eq!((&list["invitations"], &list["ended"][0]["accounts"]), (&json!([]), &json!([carol])));
 
     let records = done(&["audit", "search", "--config", &stage.config_file(1), "--log", "usage"]).await?;
     ensure!(records.contains("sign_up"), "{records}");

@@ -18,6 +18,7 @@ const OUT_OF_REACH: &[(&str, &str)] = &[
     ("CrowdedList", "it takes a user with more than 2,000 conversations"),
     ("Unlisted", "it takes a user with more than 2,000 conversations"),
     ("Turn", "it lives while a node restarts by itself to compact a database that is mostly dead"),
+    ("WaitingNewcomer", "it takes a first login while a welcome group is quarantined, and names no user"),
     ("FileFacts", "it lies beside each file of the fixture, and has no key in the state"),
     ("NamedBy", "it is a part of FileFacts"),
 ];

@@ -55,6 +55,8 @@ pub(super) async fn export_and_import(scene: &mut Scene) -> Result<()> {
 
 async fn import(scene: &Scene, moved: &[MarkedWord]) -> Result<()> {
     scene.run("import run @moving/export").await;
+    let robot = scene.run_json("user show Robot").await?;
+    scene.check(robot.to_string().contains(r#""kind":"bot""#), "an account has lost its kind");
     let arrived = json!(shown::read_as_user(scene, MEMBER.name).await?);
     let all = arrived.to_string();
     scene.check_none("exported, and not shown after the import", moved.iter().filter(|word| !word.is_in(&all)));

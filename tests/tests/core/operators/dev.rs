@@ -179,8 +179,11 @@ async fn dev_and_demo_run_from_a_file_of_any_name() -> Result<()> {
     logged_in(Raw::connect(text(&card, "/client")?, &[]).await?, text(&card, "/users/alice/token")?, "phone").await?;
     ensure!(dev.end()?.success());
 
-    let mut demo =
-        renamed().args(["demo", "--no-input", "--keys", "krq"]).stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
+    let mut demo = renamed()
+        .args(["demo", "--no-input", "--keys", "aakraq"])
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .spawn()?;
     let mut out = demo.stdout.take().context("its output")?;
     out.read_exact(&mut [0])?;
     // A build replaces the file while the demo runs.
@@ -189,5 +192,6 @@ async fn dev_and_demo_run_from_a_file_of_any_name() -> Result<()> {
     install()?;
     let shown = std::io::read_to_string(out)?;
     ensure!(demo.wait()?.success() && shown.contains("acknowledged messages lost: 0 of "), "{shown}");
+    ensure!(shown.matches(" has ended").count() == 3 && shown.matches("password, is refused").count() == 3, "{shown}");
     Ok(())
 }

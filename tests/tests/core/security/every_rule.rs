@@ -30,7 +30,8 @@ const CARRIER: Ipv4Addr = Ipv4Addr::new(127, 0, 9, 1);
 const OTHER_NETWORK: Ipv4Addr = Ipv4Addr::new(127, 0, 9, 2);
 
 /// Rules whose event another test makes, with its file below `tests/tests`.
-const ELSEWHERE: [(&str, &str); 14] = [
+const ELSEWHERE: [(&str, &str); 15] = [
+    ("B02.related", "core/security/bystanders.rs"),
     ("B06", "outside/services/virus_scan.rs"),
     ("A06", "core/security/places.rs"),
     ("B03.mentions", "core/security/signals.rs"),
@@ -168,6 +169,15 @@ impl RuleScene {
         self.fires(&["A03.ip", "A04", "A11", "A05.earlier"]).await?;
         self.come(address(12), "machine", password("late", PASSWORD)).await?;
         self.fires(&["A05.ip", "A05.tag"]).await?;
+        for user in ["new0", "new1", "new2"] {
+            self.first_login(user, user).await?;
+            self.come(address(12), user, json!({"token": self.stage.token(user)?})).await?;
+        }
+        for number in 0..MANY {
+            self.come(address(12), "guesser", password(&format!("nobody{number}"), "short")).await?;
+        }
+        self.come(address(12), "guesser", password("late", PASSWORD)).await?;
+        self.fires(&["A05.device", "A06.shared"]).await?;
 
         let mut own = self.first_login("ben", "his-phone").await?;
         let mut stranger = self.first_login("ben", "strange").await?;
@@ -273,7 +283,7 @@ async fn each_shipped_rule_is_fired_by_its_real_event() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn single_messages_count_as_history_only_if_they_are_older_than_the_session() -> Result<()> {
     let mut scene = RuleScene::open().await?;
-    let mut first = scene.stage.logged_in("eve", "machine", 1).await?;
+    let mut first = scene.first_login("eve", "machine").await?;
     let group = new_group(&mut first).await?;
     say(&mut first, group, "Hello").await?;
     let one = json!({"type": "history", "conversation": format!("g:{group}"), "after": 1, "limit": 1});

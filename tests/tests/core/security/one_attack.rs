@@ -1,120 +1,16 @@
 //! One attack is one incident, with one page and one decision. Who is innocent is believed afterwards, and who has lost a
 //! phone is asked before anything is held back.
 
-use std::io::Write;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::time::Duration;
+use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result, ensure};
 use chat::errors::CloseCode;
-use futures_util::future::try_join_all;
-use node_base::clock::unix_ms;
-use node_control::local::LocalCluster;
 use serde_json::{Value, json};
-use tests::cli::Operator;
-use tests::developer::repository;
-use tests::http::HttpBackend;
 use tests::logins::{ask, login, password};
-use tests::outside::HookReceiver;
-use tests::raw::{Raw, RawHeard};
-use tests::slow_mail::SlowMailServer;
-use tests::{TestStage, until};
-use tokio::net::TcpSocket;
+use tests::raw::Raw;
+use tests::until;
 
-const PASSWORD: &str = "correct horse";
-/// Names that are tried from each address.
-const NAMES: usize = 6;
-
-/// The shipped rules, of which the one about stolen passwords fires after 5 names instead of 20: each try costs a connection.
-fn rules() -> Result<String> {
-    let shipped = std::fs::read_to_string(repository().join("node/security/src/data/rules.toml"))?;
-    let (before, from) = shipped.split_once("id = \"A03.ip\"").context("the rule is there")?;
-    let (rule, after) = from.split_once("[[rule]]").context("another one follows")?;
-    let rule = rule.replace("at_least = 20", "at_least = 5").replace("below = 0.05", "below = 0.5");
-    Ok(format!("{before}id = \"A03.ip\"{rule}[[rule]]{after}"))
-}
-
-/// One node with the shipped playbooks, and the pages of its staff on call.
-struct Office {
-    stage: TestStage,
-    pages: HookReceiver,
-    officer: Operator,
-}
-
-impl Office {
-    async fn open() -> Result<Self> {
-        Self::configured("").await
-    }
-
-    /// With `more` at the end of the node's configuration.
-    async fn configured(more: &str) -> Result<Self> {
-        let dir = tempfile::tempdir()?;
-        let mut cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 1, 0)?;
-        cluster.enable_playbooks();
-        let node = cluster.dir().join("node-1");
-        let pages = HookReceiver::start(&node.join("node.pem"), &node.join("node.key"), 0).await?;
-        let secret = dir.path().join("webhook.secret");
-        tests::secret(&secret, "a key of webhooks with more than 32 characters")?;
-        let rules_file = dir.path().join("rules.toml");
-        std::fs::write(&rules_file, rules()?)?;
-        let config = format!(
-            "\n[security]\nrules = {rules_file:?}\n[rates]\nlogins_per_ip = 0\nconnections_per_ip = 0\n[notify]\nca = {:?}\nwebhook_key = {secret:?}\n\
-             private = [\"127.0.0.0/8\"]\n[notify.page]\nwebhooks = [\"https://127.0.0.1:{}/page\"]\n{more}",
-            node.join("ca.pem"),
-            pages.port
-        );
-        let file = node.join("campanile.toml");
-        std::fs::OpenOptions::new().append(true).open(file)?.write_all(config.as_bytes())?;
-        let stage = TestStage::of(cluster, dir).await?;
-        let officer = Operator::hired(&stage, "olga", "security", 1).await?;
-        let backend = HttpBackend::of(&stage, 1).await?;
-        let people = ["alice", "bob", "clara"].map(|user| json!({"user": user, "password": PASSWORD}));
-        backend.done("POST", "/v1/users/import", Some(json!({"users": people}))).await?;
-        Ok(Self { stage, pages, officer })
-    }
-
-    /// A login from this address of the machine, and the answer.
-    async fn come(&self, from: Ipv4Addr, device: &str, auth: &Value) -> Result<(Raw, Value)> {
-        let socket = TcpSocket::new_v4()?;
-        socket.bind(SocketAddr::from((from, 0)))?;
-        let mut raw =
-            Raw::connect_with(socket, &self.stage.cluster.client_url(1)?, self.stage.cluster.ca_pem()).await?;
-        let device = json!({"id": device, "platform": "test"});
-        let answer = ask(&mut raw, json!({"id": 1, "type": "login", "auth": auth, "device": device})).await?;
-        Ok((raw, answer))
-    }
-
-    /// Tries stolen passwords from all of these addresses at the same time, until that is no use any more.
-    async fn attack(&self, from: &[Ipv4Addr]) -> Result<()> {
-        for name in 0..NAMES {
-            for row in from.chunks(4) {
-                let tries = row.iter().map(async |address| {
-                    let last = address.octets()[3];
-                    // Too short for a password: it is refused without the work of hashing it.
-                    let auth = password(&format!("name{name}-{last}"), &format!("{name}x{last}"));
-                    // A blocked address may not even connect.
-                    anyhow::Ok(self.come(*address, "a-machine", &auth).await.is_ok())
-                });
-                try_join_all(tries).await?;
-            }
-        }
-        Ok(())
-    }
-
-    /// The open incidents.
-    async fn incidents(&self) -> Result<Vec<Value>> {
-        Ok(self.stage.cluster.admin(1)?.get("/v1/incidents").await?)
-    }
-
-    async fn blocked(&self) -> Result<usize> {
-        let held: Vec<Value> = self.stage.cluster.admin(1)?.get("/v1/containments").await?;
-        Ok(held.iter().filter(|held| held["what"]["net_blocked"].is_object()).count())
-    }
-}
-
-fn address(last: u8) -> Ipv4Addr {
-    Ipv4Addr::new(127, 0, 0, last)
-}
+use super::office::{Office, PASSWORD, address};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_attack_from_eight_addresses_is_one_incident_with_one_page_and_one_decision() -> Result<()> {
@@ -156,70 +52,6 @@ async fn an_attack_from_eight_addresses_is_one_incident_with_one_page_and_one_de
     until("the ninth is blocked, too", async || Ok(office.blocked().await? == 9)).await?;
     let incidents = office.incidents().await?;
     ensure!(incidents.len() == 1 && office.pages.calls().len() == 1, "{incidents:?}");
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_intruder_in_two_of_25_accounts_is_put_out_without_approval_and_the_owners_chat_on() -> Result<()> {
-    let mail = SlowMailServer::start(Duration::ZERO).await?;
-    let server = format!("server = \"127.0.0.1:{}\"", mail.port);
-    let office =
-        Office::configured(&format!("[notify.mail]\n{server}\nfrom = \"chat@bell.example\"\ntls = false\n")).await?;
-    let backend = HttpBackend::of(&office.stage, 1).await?;
-    let colleagues: Vec<Value> = (4..=25).map(|number| json!({"user": format!("colleague{number}")})).collect();
-    backend.done("POST", "/v1/users/import", Some(json!({"users": colleagues}))).await?;
-    let victims = ["alice", "bob"];
-    let mut owners = Vec::new();
-    for user in victims {
-        let mailbox = json!({"address": format!("{user}@bell.example")});
-        backend.done("PUT", &format!("/v1/users/{user}/mail-address"), Some(mailbox)).await?;
-        owners.push(office.come(address(1), "own-phone", &password(user, PASSWORD)).await?.0);
-    }
-    // The clocks of nodes may differ by a second, so a device of the last second counts as the intruder's.
-    let known_ms = unix_ms();
-    until("the owners' devices are older than the attack", async || Ok(unix_ms() > known_ms + 1_000)).await?;
-    let attacker = address(30);
-    let mut stolen = Vec::new();
-    for user in victims {
-        let (session, hello) = office.come(attacker, "a-machine", &password(user, PASSWORD)).await?;
-        ensure!(hello["type"] == "hello", "{hello}");
-        stolen.push(session);
-    }
-    office.attack(&[attacker]).await?;
-    until("the address is blocked", async || Ok(office.blocked().await? == 1)).await?;
-
-    // The block ends the sessions, but admits the devices until the accounts have forgotten them.
-    for (user, session) in victims.into_iter().zip(stolen) {
-        let mut session = Some(session);
-        until("the intruder, who reconnects each time, is refused", async || {
-            if let Some(mut open) = session.take() {
-                while !matches!(open.hear().await?, RawHeard::Closed(_)) {}
-            }
-            // The address is slowed, too.
-            let Ok((raw, answer)) = office.come(attacker, "a-machine", &password(user, PASSWORD)).await else {
-                return Ok(false);
-            };
-            session = (answer["type"] == "hello").then_some(raw);
-            Ok(answer["name"] == "address_blocked")
-        })
-        .await?;
-    }
-    for user in victims {
-        until("the owner is told", async || {
-            let mut mails = mail.addressed_texts().into_iter();
-            Ok(mails.any(|(to, text)| to.contains(&format!("{user}@")) && text.contains("A safety notice")))
-        })
-        .await?;
-    }
-    for owner in &mut owners {
-        let body = json!({"kind": "text", "text": "Still here"});
-        let send = json!({"id": 2, "type": "send", "to": {"user": "clara"}, "client_msg_id": uuid::Uuid::now_v7(), "body": body});
-        let mut answer = ask(owner, send).await?;
-        while answer["re"] != 2 {
-            answer = owner.frame().await?;
-        }
-        ensure!(answer["type"] == "ack", "{answer}");
-    }
     Ok(())
 }
 

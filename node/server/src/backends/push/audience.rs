@@ -8,7 +8,7 @@ use chat::ids::{AppId, ClientMsgId, ConversationId, DeviceId, ShardId, UserId};
 use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::{FollowedThreads, Member};
-use chat::state::{apps, containment, query, team};
+use chat::state::{apps, query, team};
 use chat::user::{ItemKey, ItemValue};
 use chat::wire::{Body, EventContent, PushTarget};
 use cluster::{Cluster, ShardView};
@@ -18,6 +18,7 @@ use storage::{StorageError, TextKind, Texts};
 
 use crate::backends::app_events::{AppEvent, AppEvents, read_each};
 use crate::messaging::history::HistoryError;
+use crate::people::containment::hits_owner;
 
 /// Maximum length of the names of unread conversations in a notification.
 const UNREAD_BYTES: usize = 1_000;
@@ -304,8 +305,8 @@ impl Audience {
     ) -> Result<Vec<(DeviceId, PushTarget)>, StorageError> {
         let devices = stored_devices(home, &self.texts, app, user)?;
         let Some(meta) = self.cluster.view(ShardId::META).filter(|_| !devices.is_empty()) else { return Ok(devices) };
-        let lock = containment::get(&meta, &Contained::AccountLocked { app: app.clone(), user: user.clone() })?;
-        let is_out = lock.is_some_and(|lock| lock.until_ms > unix_ms()) || apps::is_deactivated(home, app, user)?;
+        let is_locked = hits_owner(&meta, &Contained::AccountLocked { app: app.clone(), user: user.clone() })?;
+        let is_out = is_locked || apps::is_deactivated(home, app, user)?;
         Ok(if is_out { Vec::new() } else { devices })
     }
 

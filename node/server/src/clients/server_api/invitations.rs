@@ -7,10 +7,12 @@ use actix_web::{delete, get, post, web};
 use chat::app::Scope;
 use chat::errors::ErrorCode;
 use chat::group::Visibility;
-use chat::ids::{ConversationId, GroupId, KeyId, ShardId};
+use chat::ids::{ConversationId, GroupId, KeyId, ShardId, UserId};
 use chat::staff::ROOT_NAME;
-use chat::state::{query, team};
-use chat::team::{INVITATION_USES, INVITATIONS, Invitation, InvitationMaker, NEWCOMER_GROUPS, TeamCommand};
+use chat::state::{apps, query, team};
+use chat::team::{
+    INVITATION_USES, INVITATIONS, Invitation, InvitationMaker, NEWCOMER_GROUPS, TeamCommand, newcomer_mark,
+};
 use chat::{limits, text};
 use cluster::ShardView;
 use node_base::apps::secret::ApiSecret;
@@ -26,7 +28,10 @@ use super::call::{ApiCall, read_all, view};
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use crate::clients::newcomers::first_missing_group;
+use crate::people::access::makers::GrantMakers;
 
+/// The beginning of the ids that sign-up chooses.
+pub(super) const NEWCOMER_PREFIX: &str = "u-";
 const DAY_MS: u64 = 24 * 3_600 * 1_000;
 const USUAL_LIFETIME_MS: u64 = 7 * DAY_MS;
 const LIFETIME_MS_MAX: u64 = 90 * DAY_MS;
@@ -133,6 +138,14 @@ pub(super) fn address_hash(secret: &ApiSecret, address: &str) -> [u8; 32] {
     *blake3::hash(format!("{} {}", *secret.reveal(), address.to_lowercase()).as_bytes()).as_bytes()
 }
 
+pub(super) fn maker_of(call: &ApiCall) -> InvitationMaker {
+    match &call.staff {
+        Some(_) if call.key.as_str() == ROOT_NAME => InvitationMaker::Root,
+        Some(_) => InvitationMaker::Staff(call.key.clone()),
+        None => InvitationMaker::ApiKey(call.key.clone()),
+    }
+}
+
 fn invalid(message: impl Into<String>) -> ApiProblem {
     ApiProblem::new(ErrorCode::InvalidField, message)
 }
@@ -197,11 +210,7 @@ pub(super) async fn add_invitation(
     let mut invitation = Box::<Invitation>::default();
     invitation.name = new.name;
     invitation.hash = secret.hash();
-    invitation.by = match &call.staff {
-        Some(_) if call.key.as_str() == ROOT_NAME => InvitationMaker::Root,
-        Some(_) => InvitationMaker::Staff(call.key.clone()),
-        None => InvitationMaker::ApiKey(call.key.clone()),
-    };
+    invitation.by = maker_of(&call);
     invitation.is_limited = new.limited;
     invitation.groups = new.groups;
     invitation.address = written.as_deref().map(|address| address_hash(&secret, address));
@@ -226,6 +235,10 @@ pub(super) async fn add_invitation(
 #[derive(Serialize, ToSchema)]
 pub(crate) struct OpenInvitations {
     invitations: Vec<OpenInvitation>,
+    /// Only for staff: the invitations that have made accounts, and let nobody in now.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(ignore, value_type = Option<Object>)]
+    ended: Vec<OpenInvitation>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -244,39 +257,77 @@ pub(crate) struct OpenInvitation {
     /// The remaining number of uses.
     uses: u32,
     expires_ms: u64,
+    /// `root`, `staff NAME` or `API key ID`.
+    made_by: String,
+    /// Only for staff: the accounts that it has made. It is missing while accounts cannot be read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(ignore, value_type = Option<Object>)]
+    accounts: Option<Vec<UserId>>,
+}
+
+/// The accounts that sign-up has made, by their marks. An invitation keeps no ids, so that an erasure need not find it.
+async fn newcomers(call: &ApiCall) -> Result<BTreeMap<[u8; 16], UserId>, ApiProblem> {
+    let mut found = BTreeMap::new();
+    for shard in call.data_shards() {
+        let mut after = UserId::new(NEWCOMER_PREFIX).ok();
+        while let Some(from) = after.take() {
+            let page = call.read(shard, |view| apps::accounts(view, &call.app, Some(&from), limits::LIST_PAGE)).await?;
+            for (user, _) in page.items {
+                after = Some(user.clone()).filter(|user| user.as_str().starts_with(NEWCOMER_PREFIX));
+                found.extend(after.is_some().then(|| (newcomer_mark(&user), user)));
+            }
+        }
+    }
+    Ok(found)
 }
 
 /// Lists the invitations that can still be used.
 #[utoipa::path(tag = "users", responses((status = 200, description = "All of them", body = OpenInvitations), Refusals), security(("api_key" = ["users:read"])))]
 #[get("/invitations")]
 pub(super) async fn list_invitations(call: ApiCall) -> Result<web::Json<OpenInvitations>, ApiProblem> {
-    let read = |meta: &ShardView| {
-        let mut invitations = Vec::new();
-        for (id, invitation) in team::invitations(meta, &call.app)? {
-            if team::is_open(meta, &invitation, unix_ms())? {
-                invitations.push(OpenInvitation {
-                    invitation: id.to_string(),
-                    by_mail: invitation.address.is_some(),
-                    limited: invitation.is_limited,
-                    uses: invitation.uses_left(),
-                    expires_ms: invitation.expires_ms,
-                    name: invitation.name,
-                    groups: invitation.groups,
-                    leads_into: None,
-                });
-            }
-        }
-        invitations.sort_by_key(|invitation| invitation.expires_ms);
-        Ok(invitations)
+    let mut stored = call.read(ShardId::META, |meta| team::invitations(meta, &call.app)).await?;
+    stored.sort_by_key(|(_, invitation)| invitation.expires_ms);
+    let newcomers = match (&call.staff, stored.iter().all(|(_, invitation)| invitation.taken.is_empty())) {
+        (None, _) => None,
+        (Some(_), true) => Some(BTreeMap::new()),
+        (Some(_), false) => timeout(GROUP_NAMES_TIMEOUT, Box::pin(newcomers(&call))).await.ok().and_then(Result::ok),
     };
-    let mut invitations: Vec<OpenInvitation> = call.read(ShardId::META, read).await?;
+    let cluster = &call.services().cluster;
+    let makers =
+        GrantMakers { cluster, meta: &cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?, app: &call.app };
+    let (mut invitations, mut ended) = (Vec::new(), Vec::new());
+    for (id, invitation) in stored {
+        // In doubt it is listed, so that it can be revoked.
+        let is_open = invitation.uses_left() > 0 && makers.invitation_works(&invitation).await.unwrap_or(true);
+        let own =
+            |all: &BTreeMap<_, UserId>| invitation.taken.iter().filter_map(|mark| all.get(mark).cloned()).collect();
+        let accounts: Option<Vec<UserId>> = newcomers.as_ref().map(own);
+        call.show_people(accounts.iter().flatten());
+        let list = match accounts.as_ref().is_some_and(|accounts| !accounts.is_empty()) {
+            _ if is_open => &mut invitations,
+            true => &mut ended,
+            false => continue,
+        };
+        list.push(OpenInvitation {
+            invitation: id.to_string(),
+            by_mail: invitation.address.is_some(),
+            limited: invitation.is_limited,
+            uses: invitation.uses_left(),
+            expires_ms: invitation.expires_ms,
+            made_by: invitation.by.to_string(),
+            name: invitation.name,
+            groups: invitation.groups,
+            leads_into: None,
+            accounts,
+        });
+    }
     let named = invitations.iter().flat_map(|invitation| invitation.groups.iter().copied()).collect();
     if let Some(groups) = NewcomerGroups::for_staff(&call, named).await? {
         for invitation in &mut invitations {
             invitation.leads_into = Some(groups.of(&invitation.groups, invitation.limited));
         }
     }
-    Ok(web::Json(OpenInvitations { invitations }))
+    Ok(web::Json(OpenInvitations { invitations, ended }))
 }
 
 /// Revokes an invitation. Accounts that it has made stay. The result is a `duplicate` if there is no such invitation.

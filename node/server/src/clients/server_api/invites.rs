@@ -20,6 +20,20 @@ use super::problem::{ApiProblem, Refusals};
 #[derive(Serialize, ToSchema)]
 pub(crate) struct GroupInvites {
     invites: Vec<GroupInvite>,
+    /// The members who came by an invite, also by one that has ended. Known from feature level 9 on.
+    joined: Vec<InvitedMember>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(crate) struct InvitedMember {
+    #[schema(value_type = UserName)]
+    user: UserId,
+    /// The maker of the invite.
+    #[schema(value_type = UserName)]
+    by: UserId,
+    /// The id of the invite, unless it has ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    invite: Option<String>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -47,14 +61,22 @@ pub(super) async fn list_invites(
         record.map(|_| query::invites(view, &call.app, &conversation, unix_ms())).transpose()
     };
     let stored = call.read(shard, read).await?.ok_or(ErrorCode::NotAMember)?;
-    call.count_rows(stored.len());
+    let grants = call.read(shard, |view| query::member_grants(view, &call.app, &conversation)).await?;
+    let joined = grants.into_iter().filter_map(|(user, grants)| {
+        let grant = grants.came_by?;
+        let end = grant.invite?;
+        let invite = stored.iter().find(|(hash, _)| hash.ends_with(&end)).map(|(hash, _)| invite_id(hash));
+        Some(InvitedMember { user, by: call.services().texts.shown_id(&call.app, grant.by), invite })
+    });
+    let joined: Vec<InvitedMember> = joined.collect();
+    call.count_rows(stored.len() + joined.len());
     let invites = stored.into_iter().map(|(hash, invite)| GroupInvite {
         invite: invite_id(&hash),
         by: call.services().texts.shown_id(&call.app, invite.by),
         expires_ms: invite.expires_ms,
         uses: invite.uses,
     });
-    Ok(web::Json(GroupInvites { invites: invites.collect() }))
+    Ok(web::Json(GroupInvites { invites: invites.collect(), joined }))
 }
 
 /// Revokes an invite. Those who have joined by it stay. The result is a `duplicate` if there is no such invite.

@@ -11,8 +11,8 @@ use chat::command::{ClusterCommand, Command, UserCommand};
 use chat::containment::Contained;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
-use chat::state::{apps, containment, query, team};
-use chat::team::{AccountDetails, Invitation, InvitationMaker, TeamCommand, newcomer_mark};
+use chat::state::{apps, query, team};
+use chat::team::{AccountDetails, Invitation, TeamCommand, newcomer_mark};
 use chat::user::{AccountKind, Profile};
 use chat::wire::{Credentials, WireError};
 use cluster::ShardView;
@@ -35,14 +35,16 @@ use security::usage::{OperationRecord, RecordedOperation};
 use security::watch::signals;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use storage::{StorageError, TextKind};
+use storage::TextKind;
 use uuid::Uuid;
 
 use super::call::Api;
-use super::invitations::address_hash;
+use super::invitations::{NEWCOMER_PREFIX, address_hash};
 use super::sessionless::{self, attempt_error, login_error, plain_error, respond};
 use crate::clients::credentials::{self, AttemptRefusal, StatelessChallenge};
 use crate::clients::services::Services;
+use crate::people::access::makers::GrantMakers;
+use crate::people::containment::in_force;
 
 /// Letters and digits that look different from each other.
 const LETTERS: &[u8; 31] = b"abcdefghjkmnpqrstuvwxyz23456789";
@@ -130,14 +132,19 @@ async fn admit(
     let secret = secret.transpose().map_err(plain_error)?;
     let read = |meta: &ShardView| {
         let stored = secret.as_ref().map(|secret| team::invitation(meta, app, &secret.id)).transpose()?.flatten();
-        let is_valid = stored.as_ref().map(|stored| works(meta, app, stored)).transpose()?;
         let domains = team::settings(meta, app)?.sign_up_domains;
         let is_closed = query::app(meta, app)?.is_none_or(|record| record.frozen)
-            || is_contained(meta, &Contained::AppClosed { app: app.clone() })?;
-        Ok((stored.filter(|_| is_valid == Some(true)), domains, apps::profiles_by(meta, app)?, is_closed))
+            || in_force(meta, &Contained::AppClosed { app: app.clone() })?.is_some();
+        Ok((stored, domains, apps::profiles_by(meta, app)?, is_closed))
     };
     let (stored, domains, profiles_by, is_closed) =
         read_fresh(&services.cluster, ShardId::META, read).await.map_err(plain_error)?;
+    let meta = &services.cluster.view(ShardId::META).ok_or_else(|| plain_error(ErrorCode::Internal))?;
+    let makers = GrantMakers { cluster: &services.cluster, meta, app };
+    let stored = match stored {
+        Some(stored) if makers.invitation_works(&stored).await.map_err(plain_error)? => Some(stored),
+        _ => None,
+    };
     let invitation = match (secret, stored) {
         (None, _) if domains.is_empty() || !services.notifier.sends_mail() => {
             return Err(login_error((ErrorCode::Forbidden, "accounts are made only by invitation here")));
@@ -150,22 +157,6 @@ async fn admit(
         return Err(plain_error(ErrorCode::AppFrozen));
     }
     Ok(SignUpRight { invitation, domains, asks_name: profiles_by == ProfilesBy::Users })
-}
-
-/// True unless the invitation has ended, or an incident has disabled its maker.
-fn works(meta: &ShardView, app: &AppId, invitation: &Invitation) -> Result<bool, StorageError> {
-    let is_suspended = match invitation.by.clone() {
-        InvitationMaker::ApiKey(key) => is_contained(meta, &Contained::ApiKeyDisabled { app: app.clone(), key })?,
-        InvitationMaker::Staff(name) => is_contained(meta, &Contained::StaffSuspended { name })?,
-        InvitationMaker::Root => false,
-        // The type is not exhaustive. A further kind of maker lets nobody in until it has an arm here.
-        _ => true,
-    };
-    Ok(!is_suspended && team::is_valid(meta, invitation, unix_ms())?)
-}
-
-fn is_contained(meta: &ShardView, what: &Contained) -> Result<bool, StorageError> {
-    Ok(containment::get(meta, what)?.is_some_and(|measure| measure.until_ms > unix_ms()))
 }
 
 impl SignUpRight {
@@ -256,7 +247,7 @@ async fn choose_id(services: &Services, form: &SignUpForm, address: Option<&str>
     let origin = origin.ok_or_else(|| login_error((ErrorCode::InvalidField, "attempt: a random UUID")))?;
     for number in 0..IDS_PER_ADDRESS {
         let letters = derive(services, "newcomer", &format!("{number} {app} {origin}"), ID_LETTERS, false);
-        let user = UserId::new(format!("u-{letters}")).expect("it is a valid id");
+        let user = UserId::new(format!("{NEWCOMER_PREFIX}{letters}")).expect("it is a valid id");
         let read = |home: &ShardView| {
             let stored = query::mail_address(home, app, &user);
             Ok((query::account(home, app, &user)?.is_some(), stored?))
@@ -282,6 +273,14 @@ async fn make_account(services: &Services, visitor: &Visitor, form: &SignUpForm)
     let address = proved_address(services, &right, form)?;
     let (user, is_made) = choose_id(services, form, address.as_deref()).await?;
     right.require_use(Some(&user))?;
+    if let Some(address) = address.as_deref().filter(|_| right.invitation.is_none())
+        && services.user_search.has_inactive_holder(&form.app, address).await.map_err(plain_error)?
+    {
+        return Err(login_error((
+            ErrorCode::Forbidden,
+            "an account of this mailbox is deactivated: ask for an invitation",
+        )));
+    }
     if is_made {
         return Ok(json!({ "user": user }));
     }

@@ -57,8 +57,8 @@ struct LoggedInUser {
     identity: Caller,
     since_ms: u64,
     device: Arc<DeviceId>,
-    /// The user has not used this device before.
-    is_new_device: bool,
+    /// What detection knows of the device's age.
+    device_flags: Flags,
     /// Detection uses them: rules about spam ignore staff and bots.
     flags: Flags,
     /// Addresses of files end with this token.
@@ -174,8 +174,14 @@ impl SessionContext {
     pub(super) fn check_rate(&self) -> Result<(), RateExceeded> {
         self.rate.check()?;
         match &*self.user.borrow() {
-            Some(LoggedInUser { identity, .. }) => {
-                self.services.rate_limits.request(&identity.app, &identity.user, self.connection.client.ip)
+            Some(LoggedInUser { identity, device_flags, .. }) => {
+                let is_new_device = device_flags.has(security::detect::Flag::NewDevice);
+                self.services.rate_limits.request(
+                    &identity.app,
+                    &identity.user,
+                    self.connection.client.ip,
+                    is_new_device,
+                )
             }
             None => Ok(()),
         }
@@ -544,7 +550,7 @@ impl SessionContext {
 
     fn reader(&self) -> Option<SessionReader> {
         let user = self.user.borrow();
-        let LoggedInUser { identity, is_new_device, device, token, since_ms, item_pages, .. } = user.as_ref()?;
+        let LoggedInUser { identity, device_flags, device, token, since_ms, item_pages, .. } = user.as_ref()?;
         let services = self.services.clone();
         Some(SessionReader {
             cluster: services.cluster.clone(),
@@ -554,7 +560,7 @@ impl SessionContext {
             ip: self.connection.client.ip,
             device: device.clone(),
             token: token.get(),
-            is_new_device: *is_new_device,
+            device_flags: *device_flags,
             since_ms: *since_ms,
             with_items: self.with_items.get(),
             knows_threads: self.core.borrow().knows_threads,

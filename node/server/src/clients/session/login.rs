@@ -25,7 +25,7 @@ use node_base::apps::{self, clients};
 use node_base::clock::unix_ms;
 use node_base::fresh_read::read_failure;
 use node_base::refusal_log;
-use security::detect::{Kind, Signal, SignalFacts};
+use security::detect::{Flag, Flags, Kind, Signal, SignalFacts};
 use security::usage::RecordedOperation;
 use security::watch::signals;
 use security::{LoginOutcome, Visitor};
@@ -78,10 +78,8 @@ pub(super) async fn login(
     let platform = info.platform.clone();
     visitor.new_device = is_new_device(&services, identity, &device).await;
     info.token = login.token.clone();
-    if visitor.new_device != Some(false) {
-        let joined = Box::pin(newcomers::join_first_groups(&services, identity)).await;
-        joined.map_err(|_| (ErrorCode::Unavailable, "the groups of a newcomer cannot be joined now"))?;
-    }
+    let joined = Box::pin(newcomers::join_first_groups(&services, identity, visitor.new_device != Some(false))).await;
+    joined.map_err(|_| (ErrorCode::Unavailable, "the groups of a newcomer cannot be joined now"))?;
     let works_for_app = account_kind(&services, identity).await.works_for_app();
     let max_sessions = if works_for_app { limits::STAFF_SESSIONS } else { limits::USER_SESSIONS };
     let result = match services.sessions.acquire_session(identity, info, max_sessions) {
@@ -137,7 +135,18 @@ pub(super) async fn login(
     let AppSettings { edit_window_ms, recall_window_ms, .. } = settings;
     let followed_threads = if services.cluster.level() >= level::THREADS { limits::FOLLOWED_THREADS } else { 0 };
     let limits = Limits { edit_window_ms, recall_window_ms, followed_threads, ..Limits::default() };
-    Ok(CompletedLogin { login, slot, limits, kind, is_new_device: visitor.new_device == Some(true), stay })
+    let device_flags = device_flags(&services, identity, &device, visitor.new_device == Some(true)).await;
+    Ok(CompletedLogin { login, slot, limits, kind, device_flags, stay })
+}
+
+async fn device_flags(services: &Services, identity: &Identity, device: &DeviceId, is_first_session: bool) -> Flags {
+    match is_first_session {
+        true => Flags::default().with(Flag::FirstSync).with(Flag::NewDevice),
+        false if credentials::is_recent_device(services, identity, device).await => {
+            Flags::default().with(Flag::NewDevice)
+        }
+        false => Flags::default(),
+    }
 }
 
 /// A successful login.
@@ -147,8 +156,8 @@ pub(super) struct CompletedLogin {
     /// With the app's own values.
     pub(super) limits: Limits,
     pub(super) kind: AccountKind,
-    /// The user has not used this device before.
-    pub(super) is_new_device: bool,
+    /// What detection knows of the device's age.
+    pub(super) device_flags: Flags,
     /// The secret with which the device can log in later.
     pub(super) stay: Option<String>,
 }

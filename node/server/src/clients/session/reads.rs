@@ -17,7 +17,7 @@ use node_auth::{Caller, Identity};
 use node_base::clock::{now_ms, unix_ms};
 use node_base::net::frames::encode;
 use parking_lot::Mutex;
-use security::detect::{Flag, Flags, Kind, Signal, SignalFacts};
+use security::detect::{Flags, Kind, Signal, SignalFacts};
 use security::watch::signals;
 
 use super::work::{Checked, PageRead, page_limit};
@@ -50,8 +50,8 @@ pub(super) struct SessionReader {
     pub(super) device: Arc<DeviceId>,
     /// The session's current token, for addresses of files.
     pub(super) token: Option<HolderToken>,
-    /// The user has not used this device before, so it fetches what another device has.
-    pub(super) is_new_device: bool,
+    /// What detection knows of the device's age. A new one fetches what another device has.
+    pub(super) device_flags: Flags,
     /// The time of the login, by the monotonic clock.
     pub(super) since_ms: u64,
     /// The status of a conversation is read with its chat list item.
@@ -238,9 +238,8 @@ impl SessionReader {
     /// A signal for detection about a read.
     pub(super) fn signal(&self, kind: Kind) -> Signal {
         let read = signals::of_user(kind, &self.caller, self.ip);
-        let flags = if self.is_new_device { Flags::default().with(Flag::FirstSync) } else { Flags::default() };
         let device = Some(self.device.as_str().into());
-        Signal { facts: SignalFacts { device, flags, ..read.facts }, ..read }
+        Signal { facts: SignalFacts { device, flags: self.device_flags, ..read.facts }, ..read }
     }
 
     /// True if the event happened while this session was open and its user was a member.

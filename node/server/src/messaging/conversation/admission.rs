@@ -9,9 +9,10 @@ use chat::errors::ErrorCode;
 use chat::event::Role;
 use chat::group::JoinMode;
 use chat::ids::{ConversationId, ShardId, UserId};
-use chat::state::{apps, containment, query};
+use chat::state::{containment, query};
 use cluster::{Cluster, ShardView};
 use futures_util::future::{join_all, try_join_all};
+use node_auth::{AccountStatus, account_status};
 use node_base::clock::unix_ms;
 use node_base::fresh_read::read_fresh;
 use storage::StorageError;
@@ -146,22 +147,30 @@ impl Addition<'_> {
     }
 }
 
-/// An invite does not work while its maker's account is restricted or deactivated.
+/// An invite works only while its maker could make it: not while the account is restricted, limited or not active.
 async fn check_invite(cluster: &Cluster, key: &ConversationKey, code: &[u8; 32]) -> Result<(), ActionFailure> {
     let ConversationKey { app, conversation } = key;
     let maker = |view: &ShardView| query::invite_maker(view, app, conversation, code);
     let Some(user) = read(cluster, cluster.conversation_shard(app, conversation), maker).await? else { return Ok(()) };
-    let is_deactivated =
-        read(cluster, cluster.home_shard(app, &user), |home| apps::is_deactivated(home, app, &user)).await?;
+    let is_able = |home: &ShardView| {
+        let kind = query::account_kind(home, app, &user);
+        Ok(account_status(home, app, &user)? == AccountStatus::Active && !kind?.is_outsider())
+    };
+    let is_able = read(cluster, cluster.home_shard(app, &user), is_able).await?;
     let restrictions = [
         Contained::AccountLocked { app: app.clone(), user: user.clone() },
         Contained::AccountMuted { app: app.clone(), user: user.clone() },
         Contained::AccountReadOnly { app: app.clone(), user: user.clone() },
         Contained::PasswordReset { app: app.clone(), user },
     ];
-    let in_force = |meta: &ShardView| restrictions.iter().map(|what| containment::get(meta, what)).collect();
-    let in_force: Vec<_> = read(cluster, ShardId::META, in_force).await?;
-    match is_deactivated || in_force.iter().flatten().any(|measure| measure.until_ms > unix_ms()) {
+    let restricts = |meta: &ShardView, what: &Contained| {
+        let is_lock = matches!(what, Contained::AccountLocked { .. });
+        let held = containment::get(meta, what)?.filter(|held| held.until_ms > unix_ms());
+        Ok(held.is_some_and(|held| !(is_lock && held.spares_known(what))))
+    };
+    let in_force = |meta: &ShardView| restrictions.iter().map(|what| restricts(meta, what)).collect();
+    let in_force: Vec<bool> = read(cluster, ShardId::META, in_force).await?;
+    match !is_able || in_force.contains(&true) {
         true => Err(ActionFailure::Rejected(ErrorCode::InviteInvalid)),
         false => Ok(()),
     }

@@ -21,7 +21,8 @@ type LimiterInstant = <DefaultClock as Clock>::Instant;
 
 #[derive(Default)]
 struct Buckets {
-    users: HashMap<(AppId, UserId), DefaultDirectRateLimiter>,
+    /// The flag is true if only new devices are limited.
+    users: HashMap<(AppId, UserId), (bool, DefaultDirectRateLimiter)>,
     /// The flag is true if a playbook limits the network.
     nets: Nets<(bool, DefaultDirectRateLimiter)>,
     groups: HashMap<(AppId, ConversationId), DefaultKeyedRateLimiter<UserId>>,
@@ -40,8 +41,8 @@ impl Throttles {
         let mut buckets = self.buckets.write();
         match what {
             Contained::AccountThrottled { app, user } => {
-                let bucket = || RateLimiter::direct(per_second(limits::SLOWED_USER_PER_S));
-                buckets.users.entry((app.clone(), user.clone())).or_insert_with(bucket);
+                let bucket = RateLimiter::direct(per_second(limits::SLOWED_USER_PER_S));
+                buckets.users.insert((app.clone(), user.clone()), (by_playbook, bucket));
             }
             Contained::NetThrottled { net } => {
                 buckets.nets.insert(*net, (by_playbook, RateLimiter::direct(per_second(limits::SLOWED_NET_PER_S))));
@@ -84,13 +85,13 @@ impl Throttles {
         meant.try_for_each(|(_, bucket)| bucket.check().map_err(|early| too_often(&early)))
     }
 
-    pub(crate) fn check_user(&self, app: &AppId, user: &UserId) -> Result<(), RateExceeded> {
+    pub(crate) fn check_user(&self, app: &AppId, user: &UserId, is_new_device: bool) -> Result<(), RateExceeded> {
         if !self.is_active() {
             return Ok(());
         }
         let buckets = self.buckets.read();
-        let bucket = buckets.users.get(&(app.clone(), user.clone()));
-        bucket.map_or(Ok(()), |bucket| bucket.check().map_err(|early| too_often(&early)))
+        let bucket = buckets.users.get(&(app.clone(), user.clone())).filter(|(only_new, _)| is_new_device || !only_new);
+        bucket.map_or(Ok(()), |(_, bucket)| bucket.check().map_err(|early| too_often(&early)))
     }
 
     /// Checks a member's message, on the node that leads the group's shard.
@@ -128,12 +129,15 @@ mod tests {
         let ann = UserId::new("ann").unwrap();
         let throttled = Contained::AccountThrottled { app: app.clone(), user: eve.clone() };
         throttles.add(&throttled, false);
-        assert!(throttles.check_user(&app, &eve).is_ok());
-        let RateExceeded { retry_after_ms } = throttles.check_user(&app, &eve).unwrap_err();
+        assert!(throttles.check_user(&app, &eve, false).is_ok());
+        let RateExceeded { retry_after_ms } = throttles.check_user(&app, &eve, false).unwrap_err();
         assert!((1..=1_001).contains(&retry_after_ms), "{retry_after_ms}");
-        assert!((0..100).all(|_| throttles.check_user(&app, &ann).is_ok()));
+        assert!((0..100).all(|_| throttles.check_user(&app, &ann, false).is_ok()));
+        throttles.add(&throttled, true);
+        assert!((0..100).all(|_| throttles.check_user(&app, &eve, false).is_ok()), "on her own device");
+        assert!((0..100).any(|_| throttles.check_user(&app, &eve, true).is_err()));
         throttles.remove(&throttled);
-        assert!((0..100).all(|_| throttles.check_user(&app, &eve).is_ok()));
+        assert!((0..100).all(|_| throttles.check_user(&app, &eve, false).is_ok()));
     }
 
     #[test]

@@ -36,6 +36,7 @@ use super::server::{refusal_response, respond};
 use super::staff::{AdminCaller, require_app_admin};
 use super::targets::require_revocable;
 use crate::clients::newcomers::first_missing_group;
+use crate::people::access::makers::GrantMakers;
 use crate::providers::ProviderService;
 
 // --- reading and changing the cluster's state --------------------------------------------------------------------
@@ -44,13 +45,25 @@ use crate::providers::ProviderService;
 pub(super) async fn list(cluster: &Cluster) -> Result<Vec<AppInfo>, OperatorRefusal> {
     let meta = metadata::read(cluster).await?;
     let all = query::apps(&meta, limits::APPS)?;
-    Ok(all.into_iter().map(|(app, record)| info(cluster, &meta, app, record)).collect::<Result<_, _>>()?)
+    let mut apps = Vec::new();
+    for (app, record) in all {
+        apps.push(with_stopped_hooks(cluster, &meta, info(cluster, &meta, app, record)?).await);
+    }
+    Ok(apps)
 }
 
 pub(super) async fn show(cluster: &Cluster, app: AppId) -> Result<AppInfo, OperatorRefusal> {
     let meta = metadata::read(cluster).await?;
     let record = metadata::require_app(&meta, &app)?;
-    Ok(info(cluster, &meta, app, record)?)
+    Ok(with_stopped_hooks(cluster, &meta, info(cluster, &meta, app, record)?).await)
+}
+
+async fn with_stopped_hooks(cluster: &Cluster, meta: &ShardView, mut info: AppInfo) -> AppInfo {
+    let makers = GrantMakers { cluster, meta, app: &info.app };
+    for key in info.api_keys.iter_mut().filter(|key| key.made_by.is_some()) {
+        key.is_stopped = makers.hook_works(&key.id).await == Ok(false);
+    }
+    info
 }
 
 fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<AppInfo, StorageError> {
@@ -62,6 +75,7 @@ fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<
         let reads_all = apps::reads_all(meta, &id)?;
         let directory = query::scim_key(meta, &id)?.map(|key| key.directory);
         let posts_to = team::incoming_hook(meta, &id)?.map(|hook| hook.group);
+        let made_by = team::hook_maker(meta, &id)?.map(|maker| maker.by.to_string());
         Ok::<_, StorageError>(ApiKeyInfo {
             id,
             name,
@@ -72,6 +86,8 @@ fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<
             reads_all,
             directory,
             posts_to,
+            made_by,
+            is_stopped: false,
         })
     };
     let api_keys = apps::api_keys(meta, &app)?.into_iter().map(api_key).collect::<Result<_, _>>()?;

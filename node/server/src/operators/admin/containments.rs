@@ -13,14 +13,15 @@ use node_base::apps::secret::is_api_key_id;
 use node_base::clock::unix_ms;
 use node_base::metadata;
 use node_base::operator_error::OperatorRefusal;
-use node_control::containments::{ActiveContainment, ContainmentChanged, NewContainment, Release};
+use node_control::containments::{ActiveContainment, ContainmentChanged, NewContainment, Release, Unblocked};
 
+use super::incidents::IncidentService;
 use super::names::{Named, user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
 use super::staff::AdminCaller;
 use super::targets::{require_api_key, require_conversation, require_user};
-use crate::people::containment::check_quorum;
+use crate::people::containment::{check_quorum, end_mild_form};
 use crate::people::privacy::readers::PeopleRead;
 
 /// Number of measures whose users and groups are named in the list.
@@ -76,6 +77,7 @@ async fn begin(node: &NodeParts, new: NewContainment, by: String) -> Result<Cont
         _ => {}
     }
     let for_ms = what.duration_ms(for_ms);
+    end_mild_form(cluster, &what, &by).await.map_err(|code| OperatorRefusal::new(code, code.message()))?;
     let command = SecurityCommand::Contain { what: what.clone(), for_ms, reason: reason.clone(), by };
     let done = change(cluster, command).await?;
     if what.is_legal_hold() && !done.changed {
@@ -94,6 +96,7 @@ async fn begin(node: &NodeParts, new: NewContainment, by: String) -> Result<Cont
 
 pub(super) async fn release(
     node: web::Data<NodeParts>,
+    incidents: web::Data<IncidentService>,
     caller: web::ReqData<AdminCaller>,
     release: web::Json<Release>,
 ) -> HttpResponse {
@@ -103,10 +106,18 @@ pub(super) async fn release(
         && !is_api_key_id(key.as_str())
         && show(&node.cluster).await.is_ok_and(|all| all.iter().all(|active| active.what != what))
     {
-        return respond(Ok(ContainmentChanged { changed: false }));
+        return respond(Ok(Unblocked::default()));
     }
-    let by = caller.by().to_owned();
-    respond(change(&node.cluster, SecurityCommand::Release { what, by }).await)
+    let released = async {
+        let mut undone = Box::pin(incidents.unblock(&what, &caller)).await?;
+        let release = SecurityCommand::Release { what: what.clone(), by: caller.by().to_owned() };
+        if change(&node.cluster, release).await?.changed {
+            undone.changed = true;
+            undone.ended.push(what);
+        }
+        Ok(undone)
+    };
+    respond(released.await)
 }
 
 /// The measures in force, with everything that was committed before the call.

@@ -2,15 +2,16 @@
 //! source changes the name, and an erased person does not return under another one.
 
 use chat::app::is_forbidden_for_new;
-use chat::command::{Command, Outcome};
+use chat::command::{Command, Outcome, UserCommand};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::import::ImportCommand;
 use chat::login::folded_id;
 use chat::state::{apps, query};
-use chat::user::{Profile, check_profile};
+use chat::user::{AccountKind, Profile, check_profile};
 use chat::{level, limits};
 use cluster::ShardView;
+use cluster::outcome::propose_for;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_auth::directory::AppAccounts;
 use node_auth::identity::{ImportFacts, ImportVerdict, decide_import, is_in_domains, read_domain};
@@ -43,6 +44,8 @@ pub(crate) struct PersonPlan {
     stays_active: bool,
     /// The folder is an export of this app, so its ids are those of the accounts.
     is_own: bool,
+    /// An interrupted run has created the account.
+    is_unfinished: bool,
     /// The folder's word counts for the address.
     vouches: bool,
     note: PersonNote,
@@ -178,6 +181,7 @@ impl ImportService {
             verdict,
             stays_active,
             is_own,
+            is_unfinished: facts.is_namesake_own && !is_own,
             vouches,
             note,
             is_note_new,
@@ -253,6 +257,10 @@ impl ImportService {
             PersonFate::Created => Box::pin(self.create(app, plan)).await?,
             other => other,
         };
+        if person.kind != AccountKind::Person && (fate == PersonFate::Created || plan.is_unfinished) {
+            let set = propose_for(&self.cluster, app, &person.user, UserCommand::SetKind { kind: person.kind }).await;
+            set.map_err(|code| OperatorRefusal::new(code, format!("the kind of {} cannot be set", person.user)))?;
+        }
         let account = match &fate {
             PersonFate::Conflict(_) | PersonFate::Refused => return Ok(fate),
             _ if plan.is_own => return Ok(fate),
@@ -312,6 +320,10 @@ impl ImportService {
         let picture = node_base::picture::is_imported(&profile.avatar).then(|| std::mem::take(&mut profile.avatar));
         if is_forbidden_for_new(user) || check_profile(&profile).is_err() {
             return Ok(PersonFate::Refused);
+        }
+        if person.kind.is_outsider() && self.cluster.level() < level::TEAMS {
+            let message = format!("the kind of {user} needs feature level 8: run campanile cluster upgrade");
+            return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
         }
         if quota::users_left(&self.cluster, app).map_err(unreadable)? == 0 {
             let message = "the app's limit for users is reached: raise it with campanile app set";

@@ -27,7 +27,7 @@ use super::history::AddressHistory;
 use crate::people::notify::NoticeTo;
 
 /// Accounts that are secured at once.
-const AT_ONCE: usize = 16;
+pub(super) const AT_ONCE: usize = 16;
 /// The beginning of the author of a void password that its own user has asked for.
 const BY_USER: &str = "user ";
 
@@ -70,6 +70,15 @@ impl AccountAccess {
         Ok(devices.into_iter().filter(|(id, device)| intrusion.has_brought(id, device)).map(|(id, _)| id).collect())
     }
 
+    /// The time at which a playbook has put the stranger out. `None` if he may still be in.
+    async fn put_out_ms(&self, intrusion: &Intrusion) -> Option<u64> {
+        let Identity { app, user } = &intrusion.identity;
+        let devices = self.read_home(&intrusion.identity, |home| query::devices(home, app, user)).await.ok()?;
+        let brought = devices.iter().filter(|(id, device)| intrusion.has_brought(id, device));
+        let put_out = brought.map(|(_, device)| (!node_auth::devices::is_known(device)).then_some(device.revoked_ms));
+        put_out.collect::<Option<Vec<u64>>>()?.into_iter().max()
+    }
+
     /// Ends all that a login leaves behind, on one device or on all. Names from an alert may not exist.
     pub(crate) async fn revoke(&self, identity: &Identity, which: Revoked) -> Result<(), ErrorCode> {
         match self.change(identity, UserCommand::RevokeLogins { which }).await {
@@ -101,7 +110,13 @@ impl AccountAccess {
         // The stranger is out before the history is read, so nothing is added to it afterwards.
         let unread = AddressHistory::default();
         for some in intrusions.chunks(AT_ONCE) {
+            let put_out = join_all(some.iter().map(|one| self.put_out_ms(one))).await;
             results.extend(join_all(some.iter().map(|one| self.apply(loss, &first, one, &unread))).await);
+            // What was granted since the stranger is out is the owner's.
+            let ended = some.iter().zip(put_out).map(|(one, put_out_ms)| {
+                self.end_grants(std::slice::from_ref(one), put_out_ms.unwrap_or_else(unix_ms))
+            });
+            results.extend(join_all(ended).await.into_iter().map(|ended| ended.map(|()| Vec::new())));
         }
         let since_ms = intrusions.iter().map(|one| one.since_ms).fold(unix_ms().saturating_sub(UNDO_MS), u64::min);
         let only = if let [only] = intrusions { Some(&only.identity) } else { None };

@@ -1,12 +1,15 @@
 //! Who gets into an account, by the list in [`node_auth::ways_in`].
 //!
-//! - `intruder`: takes back what a stranger has set up.
+//! - `intruder`: takes back what a stranger has set up. `grants`: and what he has granted in groups.
+//! - [`makers`]: whether the maker of an invitation or an incoming webhook still has the right.
 //! - `address`: the user's own change of the mail address. `history`: the changes that can still be undone.
 //! - `staff`: changes by staff, which count as access to the user's data.
 
 mod address;
+mod grants;
 mod history;
 mod intruder;
+pub(crate) mod makers;
 mod staff;
 
 use std::sync::Arc;
@@ -61,6 +64,10 @@ impl From<AccessParts> for AccountAccess {
 impl AccountAccess {
     pub(crate) fn detector(&self) -> &Detector {
         &self.0.detector
+    }
+
+    pub(crate) fn notifier(&self) -> &Notifier {
+        &self.0.notifier
     }
 
     async fn read_home<T>(

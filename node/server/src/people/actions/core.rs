@@ -1,6 +1,6 @@
 //! Translates a playbook's step into work for this product. Pure.
 
-use chat::containment::{Contained, LogPart, LoginScope, step_name};
+use chat::containment::{Contained, LogPart, LoginScope, NEW_DEVICES_ONLY, step_name};
 use chat::ids::{AppId, DeviceId, KeyId, NodeId, UserId};
 use chat::limits;
 use node_auth::Identity;
@@ -86,7 +86,13 @@ pub(super) fn plan_step(effect: &PlaybookEffect, context: &Context) -> Result<St
         return Err(ActionError(format!("{wrong} is too wide, or cannot be contained")));
     }
     let case = input.argument("case").map(|case| format!(", case {case}")).unwrap_or_default();
-    let reason = format!("{}{case}", effect.action.verb.name()).chars().take(limits::REASON_BYTES / 4).collect();
+    let devices = match input.argument("devices") {
+        None | Some("all") => "",
+        Some("new") => NEW_DEVICES_ONLY,
+        Some(other) => return Err(ActionError(format!("devices {other:?}: expected new or all"))),
+    };
+    let reason =
+        format!("{}{devices}{case}", effect.action.verb.name()).chars().take(limits::REASON_BYTES / 4).collect();
     Ok(StepPlan { work, reason, check: check(effect.action.verify.as_deref())? })
 }
 

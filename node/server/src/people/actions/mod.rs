@@ -4,13 +4,14 @@
 //! step. Repeating it changes nothing, undoing it releases only what the step alone holds, and it expires by itself.
 //! `target` parses targets, `core` translates verbs, `remote` waits until the other nodes have applied a step,
 //! `rehearsal` is the state of drills, and `reach` counts the users that a step would affect. `questions` asks users
-//! about unusual acts before anything is done.
+//! about unusual acts before anything is done. `restricting` tells them of what was done.
 
 mod core;
 pub(crate) mod questions;
 mod reach;
 mod rehearsal;
 pub(crate) mod remote;
+mod restricting;
 mod target;
 
 use std::time::Duration;
@@ -25,6 +26,7 @@ use futures_util::future::BoxFuture;
 use node_auth::Identity;
 use node_auth::ways_in::AccessLoss;
 use node_base::apps;
+use node_base::clock::unix_ms;
 use security::playbook::{Context, PlaybookEffect};
 use security::response::{ActionError, Actions, StepResult};
 use tokio::time::{Instant, sleep};
@@ -65,7 +67,10 @@ impl ActionRunner {
         let undo = effect.key.undo;
         let note = match work {
             ActionWork::Contain { measures, for_ms } => {
-                let nodes = self.contain(&measures, for_ms, (&reason, &by), undo).await?;
+                let nodes = match undo {
+                    true => self.contain(&measures, for_ms, (&reason, &by), true).await?,
+                    false => self.restrict(effect, &measures, for_ms, (&reason, &by)).await?,
+                };
                 if !undo {
                     self.secure_accounts(&measures, context, (&reason, &by)).await?;
                     self.verify(check, &measures).await?;
@@ -82,6 +87,7 @@ impl ActionRunner {
                 self.contain(&measures, 1, (&reason, &by), false).await?;
                 forgotten?;
                 self.verify(check, &measures).await?;
+                Box::pin(self.access.end_grants(&intrusions, unix_ms())).await.map_err(not_secured)?;
                 format!(
                     "{reason}: {} devices of {} users are out, and no longer known",
                     measures.len(),

@@ -16,7 +16,7 @@ use cluster::outcome::propose_for;
 use cluster::{Cluster, ShardView};
 use node_auth::ways_in::AccessLoss;
 use node_base::fresh_read::read_fresh;
-use security::detect::{Alert, Field};
+use security::detect::{Alert, Field, Flag};
 use security::identity::Identity;
 use security::response::AskUser;
 use security::watch::{Detector, signals};
@@ -78,7 +78,14 @@ impl LoginQuestions {
         Self(Arc::new(QuestionParts { cluster, texts, detector, notifier, access }))
     }
 
-    async fn ask_user(&self, act: UnusualAct) -> Result<(), ErrorCode> {
+    async fn ask_user(&self, act: UnusualAct, is_new_device: bool) -> Result<(), ErrorCode> {
+        if is_new_device && act.question.kind == LoginQuestionKind::Login {
+            // At the account's first login, only the device in question could answer.
+            let devices = self.devices(&act.identity).await?;
+            if devices.keys().all(|device| Some(device) == act.question.device.as_ref()) {
+                return Ok(());
+            }
+        }
         let UnusualAct { identity: Identity { app, user }, question } = act;
         let LoginQuestion { id, kind, device, place, .. } = question.clone();
         let place = place.unwrap_or_default();
@@ -177,7 +184,7 @@ impl AskUser for LoginQuestions {
         let Some(act) = UnusualAct::of(&alert, |ip| self.0.detector.place(ip)) else { return };
         let this = self.clone();
         tokio::spawn(async move {
-            if let Err(code) = this.ask_user(act).await {
+            if let Err(code) = this.ask_user(act, alert.facts.flags.has(Flag::NewDevice)).await {
                 tracing::warn!(
                     event = "login_question_lost",
                     code = code.name(),

@@ -25,7 +25,7 @@ pub(crate) struct ContainmentSpan {
     pub(crate) since_ms: u64,
     pub(crate) until_ms: u64,
     /// A playbook's measure against an address only affects users that are unknown there, since many people share an
-    /// address. An operator's measure affects all users.
+    /// address. An operator's measure affects all users. For a lock or throttle of an account: it hits only new devices.
     pub(crate) by_playbook: bool,
 }
 
@@ -183,8 +183,16 @@ impl ContainedSet {
     }
 
     /// True if even the user's existing sessions have no access. A closed app only refuses new logins.
-    pub(super) fn keeps_out(&self, Identity { app, user }: &Identity) -> bool {
-        self.freezes(app) || self.contains(&Contained::AccountLocked { app: app.clone(), user: user.clone() })
+    pub(super) fn keeps_out(&self, identity: &Identity) -> bool {
+        self.freezes(&identity.app) || self.is_locked(identity)
+    }
+
+    pub(super) fn lock(&self, Identity { app, user }: &Identity) -> Option<ContainmentSpan> {
+        self.span(&Contained::AccountLocked { app: app.clone(), user: user.clone() })
+    }
+
+    fn is_locked(&self, identity: &Identity) -> bool {
+        self.lock(identity).is_some_and(|span| !span.by_playbook)
     }
 
     /// True if the token was revoked.
@@ -205,13 +213,10 @@ impl ContainedSet {
             return None;
         }
         let identity = &login.identity;
-        let has = |make: fn(AppId, UserId) -> Contained| {
-            self.all.contains_key(&make(identity.app.clone(), identity.user.clone()))
-        };
         if self.freezes(&identity.app) || self.contains(&Contained::AppClosed { app: identity.app.clone() }) {
             return Some(ErrorCode::AppFrozen);
         }
-        if has(|app, user| Contained::AccountLocked { app, user }) {
+        if self.is_locked(identity) {
             return Some(ErrorCode::AccountLocked);
         }
         // A device that stays logged in had its secret before the logins were ended.
@@ -375,6 +380,9 @@ mod tests {
             (contained.refusal(&login("ann", Some(9)), &phone()), contained.refusal(&login("ben", None), &phone())),
             (None, None)
         );
+        let mild = ContainmentSpan { by_playbook: true, ..until(10) };
+        contained.insert(Contained::AccountLocked { app: app(), user: user("eve") }, mild);
+        assert!(contained.refusal(&login("eve", None), &phone()).is_none() && !contained.keeps_out(&identity("eve")));
         contained.insert(Contained::AppFrozen { app: app() }, until(10));
         assert_eq!(contained.refusal(&login("ben", Some(9)), &phone()), Some(ErrorCode::AppFrozen));
     }

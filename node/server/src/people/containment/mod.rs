@@ -15,16 +15,17 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use chat::command::{Command, Revoked};
-use chat::containment::{Contained, Containment, LoginScope, SecurityCommand, is_playbook_step};
+use chat::containment::{Contained, Containment, LoginScope, SecurityCommand};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, DeviceId, KeyId, ShardId};
 use chat::restore::RestoreLock;
 use chat::state::containment;
 use chat::wire::Device;
-use cluster::Cluster;
 use cluster::outcome::propose;
+use cluster::{Cluster, ShardView};
 use node_auth::{Identity, Login, SignedToken};
 use node_base::clock::unix_ms;
+use node_base::fresh_read::read_fresh;
 use node_base::log_level;
 use node_control::restore::RestoreLocks;
 use parking_lot::{Mutex, RwLock};
@@ -129,6 +130,9 @@ impl Containments {
     /// registered. `until_ms`: measures against earlier sessions end those that began by then.
     fn enforce(&self, measure: &Contained, until_ms: u64, by_step: bool) {
         let sessions = &self.0.sessions;
+        if by_step && matches!(measure, Contained::AccountLocked { .. }) {
+            return;
+        }
         // A call can begin after logins were ended, so such a measure counts only at the moment when it is taken.
         if until_ms == u64::MAX || !matches!(measure, Contained::LoginsEnded { .. }) {
             self.0.silenced.lock().extend(Silenced::by(measure));
@@ -290,6 +294,11 @@ impl Containments {
         self.0.contained.read().keeps_out(identity)
     }
 
+    /// True if the user's password opens no further device.
+    pub(crate) fn locks_new_devices(&self, identity: &Identity) -> bool {
+        self.0.contained.read().lock(identity).is_some_and(|span| span.by_playbook)
+    }
+
     /// True if no copies of the user's data are handed out now.
     pub(crate) fn pauses_exports(&self, identity: &Identity) -> bool {
         self.0.contained.read().pauses_exports(identity)
@@ -308,12 +317,10 @@ impl Containments {
             // Holding the lock delays changes that are applied meanwhile. Otherwise they would be lost.
             let mut contained = self.0.contained.write();
             let all = containment::all(&meta)?.into_iter();
-            let span = |Containment { since_ms, until_ms, by, .. }| ContainmentSpan {
-                since_ms,
-                until_ms,
-                by_playbook: is_playbook_step(&by),
-            };
-            let all = all.map(|(what, held)| (what, span(held)));
+            let all = all.map(|(what, held)| {
+                let by_playbook = held.spares_known(&what);
+                (what, ContainmentSpan { since_ms: held.since_ms, until_ms: held.until_ms, by_playbook })
+            });
             contained.replace(all.filter(|(_, span)| span.until_ms > now_ms).collect())
         };
         self.bump_version();
@@ -377,15 +384,39 @@ impl Containments {
     }
 
     /// After a user has set a new password, the old one, which may be known to others, is useless: lifts the demand to
-    /// reset it.
+    /// reset it, and the lock against new devices.
     pub(crate) async fn lift_password_reset(&self, cluster: &Cluster, identity: &Identity) -> Result<(), ErrorCode> {
         let Identity { app, user } = identity.clone();
-        let what = Contained::PasswordReset { app, user };
-        if self.0.contained.read().span(&what).is_none() {
-            return Ok(());
+        let lock = Contained::AccountLocked { app: app.clone(), user: user.clone() };
+        let reset = Some(Contained::PasswordReset { app, user }).filter(|what| self.0.contained.read().contains(what));
+        for what in reset.into_iter().chain(self.locks_new_devices(identity).then_some(lock)) {
+            let by = "the password was set".to_owned();
+            propose(cluster, ShardId::META, Command::Security(SecurityCommand::Release { what, by })).await?;
         }
-        let by = "the password was set".to_owned();
-        let release = Command::Security(SecurityCommand::Release { what, by });
-        propose(cluster, ShardId::META, release).await.map(drop)
+        Ok(())
     }
+}
+
+/// The measure, if it is in force.
+pub(crate) fn in_force(meta: &ShardView, what: &Contained) -> Result<Option<Containment>, storage::StorageError> {
+    Ok(containment::get(meta, what)?.filter(|held| held.until_ms > unix_ms()))
+}
+
+/// True if the measure is in force against all devices of its account. For all but locks and throttles, it always is.
+pub(crate) fn hits_owner(meta: &ShardView, what: &Contained) -> Result<bool, storage::StorageError> {
+    Ok(in_force(meta, what)?.is_some_and(|held| !has_mild_form(what) || !held.spares_known(what)))
+}
+
+fn has_mild_form(what: &Contained) -> bool {
+    matches!(what, Contained::AccountLocked { .. } | Contained::AccountThrottled { .. })
+}
+
+/// Ends the form of this measure that hits only new devices. The state keeps the longer of two, not the stricter.
+pub(crate) async fn end_mild_form(cluster: &Cluster, what: &Contained, by: &str) -> Result<(), ErrorCode> {
+    let is_mild = |meta: &ShardView| Ok(in_force(meta, what)?.is_some_and(|held| held.spares_known(what)));
+    if has_mild_form(what) && read_fresh(cluster, ShardId::META, is_mild).await? {
+        let release = SecurityCommand::Release { what: what.clone(), by: by.to_owned() };
+        propose(cluster, ShardId::META, Command::Security(release)).await?;
+    }
+    Ok(())
 }

@@ -2,6 +2,9 @@
 
 use chat::errors::ErrorCode;
 
+pub(crate) const NEW_DEVICES_LOCKED: &str = "Somebody else may know your password. For a while it only works on devices \
+     that you have used before. Use such a device, set a new password, or ask whoever runs this service.";
+
 /// None for errors that no containment causes.
 pub(crate) fn held_back(code: ErrorCode) -> Option<&'static str> {
     Some(match code {

@@ -22,6 +22,7 @@ pub(crate) enum NoticeTo {
     /// The account's mail address, if it has one.
     Mailbox,
     MailboxOrApp,
+    App,
     Address(String),
 }
 
@@ -50,12 +51,16 @@ impl Notifier {
     ) -> Result<AccountNotice, ErrorCode> {
         let inner = self.0.clone();
         let Identity { app, user } = identity;
-        let reader = inner.reader(app, user).await.map_err(|_| ErrorCode::Unavailable)?.unwrap_or_default();
+        let reader = inner.reader(app, user).await.map_err(|_| ErrorCode::Unavailable)?;
+        // A name from an alert may have no account.
+        let in_app = reader.as_ref().map(|_| AccountRoute::App(identity.clone()));
+        let reader = reader.unwrap_or_default();
         let draft = self.draft(app, &reader, template, texts)?;
         let mail = |address: Option<Address>| address.filter(|_| inner.mail.is_some()).map(AccountRoute::Mail);
         let route = match to {
             NoticeTo::Mailbox => mail(reader.address),
-            NoticeTo::MailboxOrApp => mail(reader.address).or_else(|| Some(AccountRoute::App(identity.clone()))),
+            NoticeTo::MailboxOrApp => mail(reader.address).or(in_app),
+            NoticeTo::App => in_app,
             NoticeTo::Address(address) => mail(address.parse().ok()),
         };
         Ok(AccountNotice { inner, route, draft })
@@ -92,6 +97,10 @@ impl Notifier {
 }
 
 impl AccountNotice {
+    pub(crate) fn has_recipient(&self) -> bool {
+        self.route.is_some()
+    }
+
     /// Does not wait. This node tries again as long as it runs.
     pub(crate) fn send(self) {
         let Self { inner, route: Some(route), draft } = self else { return };

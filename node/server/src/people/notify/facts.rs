@@ -16,7 +16,7 @@ use security::response::words::IncidentText;
 use security::response::{ActionError, MANUAL_RULE};
 
 use super::NotifierInner;
-use super::gather::parse_login;
+use super::victims::parse_login;
 
 /// An incident in the cluster's state.
 pub(super) struct IncidentState {

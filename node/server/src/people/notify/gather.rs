@@ -1,7 +1,5 @@
 //! Collects the evidence of an incident, and searches for other activity of the attacker.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 use std::time::Duration;
 
 use chat::command::ClusterCommand;
@@ -15,11 +13,10 @@ use security::envelope::{Index, RecordSkeleton, RecordedEvent};
 use security::evidence::age::AgeRecipient;
 use security::evidence::inquiry::Records;
 use security::evidence::{Clue, EvidenceQuery, PackageRequest, Pivot};
-use security::incident::facts::StrangerLogin;
 use security::journal::open_personal;
-use security::playbook::decide::{INCOMPLETE, STRANGER_LOGINS};
+use security::playbook::decide::INCOMPLETE;
 use security::playbook::{Context, PlaybookEffect};
-use security::record::{Administration, AdministrationResult, LoginResult, Method, Visit};
+use security::record::{Administration, AdministrationResult, Visit};
 use security::response::words::IncidentText;
 use security::response::{ActionError, StepResult};
 use storage::audit::{self, LogName, Proved};
@@ -27,6 +24,7 @@ use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::NotifierInner;
+use super::victims::FoundLogins;
 
 /// The period in which other activity of an attacker is searched.
 const SEARCH_BACK_MS: u64 = 7 * 24 * 3_600 * 1_000;
@@ -39,55 +37,6 @@ const DEFAULT_EVIDENCE_MS: u64 = 24 * 3_600 * 1_000;
 const DEFAULT_DEPTH: u32 = 2;
 /// Maximum number of steps from clue to clue.
 const DEPTH_MAX: u32 = 4;
-
-/// Reads a value of [`STRANGER_LOGINS`]: the user, the time in Unix milliseconds, and the place.
-pub(crate) fn parse_login(text: &str) -> Option<(String, StrangerLogin)> {
-    let mut parts = text.splitn(3, ' ');
-    let user = parts.next()?.to_owned();
-    let time_ms = parts.next()?.parse().ok()?;
-    Some((user, StrangerLogin { time_ms, place: parts.next().unwrap_or_default().to_owned(), is_certain: true }))
-}
-
-/// The first login of each user from each address on a new device: its time and its place.
-#[derive(Default)]
-struct StrangerLogins {
-    /// Who guesses passwords gets no token by it.
-    only_passwords: bool,
-    first: BTreeMap<(String, IpAddr), (u64, String)>,
-    /// Users who came from the same addresses on their own devices.
-    on_known_devices: BTreeSet<UserId>,
-    /// The network of the newest alert, until a login from it is found. Those of earlier alerts say nothing about it.
-    awaited: Option<IpNet>,
-}
-
-impl StrangerLogins {
-    /// True if the record shows that its visitor was in the account.
-    fn counts(&self, what: &RecordedEvent) -> bool {
-        match what {
-            RecordedEvent::Login { result: LoginResult::Refused { .. }, .. } => false,
-            RecordedEvent::Login { method: Method::Password | Method::Kept, .. } => true,
-            _ => !self.only_passwords,
-        }
-    }
-
-    fn add(&mut self, visit: &Visit, time_ms: u64) {
-        let Some(user) = &visit.user else { return };
-        let key = (user.to_string(), visit.ip);
-        if visit.new_device == Some(false) {
-            self.on_known_devices.insert(user.clone());
-        } else if self.first.get(&key).is_none_or(|(first_ms, _)| time_ms < *first_ms) {
-            self.first.insert(key, (time_ms, place(visit)));
-        }
-    }
-}
-
-/// The place of a login, as far as it is known: city, provider, address.
-fn place(visit: &Visit) -> String {
-    let ip = visit.ip.to_canonical().to_string();
-    let network = visit.network.as_ref().map(|network| [network.city.as_str(), network.isp.as_str()]);
-    let named = network.into_iter().flatten().chain([ip.as_str()]).filter(|part| !part.is_empty());
-    named.collect::<Vec<_>>().join(", ")
-}
 
 /// The clues in the context (`alert.networks`, `alert.subjects` …), of the kinds in `from`.
 fn clues(context: &Context, from: &[String]) -> Vec<Clue> {
@@ -135,10 +84,11 @@ impl NotifierInner {
         let depth =
             args.get("depth").and_then(|depth| depth.first()?.parse().ok()).unwrap_or(DEFAULT_DEPTH).min(DEPTH_MAX);
         let names_suspects = from.iter().any(|name| matches!(name.as_str(), "subject" | "staff"));
-        let mut pivot = Pivot::new(clues(context, &from), names_suspects);
+        let shared = context.shared.iter().filter_map(|network| Some(network.parse::<IpNet>().ok()?.addr()));
+        let mut pivot = Pivot::new(clues(context, &from), names_suspects).with_shared(shared);
         let victims = args.get("victims").and_then(|victims| victims.first());
-        let mut logins =
-            StrangerLogins { only_passwords: victims.is_some_and(|of| of == "passwords"), ..StrangerLogins::default() };
+        let mut logins = FoundLogins::default();
+        logins.only_passwords = victims.is_some_and(|of| of == "passwords");
         let newest = context.values.get("alert.networks").and_then(|networks| networks.last()?.parse().ok());
         logins.awaited = newest.filter(|_| logins.only_passwords);
         let now_ms = unix_ms();
@@ -174,19 +124,10 @@ impl NotifierInner {
         let mut values = pivot.results();
         // The search finds accounts that an attacker used: those of victims, if the playbook says so.
         if victims.is_some() {
-            let users = values.get("subjects").cloned().unwrap_or_default();
-            let of_victims = logins.first.iter().filter(|((user, _), _)| users.contains(user));
-            let mut found: Vec<_> = of_victims.map(|((user, _), login)| (login, user)).collect();
-            // If the list is too long for the incident, the earliest login is kept.
-            found.sort();
-            let found = found.into_iter().map(|((time_ms, place), user)| format!("{user} {time_ms} {place}")).collect();
-            values.insert(STRANGER_LOGINS.to_owned(), found);
+            let spared = logins.name_victims(&self.cluster, &pivot, &mut values).await;
             values.extend((!missing.is_empty()).then(|| (INCOMPLETE.to_owned(), vec!["yes".to_owned()])));
-            let spared = logins.on_known_devices.iter().filter(|user| !users.contains(&user.to_string())).count();
             if spared > 0 {
-                note.push_str(&format!(
-                    "; {spared} users came from there on devices that they had before, and are left alone"
-                ));
+                note.push_str(&format!("; {spared} users came from there on devices of their own, and are left alone"));
             }
         }
         Ok(StepResult { values, note })
@@ -196,24 +137,15 @@ impl NotifierInner {
     async fn search_logins(
         &self,
         query: &EvidenceQuery,
-        (pivot, logins): (&mut Pivot, &mut StrangerLogins),
+        (pivot, logins): (&mut Pivot, &mut FoundLogins),
         missing: &mut Vec<String>,
     ) -> usize {
         let mut records_read = 0;
         let mut observe = |found: Records| {
             records_read += found.records.len();
             let origin = found.anchor.as_ref().map(|anchor| anchor.origin().to_owned()).unwrap_or_default();
-            for (visit, what, time_ms) in found.records.iter().filter_map(|one| self.visit(&origin, one)) {
-                // The end of a session does not say whether its device was the user's own.
-                if logins.only_passwords && !matches!(what, RecordedEvent::Login { .. }) {
-                    continue;
-                }
-                logins.awaited.take_if(|network| network.contains(&visit.ip.to_canonical()));
-                let is_in = logins.counts(&what);
-                pivot.observe(&visit, is_in);
-                if is_in && pivot.is_connected(&visit) {
-                    logins.add(&visit, time_ms);
-                }
+            for visit in found.records.iter().filter_map(|one| self.visit(&origin, one)) {
+                logins.observe(pivot, visit);
             }
         };
         let limit = limits::PIVOT_RECORDS;
@@ -360,17 +292,5 @@ impl NotifierInner {
             }
         }
         Ok(indexes)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn a_mangled_login_is_refused_or_keeps_its_user_and_place() {
-        crate::mangled::each_text(&["ann 1800000000000 Bad Ems, 192.0.2.1", "ann 5"], |text| {
-            let Some((user, login)) = super::parse_login(text) else { return false };
-            assert!(text.starts_with(&format!("{user} ")) && text.ends_with(&login.place));
-            true
-        });
     }
 }

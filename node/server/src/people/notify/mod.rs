@@ -4,7 +4,7 @@
 //! - [`Notifier`]: carries them out. `audience`: chooses the recipients. Drills only reach the recipients of drills.
 //! - `mail`, `webhook`, `app`: the three channels. `once`: each notice is sent once, whichever node coordinates.
 //! - `plain`: notices about other subjects than incidents. `requests`: reminders of users' requests about their data.
-//! - [`service`]: the requests of operators. `gather`: evidence of an incident.
+//! - [`service`]: the requests of operators. `gather`: evidence of an incident. `victims`: whom it has hit.
 //! - `account`: notices about the ways into an account. `unsubscribe`: lets users end mails about missed messages.
 //! - `facts`: the variables of notices and reports. `drafts`: reports that an operator may send after reading.
 //! - `content`: the texts that a step sends. [`approval`]: people approve exactly these texts.
@@ -27,6 +27,7 @@ mod requests;
 pub mod service;
 mod tell;
 mod unsubscribe;
+mod victims;
 mod webhook;
 
 use std::collections::HashSet;
@@ -56,12 +57,12 @@ use crate::messaging::router::Router;
 pub(crate) use account::NoticeTo;
 use app::AppNotices;
 pub(crate) use away::{AwayMailer, MissedMessages};
-pub(crate) use gather::parse_login;
 use mail::Mailer;
 pub(crate) use mail::try_mail;
 use once::NoticeLedger;
 pub(crate) use requests::remind;
 pub(crate) use unsubscribe::{UNSUBSCRIBE_PATH, UnsubscribeError};
+pub(crate) use victims::parse_login;
 use webhook::Webhooks;
 
 /// Reasons why the configuration does not allow notices.

@@ -27,6 +27,15 @@ pub(crate) enum SearchScope {
     /// Everybody who has one of these mail addresses, which are in small letters. A result has its address as its name.
     /// Needs [`chat::level::TEAMS`].
     Addresses(BTreeSet<String>),
+    /// Everybody who cannot log in and gets mail in the same mailbox as this address, which is in small letters. Needs
+    /// [`chat::level::GRANTS`].
+    InactiveOfMailbox(String),
+}
+
+/// The name and the domain of an address. Mail servers deliver `name+anything` to `name`.
+fn mailbox(address: &str) -> Option<(&str, &str)> {
+    let (name, domain) = address.rsplit_once('@')?;
+    Some((name.split('+').next()?, domain))
 }
 
 /// How well a user fits. The best comes first.
@@ -103,6 +112,10 @@ impl ShardNames {
         let matches = self.0.iter().filter_map(|(user, entry)| {
             if let SearchScope::Addresses(addresses) = &query.scope {
                 return addresses.contains(&*entry.mail_address).then_some((Match::Whole, &*entry.mail_address, user));
+            }
+            if let SearchScope::InactiveOfMailbox(address) = &query.scope {
+                let is_meant = !entry.is_active && mailbox(&entry.mail_address) == mailbox(address);
+                return is_meant.then_some((Match::Whole, &*entry.mail_address, user));
             }
             let fit = fit(&text, &spellings, &query.scope, user, entry)?;
             Some((fit, &*entry.name, user))

@@ -48,6 +48,18 @@ impl UserSearch {
         }
     }
 
+    /// True if an account that cannot log in has this mailbox, under any of its addresses.
+    pub(crate) async fn has_inactive_holder(&self, app: &AppId, address: &str) -> Result<bool, ErrorCode> {
+        if self.0.cluster.get().is_none_or(|cluster| cluster.level() < level::GRANTS) {
+            return Ok(false);
+        }
+        let scope = SearchScope::InactiveOfMailbox(address.to_lowercase());
+        match self.find(app, SearchQuery { text: String::new(), scope, limit: 1 }).await {
+            Err(ErrorCode::LimitReached) => Ok(false),
+            found => Ok(!found?.users.is_empty()),
+        }
+    }
+
     /// For each wish, another active account that has its address. An address that two accounts have logs in to neither,
     /// which matters only if one of them has a password.
     pub(crate) async fn other_holders(

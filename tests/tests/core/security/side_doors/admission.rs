@@ -4,86 +4,10 @@ use anyhow::{Result, ensure};
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tests::cli::campanile;
-use tests::http::HttpBackend;
 use tests::{TestStage, until};
 use uuid::Uuid;
 
-use super::{DoorUser, block, staff};
-
-async fn makes_link(user: &mut DoorUser, group: Uuid) -> Result<Value> {
-    let code = Uuid::now_v7();
-    user.does(json!({"type": "add_invite", "group": group, "code": code, "life_ms": 3_600_000, "uses": 9})).await?;
-    Ok(json!({"type": "join", "group": group, "invite": code}))
-}
-
-#[tokio::test]
-async fn a_link_ends_with_its_makers_access_or_at_the_word_of_an_admin_or_of_staff() -> Result<()> {
-    let stage = TestStage::start(1, 2).await?;
-    let backend = HttpBackend::of(&stage, 1).await?;
-    let mut owner = DoorUser::new(&stage, "owner").await?;
-    for end in ["locked", "muted", "read-only", "deactivated", "removed", "admin", "staff", "backend"] {
-        let mut maker = DoorUser::new(&stage, end).await?;
-        let group = owner.creates("work", &[end]).await?;
-        let owners = makes_link(&mut owner, group).await?;
-        let link = makes_link(&mut maker, group).await?;
-        let own =
-            maker.does(json!({"type": "invites", "group": group, "codes": [link["invite"], owners["invite"]]})).await?;
-        ensure!(
-            own["invites"].as_array().map(Vec::len) == Some(1) && own["invites"][0]["code"] == link["invite"],
-            "{own}"
-        );
-        let id = own["invites"][0]["invite"].as_str().unwrap_or_default();
-        let all = owner.does(json!({"type": "invites", "group": group})).await?.to_string();
-        ensure!(all.contains(id) && !all.contains("code"), "{all}");
-        ensure!(staff(&stage, &format!("group invites {group}")).await?.contains(id));
-        let mut guest = DoorUser::new(&stage, &format!("guest-{end}")).await?;
-        ensure!(guest.asks(json!({"type": "join", "group": group, "invite": id})).await?["name"] == "invite_invalid");
-        match end {
-            "locked" => block(&stage, "--user locked").await?,
-            "muted" | "read-only" => block(&stage, &format!("--user {end} --how {end}")).await?,
-            "deactivated" => drop(staff(&stage, "user deactivate deactivated").await?),
-            "removed" => drop(staff(&stage, &format!("group remove {group} removed")).await?),
-            "admin" => drop(owner.does(json!({"type": "end_invite", "group": group, "invite": id})).await?),
-            "staff" => drop(staff(&stage, &format!("group revoke {group} {id}")).await?),
-            _ => drop(backend.done("DELETE", &format!("/v1/groups/{group}/invites/{id}"), None).await?),
-        }
-        let refused = guest.asks(link).await?;
-        ensure!(refused["name"] == "invite_invalid", "{end}: {refused}");
-        guest.does(owners).await?;
-    }
-    Ok(())
-}
-
-#[tokio::test]
-async fn an_invitation_ends_with_its_makers_access() -> Result<()> {
-    let stage = TestStage::start(1, 2).await?;
-    let backend = HttpBackend::of(&stage, 1).await?;
-    for end in ["revoked", "key-revoked", "key-disabled", "staff-revoked"] {
-        let key = staff(&stage, &format!("app api-key create main --name {end} --all-scopes --json")).await?;
-        let key: Value = serde_json::from_str(&key)?;
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let made = if end == "staff-revoked" {
-            let file = stage.cluster.dir().join("ada.token").display().to_string();
-            staff(&stage, &format!("staff add ada --role app_admin --app main --to {file}")).await?;
-            serde_json::from_str(&staff(&stage, &format!("invitation add --token-file {file} --json")).await?)?
-        } else {
-            backend.with_key(&text(&key["key"])).done("POST", "/v1/invitations", Some(json!({}))).await?
-        };
-        let form =
-            json!({"app": "main", "invitation": text(&made["link"]).split_once("invitation=").map(|(_, it)| it)});
-        backend.with_key("").done("POST", "/v1/account/invitation", Some(form.clone())).await?;
-        match end {
-            "revoked" => drop(staff(&stage, &format!("invitation revoke {}", text(&made["invitation"]))).await?),
-            "key-revoked" => drop(staff(&stage, &format!("app api-key revoke main {}", text(&key["id"]))).await?),
-            "key-disabled" => block(&stage, &format!("--api-key {}", text(&key["id"]))).await?,
-            _ => drop(staff(&stage, "staff revoke ada").await?),
-        }
-        for path in ["/v1/account/invitation", "/v1/account/sign-up"] {
-            backend.with_key("").refused("POST", path, Some(form.clone()), 403, "invite_invalid").await?;
-        }
-    }
-    Ok(())
-}
+use super::{DoorUser, staff};
 
 #[tokio::test]
 async fn a_group_that_two_share_outlasts_a_block_and_the_app_can_still_add() -> Result<()> {

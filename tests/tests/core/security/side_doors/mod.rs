@@ -2,6 +2,7 @@
 
 mod admission;
 mod every_request;
+mod grants;
 mod limited;
 mod running;
 

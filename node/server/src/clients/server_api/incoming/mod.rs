@@ -9,6 +9,7 @@ use chat::command::{ConversationAction, UserCommand};
 use chat::errors::ErrorCode;
 use chat::event::{Mentions, Relations, Role};
 use chat::ids::{AppId, ClientMsgId, ConversationId, KeyId, ShardId, UserId};
+use chat::level;
 use chat::state::record::IncomingHook;
 use chat::state::{apps, query, team};
 use chat::team::{AccountDetails, INCOMING_HOOKS, TeamCommand};
@@ -23,9 +24,11 @@ use uuid::Uuid;
 
 use super::call::{Api, ApiCall, blocking};
 use super::for_staff::StaffApi;
+use super::invitations::maker_of;
 use super::problem::ApiProblem;
 use super::profiles::seal_profile;
 use crate::people::access::StaffActor;
+use crate::people::access::makers::GrantMakers;
 
 pub(super) const PATH: &str = "/hooks/";
 /// A longer alert is cut, but it has to be read first.
@@ -49,6 +52,13 @@ pub(super) async fn receive(
 async fn send(call: &ApiCall, body: web::Payload) -> Result<(), ApiProblem> {
     let hook = call.read(ShardId::META, |meta| team::incoming_hook(meta, &call.key)).await?;
     let IncomingHook { group, author, .. } = hook.ok_or(ErrorCode::BadApiKey)?;
+    let cluster = &call.services().cluster;
+    let makers =
+        GrantMakers { cluster, meta: &cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?, app: &call.app };
+    if !makers.hook_works(&call.key).await? {
+        let message = "the staff account that added this webhook has lost the right to: add the webhook again";
+        return Err(ApiProblem::new(ErrorCode::Forbidden, message));
+    }
     let invalid = |message: &str| ApiProblem::new(ErrorCode::InvalidField, message);
     let body = body.to_bytes_limited(BODY_BYTES).await.map_err(|_| super::too_large(BODY_BYTES))?;
     let body = body.map_err(|_| invalid("the request body was incomplete or took too long"))?;
@@ -103,6 +113,9 @@ impl StaffApi {
             code => code.into(),
         })?;
         let entered = async {
+            if call.services().cluster.level() >= level::GRANTS {
+                call.change_team(TeamCommand::SetHookMaker { id: id.clone(), by: maker_of(&call) }).await?;
+            }
             let details = Box::new(AccountDetails::new(AccountKind::Webhook, None, Some(profile)));
             call.change_user(author.clone(), UserCommand::CreateAccountWith { password: None, details }).await?;
             let invite = ConversationAction::Invite { users: vec![author.clone()] };

@@ -126,7 +126,7 @@ impl SessionContext {
     }
 
     fn logged_in(self: &Rc<Self>, re: u64, completed: CompletedLogin, device: Device) {
-        let CompletedLogin { login, slot, limits, kind, is_new_device: first_sync, stay } = completed;
+        let CompletedLogin { login, slot, limits, kind, device_flags, stay } = completed;
         let Login { identity, token, seen_revoked_ms, .. } = login;
         let flags = if kind.works_for_app() { Flags::default().with(Flag::Exempt) } else { Flags::default() };
         let expires_ms = token.as_ref().map(|token| token.expires_ms);
@@ -173,7 +173,7 @@ impl SessionContext {
             identity,
             since_ms,
             device: id,
-            is_new_device: first_sync,
+            device_flags,
             flags,
             token,
             slot,

@@ -4,6 +4,7 @@
 pub(super) mod drill;
 mod service;
 mod subjects;
+mod undo;
 mod weigh;
 
 use actix_web::HttpResponse;

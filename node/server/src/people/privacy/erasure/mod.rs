@@ -15,16 +15,18 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use chat::app::AppCommand;
 use chat::command::{ClusterCommand, Command, ConversationCommand, Outcome, UserCommand};
 use chat::erasure::{Erased, ErasureStep};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
-use chat::state::query;
 use chat::state::record::{Erasure, ErasureDue};
+use chat::state::{query, team};
+use chat::team::{TeamCommand, newcomer_mark};
 use chat::{level, limits};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node_auth::directory::forget_erased;
+use node_auth::directory::{AppGroups, forget_erased};
 use node_auth::registration::{RegistrationError, release_spelling};
 use node_base::clock::{sure_ms, unix_ms};
 use storage::StorageError;
@@ -203,6 +205,10 @@ impl Eraser {
         let app = due.app.clone();
         let actor = due.user.clone();
         let shard = self.cluster.conversation_shard(&app, &conversation);
+        if let ConversationId::Group(group) = conversation {
+            let groups = AppGroups { cluster: self.cluster.clone(), app: app.clone() };
+            Box::pin(groups.name_heir(group, &actor)).await.map_err(ErasureError::Refused)?;
+        }
         let command = ConversationCommand::ForgetMember;
         let of = (app.clone(), actor.clone());
         let at = conversation.clone();
@@ -220,6 +226,11 @@ impl Eraser {
         let erasure = query::erasure(&self.home(due)?, app, user)?.ok_or(ErasureError::Ending)?;
         let meta = self.cluster.view(ShardId::META).ok_or(ErasureError::Ending)?;
         let settings = query::app(&meta, app)?.map(|app| app.settings).unwrap_or_default();
+        let newcomer = newcomer_mark(user);
+        if !team::waiting_groups(&meta, app, &newcomer)?.is_empty() {
+            let command = AppCommand::Team { command: TeamCommand::SetWaiting { newcomer, groups: Vec::new() } };
+            self.submit(ShardId::META, Command::Cluster(ClusterCommand::App { app: app.clone(), command })).await?;
+        }
         let erased = Erased {
             subject: self.vault.name(app.as_str(), Some(user.as_str())),
             app: app.clone(),

@@ -303,7 +303,8 @@ export const ofPages = {
   "The promise {claim} was not kept": "承诺 {claim} 未兑现",
   "The root account adds people.": "由 root 账号添加人员。",
   "The root account cannot ask for copies: it is no person.": "root 账号不代表个人，不能申请副本。",
-  "The root account is no person, and approves nothing.": "root 账号不代表个人，不能批准。",
+  "The root account approves only while there is no security or privacy officer.":
+    "仅在没有安全或隐私人员时，root 账号才能批准。",
   "The root account makes the token: {command}": "由 root 账号生成令牌：{command}",
   "The root account's own token is in the file that [admin] token_file names.":
     "root 账号的令牌在 [admin] token_file 指定的文件中。",

@@ -1,7 +1,7 @@
 // The addresses at which tools post to a group.
 
 import { ask, get, may, part } from "../api.js";
-import { make, section, table } from "../dom.js";
+import { badge, make, section, table } from "../dom.js";
 import { command, deed, field, fold, quoted } from "../forms.js";
 import { t, time } from "../words.js";
 
@@ -11,21 +11,22 @@ export async function incomingHooks({ app, group, redraw }) {
   const at = `/apps/${part(app)}/incoming-hooks`;
   const list = make("div", null);
   /** @param {any} key */
-  function row({ id, name, created_ms }) {
+  function row({ id, name, created_ms, made_by, is_stopped }) {
     const remove = {
       verb: t("Remove"),
       danger: true,
       run: () => ask("DELETE", `${at}/${id}`),
       command: () => `campanile hooks incoming remove ${app} ${id}`,
     };
-    return [name, time(created_ms), fold(t("Remove"), deed(remove, [], redraw))];
+    const maker = make("span", null, made_by, " ", is_stopped && badge(t("stopped: its maker has lost the right"), "bad"));
+    return [name, maker, time(created_ms), fold(t("Remove"), deed(remove, [], redraw))];
   }
   async function showList() {
     const { api_keys } = await get(`/apps/${part(app)}`);
     const rows = api_keys.filter((/** @type {any} */ key) => key.posts_to === group.group).map(row);
     list.replaceChildren(
       rows.length
-        ? table(t("Incoming webhooks"), [t("Name"), t("When"), t("Actions")], rows)
+        ? table(t("Incoming webhooks"), [t("Name"), t("Made by"), t("When"), t("Actions")], rows)
         : make("p", { className: "faint" }, t("There are none.")),
     );
   }

@@ -9,7 +9,6 @@ import { counted, language, languageName, listed, span, t, time } from "../words
 import { missing } from "./reports.js";
 
 /** @typedef {() => Promise<void>} Redraw */
-/** @typedef {Record<string, string>} Values */
 
 const WHY = "WHY";
 
@@ -74,13 +73,6 @@ export function decisions(view, redraw) {
   if (!asking.length && !view.lowering) return null;
   if (!may("POST", "/incidents/{id}/answer"))
     return section(t("To decide"), make("p", null, t("A security officer decides.")));
-  if (!isPerson()) {
-    const next = make("a", { href: "#/staff" }, t("Make an account for yourself"));
-    return section(
-      t("To decide"),
-      make("p", null, t("The root account is no person, and approves nothing."), " ", next),
-    );
-  }
   const form = (/** @type {string} */ run, /** @type {any} */ step, /** @type {boolean} */ approve) =>
     deed(
       {
@@ -135,7 +127,16 @@ export function decisions(view, redraw) {
       fold(t("Refuse"), form(run, step, false)),
     ),
   );
-  return section(t("To decide"), ...cards, view.lowering && lowering(view, redraw));
+  const alone =
+    !isPerson() &&
+    make(
+      "p",
+      { className: "faint" },
+      t("The root account approves only while there is no security or privacy officer."),
+      " ",
+      make("a", { href: "#/staff" }, t("Make an account for yourself")),
+    );
+  return section(t("To decide"), alone, ...cards, view.lowering && lowering(view, redraw));
 }
 
 /** @param {any} view @param {Redraw} redraw */
@@ -229,6 +230,19 @@ export function unblock(what) {
   return `campanile security unblock ${blockOptions(kind, about.app, subject)}`;
 }
 
+/** Says whom an undo trusts, and whom it does not. @param {any} undone @param {Redraw} redraw */
+function tellUndone(undone, redraw) {
+  const { trusted = [], not_trusted = [], void_passwords = [] } = undone ?? {};
+  const sentences = [
+    t("The restrictions have ended."),
+    trusted.length > 0 && t("Trusted for 30 days: {whom}.", { whom: listed(trusted) }),
+    not_trusted.length > 0 && t("Not trusted: {whom}.", { whom: listed(not_trusted) }),
+    void_passwords.length > 0 && t("These users still need a new password: {whom}.", { whom: listed(void_passwords) }),
+  ];
+  tell(sentences.filter(Boolean).join(" "));
+  return redraw();
+}
+
 /** One line for each address or person, however many things are held back of them. @param {any} view @param {any[]} all @param {Redraw} redraw */
 export function heldBack(view, all, redraw) {
   const merged = view.lines.flatMap((/** @type {any} */ { line }) => (line.Took ? [line.Took.from] : []));
@@ -248,27 +262,20 @@ export function heldBack(view, all, redraw) {
   const rows = [...held_by].map(([whom, { how, until, measures }]) => {
     // The user without the app.
     const subject = whom.replace(/ \(.*\)$/, "");
-    const run = (/** @type {Values} */ { innocent, reason }) =>
-      ask("POST", `/incidents/${view.id}/free`, { whom: subject, innocent: Boolean(innocent), reason });
+    // One undo ends all that playbooks hold against an address or a user. Only a void password has to be named.
+    const what = measures.find((one) => !one.password_reset && !one.logins_ended) ?? measures[0];
     const end =
-      may("POST", "/incidents/{id}/free") &&
+      may("POST", "/containments/release") &&
       fold(
         t("End now"),
         deed(
           {
             verb: t("End all of it for {whom}", { whom: subject }),
-            run,
-            command: () => measures.map(unblock).join("; "),
+            run: () => ask("POST", "/containments/release", { what }),
+            command: () => unblock(what),
           },
-          [
-            reason(),
-            field(
-              t("Innocent"),
-              { name: "innocent", type: "checkbox" },
-              t("It has nothing to do with the attack, and is not suspected again for 30 days"),
-            ),
-          ],
-          redraw,
+          [make("p", null, t("A suspected address or sender is trusted for 30 days. An attacked account is not."))],
+          (undone) => tellUndone(undone, redraw),
         ),
       );
     return [whom, listed(how), openEnd(measures, until) ?? time(until), end];
@@ -399,10 +406,9 @@ export function falseAlarm(view, redraw) {
       verb: t("It was a false alarm"),
       run: ({ reason }) => ask("POST", `/incidents/${view.id}/move`, { to: "false_positive", reason }),
       command: ({ reason }) => `campanile incident move ${view.id} false_positive --reason ${quoted(reason || WHY)}`,
-      done: t("Nothing is held back any more, and they are believed for 30 days."),
     },
     [reason()],
-    redraw,
+    (/** @type {any} */ { undone }) => tellUndone(undone, redraw),
   );
   return fold(t("False alarm"), dismiss);
 }

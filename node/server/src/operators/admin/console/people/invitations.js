@@ -5,7 +5,7 @@ import { badge, make, section, table } from "../dom.js";
 import { command, deed, field, fold, quoted } from "../forms.js";
 import { groupPicker } from "../picker.js";
 import { number, t, time } from "../words.js";
-import { groupLink, historyText } from "./find.js";
+import { groupLink, historyText, personLink } from "./find.js";
 
 const DAY_MS = 86_400_000;
 
@@ -102,12 +102,18 @@ function invite(app, changed) {
   return groups.folded(t("Invite people"), form, made);
 }
 
-/** The open invitations, or those that lead into one group. @param {string} app @param {string} [group] */
+/** @param {string} app @param {string[]} accounts */
+function accountLinks(app, accounts) {
+  const links = accounts.map((user) => make("li", null, personLink(app, { user })));
+  return accounts.length > 0 && fold(number(accounts.length), make("ul", null, links));
+}
+
+/** The invitations, or the open ones that lead into one group. @param {string} app @param {string} [group] */
 async function invitationList(app, group) {
   const at = `/apps/${part(app)}/invitations`;
   const list = make("div", null);
   /** @param {any} one */
-  function row({ invitation, name, by_mail, limited, leads_into, uses, expires_ms }) {
+  function row({ invitation, name, by_mail, limited, leads_into, uses, expires_ms, made_by, accounts = [] }) {
     const revoke = {
       verb: t("Revoke the link"),
       danger: true,
@@ -117,16 +123,23 @@ async function invitationList(app, group) {
     return [
       make("span", null, name || t(by_mail ? "By mail" : "By link"), " ", limited && badge(t("limited"))),
       leads_into.length ? groupList(leads_into, ({ group, name }) => groupLink(app, group, name)) : t("no group"),
+      made_by,
+      accountLinks(app, accounts),
       time(expires_ms),
       number(uses),
       fold(t("Revoke"), deed(revoke, [make("p", null, t("Those who have joined by it stay."))], showList)),
     ];
   }
+  /** @param {any} one */
+  function endedRow({ name, by_mail, made_by, accounts }) {
+    return [name || t(by_mail ? "By mail" : "By link"), "", made_by, accountLinks(app, accounts), t("has ended"), "", ""];
+  }
   async function showList() {
     const isWanted = (/** @type {{ leads_into: OpenedGroup[] }} */ { leads_into }) =>
       !group || leads_into.some((one) => one.group === group);
-    const rows = (await get(at)).invitations.filter(isWanted).map(row);
-    const headings = [t("Name"), t("Groups"), t("Until"), t("Uses left"), t("Actions")];
+    const { invitations, ended = [] } = await get(at);
+    const rows = [...invitations.filter(isWanted).map(row), ...(group ? [] : ended.map(endedRow))];
+    const headings = [t("Name"), t("Groups"), t("Made by"), t("Came by it"), t("Until"), t("Uses left"), t("Actions")];
     list.replaceChildren(rows.length ? table(t("Invitations"), headings, rows) : "");
   }
   // The rest of the page stays within reach if this fails.

@@ -265,7 +265,8 @@ impl AppWalk {
         let email = email.unwrap_or_default();
         let picture = self.reader.read(home, |view| archives.texts.user_picture(view, app, user))?;
         let avatar = if is_reference(&avatar) { picture.unwrap_or_default() } else { avatar };
-        self.write(UserLine { id: user.to_string(), user: None, name, email, avatar, fields, deactivated })
+        let kind = self.reader.read(home, |view| query::account_kind(view, app, user))?;
+        self.write(UserLine { id: user.to_string(), user: None, name, email, avatar, fields, deactivated, kind })
     }
 
     /// Reads the profile, and counts the user's other items.
