@@ -93,6 +93,23 @@ pub fn all<V: View>(view: &V) -> Result<Vec<(KeyId, StaffAccount)>, V::Error> {
     Ok(records.iter().filter_map(parse).collect())
 }
 
+/// The number of people who can approve the steps of playbooks, or can once they log in at their provider.
+pub fn officers<V: View>(view: &V, now_ms: u64) -> Result<usize, V::Error> {
+    let approves = |account: &StaffAccount| {
+        [StaffRole::Security, StaffRole::Privacy].iter().any(|role| account.roles.contains(role))
+    };
+    let mut count = closed_staff::all(view)?.iter().filter(|(_, closed)| !closed.is_revoked).count();
+    for (name, account) in all(view)? {
+        count += usize::from(approves(&account) && !has_expired(view, &name, &account, now_ms)?);
+    }
+    Ok(count)
+}
+
+/// True if the account's token is too old. An account from a provider has none, and opens with each login.
+pub fn has_expired<V: View>(view: &V, name: &KeyId, account: &StaffAccount, now_ms: u64) -> Result<bool, V::Error> {
+    Ok(account.expires_ms <= now_ms && view.get(&key::provider::staff(name.as_str()))?.is_none())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -150,21 +167,4 @@ mod tests {
         }
         assert_eq!(add(&mut meta, "one-more", new(&[StaffRole::Auditor], 1)), rejected(ErrorCode::LimitReached));
     }
-}
-
-/// The number of people who can approve the steps of playbooks, or can once they log in at their provider.
-pub fn officers<V: View>(view: &V, now_ms: u64) -> Result<usize, V::Error> {
-    let approves = |account: &StaffAccount| {
-        [StaffRole::Security, StaffRole::Privacy].iter().any(|role| account.roles.contains(role))
-    };
-    let mut count = closed_staff::all(view)?.iter().filter(|(_, closed)| !closed.is_revoked).count();
-    for (name, account) in all(view)? {
-        count += usize::from(approves(&account) && !has_expired(view, &name, &account, now_ms)?);
-    }
-    Ok(count)
-}
-
-/// True if the account's token is too old. An account from a provider has none, and opens with each login.
-pub fn has_expired<V: View>(view: &V, name: &KeyId, account: &StaffAccount, now_ms: u64) -> Result<bool, V::Error> {
-    Ok(account.expires_ms <= now_ms && view.get(&key::provider::staff(name.as_str()))?.is_none())
 }

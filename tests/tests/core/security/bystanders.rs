@@ -157,7 +157,7 @@ async fn attack_beside_a_bystander(attack: PasswordAttack, people: usize) -> Res
         ensure!(hello["type"] == "hello", "{user}: {hello}");
     }
     ensure!(people == 3 || office.blocked().await? == 0, "a shared address is not blocked");
-    ensure!(town.mails("bob")? + &town.mails("clara")? == "", "{}", town.mails("bob")?);
+    ensure!(town.mails("bob")?.is_empty() && town.mails("clara")?.is_empty(), "{}", town.mails("bob")?);
 
     let new = json!({"password": "battery staple 7"});
     town.backend.done("PUT", "/v1/users/alice/password", Some(new)).await?;
@@ -225,7 +225,7 @@ async fn one_command_frees_an_office_and_corrects_its_notices() -> Result<()> {
         office.come(address(50), "a-machine", &password("alice", &format!("x{number}"))).await?;
     }
     until("her account is as protected as before", async || town.is_held("account_locked", "alice").await).await?;
-    ensure!(town.mails("bob")? + &town.mails("clara")? == "", "{}", town.mails("bob")?);
+    ensure!(town.mails("bob")?.is_empty() && town.mails("clara")?.is_empty(), "{}", town.mails("bob")?);
     Ok(())
 }
 
