@@ -42,7 +42,7 @@ pub(super) fn signals() -> Vec<LabelledSignal> {
     };
     let colleague = |number: u64| person(&format!("colleague{number}"), office(0), &[Flag::KnownDevice]);
     for number in 0..COLLEAGUES {
-        push(0, number * 60_000, Kind::LoginSuccess, colleague(number));
+        push(0, number * 60_000, Kind::SessionOpened, colleague(number));
         // Two introductions, at which all type their usual password first: in this office, and in a wholly new one.
         for (name, net) in [("newcomer", office(0)), ("founder", office(1))] {
             let facts = person(&format!("{name}{number}"), net, &[Flag::NewDevice]);

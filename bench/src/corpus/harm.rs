@@ -32,7 +32,7 @@ impl Harm {
                 Verb::AccountLock if step.costs_owner_nothing() => {
                     self.locked.extend(targets.into_iter().map(|user| (user, until_ms)));
                 }
-                Verb::AccountChallenge | Verb::NetChallenge => {}
+                Verb::AccountChallenge | Verb::NetChallenge | Verb::NotifyUser => {}
                 verb if is_false && !verb.limits().harmless => self.restricted.extend(alert.subjects()),
                 _ => {}
             }

@@ -40,6 +40,8 @@ pub struct Unblocked {
     pub changed: bool,
     /// The measures of playbooks that have ended.
     pub ended: Vec<Contained>,
+    /// The measures that stay, because they protect the victims of an address that is not trusted.
+    pub kept: Vec<Contained>,
     /// The addresses and users that rules of the same kind do not suspect for 30 days.
     pub trusted: Vec<String>,
     /// Further addresses of a false alarm. They may be those of a real attack.

@@ -4,6 +4,7 @@ use super::{group, moderation, writers};
 use crate::app::is_system;
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
+use crate::event::Role;
 use crate::ids::UserId;
 use crate::level::{self, since};
 use crate::limits;
@@ -150,8 +151,29 @@ pub(crate) fn note_entry<V: View>(
     };
     let came_by =
         Some(GroupGrant { by: by.clone(), made_ms, invite: code.and_then(|code| code.last_chunk().copied()) });
-    overlay
-        .store(key::member_grants(scope.app, scope.conversation, user), &MemberGrants { came_by, invites: Vec::new() });
+    overlay.store(
+        key::member_grants(scope.app, scope.conversation, user),
+        &MemberGrants { came_by, ..MemberGrants::default() },
+    );
+    Ok(())
+}
+
+/// Notes that the actor has given `user` this role.
+pub(crate) fn note_role<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    user: &UserId,
+    role: Role,
+) -> ApplyResult<(), V> {
+    if overlay.level < level::GRANTS {
+        return Ok(());
+    }
+    let grant = GroupGrant { by: scope.actor.clone(), made_ms: overlay.time_ms, invite: None };
+    let promoted_by = (role > Role::Member && !is_system(scope.actor)).then_some(grant);
+    let grants = grants_of(overlay, scope, user)?;
+    if grants.promoted_by != promoted_by {
+        overlay.store(key::member_grants(scope.app, scope.conversation, user), &MemberGrants { promoted_by, ..grants });
+    }
     Ok(())
 }
 

@@ -213,6 +213,7 @@ pub(crate) fn set_role<V: View>(
         demote_owner(overlay, scope, &settings)?;
     }
     writers::promote(overlay, scope, &conversation, user)?;
+    super::admission::note_role(overlay, scope, user, role)?;
     member.role = role;
     sequence::store_member(overlay, scope, user, &member);
     let event = Event::RoleChanged { user: user.clone(), role, by: scope.actor.clone() };

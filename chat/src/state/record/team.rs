@@ -60,7 +60,7 @@ pub struct WaitingNewcomer {
     pub groups: Vec<GroupId>,
 }
 
-/// A member's leave for others to come in.
+/// A member's leave for others to come in, or to have a role.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct GroupGrant {
@@ -76,6 +76,8 @@ pub struct GroupGrant {
 #[non_exhaustive]
 pub struct MemberGrants {
     pub came_by: Option<GroupGrant>,
+    /// The last time that a member made this one an admin or the owner.
+    pub promoted_by: Option<GroupGrant>,
     /// For each invite, the end of its code's hash, and the time at which it was made.
     pub invites: Vec<([u8; 8], u64)>,
 }
@@ -99,5 +101,5 @@ stored! {
     IncomingHook in IncomingHook: APP { group: G1, author: G1 } => APP_KEYS;
     HookMaker in HookMaker: APP { by: G1, is_ended: G1 } => APP_KEYS;
     WaitingNewcomer in WaitingNewcomer: APP { groups: G1 } => APP_SETTINGS;
-    MemberGrants in MemberGrants: MODERATION { came_by: G2, invites: G2 } => MODERATION;
+    MemberGrants in MemberGrants: MODERATION { came_by: G2, promoted_by: G2, invites: G2 } => MODERATION;
 }

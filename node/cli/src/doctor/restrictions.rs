@@ -18,7 +18,7 @@ pub(super) async fn examine(admin: &AdminClient, config: &str) -> Vec<Finding> {
     if !sources.is_empty() {
         let next = format!(
             "campanile security blocks{options} lists them; campanile security unblock{options} --net ADDRESS, or --user \
-             USER, frees one that is innocent"
+             USER --how muted, frees one that is innocent"
         );
         let found = format!("playbooks restrict {} addresses or users", sources.len());
         findings.push(Finding::warning("restrictions", found, next));

@@ -171,7 +171,7 @@ Example:
     },
     /// Approve a playbook step, or a lower level
     #[command(after_help = "\
-This requires an account of your own (campanile staff add), so that two accounts are two people.
+This requires an account of your own (campanile staff add), unless nobody has the role security or privacy.
 
 Example:
   campanile incident approve --config chat/node-1/campanile.toml --token-file ann.token 12 freeze --reason 'seen the log'

@@ -118,6 +118,10 @@ async fn unblock(at: &AdminTarget, what: Contained, yes: bool) -> Result<(), Com
 pub(crate) fn describe_undone(undone: &Unblocked, at: &AdminTarget) -> String {
     let options = at.options();
     let mut lines: Vec<String> = undone.ended.iter().map(|what| format!("ended: {}", describe(what))).collect();
+    lines.extend(undone.kept.iter().map(|what| format!("stays, against another address: {}", describe(what))));
+    if undone.trusted.is_empty() && undone.ended.iter().any(|what| matches!(what, Contained::AccountLocked { .. })) {
+        lines.push(format!("if a stranger may know the password, replace it: campanile user reset{options} USER"));
+    }
     let mut list = |names: &[String], label: &str, hint: String| {
         lines.extend((!names.is_empty()).then(|| format!("{label}: {} ({hint})", names.join(", "))));
     };
@@ -135,16 +139,15 @@ pub(crate) fn describe_undone(undone: &Unblocked, at: &AdminTarget) -> String {
     lines.join("\n")
 }
 
-/// The command that undoes all that playbooks hold against an address or a user.
+/// The command that undoes all that playbooks hold against a suspected address or user. A lock protects its user, so
+/// nothing suggests ending it.
 pub(crate) fn unblock_command(what: &Contained, options: &str) -> Option<String> {
     let target = match what {
         Contained::NetBlocked { net } | Contained::NetChallenged { net } | Contained::NetThrottled { net } => {
             format!("--net {net}")
         }
-        Contained::AccountLocked { app, user }
-        | Contained::AccountMuted { app, user }
-        | Contained::AccountReadOnly { app, user }
-        | Contained::AccountThrottled { app, user } => format!("--app {app} --user {}", shell_quoted(user)),
+        Contained::AccountMuted { app, user } => format!("--app {app} --user {} --how muted", shell_quoted(user)),
+        Contained::AccountThrottled { app, user } => format!("--app {app} --user {} --how slowed", shell_quoted(user)),
         _ => return None,
     };
     Some(format!("campanile security unblock{options} {target}"))

@@ -135,7 +135,7 @@ impl RuleEngine {
     fn with_shared_address(&mut self, signal: &Signal) -> Option<Signal> {
         let Signal { at_ms, facts, .. } = signal;
         let ip = facts.ip?;
-        if signal.kind == Kind::LoginSuccess && facts.flags.has(Flag::KnownDevice) {
+        if signal.kind == Kind::SessionOpened && facts.flags.has(Flag::KnownDevice) {
             self.addresses.note(ip, (&facts.app, &facts.subject), &facts.device, *at_ms);
         }
         let flags = facts.flags.with(Flag::SharedAddress);

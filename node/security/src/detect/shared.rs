@@ -36,7 +36,8 @@ fn short_hash(value: impl Hash) -> u32 {
 }
 
 impl AddressUsers {
-    /// Notes a login on a device that the user had used before.
+    /// Notes a login on a known device. One that has just joined an older device of its account is not: an intruder with
+    /// three accounts would make his own address shared.
     pub fn note(&mut self, ip: IpAddr, user: impl Hash, device: impl Hash, at_ms: u64) {
         let ip = subscriber_prefix(ip);
         if self.recent.len() >= ADDRESSES {

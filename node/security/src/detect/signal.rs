@@ -102,7 +102,7 @@ impl Kind {
             | Self::ClaimFalse => DEVICE,
             Self::SessionUse => &[Flag::NewDevice, Flag::KnownDevice, Flag::FirstSync],
             Self::MessageSent => &[Flag::Media, Flag::Exempt, Flag::Related],
-            Self::SessionOpened => &[Flag::Exempt],
+            Self::SessionOpened => &[Flag::Exempt, Flag::KnownDevice],
             Self::HistoryRead | Self::ProfileRead => &[Flag::FirstSync, Flag::NewDevice],
             Self::GroupJoined => &[Flag::NewDevice, Flag::KnownDevice, Flag::Expected],
             Self::NodePortRefused => &[Flag::Expected],

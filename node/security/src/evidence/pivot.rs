@@ -22,6 +22,11 @@ const GUESSED_ACCOUNTS: usize = 5;
 const NEAR_FAILURES: usize = 5;
 const NEAR_MS: u64 = 3_600_000;
 
+/// A device that came within this time before a login is not yet the user's own, in milliseconds.
+const RECENT_MS: u64 = 24 * 3_600_000;
+
+type UserDevice = (Option<UserId>, DeviceId);
+
 /// What a visitor has achieved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum VisitResult {
@@ -75,7 +80,9 @@ pub struct Pivot {
     ips: BTreeSet<IpAddr>,
     devices: BTreeSet<DeviceId>,
     subjects: BTreeSet<UserId>,
-    addresses: AddressUsers,
+    /// The times of logins on known devices, and on new ones.
+    known_logins: BTreeMap<IpAddr, BTreeMap<UserDevice, u64>>,
+    first_logins: BTreeMap<UserDevice, u64>,
     /// Addresses that the alerts know to be shared.
     shared: BTreeSet<IpAddr>,
     /// The devices of the alerts.
@@ -106,7 +113,14 @@ impl Pivot {
 
     /// The search has only recent logins, so their age does not matter.
     fn is_shared(&self, ip: IpAddr) -> bool {
-        self.shared.contains(&subscriber_prefix(ip)) || self.addresses.is_shared(ip, None, 0)
+        let ip = subscriber_prefix(ip);
+        let mut users = AddressUsers::default();
+        for (own @ (user, device), at_ms) in self.known_logins.get(&ip).into_iter().flatten() {
+            if !self.is_attackers(device) && self.first_logins.get(own).is_none_or(|ms| ms + RECENT_MS < *at_ms) {
+                users.note(ip, user, device, *at_ms);
+            }
+        }
+        self.shared.contains(&ip) || users.is_shared(ip, None, 0)
     }
 
     fn is_attackers(&self, device: &DeviceId) -> bool {
@@ -155,8 +169,14 @@ impl Pivot {
         let ip = visit.ip.to_canonical();
         let device = visit.device.as_ref().zip(visit.app.as_ref());
         let is_known = visit.new_device == Some(false);
-        if is_known && result != VisitResult::Refused && device.is_some_and(|(own, _)| !self.is_attackers(&own.id)) {
-            self.addresses.note(ip, (&visit.app, &visit.user), device.map(|(device, _)| &device.id), time_ms);
+        if let Some((device, _)) = device.filter(|_| result != VisitResult::Refused && visit.new_device.is_some()) {
+            let logins = if is_known {
+                self.known_logins.entry(subscriber_prefix(ip)).or_default()
+            } else {
+                &mut self.first_logins
+            };
+            let last_ms = logins.entry((visit.user.clone(), device.id.clone())).or_default();
+            *last_ms = time_ms.max(*last_ms);
         }
         if !is_known && result == VisitResult::Refused {
             self.failures.entry(subscriber_prefix(ip)).or_default().insert(time_ms);
@@ -271,12 +291,14 @@ mod tests {
     #[test]
     fn a_new_device_is_suspected_for_its_own_guesses_or_for_an_address_that_is_not_shared() {
         let office = "198.51.100.1";
-        for (colleagues, of_laptop) in [(2, Some(Suspicion::Address)), (3, None)] {
+        for (colleagues, back_ms, of_laptop) in
+            [(2, 2 * RECENT_MS, Some(Suspicion::Address)), (3, 2, Some(Suspicion::Address)), (3, 2 * RECENT_MS, None)]
+        {
             let mut pivot = Pivot::new([ip(office)], false);
             for number in 1..=colleagues {
                 let name = format!("colleague{number}");
                 pivot.observe(&visit(office, &name, &name, true), VisitResult::Entered, 1);
-                pivot.observe(&visit(office, &name, &name, false), VisitResult::Other, 2);
+                pivot.observe(&visit(office, &name, &name, false), VisitResult::Other, back_ms);
             }
             for number in 1..=5 {
                 pivot.observe(&visit(office, &format!("name{number}"), "evil", true), VisitResult::Refused, number);

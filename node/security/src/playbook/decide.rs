@@ -144,7 +144,7 @@ fn is_widened(verb: Verb) -> bool {
 
 /// Steps whose condition can begin to hold later: staff may find out that an incident is about personal data.
 fn can_follow_category(verb: Verb) -> bool {
-    matches!(verb, Verb::NotifyAnnounce | Verb::NotifyController | Verb::ExportPause)
+    matches!(verb, Verb::NotifyAnnounce | Verb::NotifyController | Verb::ExportPause | Verb::Page)
 }
 
 /// Identifies an effect.
@@ -316,6 +316,7 @@ impl<'a> RunStep<'a> {
             // Without this, an earlier release has done it, and it is unknown on what.
             StepStatus::Done => self.context.covered.contains_key(&self.number) && !self.targets().is_empty(),
             StepStatus::Asking => self.targets().len() > state.targets as usize,
+            StepStatus::Skipped(SkipReason::Condition) if self.step().verb == Verb::Page => true,
             StepStatus::Skipped(SkipReason::Condition | SkipReason::NoTargets) => !self.targets().is_empty(),
             _ => false,
         }

@@ -69,7 +69,7 @@ fn colleagues(first: &Signal) -> impl Iterator<Item = Signal> {
         let own = Some(name.into());
         let facts =
             SignalFacts { ip: first.facts.ip, subject: own.clone(), device: own, flags, ..SignalFacts::default() };
-        Signal::new(first.at_ms - 2 * 24 * 3_600_000, Kind::LoginSuccess, facts)
+        Signal::new(first.at_ms - 2 * 24 * 3_600_000, Kind::SessionOpened, facts)
     })
 }
 

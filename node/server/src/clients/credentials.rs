@@ -166,7 +166,9 @@ async fn refusal_before_check(services: &Services, (auth, device): (&Credentials
     }
     let is_password = matches!(auth, Credentials::Password { .. } | Credentials::NewPassword { .. });
     let claimed = Authenticator::claimed_identity(auth).filter(|_| is_password)?;
+    // A void password opens nothing, and its refusal says what to do.
     let is_locked = services.containments.locks_new_devices(&claimed)
+        && !services.containments.is_password_void(&claimed)
         && is_new_device(services, &claimed, device).await != Some(false);
     is_locked.then_some(ErrorCode::AccountLocked)
 }

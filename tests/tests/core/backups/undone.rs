@@ -106,7 +106,7 @@ async fn a_closed_cluster_admits_only_staff_and_the_restore_names_whom_it_lets_b
     let refusal = stage.logged_in("zoe", "desk", 1).await.err().context("zoe is let in")?;
     ensure!(format!("{refusal:#}").contains("app_frozen"), "{refusal:#}");
     backend.refused("GET", "/v1/users/bob", None, 403, "app_frozen").await?;
-    refused(&["user", "show", "zoe", "--config", &stage.config_file(1)], 1, "zoe").await?;
+    refused(&["user", "show", "zoe", "--config", &stage.config_file(1)], 5, "user_not_found").await?;
     let new: Value = run(&stage, "app api-key create main --name again --all-scopes --json").await?.parse()?;
     backend.with_key(new["key"].as_str().context("a key")?).get("/v1/users/bob").await?;
     has_all(&run(&stage, "cluster status").await?, &["cluster open", "cluster allow-deletion"])?;

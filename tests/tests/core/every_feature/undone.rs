@@ -31,6 +31,7 @@ const OTHER_ACTS: &str = "\
 /// Protective acts that this fixture cannot do. Their records are made and read like the others.
 const OUT_OF_REACH: &[(&str, &str)] = &[
     ("provider.end_logins", "the provider's logout needs a login that the earlier restores have ended"),
+    ("staff.factor.change", "its command waits for the first code of an authenticator app"),
     ("ldap.end_logins", "it needs a staff account from LDAP"),
 ];
 
@@ -103,7 +104,6 @@ security.block          uwe               | security block --user uwe --for 1h -
 deferred.stop           app=main          | deferred stop --user uwe
 retention.set           main              | retention set --app main --max-age 2000d --yes
 staff.assign            name=vic          | staff assign vic --provider acme --subject vic
-staff.factor.change     add_code          | staff factor add --token-file @val.token
 staff.factor.reset      name=val          | staff factor reset val
 staff.factor.require    roles             | staff factor require --none
 staff.revoke            name=val          | staff revoke val

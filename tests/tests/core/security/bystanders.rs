@@ -108,8 +108,11 @@ async fn attack_beside_a_bystander(attack: PasswordAttack, people: usize) -> Res
         town.at_home(&format!("colleague{number}"), building).await?;
     }
     let group = Uuid::now_v7();
-    ask(&mut alice, json!({"type": "create_group", "group": group, "name": "Plans", "kind": "work", "members": []}))
-        .await?;
+    ask(
+        &mut alice,
+        json!({"type": "create_group", "group": group, "name": "Plans", "kind": "work", "members": ["bob"]}),
+    )
+    .await?;
     let link =
         |code: Uuid| json!({"type": "add_invite", "group": group, "code": code, "life_ms": 3_600_000, "uses": 9});
     let (own_code, stolen_code) = (Uuid::now_v7(), Uuid::now_v7());
@@ -121,10 +124,13 @@ async fn attack_beside_a_bystander(attack: PasswordAttack, people: usize) -> Res
     if attack != PasswordAttack::Guessing {
         let session = intruder.insert(office.come(building, "a-machine", &stolen).await?.0);
         ask(session, link(stolen_code)).await?;
+        let given = ask(session, json!({"type": "set_role", "group": group, "user": "bob", "role": "owner"})).await?;
+        ensure!(given["type"] != "error", "{given}");
         let joined = ask(&mut clara, json!({"type": "join", "group": group, "invite": stolen_code})).await?;
         ensure!(joined["type"] != "error", "{joined}");
     }
-    for number in 0..8 {
+    // The logins of the colleagues count against the failures of their address.
+    for number in 0..if attack == PasswordAttack::Stuffing { 30 } else { 8 } {
         let (from, guess) = match attack {
             PasswordAttack::Stuffing => (building, password(&format!("name{number}"), &format!("x{number}"))),
             PasswordAttack::Spraying => (address(40 + number), password(&format!("name{number}"), PASSWORD)),
@@ -141,19 +147,22 @@ async fn attack_beside_a_bystander(attack: PasswordAttack, people: usize) -> Res
         let members = format!("/v1/groups/{group}/members");
         until("his guest is out", async || Ok(!town.backend.get(&members).await?.to_string().contains("clara")))
             .await?;
+        town.is_mailed("alice", "No longer admin or owner: bob").await?;
+        assert_eq!(town.backend.get(&format!("/v1/groups/{group}")).await?["owner"], "alice");
         let again = ask(&mut clara, json!({"type": "join", "group": group, "invite": stolen_code})).await?;
         ensure!(again["name"] == "invite_invalid", "{again}");
     }
-    let (_, refused) = office.come(address(99), "a-machine", &stolen).await?;
-    ensure!(refused["name"] == "account_locked" || refused["challenge"].is_object(), "{refused}");
-    let joined = ask(&mut bob, json!({"type": "join", "group": group, "invite": own_code})).await?;
-    ensure!(joined["type"] != "error", "her own link works: {joined}");
+    let refused = office.insist(address(99), "a-machine", &stolen).await?;
+    ensure!(refused["name"] == "account_locked", "{refused}");
+    let invites = town.backend.get(&format!("/v1/groups/{group}/invites")).await?;
+    ensure!(invites["invites"].as_array().map(Vec::len) == Some(1), "her own link stays: {invites}");
+    until("staff are paged", async || Ok(!office.pages.calls().is_empty())).await?;
     for session in [&mut alice, &mut bob] {
         ensure!(say(session, "clara", "Still here").await?["type"] == "ack");
     }
     for (user, from) in [("alice", address(1)), ("bob", building)] {
         let token = json!({"token": office.stage.token(user)?});
-        let (_, hello) = office.come(from, &format!("phone-of-{user}"), &token).await?;
+        let hello = office.insist(from, &format!("phone-of-{user}"), &token).await?;
         ensure!(hello["type"] == "hello", "{user}: {hello}");
     }
     ensure!(people == 3 || office.blocked().await? == 0, "a shared address is not blocked");
@@ -186,7 +195,7 @@ async fn one_command_frees_an_office_and_corrects_its_notices() -> Result<()> {
     // Alice brings a new laptop to the introduction. For Bob it is the first login.
     office.come(building, "laptop", &password("alice", PASSWORD)).await?;
     office.come(building, "pc", &password("bob", PASSWORD)).await?;
-    for number in 0..8 {
+    for number in 0..10 {
         drop(
             office
                 .come(building, &format!("pc{number}"), &password(&format!("name{number}"), &format!("x{number}")))
@@ -194,10 +203,9 @@ async fn one_command_frees_an_office_and_corrects_its_notices() -> Result<()> {
         );
     }
     town.is_mailed("alice", "Somebody else").await?;
-    until("only the reset waits", async || {
-        Ok(office.incidents().await?.iter().any(|incident| incident["asking"] == 1 && incident["stage"] == "contained"))
-    })
-    .await?;
+    town.is_mailed("alice", "only on devices that you have used before").await?;
+    until("the reset waits", async || Ok(office.incidents().await?.iter().any(|incident| incident["asking"] == 1)))
+        .await?;
 
     let id = office.incidents().await?[0]["id"].to_string();
     let shown = office.officer.does(&["incident", "show", &id]).await?;
@@ -226,6 +234,42 @@ async fn one_command_frees_an_office_and_corrects_its_notices() -> Result<()> {
     }
     until("her account is as protected as before", async || town.is_held("account_locked", "alice").await).await?;
     ensure!(town.mails("bob")?.is_empty() && town.mails("clara")?.is_empty(), "{}", town.mails("bob")?);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_false_alarm_leaves_the_victim_of_another_address_protected() -> Result<()> {
+    let town = Town::of(3).await?;
+    let office = &town.office;
+    town.at_home("alice", address(1)).await?;
+    let_devices_age().await?;
+    office.attack(&[address(30)]).await?;
+    until("the office is blocked", async || Ok(office.blocked().await? == 1)).await?;
+    office.come(address(90), "a-machine", &password("alice", PASSWORD)).await?;
+    office.attack(&[address(90)]).await?;
+    town.is_mailed("alice", "only on devices that you have used before").await?;
+    town.is_mailed("alice", "Somebody else").await?;
+
+    let id = office.incidents().await?[0]["id"].to_string();
+    let undone =
+        office.officer.does(&["incident", "move", &id, "false_positive", "--yes", "--reason", "typos"]).await?;
+    for words in [
+        "ended: 127.0.0.30/32 is blocked",
+        "for 30 days: 127.0.0.30 ",
+        "not trusted: 127.0.0.90",
+        "alice of main is locked",
+    ] {
+        ensure!(undone.contains(words), "{undone}");
+    }
+    until("the playbook has undone its lock", async || {
+        let view = office.officer.asks(&["incident", "show", &id]).await?;
+        let mut steps = view["runs"][0]["steps"].as_array().into_iter().flatten();
+        Ok(steps.any(|step| step["id"] == "lock" && step["status"] == "undone"))
+    })
+    .await?;
+    office.officer.does(&["security", "unblock", "--user", "alice", "--how", "muted"]).await?;
+    let refused = office.insist(address(91), "a-machine", &password("alice", PASSWORD)).await?;
+    ensure!(refused["name"] == "account_locked" && !town.mails("alice")?.contains("false alarm"), "{refused}");
     Ok(())
 }
 

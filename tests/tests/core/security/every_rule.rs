@@ -171,12 +171,16 @@ impl RuleScene {
         self.fires(&["A05.ip", "A05.tag"]).await?;
         for user in ["new0", "new1", "new2"] {
             self.first_login(user, user).await?;
-            self.come(address(12), user, json!({"token": self.stage.token(user)?})).await?;
+            self.come(address(13), user, json!({"token": self.stage.token(user)?})).await?;
         }
         for number in 0..MANY {
-            self.come(address(12), "guesser", password(&format!("nobody{number}"), "short")).await?;
+            self.come(address(13), "guesser", password(&format!("nobody{number}"), "short")).await?;
         }
-        self.come(address(12), "guesser", password("late", PASSWORD)).await?;
+        until("A05.device fires", async || {
+            self.come(address(13), "guesser", json!({"token": self.stage.token(&Uuid::now_v7().to_string())?})).await?;
+            Ok(fired(&self.stage, 1).await?.contains("A05.device"))
+        })
+        .await?;
         self.fires(&["A05.device", "A06.shared"]).await?;
 
         let mut own = self.first_login("ben", "his-phone").await?;

@@ -4,6 +4,7 @@ use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::{Context, Result};
+use chat::proof::Challenge;
 use futures_util::future::try_join_all;
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
@@ -27,7 +28,7 @@ fn rules() -> Result<String> {
         let (before, from) = rules.split_once(&format!("id = \"{id}\"")).context("the rule is there")?;
         let (rule, after) = from.split_once("[[rule]]").context("another one follows")?;
         let rule =
-            rule.replace(&format!("at_least = {count}\n"), "at_least = 5\n").replace("below = 0.05", "below = 0.6");
+            rule.replace(&format!("at_least = {count}\n"), "at_least = 5\n").replace("below = 0.05", "below = 0.25");
         rules = format!("{before}id = \"{id}\"{rule}[[rule]]{after}");
     }
     Ok(rules)
@@ -81,6 +82,15 @@ impl Office {
         let device = json!({"id": device, "platform": "test"});
         let answer = ask(&mut raw, json!({"id": 1, "type": "login", "auth": auth, "device": device})).await?;
         Ok((raw, answer))
+    }
+
+    /// The answer to a login that brings a proof of work, if one is asked for.
+    pub(super) async fn insist(&self, from: Ipv4Addr, device: &str, auth: &Value) -> Result<Value> {
+        let (mut raw, answer) = self.come(from, device, auth).await?;
+        let Ok(challenge) = serde_json::from_value::<Challenge>(answer["challenge"].clone()) else { return Ok(answer) };
+        let device = json!({"id": device, "platform": "test"});
+        ask(&mut raw, json!({"id": 2, "type": "login", "auth": auth, "device": device, "proof": challenge.meet()}))
+            .await
     }
 
     /// Tries stolen passwords from all of these addresses at the same time, until that is no use any more.

@@ -268,18 +268,35 @@ async fn choose_id(services: &Services, form: &SignUpForm, address: Option<&str>
     Err(exists())
 }
 
+/// Refuses a mailbox with an account that is deactivated or restricted.
+async fn require_not_banned(services: &Services, app: &AppId, address: &str) -> Result<(), WireError> {
+    let Services { cluster, containments, .. } = services;
+    for holder in services.user_search.mailbox_holders(app, address).await.map_err(plain_error)? {
+        let read = |home: &ShardView| apps::is_deactivated(home, app, &holder.user);
+        let is_deactivated =
+            read_fresh(cluster, cluster.home_shard(app, &holder.user), read).await.map_err(plain_error)?;
+        let holder = Identity { app: app.clone(), user: holder.user };
+        let restraint = containments.restraint(&holder, 0).forbids_visible_activity();
+        if is_deactivated
+            || containments.keeps_out(&holder)
+            || restraint.is_some_and(|code| code != ErrorCode::AppReadOnly)
+        {
+            return Err(login_error((
+                ErrorCode::Forbidden,
+                "an account of this mailbox is blocked: ask for an invitation",
+            )));
+        }
+    }
+    Ok(())
+}
+
 async fn make_account(services: &Services, visitor: &Visitor, form: &SignUpForm) -> Result<Value, WireError> {
     let right = admit(services, visitor, form, false).await?;
     let address = proved_address(services, &right, form)?;
     let (user, is_made) = choose_id(services, form, address.as_deref()).await?;
     right.require_use(Some(&user))?;
-    if let Some(address) = address.as_deref().filter(|_| right.invitation.is_none())
-        && services.user_search.has_inactive_holder(&form.app, address).await.map_err(plain_error)?
-    {
-        return Err(login_error((
-            ErrorCode::Forbidden,
-            "an account of this mailbox is deactivated: ask for an invitation",
-        )));
+    if let Some(address) = address.as_deref().filter(|_| right.invitation.is_none()) {
+        Box::pin(require_not_banned(services, &form.app, address)).await?;
     }
     if is_made {
         return Ok(json!({ "user": user }));

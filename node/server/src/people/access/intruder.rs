@@ -116,7 +116,7 @@ impl AccountAccess {
             let ended = some.iter().zip(put_out).map(|(one, put_out_ms)| {
                 self.end_grants(std::slice::from_ref(one), put_out_ms.unwrap_or_else(unix_ms))
             });
-            results.extend(join_all(ended).await.into_iter().map(|ended| ended.map(|()| Vec::new())));
+            results.extend(join_all(ended).await.into_iter().map(|ended| ended.map(|_| Vec::new())));
         }
         let since_ms = intrusions.iter().map(|one| one.since_ms).fold(unix_ms().saturating_sub(UNDO_MS), u64::min);
         let only = if let [only] = intrusions { Some(&only.identity) } else { None };

@@ -87,11 +87,13 @@ impl ActionRunner {
                 self.contain(&measures, 1, (&reason, &by), false).await?;
                 forgotten?;
                 self.verify(check, &measures).await?;
-                Box::pin(self.access.end_grants(&intrusions, unix_ms())).await.map_err(not_secured)?;
+                let members = Box::pin(self.access.end_grants(&intrusions, unix_ms())).await.map_err(not_secured)?;
+                let names: Vec<&str> = members.iter().map(|member| member.as_str()).collect();
+                let groups = if names.is_empty() { "" } else { "; removed from groups or roles: " };
+                let (devices, users) = (measures.len(), intrusions.len());
                 format!(
-                    "{reason}: {} devices of {} users are out, and no longer known",
-                    measures.len(),
-                    intrusions.len()
+                    "{reason}: {devices} devices of {users} users are out, and no longer known{groups}{}",
+                    names.join(", ")
                 )
             }
             ActionWork::Renew(nodes) => self.renew(&nodes, &by).await?,

@@ -67,7 +67,7 @@ impl FoundLogins {
         }
     }
 
-    /// Narrows the `subjects` of the results to the victims, and adds their logins. Returns the number of other users.
+    /// Narrows the `subjects` of the results to the victims, and adds their logins, and the doubtful `newcomers`. Returns the number of other users.
     pub(super) async fn name_victims(
         &self,
         cluster: &Cluster,
@@ -77,16 +77,20 @@ impl FoundLogins {
         let reached: BTreeSet<String> = results.remove("subjects").into_iter().flatten().collect();
         let unshared: Vec<IpNet> =
             results.get("cidrs").into_iter().flatten().filter_map(|it| it.parse().ok()).collect();
-        let mut found = Vec::new();
+        let (mut found, mut newcomers) = (Vec::new(), Vec::new());
         for (source, login) in self.first.iter().filter(|(source, _)| reached.contains(source.user.as_str())) {
             let suspicion = match pivot.suspicion(source.ip, source.device.as_ref(), login.time_ms) {
                 Some(Suspicion::Device) => Suspicion::Device,
                 _ if login.is_new_device == Some(false) => continue,
                 // Who has a signing key need not guess.
                 _ if !self.only_passwords && unshared.iter().any(|net| net.contains(&source.ip)) => Suspicion::Address,
-                // At an introduction, everybody logs in for the first time, and many mistype.
                 Some(Suspicion::Address) if !is_first_device(cluster, source).await => Suspicion::Address,
-                Some(Suspicion::Address) | None => continue,
+                // At an introduction, everybody logs in for the first time, and many mistype. So staff decide.
+                Some(Suspicion::Address) => {
+                    newcomers.push(source);
+                    continue;
+                }
+                None => continue,
             };
             found.push((login, source, suspicion));
         }
@@ -94,15 +98,20 @@ impl FoundLogins {
         found.sort_by_key(|(login, ..)| login.time_ms);
         let with = |wanted| found.iter().filter(move |(.., suspicion)| *suspicion == wanted).map(|found| found.1);
         let by_device: BTreeSet<&UserId> = with(Suspicion::Device).map(|source| &source.user).collect();
-        let by_address = with(Suspicion::Address).filter(|source| !by_device.contains(&source.user));
+        let by_address = with(Suspicion::Address)
+            .chain(newcomers.iter().copied())
+            .filter(|source| !by_device.contains(&source.user));
         let by_address: BTreeSet<String> = by_address.map(|source| format!("{} {}", source.user, source.ip)).collect();
         let victims: BTreeSet<&UserId> = found.iter().map(|(_, source, _)| &source.user).collect();
         let logins = found.iter().filter(|(login, ..)| login.is_new_device != Some(false));
         let logins = logins.map(|(login, source, _)| format!("{} {} {}", source.user, login.time_ms, login.place));
+        let newcomers: BTreeSet<&UserId> =
+            newcomers.iter().map(|it| &it.user).filter(|it| !victims.contains(it)).collect();
+        results.insert("newcomers".to_owned(), newcomers.iter().map(ToString::to_string).collect());
         results.insert(STRANGER_LOGINS.to_owned(), logins.collect());
         results.insert(BY_ADDRESS.to_owned(), by_address.into_iter().collect());
         results.insert("subjects".to_owned(), victims.iter().map(ToString::to_string).collect());
-        self.first.keys().map(|source| &source.user).collect::<BTreeSet<_>>().len() - victims.len()
+        self.first.keys().map(|source| &source.user).collect::<BTreeSet<_>>().len() - victims.len() - newcomers.len()
     }
 }
 

@@ -27,9 +27,9 @@ pub(crate) enum SearchScope {
     /// Everybody who has one of these mail addresses, which are in small letters. A result has its address as its name.
     /// Needs [`chat::level::TEAMS`].
     Addresses(BTreeSet<String>),
-    /// Everybody who cannot log in and gets mail in the same mailbox as this address, which is in small letters. Needs
+    /// Everybody who gets mail in the same mailbox as this address, which is in small letters. Needs
     /// [`chat::level::GRANTS`].
-    InactiveOfMailbox(String),
+    Mailbox(String),
 }
 
 /// The name and the domain of an address. Mail servers deliver `name+anything` to `name`.
@@ -113,8 +113,8 @@ impl ShardNames {
             if let SearchScope::Addresses(addresses) = &query.scope {
                 return addresses.contains(&*entry.mail_address).then_some((Match::Whole, &*entry.mail_address, user));
             }
-            if let SearchScope::InactiveOfMailbox(address) = &query.scope {
-                let is_meant = !entry.is_active && mailbox(&entry.mail_address) == mailbox(address);
+            if let SearchScope::Mailbox(address) = &query.scope {
+                let is_meant = mailbox(&entry.mail_address) == mailbox(address);
                 return is_meant.then_some((Match::Whole, &*entry.mail_address, user));
             }
             let fit = fit(&text, &spellings, &query.scope, user, entry)?;

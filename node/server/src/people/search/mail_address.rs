@@ -48,15 +48,15 @@ impl UserSearch {
         }
     }
 
-    /// True if an account that cannot log in has this mailbox, under any of its addresses.
-    pub(crate) async fn has_inactive_holder(&self, app: &AppId, address: &str) -> Result<bool, ErrorCode> {
+    /// The accounts that have this mailbox, under any of its addresses.
+    pub(crate) async fn mailbox_holders(&self, app: &AppId, address: &str) -> Result<Vec<FoundUser>, ErrorCode> {
         if self.0.cluster.get().is_none_or(|cluster| cluster.level() < level::GRANTS) {
-            return Ok(false);
+            return Ok(Vec::new());
         }
-        let scope = SearchScope::InactiveOfMailbox(address.to_lowercase());
-        match self.find(app, SearchQuery { text: String::new(), scope, limit: 1 }).await {
-            Err(ErrorCode::LimitReached) => Ok(false),
-            found => Ok(!found?.users.is_empty()),
+        let scope = SearchScope::Mailbox(address.to_lowercase());
+        match self.find(app, SearchQuery { text: String::new(), scope, limit: limits::LIST_PAGE }).await {
+            Err(ErrorCode::LimitReached) => Ok(Vec::new()),
+            found => Ok(found?.users),
         }
     }
 

@@ -161,7 +161,9 @@ impl SessionContext {
         tracing::debug!(event = "session_began", session = %self.id.simple(), "user logged in");
         let open_sessions = slot.user_connections();
         let opened = signals::of_user(Kind::SessionOpened, &identity, self.connection.client.ip);
-        let facts = SignalFacts { amount: open_sessions as u64, flags, ..opened.facts };
+        let own_flags = if device_flags.has(Flag::NewDevice) { flags } else { flags.with(Flag::KnownDevice) };
+        let device = Some(id.as_str().into());
+        let facts = SignalFacts { amount: open_sessions as u64, flags: own_flags, device, ..opened.facts };
         self.services.detector.observe(Signal { facts, ..opened });
         self.report_connection(false);
         self.core.borrow_mut().works_for_app = kind.works_for_app();

@@ -13,7 +13,7 @@ use node_control::incidents::{Free, Freed, IncidentDone, IncidentInfo, Move, Reo
 use security::detect::attack::source_name;
 
 use super::service::IncidentService;
-use super::undo::{TRUSTED_MS, refused};
+use super::undo::{TRUSTED_MS, automatic_measures, refused};
 use crate::operators::admin::staff::AdminCaller;
 use crate::people::privacy::readers::PeopleRead;
 
@@ -74,9 +74,10 @@ impl IncidentService {
         let words = self.seal("reason", &reason)?;
         let by = caller.initiator();
         let command = IncidentCommand::Move { incident, to, by, reason: words, evidence: Vec::new() };
+        let held = automatic_measures(&self.metadata().await?)?;
         let mut done = self.change(incident, command).await?;
         if to == Stage::FalsePositive && done.changed && !done.incident.drill {
-            done.undone = Some(Box::pin(self.undo_false_alarm(incident, caller, &reason)).await?);
+            done.undone = Some(Box::pin(self.undo_false_alarm(incident, held, caller, &reason)).await?);
         }
         Ok(done)
     }

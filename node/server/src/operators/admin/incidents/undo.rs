@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat::command::Command;
-use chat::containment::{Contained, LoginScope, SecurityCommand, incident_of_step};
+use chat::containment::{Contained, Containment, LoginScope, SecurityCommand, incident_of_step, step_name};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::incident::IncidentCommand;
@@ -82,10 +82,29 @@ fn protects_account(what: &Contained) -> bool {
     )
 }
 
-/// The measures of playbooks that are in force, each with its incident.
-fn automatic_measures(meta: &ShardView) -> Result<Vec<(Contained, u64)>, OperatorRefusal> {
+/// True for measures that keep strangers out of an account.
+fn guards_logins(what: &Contained) -> bool {
+    matches!(what, Contained::AccountLocked { .. } | Contained::AccountChallenged { .. })
+}
+
+/// A measure of a playbook that is in force.
+pub(super) struct AutomaticMeasure {
+    what: Contained,
+    incident: u64,
+    held: Containment,
+}
+
+impl AutomaticMeasure {
+    fn is_of(&self, is_meant: impl FnOnce(&str) -> bool) -> bool {
+        source_of(&self.what).is_some_and(|source| is_meant(&source))
+    }
+}
+
+pub(super) fn automatic_measures(meta: &ShardView) -> Result<Vec<AutomaticMeasure>, OperatorRefusal> {
     let active = containment::all(meta)?.into_iter().filter(|(_, held)| held.until_ms > unix_ms());
-    Ok(active.filter_map(|(what, held)| Some((what, incident_of_step(&held.by)?))).collect())
+    Ok(active
+        .filter_map(|(what, held)| Some(AutomaticMeasure { what, incident: incident_of_step(&held.by)?, held }))
+        .collect())
 }
 
 impl IncidentService {
@@ -103,8 +122,10 @@ impl IncidentService {
         let mut undone = Unblocked::default();
         let Some(source) = source_of(named).filter(|_| !protects_account(named)) else { return Ok(undone) };
         let mut held = automatic_measures(&self.metadata().await?)?;
-        held.retain(|(what, _)| what.app() == named.app() && source_of(what).as_ref() == Some(&source));
-        for incident in held.iter().map(|(_, incident)| *incident).collect::<BTreeSet<u64>>() {
+        held.retain(|it| it.what.app() == named.app() && it.is_of(|other| other == source));
+        // Who ends a mute does not mean to open the account to a stranger.
+        held.retain(|it| guards_logins(named) || !guards_logins(&it.what));
+        for incident in held.iter().map(|it| it.incident).collect::<BTreeSet<u64>>() {
             self.clear(incident, &source, (caller, "it was unblocked"), &mut undone).await?;
         }
         self.release(held, caller, &mut undone).await?;
@@ -120,7 +141,7 @@ impl IncidentService {
     ) -> Result<Unblocked, OperatorRefusal> {
         let mut undone = Unblocked::default();
         let mut held = automatic_measures(&self.metadata().await?)?;
-        held.retain(|(what, _)| source_of(what).as_deref() == Some(source));
+        held.retain(|it| it.is_of(|other| other == source));
         if let Some((incident, reason)) = trust {
             self.clear(incident, source, (caller, reason), &mut undone).await?;
         }
@@ -128,10 +149,12 @@ impl IncidentService {
         Ok(undone)
     }
 
-    /// Further addresses may be those of a real attack that has joined the incident, so only the first is trusted.
+    /// Further addresses may be those of a real attack that has joined the incident, so only the first is trusted, and
+    /// the victims of the others stay protected. `held` was read before the playbooks began to undo their steps.
     pub(super) async fn undo_false_alarm(
         &self,
         incident: u64,
+        mut held: Vec<AutomaticMeasure>,
         caller: &AdminCaller,
         reason: &str,
     ) -> Result<Unblocked, OperatorRefusal> {
@@ -147,21 +170,39 @@ impl IncidentService {
             undone.not_trusted = others.iter().filter(|other| !first.contains(other)).cloned().collect();
         }
         let mut incidents = vec![incident];
+        let mut victims = BTreeSet::new();
         let mut place = 0;
         while let Some(id) = incidents.get(place).copied() {
             let users = self.told_users(&meta, id)?;
-            let is_cleared = |user: &&String| undone.not_trusted.is_empty() || users.is_only_from(user, first);
-            let cleared: Vec<String> = users.told.iter().filter(is_cleared).cloned().collect();
+            let named = users.entered_from.keys().filter(|_| !undone.not_trusted.is_empty());
+            victims.extend(named.filter(|user| !users.is_only_from(user, first)).cloned());
+            let cleared: Vec<String> = users.told.difference(&victims).cloned().collect();
             self.correct(id, &subjects, cleared, caller, &mut undone).await?;
             incidents.extend(users.merged);
             place += 1;
         }
-        let mut held = automatic_measures(&meta)?;
-        held.retain(|(what, id)| {
-            incidents.contains(id) || source_of(what).is_some_and(|it| undone.trusted.contains(&it))
+        held.retain(|it| {
+            incidents.contains(&it.incident) || it.is_of(|source| undone.trusted.iter().any(|own| own == source))
         });
-        self.release(held, caller, &mut undone).await?;
+        let (kept, ended) =
+            held.into_iter().partition(|it| guards_logins(&it.what) && it.is_of(|user| victims.contains(user)));
+        self.release(ended, caller, &mut undone).await?;
+        self.keep(kept, &mut undone).await?;
         Ok(undone)
+    }
+
+    /// Places the measures again under another name, which the undo of their steps does not reach.
+    async fn keep(&self, kept: Vec<AutomaticMeasure>, undone: &mut Unblocked) -> Result<(), OperatorRefusal> {
+        for AutomaticMeasure { what, incident, held } in kept {
+            let by = step_name(incident, "kept after a false alarm", 0);
+            let for_ms = held.until_ms.saturating_sub(unix_ms()).max(1);
+            let release = SecurityCommand::Release { what: what.clone(), by: by.clone() };
+            for command in [release, SecurityCommand::Contain { what: what.clone(), for_ms, reason: held.reason, by }] {
+                propose(&self.cluster, ShardId::META, Command::Security(command)).await.map_err(refused)?;
+            }
+            undone.kept.push(what);
+        }
+        Ok(())
     }
 
     /// Trusts the source, and frees and tells the users who were taken for victims only because of it.
@@ -186,9 +227,7 @@ impl IncidentService {
         let told = users.told.iter().filter(|user| is_cleared(user)).cloned().collect();
         self.correct(incident, &subjects, told, caller, undone).await?;
         let mut held = automatic_measures(&meta)?;
-        held.retain(|(what, id)| {
-            *id == incident && source_of(what).is_some_and(|user| user != source && is_cleared(&user))
-        });
+        held.retain(|it| it.incident == incident && it.is_of(|user| user != source && is_cleared(user)));
         self.release(held, caller, undone).await
     }
 
@@ -223,11 +262,11 @@ impl IncidentService {
 
     async fn release(
         &self,
-        held: Vec<(Contained, u64)>,
+        held: Vec<AutomaticMeasure>,
         caller: &AdminCaller,
         undone: &mut Unblocked,
     ) -> Result<(), OperatorRefusal> {
-        for (what, incident) in held {
+        for AutomaticMeasure { what, incident, .. } in held {
             if let Contained::PasswordReset { user, .. } = &what {
                 undone.void_passwords.push(user.to_string());
             }

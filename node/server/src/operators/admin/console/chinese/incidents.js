@@ -25,6 +25,8 @@ export const ofIncidents = {
   "not complete": "不完整",
   "A suspected address or sender is trusted for 30 days. An attacked account is not.":
     "被怀疑的地址或发送者将在 30 天内受到信任，受攻击的账号不在此列。",
+  "Whoever knows this account's password can then log in. A new password is safer.":
+    "此后任何知道该账号密码的人都能登录。设置新密码更安全。",
   "The restrictions have ended.": "限制已解除。",
   "Trusted for 30 days: {whom}.": "30 天内信任：{whom}。",
   "Not trusted: {whom}.": "未信任：{whom}。",

@@ -70,7 +70,7 @@ export function decisions(view, redraw) {
       .filter((/** @type {any} */ step) => step.status === "asking")
       .map((/** @type {any} */ step) => ({ run: run.run, step })),
   );
-  if (!asking.length && !view.lowering) return null;
+  if (!view.next.length || (!asking.length && !view.lowering)) return null;
   if (!may("POST", "/incidents/{id}/answer"))
     return section(t("To decide"), make("p", null, t("A security officer decides.")));
   const form = (/** @type {string} */ run, /** @type {any} */ step, /** @type {boolean} */ approve) =>
@@ -250,7 +250,9 @@ export function heldBack(view, all, redraw) {
   /** @type {Map<string, { how: string[], until: number, measures: any[] }>} */
   const held_by = new Map();
   for (const { what, until_ms, by } of all) {
-    if (!ours.some((one) => by.startsWith(one))) continue;
+    // A device that was logged out may log in again, so nobody is held back by that.
+    const isLogout = what.logins_ended?.whose.device || what.logins_ended?.whose.user;
+    if (isLogout || !ours.some((one) => by.startsWith(one))) continue;
     const [how, whom] = held(what);
     const one = held_by.get(whom) ?? { how: [], until: 0, measures: [] };
     one.how.push(how);
@@ -263,7 +265,7 @@ export function heldBack(view, all, redraw) {
     // The user without the app.
     const subject = whom.replace(/ \(.*\)$/, "");
     // One undo ends all that playbooks hold against an address or a user. Only a void password has to be named.
-    const what = measures.find((one) => !one.password_reset && !one.logins_ended) ?? measures[0];
+    const what = measures.find((one) => one.account_locked) ?? measures.find((one) => !one.password_reset) ?? measures[0];
     const end =
       may("POST", "/containments/release") &&
       fold(
@@ -274,7 +276,11 @@ export function heldBack(view, all, redraw) {
             run: () => ask("POST", "/containments/release", { what }),
             command: () => unblock(what),
           },
-          [make("p", null, t("A suspected address or sender is trusted for 30 days. An attacked account is not."))],
+          [
+            make("p", null, t("A suspected address or sender is trusted for 30 days. An attacked account is not.")),
+            measures.some((one) => one.account_locked) &&
+              make("p", null, t("Whoever knows this account's password can then log in. A new password is safer.")),
+          ],
           (undone) => tellUndone(undone, redraw),
         ),
       );
