@@ -137,6 +137,9 @@ pub const CONTAINED_IS_CHECKED: u16 = 8;
 /// From this level on, grants name their makers and end with them, and an erasure's caller names the heirs of groups.
 pub const GRANTS: u16 = 9;
 
+/// From this level on, an archived conversation that leaves its list loses its item, and a full account still blocks.
+pub const ITEMS_MAKE_ROOM: u16 = 9;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -243,7 +246,8 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
         description: "invitations and incoming webhooks end with the staff account that made them; \
                  an invite stays ended when its maker gets the right back; \
                  groups know who let a member in, so that what an intruder granted is taken back; \
-                 only a colleague inherits the group of an erased owner; newcomers wait for a quarantined group",
+                 only a colleague inherits the group of an erased owner; newcomers wait for a quarantined group; \
+                 an account archives any number of conversations until their next message, and can always block",
     },
 ];
 

@@ -9,7 +9,7 @@ use super::lines::FormatLine;
 
 /// The types of lines with their fields.
 pub(crate) const FIELDS: [(&str, &str); 6] = [
-    ("user", "id user name email avatar fields deactivated"),
+    ("user", "id user name email avatar fields deactivated kind"),
     (
         "group",
         "id name kind created created_by picture_by announcement attributes findable dissolved join history rights mute_all \

@@ -17,7 +17,7 @@ pub(super) fn full_lines() -> Vec<Value> {
     let poll = json!({ "kind": "poll", "question": "Lunch?", "options": ["soup", "salad"] });
     vec![
         json!({ "type": "user", "id": "U1", "user": "alice", "name": "Alice", "email": "alice@example.org",
-            "avatar": "a.png", "fields": { "title": "CTO" }, "deactivated": true }),
+            "avatar": "a.png", "fields": { "title": "CTO" }, "deactivated": true, "kind": "limited" }),
         json!({ "type": "user", "id": "bob" }),
         json!({ "type": "group", "id": "C1", "name": "general", "kind": "work", "created": TIME, "created_by": "U1",
             "picture_by": "U1",

@@ -147,7 +147,11 @@ fn leaving_does_not_shorten_the_wait_of_slow_mode() {
 #[test]
 fn the_audience_does_not_inherit_the_room_of_an_erased_owner() {
     for (rate, role_of_max) in [(Some(20), Role::Member), (None, Role::Owner)] {
-        let mut shard = live();
+        // Later levels are told the heir.
+        let mut shard = Shard::default();
+        shard.one(Command::Upgrade { level: 8 });
+        shard.act("sue", ROOM, create("Sale", &["max"]));
+        shard.act("sue", ROOM, SetLive { rate: Some(20) });
         shard.act("bob", ROOM, send(1, "hi"));
         shard.act("sue", ROOM, SetLive { rate });
         shard.act("sue", ROOM, ForgetMember);

@@ -209,7 +209,7 @@ fn members_who_leave_are_banned_or_are_erased_follow_nothing_and_their_answers_s
     let mut shard = team();
     shard.does("alice", ForgetMember);
     shard.does("bob", answer(2));
-    assert_eq!(shard.readers(), ["bob 5"]);
+    assert_eq!(shard.readers(), ["bob 4"]);
     let talk = private("alice", "bob");
     shard.act("alice", &talk, send(1, "x"));
     shard.act("bob", &talk, answer_with(2, 1, Relations::default()));

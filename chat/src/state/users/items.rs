@@ -15,7 +15,7 @@ use crate::state::record::{ItemPlace, ItemsHead, ListEntry, Record, StoredItem, 
 use crate::state::view::View;
 use crate::state::{key, pictures};
 use crate::user::{self, Contact, Item, ItemKey, ItemValue, Marks, Profile, UserSettings};
-use crate::{limits, picture};
+use crate::{level, limits, picture};
 
 /// The number of changes to read at once while searching for a removed item.
 const FORGET_STEP: usize = 256;
@@ -178,6 +178,7 @@ fn store_item<V: View>(
     let stamp = stamp.unwrap_or(known_stamp);
     let head_key = key::user_items_head(app, user);
     let mut head: ItemsHead = work.load(&head_key)?.unwrap_or_default();
+    let is_block = matches!(key, ItemKey::Blocked(_)) && work.level >= level::ITEMS_MAKE_ROOM;
     match stored {
         Some(known) if known.value == value => {
             work.store(record_key, &StoredItem { stamp, ..known });
@@ -187,7 +188,11 @@ fn store_item<V: View>(
         Some(known) => work.remove(key::user_change(app, user, known.version)),
         None => {
             if head.items as usize >= limits::USER_ITEMS {
-                remove_oldest_deleted(work, app, user, &mut head)?;
+                match remove_oldest_deleted(work, app, user, &mut head) {
+                    // The block is in force already, and its user must be able to find and end it.
+                    Err(ApplyError::Rejected(_)) if is_block && (head.items as usize) < 2 * limits::USER_ITEMS => {}
+                    made_room => made_room?,
+                }
             }
             head.items += 1;
         }
@@ -202,7 +207,31 @@ fn store_item<V: View>(
     Ok(true)
 }
 
-/// Forgets the item that was removed first, to free space.
+/// True if the item only archives a conversation until its next message, and the conversation has left the list.
+fn is_spent<V: View>(work: &Overlay<'_, V>, app: &AppId, user: &UserId, key: &ItemKey) -> ApplyResult<bool, V> {
+    let (ItemKey::Arrangement(conversation), true) = (key, work.level >= level::ITEMS_MAKE_ROOM) else {
+        return Ok(false);
+    };
+    let Some(ItemValue::Arrangement(arranged)) = load_value(work, app, user, key)? else { return Ok(false) };
+    let entry = work.load::<ListEntry>(&key::list_entry(app, user, conversation))?;
+    Ok(arranged.returns_after.is_some() && arranged.folders.is_empty() && entry.is_none_or(|it| it.order.is_none()))
+}
+
+/// Called when the conversation has left the user's list.
+pub(super) fn remove_if_spent<V: View>(
+    work: &mut Overlay<'_, V>,
+    app: &AppId,
+    user: &UserId,
+    conversation: &ConversationId,
+) -> ApplyResult<(), V> {
+    let key = ItemKey::Arrangement(conversation.clone());
+    if is_spent(work, app, user, &key)? {
+        set(work, app, user, key, None)?;
+    }
+    Ok(())
+}
+
+/// Forgets the item that was removed first, or that was spent before feature level 9, to free space.
 fn remove_oldest_deleted<V: View>(
     work: &mut Overlay<'_, V>,
     app: &AppId,
@@ -217,7 +246,7 @@ fn remove_oldest_deleted<V: View>(
             let ItemPlace { key } = Record::from_bytes(record_key);
             let item_key = key::user_item(app, user, &key);
             let Some(item) = work.load::<StoredItem>(&item_key)? else { continue };
-            if item.value.is_none() {
+            if item.value.is_none() || is_spent(work, app, user, &key)? {
                 work.remove(item_key);
                 work.remove(change.clone());
                 head.items -= 1;

@@ -127,6 +127,36 @@ fn the_longest_removed_makes_room_and_who_is_behind_it_begins_anew() {
     );
 }
 
+#[test]
+fn a_desk_archives_for_years_and_a_full_account_still_blocks() {
+    use crate::arrangement::{ArrangeCommand, ArrangementChange, Shelf};
+
+    let archive = |n: u128| {
+        let change = ArrangementChange { shelf: Some(Shelf::Archive), returns_after: Some(1), folders: None };
+        alice(UserCommand::Arrange { command: ArrangeCommand::Conversation { conversation: group(n), change } })
+    };
+    let serve = |shard: &mut Shard, n: u128| {
+        list(shard, n);
+        let archived = shard.one(archive(n));
+        let change = ListChange { app: app(), user: user("alice"), conversation: group(n), seq: 2, listed: false };
+        shard.one(Command::ListChanges { changes: vec![change] });
+        archived
+    };
+    let limit = limits::USER_ITEMS as u128;
+    let mut shard = Shard::default();
+    shard.one(Command::Upgrade { level: 8 });
+    (0..limit).for_each(|n| assert_eq!(serve(&mut shard, n), ok(0)));
+    assert_eq!(serve(&mut shard, limit), rejected(ErrorCode::LimitReached));
+    shard.one(Command::Upgrade { level: level::ITEMS_MAKE_ROOM });
+    (limit + 1..2 * limit + 100).for_each(|n| assert_eq!(serve(&mut shard, n), ok(0), "{n}"));
+    assert!(query::arrangements(&shard.state, &app(), &user("alice")).unwrap().is_empty());
+
+    let mut shard = full_account();
+    shard.one(Command::Upgrade { level: level::ITEMS_MAKE_ROOM });
+    assert_eq!(shard.one(news("pest", 1, None, Some(7))), ok(0));
+    assert_eq!(shard.one(profile("A")), rejected(ErrorCode::LimitReached));
+}
+
 /// An account at its limit, whose first pages all lie before a forgotten removal.
 fn full_account() -> Shard {
     let mut shard = Shard::default();

@@ -45,6 +45,9 @@ fn change_one<V: View>(work: &mut Overlay<'_, V>, change: &ListChange) -> ApplyR
         return Ok(false);
     }
     put(work, change, stored)?;
+    if !change.listed {
+        super::items::remove_if_spent(work, &change.app, &change.user, &change.conversation)?;
+    }
     Ok(true)
 }
 

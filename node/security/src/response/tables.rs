@@ -182,7 +182,7 @@ mod tests {
         let signer = ("ann".to_owned(), STANDARD.encode(key.public_key().as_ref()));
         let files = |signers| TableFiles { playbooks: Some(dir.path().to_owned()), signers, ..TableFiles::default() };
         let open = |signers| Tables::open(&files(signers), Situation::default());
-        let text = PLAYBOOK.replace("version = 4", "version = 7");
+        let text = PLAYBOOK.replace("version = 5", "version = 7");
         std::fs::write(dir.path().join("ours.toml"), signed(&text, &key)).unwrap();
         std::fs::write(dir.path().join("notes.txt"), "no playbook").unwrap();
         let tables = open(vec![signer.clone()]).unwrap();

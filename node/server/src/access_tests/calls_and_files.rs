@@ -169,7 +169,14 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
 /// and the records.
 const FILES: &[(&[&str], [&str; 4])] = &[
     (
-        &["config/", "security/text_files.rs", "control/init/", "control/saved_settings.rs", "run/start/founding.rs"],
+        &[
+            "config/",
+            "security/text_files.rs",
+            "control/init/",
+            "control/private_files.rs",
+            "control/saved_settings.rs",
+            "run/start/founding.rs",
+        ],
         ["the configuration, and the keys that it names", "an operator", "read whole", "errors prevent the start"],
     ),
     (

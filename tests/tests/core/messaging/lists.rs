@@ -66,26 +66,30 @@ async fn a_full_list_forgets_no_user_who_says_something() -> Result<()> {
     let (first, _firsts) = stage.connect("first", &[1]).await?;
     let (second, _seconds) = stage.connect("second", &[1]).await?;
     let to_desk = || Target::User(user("desk"));
+    let (early, _earlies) = stage.connect("early", &[1]).await?;
+    let unanswered = early.send_text(to_desk(), "hello?").await?.conversation;
     let with_first = first.send_text(to_desk(), "hello?").await?.conversation;
     let with_second = second.send_text(to_desk(), "hello?").await?.conversation;
     // A user who came first and says more is not the quietest one any more.
     first.send_text(to_desk(), "anybody there?").await?;
+    desk.read(with_first.clone(), 2).await?;
+    desk.read(with_second.clone(), 1).await?;
     let (owner, _owners) = stage.connect("owner", &[1]).await?;
-    make_groups(&owner, USER_CONVERSATIONS - 1).await?;
-    let full_without = async |quiet| {
+    make_groups(&owner, USER_CONVERSATIONS - 2).await?;
+    let full_without = async |quiet, unread| {
         let is_full = async || {
             let listed = listed(&desk).await?;
             if listed.len() != USER_CONVERSATIONS || listed.contains(quiet) {
                 return Ok(false);
             }
             let total = desk.unread_total().await?;
-            ensure!((total.conversations, total.unread) == (1, 2), "also before the list is shortened");
+            ensure!(total.unread == unread && listed.contains(&unanswered), "also before the list is shortened");
             // Its events are delivered until it has left.
             Ok(resume(&stage, "counts", json!([])).await?.1.len() == USER_CONVERSATIONS)
         };
         until("the quietest one has left the list", is_full).await
     };
-    full_without(&with_second).await?;
+    full_without(&with_second, 1).await?;
     ensure!(listed(&desk).await?.contains(&with_first), "more was said there");
 
     // A client that names it resumes it; any other learns of it when something happens.
@@ -110,7 +114,7 @@ async fn a_full_list_forgets_no_user_who_says_something() -> Result<()> {
         ensure!(event["type"] == "event" && event["seq"] == 2, "{event}");
     }
     // It is listed and counted, and the one that is the quietest now has left for it.
-    full_without(&with_first).await?;
+    full_without(&with_first, 2).await?;
     ensure!(listed(&desk).await?.contains(&with_second), "it is back");
 
     // As people look at it.
@@ -125,7 +129,7 @@ async fn a_full_list_forgets_no_user_who_says_something() -> Result<()> {
     let different: BTreeSet<_> = seen.iter().map(|item| &item.conversation).collect();
     ensure!((seen.len(), different.len()) == (USER_CONVERSATIONS, USER_CONVERSATIONS), "{}", seen.len());
     ensure!(seen.is_sorted_by(|one, next| one.active_ms >= next.active_ms), "the newest first");
-    ensure!(seen[0].conversation == with_second && seen[0].unread == 2, "{:?}", seen[0]);
+    ensure!(seen[0].conversation == with_second && seen[0].unread == 1, "{:?}", seen[0]);
     Ok(())
 }
 

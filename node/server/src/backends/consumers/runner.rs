@@ -1,6 +1,6 @@
 //! Delivers events to one consumer, from the shards that this node leads.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chat::command::{Command, Outcome};
@@ -64,11 +64,21 @@ pub(crate) struct Consumer {
     id: KeyId,
     plan: Plan,
     saving: BTreeSet<ShardId>,
+    /// For each shard, the log index at which its position was checked and it had no further event.
+    read_to: BTreeMap<ShardId, Option<u64>>,
 }
 
 impl Consumer {
     pub(crate) fn new(cluster: Cluster, event_notifier: EventNotifier, app: AppId, id: KeyId) -> Self {
-        Self { cluster, event_notifier, app, id, plan: Plan::default(), saving: BTreeSet::new() }
+        Self {
+            cluster,
+            event_notifier,
+            app,
+            id,
+            plan: Plan::default(),
+            saving: BTreeSet::new(),
+            read_to: BTreeMap::new(),
+        }
     }
 
     pub(crate) async fn run(mut self, sink: &impl EventSink) -> FollowEnd {
@@ -106,8 +116,8 @@ impl Consumer {
                 () = sleep(pause.unwrap_or(CHECK_INTERVAL).max(MIN_PAUSE)), if pause.is_some() => {}
                 () = async { listener.wait().await; sleep(MIN_PAUSE).await } => changed_shards.extend(listener.take_shards()),
                 _ = clock.tick() => {
-                    changed_shards = (1..=self.cluster.shards()).map(ShardId).collect();
-                    self.update_shards();
+                    changed_shards = (1..=self.cluster.shards()).map(ShardId).filter(|it| !self.is_quiet(*it)).collect();
+                    self.update_shards(&changed_shards);
                     saves.extend(self.save_positions(sink.settled_at()));
                 }
             }
@@ -117,10 +127,18 @@ impl Consumer {
         end
     }
 
+    /// True if this node follows the shard, and its log has not moved since the last check.
+    fn is_quiet(&self, shard: ShardId) -> bool {
+        self.cluster.leader(shard) == Some(self.cluster.node())
+            && self.plan.moves(shard).is_some()
+            && self.read_to.get(&shard) == Some(&self.cluster.applied(shard))
+    }
+
     /// Starts and stops shards when leaders or positions have changed.
-    fn update_shards(&mut self) {
+    fn update_shards(&mut self, shards: &BTreeSet<ShardId>) {
         let cluster = &self.cluster;
-        for shard in (1..=cluster.shards()).map(ShardId) {
+        for shard in shards.iter().copied() {
+            self.read_to.insert(shard, cluster.applied(shard));
             let leads = cluster.leader(shard) == Some(cluster.node());
             let position = leads.then(|| self.local_view(shard)).flatten();
             let position = position.and_then(|view| query::consumer(&view, &self.app, &self.id).ok().flatten());
@@ -143,10 +161,12 @@ impl Consumer {
     fn read_events(&mut self, shards: BTreeSet<ShardId>) -> BTreeSet<ShardId> {
         let mut with_more = BTreeSet::new();
         for shard in shards {
+            // Unless the feed is read to its end, the next check looks again.
+            let checked_at = self.read_to.remove(&shard);
             let Some((from, limit)) = self.plan.next_read(shard) else { continue };
             let Some(view) = self.local_view(shard) else { continue };
             match query::feed(&view, &self.app, from, limit) {
-                Ok(items) if items.is_empty() => {}
+                Ok(items) if items.is_empty() => self.read_to.extend(checked_at.map(|index| (shard, index))),
                 Ok(items) => {
                     with_more.insert(shard);
                     self.plan.add_events(shard, items, unix_ms());

@@ -183,12 +183,16 @@ impl PushNotifier {
         clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
         actix::spawn(self.clone().index_old_registrations());
         let mut running: HashMap<AppId, JoinHandle<()>> = HashMap::new();
+        let mut refreshed_at = None;
         let Some(mut erased) = self.0.erased_receiver.lock().take() else { return };
         loop {
             tokio::select! {
                 _ = clock.tick() => {
                     running.retain(|_, consumer| !consumer.is_finished());
-                    self.refresh_carriers();
+                    let applied = self.0.audience.cluster.applied(ShardId::META);
+                    if refreshed_at.is_none() || refreshed_at != applied {
+                        refreshed_at = applied.filter(|_| self.refresh_carriers());
+                    }
                     for app in self.0.apps.lock().keys() {
                         running.entry(app.clone()).or_insert_with(|| {
                             let sink = PushSink::new(self.clone(), app.clone());
@@ -206,10 +210,11 @@ impl PushNotifier {
         }
     }
 
-    /// Reloads the apps' carriers.
-    fn refresh_carriers(&self) {
-        let Some(meta) = self.0.audience.cluster.view(ShardId::META) else { return };
-        let Ok(all) = query::apps(&meta, limits::APPS) else { return };
+    /// Reloads the apps' carriers. Returns false if not all could be read.
+    fn refresh_carriers(&self) -> bool {
+        let Some(meta) = self.0.audience.cluster.view(ShardId::META) else { return false };
+        let Ok(all) = query::apps(&meta, limits::APPS) else { return false };
+        let mut is_whole = true;
         let mut current = self.0.apps.lock();
         current.retain(|app, _| all.iter().any(|(there, _)| there == app));
         for (app, _) in all {
@@ -220,9 +225,10 @@ impl PushNotifier {
                     let carriers = self.open_carriers(&app, push, queues);
                     current.insert(app, Arc::new(carriers));
                 }
-                _ => {}
+                other => is_whole &= other.is_ok(),
             }
         }
+        is_whole
     }
 
     fn open_carriers(&self, app: &AppId, push: AppPush, queues: CarrierQueues) -> AppCarriers {

@@ -77,19 +77,26 @@ impl WebhookService {
         clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut running: HashMap<(AppId, KeyId), JoinHandle<()>> = HashMap::new();
         let mut reviews = ReviewSweep::default();
+        // The log index of the metadata shard at which all webhooks were running.
+        let mut started_at = None;
         for check in 0u32.. {
             clock.tick().await;
+            let before = running.len();
             running.retain(|_, runner| !runner.is_finished());
-            match self.all_webhooks() {
-                Ok(_) if self.0.cluster.is_closed() => {}
-                Ok(all) => {
+            let applied = self.0.cluster.applied(ShardId::META);
+            let is_current = running.len() == before && started_at.is_some() && started_at == applied;
+            started_at = applied.filter(|_| is_current);
+            match (!is_current && !self.0.cluster.is_closed()).then(|| self.all_webhooks()) {
+                None => {}
+                Some(Ok(all)) => {
+                    started_at = applied;
                     for (app, id, webhook) in all.into_iter().filter(|(.., webhook)| webhook.off.is_none()) {
                         running
                             .entry((app.clone(), id.clone()))
                             .or_insert_with(|| actix::spawn(self.clone().deliver(app, id, webhook)));
                     }
                 }
-                Err(error) => tracing::debug!(%error, "cannot read the webhooks, will retry"),
+                Some(Err(error)) => tracing::debug!(%error, "cannot read the webhooks, will retry"),
             }
             if check.is_multiple_of(CHECKS_PER_CLEANUP)
                 && let Err(error) = self.clean_up(&mut reviews).await

@@ -30,21 +30,41 @@ enum First {
     Newest,
 }
 
-/// The `count` quietest conversations, the quietest first.
-pub(super) fn quietest<E>(
+/// What a user loses if a conversation leaves the list.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum ListWorth {
+    Ordinary,
+    Unread,
+    /// It is pinned, marked as unread, in a folder, or has a draft.
+    Marked,
+}
+
+/// The quietest conversations that are spared for their worth. So a user who reads nothing still gets a shorter list,
+/// and does not lose a new conversation because all others are unread.
+const SPARED: usize = 500;
+
+/// The `count` conversations that leave: the quietest of those with the least worth.
+pub(super) fn least_missed<E>(
     all: Vec<ListedConversation>,
     count: usize,
     time_of: impl FnMut(ShardId, u64) -> Result<u64, E>,
+    mut worth_of: impl FnMut(&ListedConversation) -> Result<ListWorth, E>,
 ) -> Result<Vec<ListedConversation>, E> {
-    let mut quiet = Vec::with_capacity(count);
+    let mut seen = Vec::new();
+    let mut ordinary = 0;
     visit_in_order(all, First::Quietest, time_of, |_, listed| {
-        if quiet.len() == count {
+        if ordinary == count || seen.len() == count + SPARED {
             return ControlFlow::Break(());
         }
-        quiet.push(listed);
+        // After a failure it reads on, so that missing data is requested at once.
+        let worth = worth_of(&listed);
+        ordinary += usize::from(!matches!(worth, Ok(ListWorth::Unread | ListWorth::Marked)));
+        seen.push(worth.map(|worth| (worth, listed)));
         ControlFlow::Continue(())
     })?;
-    Ok(quiet)
+    let mut seen = seen.into_iter().collect::<Result<Vec<_>, E>>()?;
+    seen.sort_by_key(|(worth, _)| *worth);
+    Ok(seen.into_iter().take(count).map(|(_, listed)| listed).collect())
 }
 
 /// The end of a page: its last conversation, and the time when that was last active.
@@ -156,10 +176,15 @@ mod tests {
             LastActivity::With(shard, index) => time_of(shard, index),
         };
         let mut reads = 0;
-        let quiet = quietest::<()>(all.clone(), 10, |shard, index| {
-            reads += 1;
-            Ok(time_of(shard, index))
-        });
+        let quiet = least_missed::<()>(
+            all.clone(),
+            10,
+            |shard, index| {
+                reads += 1;
+                Ok(time_of(shard, index))
+            },
+            |_| Ok(ListWorth::Ordinary),
+        );
         let mut expected = all;
         expected.sort_by_key(exact);
         expected.truncate(10);
@@ -188,8 +213,25 @@ mod tests {
     }
 
     #[test]
+    fn what_is_unread_or_marked_leaves_last_but_a_full_list_always_gets_shorter() {
+        let all: Vec<_> = (0..1_000).map(|n| listed(u128::from(n), LastActivity::At(n))).collect();
+        let leaving = |unread: u64| {
+            let worth = |it: &ListedConversation| match it.last {
+                LastActivity::At(0) => Ok::<_, ()>(ListWorth::Marked),
+                last => Ok(if last <= LastActivity::At(unread) { ListWorth::Unread } else { ListWorth::Ordinary }),
+            };
+            least_missed(all.clone(), 2, |_, _| Err(()), worth).unwrap().iter().map(|it| it.last).collect::<Vec<_>>()
+        };
+        for (unread, expected) in [(0, [1, 2]), (400, [401, 402]), (998, [1, 2])] {
+            assert_eq!(leaving(unread), expected.map(LastActivity::At), "{unread} are unread");
+        }
+    }
+
+    #[test]
     fn there_may_be_fewer_than_are_to_leave() {
-        assert_eq!(quietest(vec![listed(1, LastActivity::At(1))], 3, |_, _| Err(())).map(|quiet| quiet.len()), Ok(1));
-        assert_eq!(quietest(vec![listed(1, LastActivity::With(ShardId(1), 1))], 1, |_, _| Err(())), Err(()));
+        let leaving =
+            |last, count| least_missed(vec![listed(1, last)], count, |_, _| Err(()), |_| Ok(ListWorth::Ordinary));
+        assert_eq!(leaving(LastActivity::At(1), 3).map(|quiet| quiet.len()), Ok(1));
+        assert_eq!(leaving(LastActivity::With(ShardId(1), 1), 1), Err(()));
     }
 }

@@ -1,5 +1,6 @@
 //! Keeps users' lists of conversations as short as a client can handle. The leader of a user's home shard finds full
-//! lists. It reads when each conversation of such a list was last active, and has the quietest ones leave the list.
+//! lists. It reads when each conversation of such a list was last active, and has the quietest ones leave the list:
+//! archived ones first, and unread or marked ones last.
 //! These conversations remember it, and their next event brings them back (`chat::state`, `list`).
 //!
 //! `core`: selects the conversations that leave.
@@ -9,19 +10,21 @@ mod core;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use chat::arrangement::Shelf;
 use chat::command::{Command, ConversationCommand};
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::import::is_imported;
 use chat::limits;
 use chat::state::query::{self, Located};
 use chat::state::record::CrowdedList;
+use chat::user::{ItemKey, ItemValue};
 use cluster::{Cluster, ProposeError, ReplicaReadError, ShardView};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use storage::StorageError;
 use tokio::time::{MissedTickBehavior, interval};
 
-use self::core::quietest;
 pub(crate) use self::core::{LastActivity, ListPosition, ListedConversation, newest};
+use self::core::{ListWorth, least_missed};
 
 /// Interval of the search for full lists.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -128,8 +131,29 @@ fn find_quietest(
     // All are read before the first failure is returned, so that missing data is requested at once.
     let all: Vec<_> = listed.iter().map(candidate).collect();
     let all = all.into_iter().filter_map(Result::transpose).collect::<Result<Vec<_>, _>>()?;
+    let home = cluster.view(cluster.home_shard(app, user)).ok_or(ListError::Ending)?;
+    let arrangements = query::arrangements(&home, app, user)?;
+    let is_shelved = |listed: &ListedConversation| {
+        let arranged = arrangements.get(&listed.conversation).filter(|it| it.folders.is_empty());
+        arranged.is_some_and(|it| it.shelf_now(Some(listed.head)) != Shelf::Main)
+    };
+    let worth_of = |listed: &ListedConversation| {
+        let conversation = &listed.conversation;
+        let is_marked = matches!(query::item(&home, app, user, &ItemKey::Marks(conversation.clone()))?,
+            Some(ItemValue::Marks(marks)) if marks.pinned || marks.unread || !marks.draft.is_empty());
+        if is_marked || arrangements.get(conversation).is_some_and(|it| !it.folders.is_empty()) {
+            return Ok(ListWorth::Marked);
+        }
+        let view = cluster.view(listed.shard).ok_or(ListError::Ending)?;
+        let is_unread = !is_shelved(listed) && query::unread(&view, app, conversation, user)?.unwrap_or(0) > 0;
+        Ok::<_, ListError>(if is_unread { ListWorth::Unread } else { ListWorth::Ordinary })
+    };
     // An entry that cannot be read is old.
-    quietest(all, count, |shard, index| Ok(cluster.entry(shard, index)?.map_or(0, |entry| entry.time_ms)))
+    let time_of = |shard, index| Ok(cluster.entry(shard, index)?.map_or(0, |entry| entry.time_ms));
+    let (shelved, others): (Vec<_>, Vec<_>) = all.into_iter().partition(is_shelved);
+    let mut leaving = least_missed(shelved, count, time_of, worth_of)?;
+    leaving.extend(least_missed(others, count - leaving.len(), time_of, worth_of)?);
+    Ok(leaving)
 }
 
 /// Reads when a conversation of this shard was last active.
