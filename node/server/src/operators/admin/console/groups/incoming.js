@@ -18,7 +18,13 @@ export async function incomingHooks({ app, group, redraw }) {
       run: () => ask("DELETE", `${at}/${id}`),
       command: () => `campanile hooks incoming remove ${app} ${id}`,
     };
-    const maker = make("span", null, made_by, " ", is_stopped && badge(t("stopped: its maker has lost the right"), "bad"));
+    const maker = make(
+      "span",
+      null,
+      made_by,
+      " ",
+      is_stopped && badge(t("stopped: its maker has lost the right"), "bad"),
+    );
     return [name, maker, time(created_ms), fold(t("Remove"), deed(remove, [], redraw))];
   }
   async function showList() {

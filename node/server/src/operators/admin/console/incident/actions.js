@@ -265,7 +265,8 @@ export function heldBack(view, all, redraw) {
     // The user without the app.
     const subject = whom.replace(/ \(.*\)$/, "");
     // One undo ends all that playbooks hold against an address or a user. Only a void password has to be named.
-    const what = measures.find((one) => one.account_locked) ?? measures.find((one) => !one.password_reset) ?? measures[0];
+    const what =
+      measures.find((one) => one.account_locked) ?? measures.find((one) => !one.password_reset) ?? measures[0];
     const end =
       may("POST", "/containments/release") &&
       fold(

@@ -132,7 +132,15 @@ async function invitationList(app, group) {
   }
   /** @param {any} one */
   function endedRow({ name, by_mail, made_by, accounts }) {
-    return [name || t(by_mail ? "By mail" : "By link"), "", made_by, accountLinks(app, accounts), t("has ended"), "", ""];
+    return [
+      name || t(by_mail ? "By mail" : "By link"),
+      "",
+      made_by,
+      accountLinks(app, accounts),
+      t("has ended"),
+      "",
+      "",
+    ];
   }
   async function showList() {
     const isWanted = (/** @type {{ leads_into: OpenedGroup[] }} */ { leads_into }) =>
