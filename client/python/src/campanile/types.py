@@ -355,6 +355,8 @@ class OpenInvitation(TypedDict):
     groups: list[str]
     invitation: str
     limited: bool
+    made_by: str
+    """`root`, `staff NAME` or `API key ID`."""
     name: str
     uses: int
     """The remaining number of uses."""

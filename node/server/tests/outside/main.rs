@@ -4,6 +4,7 @@
 
 // It is private to the server, and uses nothing else of it. Its unit tests come along.
 #[path = "../../src/messaging/files/bucket.rs"]
+#[expect(dead_code, reason = "only the server names the bucket in its errors")]
 mod bucket;
 mod services {
     mod age;

@@ -169,7 +169,8 @@ impl RuleScene {
         self.fires(&["A03.ip", "A04", "A11", "A05.earlier"]).await?;
         self.come(address(12), "machine", password("late", PASSWORD)).await?;
         self.fires(&["A05.ip", "A05.tag"]).await?;
-        for user in ["new0", "new1", "new2"] {
+        // Only an account's first device is established on its first day.
+        for user in ["colleague0", "colleague1", "colleague2"] {
             self.first_login(user, user).await?;
             self.come(address(13), user, json!({"token": self.stage.token(user)?})).await?;
         }

@@ -47,9 +47,12 @@ async fn fill(stage: &TestStage, dir: &Path) -> Result<String> {
     let mut expiring = message("alice", plain("for a day"));
     expiring["expires_in_ms"] = json!(DAY_MS);
     let poll = json!({"kind": "poll", "question": "Tea?", "options": ["yes", "no"], "ends_in_ms": DAY_MS});
-    let mut requests = vec![message("bob", poll), expiring, message("bob", plain("doubtful"))];
-    requests.extend((0..3 * FeedPage::ITEMS).map(|_| message("bob", plain("old"))));
-    let mut answers = ask_all(&mut alice, requests).await?;
+    let mut answers =
+        ask_all(&mut alice, vec![message("bob", poll), expiring, message("bob", plain("doubtful"))]).await?;
+    // Messages of one log entry would share an item of the feed.
+    for _ in 0..2 * FeedPage::ITEMS {
+        answers.push(ask(&mut alice, 1, message("bob", plain("old"))).await?);
+    }
     let files = client(stage, 1)?;
     let url = brought(&files, &mut alice, &content(2_000, 1)).await?;
     send(&mut alice, &json!({"user": "bob"}), &url, json!({})).await?;
@@ -61,7 +64,7 @@ async fn fill(stage: &TestStage, dir: &Path) -> Result<String> {
         answers.push(ask(&mut bob, 1, request).await?);
     }
     let refused: Vec<_> =
-        answers.iter().filter(|answer| answer["type"] == "error" && answer["name"] != "held").collect();
+        answers.iter().filter(|answer| answer["type"] == "error" && answer["name"] != "held_for_review").collect();
     ensure!(refused.is_empty(), "{refused:?}");
     for line in [
         "retention set --conversation p:alice:bob --max-age 30d --yes",

@@ -215,6 +215,8 @@ export const english = {
   "app.api_key.retire": "revoked an API key and kept its deferred work",
   "deferred.stop": "stopped deferred work",
   "deferred.resume": "resumed deferred work after a restore",
+  "restore.open": "opened the cluster to users after a restore",
+  "restore.allow_deletion": "allowed deletion after a restore",
   "app.client.add": "let a page or app connect",
   "app.client.remove": "removed a page or app",
   "staff.add": "added staff",

@@ -60,6 +60,8 @@ export const ofStaff = {
   "app.api_key.retire": "撤销 API 密钥并保留其延时任务",
   "deferred.stop": "停止延时任务",
   "deferred.resume": "从备份恢复后继续延时任务",
+  "restore.open": "从备份恢复后向用户开放集群",
+  "restore.allow_deletion": "从备份恢复后允许删除",
   "app.client.add": "允许页面或应用连接",
   "app.client.remove": "移除页面或应用",
   "staff.add": "添加员工",
