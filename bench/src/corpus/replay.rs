@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use security::detect::alert::AlertStanding;
-use security::detect::{Alert, DetectionDelta, RuleEngine, Ruleset};
+use security::detect::{Alert, DetectionDelta, Flag, RuleEngine, Ruleset, SignalFacts};
 use serde::Serialize;
 
 use super::SignalCorpus;
@@ -113,8 +113,11 @@ impl CorpusReplay<'_> {
         let deltas: Vec<DetectionDelta> = nodes.iter_mut().map(RuleEngine::take_delta).collect();
         let (alerts, _) = coordinator.merge(&deltas);
         for alert in alerts {
-            // One of these signals triggered the alert.
-            let decided = second.iter().find(|one| one.signal.facts == alert.facts).and_then(|one| one.attack);
+            // One of these signals triggered the alert. The engine may have added the flag of a shared address.
+            let marked =
+                |facts: &SignalFacts| SignalFacts { flags: facts.flags.with(Flag::SharedAddress), ..facts.clone() };
+            let facts = marked(&alert.facts);
+            let decided = second.iter().find(|one| marked(&one.signal.facts) == facts).and_then(|one| one.attack);
             for node in nodes.iter_mut() {
                 self.record_alerts(node.on_alert(&alert), decided);
             }
