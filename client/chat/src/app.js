@@ -43,13 +43,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   let thread;
   let closeConversation = () => {};
   let endPresence = () => {};
-  /** Of the open group: who can be mentioned. */
-  let members = [];
-  let memberCount;
   /** The open conversation was in the list. */
   let wasHere = false;
-  /** Replaces the message field if the user is not a member of the open group. */
-  let offer;
   let unread;
   let status;
 
@@ -59,10 +54,12 @@ export function startChat(client, { views, account, stored, only, emit, again, s
 
   /** What extras.js has added to this chat, once it is loaded. */
   let extras;
+  /** Of the open group: who can be mentioned. */
+  const members = () => extras?.members.all() ?? [];
   async function loadExtras() {
     const { makeExtras } = await import("./extras.js");
     if (signal.aborted || extras) return;
-    const opened = { id: () => id, thread: () => thread, members: () => members };
+    const opened = { id: () => id, thread: () => thread, members };
     const chat = {
       act,
       at,
@@ -72,6 +69,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
       only,
       open,
       opened,
+      redraw: draw,
       list,
       compose,
       conversation,
@@ -95,7 +93,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     form: at("compose"),
     about: at("about-message"),
     memory: stored,
-    members: () => members,
+    members,
     wrote() {
       conversation.wrote();
       extras?.wrote();
@@ -174,11 +172,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     id = next;
     closeConversation();
     endPresence();
-    members = [];
-    memberCount = undefined;
+    extras?.members.draw(undefined);
     wasHere = false;
-    offer?.remove();
-    offer = undefined;
     for (const dialog of at("chat").querySelectorAll("dialog[open]")) dialog.close();
     closeConversation = next ? client.open(next, { at: seq ?? "unread" }) : () => {};
     const peer = next && client.getConversation(next).peer;
@@ -188,26 +183,6 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     conversation.show(next);
     list.select(next);
     draw();
-  }
-
-  async function learnMembers(group, count) {
-    memberCount = count;
-    const answer = await client
-      .request({ type: "members", group: group.slice(2), limit: 500 })
-      .catch((error) => ({ error }));
-    if (group !== id || signal.aborted) return;
-    if (answer.error?.name === "not_a_member") {
-      await preloadExtras();
-      if (group !== id || !extras) return;
-      offer?.remove();
-      offer = extras.joinOffer(guarded, group);
-      parts.composer.before(offer);
-      parts.composer.hidden = true;
-      drawSoon();
-    }
-    if (answer.error) return;
-    members = answer.members.map((member) => member.user);
-    client.loadProfiles(members);
   }
 
   function draw() {
@@ -220,7 +195,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     extras?.drawPersonal();
     extras?.threads.draw();
     if (!id) return;
-    const { kind, members: count, title } = client.getConversation(id);
+    const { kind, title } = client.getConversation(id);
     const isHere = kind === "private" || client.getConversations().items.some((one) => one.id === id);
     if (wasHere && !isHere) {
       wasHere = false;
@@ -228,9 +203,9 @@ export function startChat(client, { views, account, stored, only, emit, again, s
       return open(undefined);
     }
     // The user has joined: the conversation is opened anew, now with its messages.
-    if (offer && isHere) return turnTo(id);
+    if (isHere && extras?.members.isOutside()) return turnTo(id);
     wasHere = isHere;
-    if (kind === "group" && count !== memberCount) learnMembers(id, count);
+    extras?.members.draw(id);
     drawHead(id);
     conversation.draw();
     compose.draw();

@@ -46,6 +46,9 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   let sendLater;
   let recorder;
   let writing;
+  let findUnknown;
+  /** Sends the text that waits in the field for the search of its names. */
+  let sendWaiting;
   const recording = {
     box: form.querySelector(".recording"),
     changed(on) {
@@ -125,6 +128,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   }
 
   function show(next) {
+    sendWaiting?.();
     if (id && id !== next) leave();
     recorder?.finish("keep");
     id = next;
@@ -214,16 +218,22 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   }
 
   function answer(message) {
+    sendWaiting?.();
     if (desk().edits) stop();
     change({ answers: message });
     field.focus();
   }
 
-  /** Members who are named with an @ are told. Of two with one name it is the one that was picked from the suggestions. */
-  function mentions(text) {
+  function known() {
     const { picked = [], edits } = desk();
-    const known = [...picked, ...(edits?.mentions?.users ?? []), ...members()];
-    const people = known.map((user) => ({ user, name: nameOf(client, user) }));
+    const users = [...picked, ...(edits?.mentions?.users ?? []), ...members()];
+    return users.map((user) => ({ user, name: nameOf(client, user) }));
+  }
+
+  /** Members who are named with an @ are told. Of two with one name it is the one that was picked from the suggestions. */
+  function mentions(text, searched = []) {
+    const { picked = [] } = desk();
+    const people = [...known(), ...searched];
     const found = findMentions(text, [ALL, ...people]).map(({ person }) => person);
     const namesakes = people.slice(0, picked.length).filter(({ name }) => found.some((one) => one.name === name));
     const users = new Set([...found, ...namesakes].filter((person) => person !== ALL).map(({ user }) => user));
@@ -233,7 +243,22 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   async function submit() {
     const here = id;
     if (!emoji && mayHaveShortcode(field.value)) await loadEmoji();
-    if (here !== id) return;
+    if (here !== id || sendWaiting) return;
+    const typed = field.value;
+    const search = findUnknown?.(typed, known);
+    if (!search) return sendField();
+    // The text stays in the field meanwhile, so a reload does not lose it and no later message overtakes it.
+    const finish = (searched) => {
+      if (sendWaiting !== finish) return;
+      sendWaiting = undefined;
+      if (field.value === typed && !signal.aborted) sendField(searched);
+    };
+    sendWaiting = finish;
+    finish(await search);
+  }
+
+  async function sendField(searched) {
+    const here = id;
     const text = withEmoji(field.value.trim());
     const bytes = new TextEncoder().encode(text).length;
     if (send.disabled) return;
@@ -247,7 +272,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     const { edits, answers, before } = desk();
     // A caption goes with a new address of its file, which only the service has.
     if (isFile(edits?.body) && !isOnline(client)) return set(problem, "textContent", refusal(OFFLINE));
-    const named = client.getConversation(here).kind === "group" ? mentions(text) : undefined;
+    const named = client.getConversation(here).kind === "group" ? mentions(text, searched) : undefined;
     field.value = edits ? (before ?? "") : "";
     problem.textContent = "";
     change({ text: field.value, typed: true, edits: undefined, answers: undefined, before: undefined, picked: [] });
@@ -269,9 +294,10 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     const target = id;
     const typed = field.value;
     if (!emoji && mayHaveShortcode(typed)) await loadEmoji();
+    const searched = await findUnknown?.(typed, known);
     if (target !== id) return undefined;
     const text = withEmoji(typed.trim());
-    const named = client.getConversation(id).kind === "group" ? mentions(text) : undefined;
+    const named = client.getConversation(id).kind === "group" ? mentions(text, searched) : undefined;
     function done() {
       if (target === id && field.value !== typed) return;
       desks.set(target, { text: "", typed: true });
@@ -317,6 +343,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   }
 
   field.addEventListener("keydown", pressed);
+  // What is typed next belongs to the next message.
+  field.addEventListener("beforeinput", () => sendWaiting?.());
   field.addEventListener("input", () => {
     problem.textContent = "";
     typedAt = Date.now();
@@ -353,7 +381,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     focusUnlessPhone();
   }
 
-  function extend({ makeTray, makeSendLater, makeWriting }) {
+  function extend({ makeTray, makeSendLater, makeWriting, members }) {
+    findUnknown = members.findUnknown;
     writing = makeWriting(client, { field, about, desk, edit, stop, attach });
     sendLater = makeSendLater({ form, written });
     const refuse = (sentence) => set(problem, "textContent", sentence);

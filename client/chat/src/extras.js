@@ -22,10 +22,10 @@ import { makeTabs } from "./folders/tabs.js";
 import forms from "./forms.css";
 import { isFramed } from "./framing.js";
 import { PATHS } from "./icons.js";
-import { joinOffer } from "./joining.js";
 import { makeCards } from "./kinds.js";
 import { t } from "./language.js";
 import { later } from "./later.js";
+import { makeMembers } from "./members.js";
 import { makeMenu } from "./menu.js";
 import { MENU_PATHS } from "./menu-icons.js";
 import { alertChoices } from "./notifications/settings.js";
@@ -77,6 +77,7 @@ import { makeWriting } from "./writing/writing.js";
  * @property {ReturnType<typeof import("./conversation.js").makeConversation>} conversation
  * @property {Set<Promise<unknown>>} unanswered See `refusingOffline`.
  * @property {(event: Event) => boolean} isOurs Whether a key is meant for this chat.
+ * @property {() => void} redraw
  * @property {AbortSignal} signal
  */
 
@@ -96,11 +97,14 @@ export function makeExtras(client, chat) {
 
   const isOpen = (/** @type {string} */ id) =>
     !dialog.closest("[inert]") && (id === opened.id() || id === threads.openId());
+  const members = makeMembers(client, chat);
   makeSuggestions(client, {
     field: at("compose").elements.text,
     box: at("suggestions"),
     opened,
     picked: compose.picked,
+    search: members.search,
+    signal,
   });
   list.extend({
     makeSearch: (/** @type {unknown} */ _, /** @type {any} */ { answered }) =>
@@ -117,7 +121,7 @@ export function makeExtras(client, chat) {
   const relations = makeRelations(client, chat);
   /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
   function extend({ at, opened, compose, conversation }) {
-    compose.extend({ makeTray, makeSendLater, makeWriting });
+    compose.extend({ makeTray, makeSendLater, makeWriting, members });
     conversation.extend({
       makeAttachments,
       makeCards: () => makeCards(client, calls),
@@ -173,9 +177,9 @@ export function makeExtras(client, chat) {
   let viewer;
   const extras = {
     threads,
+    members,
     pickEmoji,
     makeRecorder,
-    joinOffer,
     wrote: makeOffers(chat, [mail.offer, () => notificationsOffer(alerts, account.element)]),
     drawPersonal() {
       for (const draw of drawers) draw();

@@ -51,7 +51,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const has = (text) => text && fold(text).includes(small);
     const found = wanted
       ? items.filter((item) => has(titleIn(item)) || has(item.peer))
-      : items.filter(inPart ?? isInMain);
+      : items.filter((item) => (inPart ?? isInMain)(item, selected));
     return searcher?.withFound(found, wanted) ?? found;
   }
 

@@ -12,11 +12,16 @@ import { openFence } from "./writing/formats.js";
 const MOST = 6;
 const BEGUN = /(?<![\w.@/])[@＠][\p{L}\p{N}._-]*(?: [\p{L}\p{N}]+)?$|^\/[\p{L}\p{N}_-]*$|(?<!\S):[a-z+][\w+-]+$/u;
 
-/** `opened` has the open conversation's `id()` and `members()`. `picked(user)` hears who was meant by a name. */
-export function makeSuggestions(client, { field, box, opened, picked }) {
+/**
+ * `opened` has the open conversation's `id()` and `members()`. `search(text, done)` finds further members.
+ * `picked(user)` hears who was meant by a name.
+ */
+export function makeSuggestions(client, { field, box, opened, picked, search, signal }) {
   /** {text: what is put into the field, nodes: what is shown, user} */
   let found = [];
   let chosen = 0;
+  /** The user is writing a name, and further members may arrive. */
+  let isNaming = false;
 
   const begun = () => field.value.slice(0, field.selectionStart).match(BEGUN)?.[0] ?? "";
 
@@ -80,7 +85,24 @@ export function makeSuggestions(client, { field, box, opened, picked }) {
     found = find().slice(0, MOST);
     chosen = 0;
     draw();
+    isNaming = /^[@＠]/.test(begun());
+    if (isNaming) search(begun().slice(1), refresh);
   }
+
+  /** The chosen row stays chosen, so that Enter takes the one that the user saw. */
+  function refresh() {
+    if (!isNaming) return;
+    const next = find().slice(0, MOST);
+    if (String(next.map(({ text }) => text)) === String(found.map(({ text }) => text))) return;
+    const before = found[chosen];
+    chosen = Math.max(
+      0,
+      next.findIndex(({ user }) => before && user === before.user),
+    );
+    found = next;
+    draw();
+  }
+  signal.addEventListener("abort", client.subscribe(refresh));
 
   function take({ text, user }) {
     const end = field.selectionStart;
@@ -91,10 +113,12 @@ export function makeSuggestions(client, { field, box, opened, picked }) {
 
   field.addEventListener("input", update);
   field.addEventListener("blur", () => {
+    isNaming = false;
     found = [];
     draw();
   });
   function pressed(event) {
+    if (event.key === "Escape") isNaming = false;
     if (!found.length || event.isComposing || event.keyCode === 229) return;
     const step = { ArrowDown: 1, ArrowUp: found.length - 1 }[event.key];
     if (step) chosen = (chosen + step) % found.length;

@@ -100,7 +100,12 @@ export function createClient(options) {
     loadPoll: (target, seq, page) => engine.settled(() => polls.loadPoll(store(), target, seq, page)),
 
     // The service announces the others together with threads.
-    supports: (feature) => Boolean(feature === "calls" ? store().calls : store().limits.followed_threads),
+    supports: (feature) =>
+      Boolean(
+        feature === "calls"
+          ? store().calls
+          : store().limits[feature === "memberSearch" ? "rows_at_once" : "followed_threads"],
+      ),
     getFolders: () => store().list.folders,
     arrange: (target, arrangement) => engine.settled(() => folders.arrange(store(), target, plain(arrangement))),
     setFolder: (folder) => engine.settled(() => folders.setFolder(store(), folder)),

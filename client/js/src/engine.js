@@ -58,7 +58,6 @@ export class Engine {
   #toldAt = 0;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
-  #clockOffsetMs = 0;
   /** When this tab last resumed, by the service's clock. @type {number | undefined} */
   since;
   /** What browsers subscribe to notifications with, if the app has any. @type {string | undefined} */
@@ -220,10 +219,10 @@ export class Engine {
     if (this.#loadFailures >= LOAD_FAILURES) this.act(() => this.store.uploads.stalled());
   }
 
-  /** If it does not arrive, the next change of the connection asks again. */
+  /** Without a network it comes later. The store's timer makes one attempt at a time, and none after the end. */
   async #loadExtras() {
     const code = await import("./core/extras.js").catch(() => undefined);
-    this.act(() => code?.extend(this));
+    this.act(() => (code ? code.extend(this) : this.store.after("extras", LOAD_AGAIN_MS, () => this.#loadExtras())));
   }
 
   async #loadThreads() {
@@ -232,7 +231,7 @@ export class Engine {
   }
 
   serviceTime() {
-    return Date.now() + this.#clockOffsetMs;
+    return Date.now() + this.store.clockOffsetMs;
   }
 
   /** @param {News} news */
@@ -245,7 +244,7 @@ export class Engine {
         const { app, epoch } = news.up;
         copy?.up({ app, epoch, clockOffsetMs: news.clockOffsetMs }, news.resumed.conversations);
         this.since = news.up.time_ms;
-        this.#clockOffsetMs = news.clockOffsetMs;
+        this.store.clockOffsetMs = news.clockOffsetMs;
         this.url = news.url;
         this.pushKey = news.up.push_key ?? undefined;
         this.login?.online();

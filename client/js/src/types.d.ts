@@ -149,6 +149,12 @@ export interface Conversation extends Partial<ThreadFields> {
   head: number;
   role: "owner" | "admin" | "member";
   members: number;
+  /** Those of a group, if it has any. */
+  attributes?: Record<string, string>;
+  /** The other members of a group of at most five. */
+  others?: string[];
+  /** Present while the user may not write in the group. `until` is the time when that ends by itself. */
+  readOnly?: { reason: "group_dissolved" | "muted" | "forbidden"; until?: number };
   pinned: boolean;
   mutedUntil: number;
   /** Where the user keeps it. `getConversations` has all of them: filter by this. */
@@ -181,6 +187,8 @@ export interface Arrangement {
 export interface ListFilter {
   shelf?: Shelf | undefined;
   folder?: string | undefined;
+  /** Only those that have unread messages, or are marked as unread. */
+  unread?: boolean | undefined;
 }
 
 export interface ConversationList {
@@ -188,6 +196,8 @@ export interface ConversationList {
   items: Conversation[];
   /** Older ones can be had by `loadMoreConversations()`. */
   hasMore: boolean;
+  /** The list is full. Quiet conversations have left it, and return with their next event. */
+  full?: boolean;
   /** Nothing has come yet. */
   loading: boolean;
   /** The items are those of the offline copy. */
@@ -529,7 +539,7 @@ export interface ChatClient {
   loadPoll(target: Target, seq: number, page?: { after?: string; limit?: number }): Promise<PollVotes>;
 
   /** False with an older service, and until the client has been online. `folders` includes the archive. */
-  supports(feature: "polls" | "folders" | "findableGroups" | "later" | "calls"): boolean;
+  supports(feature: "polls" | "folders" | "findableGroups" | "later" | "calls" | "memberSearch"): boolean;
   /** In their order. */
   getFolders(): Folder[];
   /** Archives or hides a conversation, brings it back, or puts it into folders: for all devices of the user. */

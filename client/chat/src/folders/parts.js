@@ -1,5 +1,6 @@
 // @ts-check
 // The parts of the list: the main one, folders, the archive, and what is hidden. A part's key is a shelf or a folder's id.
+// The part `unread` cuts across them.
 
 /** @import { Conversation, ListFilter, Shelf } from "@campanile/client" */
 
@@ -7,7 +8,12 @@
 export const isShelf = (key) => /^(main|archive|hidden)$/.test(key);
 
 /** @param {string} key @returns {ListFilter} */
-export const filterOf = (key) => (isShelf(key) ? { shelf: key } : { folder: key });
+export const filterOf = (key) =>
+  isShelf(key) ? { shelf: key } : key === "unread" ? { unread: true } : { folder: key };
+
+/** The open conversation stays among the unread ones while it is read. @param {string} key @param {Conversation} one @param {string} [open] */
+export const isInPart = (key, one, open) =>
+  key === "unread" ? one.shelf !== "hidden" && (one.unread > 0 || one.id === open) : partsOf(one).includes(key);
 
 /** A folder has its archived conversations too, but no hidden ones. @param {Conversation} conversation */
 export const partsOf = ({ shelf, folders }) => (shelf === "hidden" ? [shelf] : [shelf, ...folders]);

@@ -1,13 +1,17 @@
 // @ts-check
-// The buttons above the list that choose a part of it. They appear with the first folder or archived conversation.
+// The buttons above the list that choose a part of it. They appear with the first folder or archived conversation,
+// or when the list gets long.
 
 import { focused, iconButton, make, set } from "../dom.js";
 import { number, t } from "../language.js";
 import { isolated } from "../people.js";
 import { manageFolders } from "./manage.js";
-import { filterOf, isShelf, partsOf, unreadByPart } from "./parts.js";
+import { filterOf, isInPart, isShelf, unreadByPart } from "./parts.js";
 
 /** @import { ChatClient, Conversation } from "@campanile/client" */
+
+/** A longer list needs the filter for what is unread. */
+const LONG = 20;
 
 /** Returns what draws them. @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "stored" | "list" | "signal">} chat */
 export function makeTabs(client, { at, stored, list, signal }) {
@@ -25,7 +29,9 @@ export function makeTabs(client, { at, stored, list, signal }) {
   manage.onclick = () => manageFolders(client, at("dialog"), { showHidden: () => choose("hidden") });
   const bar = make("div", { id: "folders", role: "group", "aria-label": t("Folders"), hidden: true }, tabs, manage);
   const hint = make("p", { id: "empty-part", className: "hint", hidden: true });
+  const end = make("p", { id: "full-list", className: "hint", hidden: true });
   at("conversations").before(bar, hint);
+  at("conversations").after(end);
 
   /** @param {string} key */
   function choose(key) {
@@ -37,24 +43,33 @@ export function makeTabs(client, { at, stored, list, signal }) {
 
   function draw() {
     if (signal.aborted) return;
-    const { items, hasMore, loading } = client.getConversations();
+    const { items, hasMore, loading, full } = client.getConversations();
     const folders = client.getFolders();
     const isOffered = client.supports("folders");
     // A mute ends without a word from the service.
     const muted = items.filter(({ mutedUntil }) => mutedUntil > Date.now()).length;
-    const now = [items, folders, isOffered, wanted, muted];
+    const now = [items, folders, isOffered, wanted, muted, list.isEmpty()];
     if (now.every((value, place) => value === seen[place])) return;
     seen = now;
-    show(isOffered && (isShelf(wanted) || folders.some(({ id }) => id === wanted)) ? wanted : "main", hasMore);
+    const exists = isShelf(wanted) || wanted === "unread" || folders.some(({ id }) => id === wanted);
+    show(isOffered && exists ? wanted : "main", hasMore);
     const unread = unreadByPart(items, Date.now());
-    const parts = [{ id: "main", name: t("All") }, ...folders];
+    const parts = [{ id: "main", name: t("All") }, { id: "unread", name: t("Unread") }, ...folders];
     // Archived conversations may be among those that are not loaded.
     if (unread.has("archive") || hasMore || shown === "archive") parts.push({ id: "archive", name: t("Archive") });
     if (shown === "hidden") parts.push({ id: "hidden", name: t("Hidden") });
-    set(bar, "hidden", !isOffered || (parts.length === 1 && !unread.has("hidden")));
-    set(hint, "hidden", bar.hidden || loading || unread.has(shown));
+    set(
+      bar,
+      "hidden",
+      !isOffered || (parts.length === 2 && !unread.has("hidden") && items.length <= LONG && shown === "main"),
+    );
+    set(hint, "hidden", bar.hidden || loading || (shown === "unread" ? !list.isEmpty() : unread.has(shown)));
+    set(end, "hidden", !full || (hasMore && shown === "main"));
+    set(end, "textContent", t("The list is full, so quiet conversations are missing until their next message."));
     const sentence = t(
-      isShelf(shown) ? "No conversations here." : "This folder is empty. Add a conversation in its details.",
+      isShelf(shown) || shown === "unread"
+        ? "No conversations here."
+        : "This folder is empty. Add a conversation in its details.",
     );
     set(hint, "textContent", sentence);
     drawTabs(parts.map(({ id, name }) => ({ id, name, unread: unread.get(id) ?? 0, isShown: id === shown })));
@@ -68,7 +83,11 @@ export function makeTabs(client, { at, stored, list, signal }) {
     }
     if (key === shown) return;
     shown = key;
-    list.showPart(key === "main" ? undefined : (/** @type {Conversation} */ one) => partsOf(one).includes(key));
+    list.showPart(
+      key === "main"
+        ? undefined
+        : (/** @type {Conversation} */ one, /** @type {string} */ open) => isInPart(key, one, open),
+    );
   }
 
   /** @param {{ id: string, name: string, unread: number, isShown: boolean }[]} parts */

@@ -286,6 +286,9 @@ export default {
   "This poll is closed.": "هذا الاستطلاع مغلق.",
   "Your vote cannot be changed.": "لا يمكن تغيير صوتك.",
   All: "الكل",
+  Unread: "غير المقروءة",
+  "The list is full, so quiet conversations are missing until their next message.":
+    "القائمة ممتلئة، لذا لا تظهر المحادثات الخاملة حتى تصلها رسالة جديدة.",
   Archive: "الأرشيف",
   Hidden: "المخفية",
   "Hidden conversations": "المحادثات المخفية",

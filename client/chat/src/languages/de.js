@@ -294,6 +294,9 @@ export default {
   "This poll is closed.": "Diese Umfrage ist beendet.",
   "Your vote cannot be changed.": "Ihre Stimme lässt sich nicht ändern.",
   All: "Alle",
+  Unread: "Ungelesen",
+  "The list is full, so quiet conversations are missing until their next message.":
+    "Die Liste ist voll, daher fehlen ruhige Chats bis zu ihrer nächsten Nachricht.",
   Archive: "Archiv",
   Hidden: "Verborgen",
   "Hidden conversations": "Verborgene Chats",

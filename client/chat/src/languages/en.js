@@ -290,6 +290,9 @@ export default {
   "This poll is closed.": "This poll is closed.",
   "Your vote cannot be changed.": "Your vote cannot be changed.",
   All: "All",
+  Unread: "Unread",
+  "The list is full, so quiet conversations are missing until their next message.":
+    "The list is full, so quiet conversations are missing until their next message.",
   Archive: "Archive",
   Hidden: "Hidden",
   "Hidden conversations": "Hidden conversations",

@@ -294,6 +294,9 @@ export default {
   "This poll is closed.": "Esta encuesta está cerrada.",
   "Your vote cannot be changed.": "Tu voto no se puede cambiar.",
   All: "Todas",
+  Unread: "No leídas",
+  "The list is full, so quiet conversations are missing until their next message.":
+    "La lista está llena, así que las conversaciones inactivas no aparecen hasta su próximo mensaje.",
   Archive: "Archivo",
   Hidden: "Ocultas",
   "Hidden conversations": "Conversaciones ocultas",

@@ -292,6 +292,9 @@ export default {
   "This poll is closed.": "Ce sondage est clos.",
   "Your vote cannot be changed.": "Votre vote ne peut pas être modifié.",
   All: "Toutes",
+  Unread: "Non lues",
+  "The list is full, so quiet conversations are missing until their next message.":
+    "La liste est pleine, donc les conversations inactives sont absentes jusqu’à leur prochain message.",
   Archive: "Archives",
   Hidden: "Masquées",
   "Hidden conversations": "Conversations masquées",

@@ -273,6 +273,9 @@ export default {
   "This poll is closed.": "此投票已结束。",
   "Your vote cannot be changed.": "您的投票无法更改。",
   All: "全部",
+  Unread: "未读",
+  "The list is full, so quiet conversations are missing until their next message.":
+    "列表已满，不活跃的会话在收到新消息后才会重新显示。",
   Archive: "归档",
   Hidden: "已隐藏",
   "Hidden conversations": "已隐藏的会话",

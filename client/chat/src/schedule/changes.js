@@ -3,6 +3,7 @@
 
 import { show } from "../dialogs/dialogs.js";
 import { make } from "../dom.js";
+import { findNamed } from "../finder.js";
 import { form } from "../forms.js";
 import { t } from "../language.js";
 import { ALL, findMentions } from "../mentions.js";
@@ -14,13 +15,18 @@ import { askWhen, noteField, whileOnline } from "./when.js";
 /** @import { ChatClient, Later, LaterItem, Saved, SavedMessage } from "@campanile/client" */
 /** @typedef {{ dialog: HTMLDialogElement, done: () => void }} Place */
 
+/** The members of a larger group are also searched on the service. */
+const PAGE = 500;
+
 /** The mentions follow the text. Those that no text has named stay. @param {ChatClient} client @param {any} item @param {string} text */
 export async function newMentions(client, { conversation, message }, text) {
   const people = mentioned(client, message);
   if (conversation.startsWith("g:") && /[@＠]/.test(text)) {
     /** @type {any} */
-    const answer = await client.request({ type: "members", group: conversation.slice(2), limit: 500 });
+    const answer = await client.request({ type: "members", group: conversation.slice(2), limit: PAGE });
     for (const { user } of answer.members) people.push({ user, name: nameOf(client, user) });
+    if (answer.members.length >= PAGE && client.supports("memberSearch"))
+      people.push(...(await findNamed(client, conversation.slice(2), text)));
     people.push(ALL);
   }
   const [before, now] = [message.text, text].map((words) =>

@@ -50,7 +50,9 @@ export function makePanel(client, { at: inChat, act, account, opened, extend, wi
   );
   const inPanel = (/** @type {string} */ name) => (name === "dialog" ? inChat(name) : at(name));
   extend({ at: inPanel, opened: { ...opened, id: () => id }, compose, conversation });
-  makeSuggestions(client, { field, box: at("suggestions"), opened, picked: compose.picked });
+  const search = (/** @type {string} */ text, /** @type {() => void} */ done) =>
+    withExtras(({ members }) => members.search(text, done));
+  makeSuggestions(client, { field, box: at("suggestions"), opened, picked: compose.picked, search, signal });
   const takes = (/** @type {Event} */ event) => event.composedPath().includes(node);
   makeIntake({ button: at("attach"), cover: at("drop"), isHere: takes, take: compose.attach, signal });
   node.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => {

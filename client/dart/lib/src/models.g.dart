@@ -755,7 +755,7 @@ final class UnrecognizedConnection extends Connection {
 /// A conversation, or a thread. Only threads have the fields from
 /// `conversation` on.
 final class Conversation extends ChatModel {
-  const Conversation({required this.id, required this.kind, required this.title, required this.activeAt, required this.unread, required this.mentions, required this.read, required this.peerRead, required this.head, required this.role, required this.members, required this.pinned, required this.mutedUntil, required this.shelf, required this.typing, this.peer, this.avatar, this.lastMessage, this.conversation, this.thread, this.first, this.count, this.following = false, this.error});
+  const Conversation({required this.id, required this.kind, required this.title, required this.activeAt, required this.unread, required this.mentions, required this.read, required this.peerRead, required this.head, required this.role, required this.members, required this.pinned, required this.mutedUntil, required this.shelf, required this.typing, this.peer, this.avatar, this.lastMessage, this.conversation, this.thread, this.first, this.count, this.following = false, this.error, this.attributes, this.others, this.readOnly});
 
   factory Conversation.fromJson(Object? json) {
     final fields = json as Json;
@@ -784,6 +784,9 @@ final class Conversation extends ChatModel {
       count: fields['count'] == null ? null : readInt(fields['count']),
       following: fields['following'] == null ? false : fields['following'] as bool,
       error: fields['error'] == null ? null : ChatException.fromJson(fields['error']),
+      attributes: fields['attributes'] == null ? null : readMap(fields['attributes'], (item) => item as String),
+      others: fields['others'] == null ? null : readList(fields['others'], (item) => item as String),
+      readOnly: fields['readOnly'] == null ? null : WritingRefusal.fromJson(fields['readOnly']),
     );
   }
 
@@ -814,9 +817,14 @@ final class Conversation extends ChatModel {
   final int? count;
   final bool following;
   final ChatException? error;
+  /// Those of a group, if it has any.
+  final Map<String, String>? attributes;
+  /// The other members of a group of at most five.
+  final List<String>? others;
+  final WritingRefusal? readOnly;
 
   @override
-  Map<String, Object?> toJson() => {'id': id, 'kind': kind, 'title': title, 'activeAt': activeAt, 'unread': unread, 'mentions': mentions, 'read': read, 'peerRead': peerRead, 'head': head, 'role': role, 'members': members, 'pinned': pinned, 'mutedUntil': mutedUntil, 'shelf': shelf, 'typing': typing, 'peer': ?peer, 'avatar': ?avatar, 'lastMessage': ?lastMessage, 'conversation': ?conversation, 'thread': ?thread, 'first': ?first, 'count': ?count, 'following': following, 'error': ?error};
+  Map<String, Object?> toJson() => {'id': id, 'kind': kind, 'title': title, 'activeAt': activeAt, 'unread': unread, 'mentions': mentions, 'read': read, 'peerRead': peerRead, 'head': head, 'role': role, 'members': members, 'pinned': pinned, 'mutedUntil': mutedUntil, 'shelf': shelf, 'typing': typing, 'peer': ?peer, 'avatar': ?avatar, 'lastMessage': ?lastMessage, 'conversation': ?conversation, 'thread': ?thread, 'first': ?first, 'count': ?count, 'following': following, 'error': ?error, 'attributes': ?attributes, 'others': ?others, 'readOnly': ?readOnly};
 }
 
 enum ConversationKind {
@@ -837,7 +845,7 @@ enum ConversationKind {
 
 /// Pinned conversations first, then the most recent ones.
 final class ConversationList extends ChatModel {
-  const ConversationList({required this.items, required this.hasMore, required this.loading, this.stored = false});
+  const ConversationList({required this.items, required this.hasMore, required this.loading, this.stored = false, this.full = false});
 
   factory ConversationList.fromJson(Object? json) {
     final fields = json as Json;
@@ -846,6 +854,7 @@ final class ConversationList extends ChatModel {
       hasMore: fields['hasMore'] as bool,
       loading: fields['loading'] as bool,
       stored: fields['stored'] == null ? false : fields['stored'] as bool,
+      full: fields['full'] == null ? false : fields['full'] as bool,
     );
   }
 
@@ -854,9 +863,11 @@ final class ConversationList extends ChatModel {
   final bool loading;
   /// The items are from the store, and the service has not confirmed them yet.
   final bool stored;
+  /// Quiet conversations have left the list, and return with their next event.
+  final bool full;
 
   @override
-  Map<String, Object?> toJson() => {'items': items, 'hasMore': hasMore, 'loading': loading, 'stored': stored};
+  Map<String, Object?> toJson() => {'items': items, 'hasMore': hasMore, 'loading': loading, 'stored': stored, 'full': full};
 }
 
 /// A call between the user and `peer`.
@@ -1241,7 +1252,7 @@ enum JoinMode {
 
 /// The limits for clients.
 final class Limits extends ChatModel {
-  const Limits({required this.frameBytes, required this.textBytes, required this.bodyBytes, required this.inFlight, required this.heartbeatMs, required this.historyPage, required this.listPage, required this.inviteUsers, required this.dedupeWindowMs, required this.editWindowMs, required this.recallWindowMs, this.fileBytes = 0, this.followedThreads = 0});
+  const Limits({required this.frameBytes, required this.textBytes, required this.bodyBytes, required this.inFlight, required this.heartbeatMs, required this.historyPage, required this.listPage, required this.inviteUsers, required this.dedupeWindowMs, required this.editWindowMs, required this.recallWindowMs, this.fileBytes = 0, this.followedThreads = 0, this.rowsAtOnce});
 
   factory Limits.fromJson(Object? json) {
     final fields = json as Json;
@@ -1259,6 +1270,7 @@ final class Limits extends ChatModel {
       recallWindowMs: readInt(fields['recall_window_ms']),
       fileBytes: fields['file_bytes'] == null ? 0 : readInt(fields['file_bytes']),
       followedThreads: fields['followed_threads'] == null ? 0 : readInt(fields['followed_threads']),
+      rowsAtOnce: fields['rows_at_once'] == null ? null : readInt(fields['rows_at_once']),
     );
   }
 
@@ -1278,9 +1290,13 @@ final class Limits extends ChatModel {
   /// The threads that a user can follow in one conversation. 0 if the service
   /// has no threads yet.
   final int followedThreads;
+  /// The conversations that `recent_conversations` takes as `only`. 0 if the
+  /// service ignores `only` and `unread` there, ignores `group` in
+  /// `find_people`, and does not know `unread_counts`.
+  final int? rowsAtOnce;
 
   @override
-  Map<String, Object?> toJson() => {'frame_bytes': frameBytes, 'text_bytes': textBytes, 'body_bytes': bodyBytes, 'in_flight': inFlight, 'heartbeat_ms': heartbeatMs, 'history_page': historyPage, 'list_page': listPage, 'invite_users': inviteUsers, 'dedupe_window_ms': dedupeWindowMs, 'edit_window_ms': editWindowMs, 'recall_window_ms': recallWindowMs, 'file_bytes': fileBytes, 'followed_threads': followedThreads};
+  Map<String, Object?> toJson() => {'frame_bytes': frameBytes, 'text_bytes': textBytes, 'body_bytes': bodyBytes, 'in_flight': inFlight, 'heartbeat_ms': heartbeatMs, 'history_page': historyPage, 'list_page': listPage, 'invite_users': inviteUsers, 'dedupe_window_ms': dedupeWindowMs, 'edit_window_ms': editWindowMs, 'recall_window_ms': recallWindowMs, 'file_bytes': fileBytes, 'followed_threads': followedThreads, 'rows_at_once': ?rowsAtOnce};
 }
 
 /// A file to send. Common photos and videos lose their metadata.
@@ -3049,6 +3065,27 @@ final class UnrecognizedWireEvent extends WireEvent {
   Object? toJson() => json;
 }
 
+/// Why the user may not write in a group now.
+final class WritingRefusal extends ChatModel {
+  const WritingRefusal({required this.reason, this.until});
+
+  factory WritingRefusal.fromJson(Object? json) {
+    final fields = json as Json;
+    return WritingRefusal(
+      reason: fields['reason'] as String,
+      until: fields['until'] == null ? null : readInt(fields['until']),
+    );
+  }
+
+  /// `group_dissolved`, `muted` or `forbidden`.
+  final String reason;
+  /// The time when that ends by itself.
+  final int? until;
+
+  @override
+  Map<String, Object?> toJson() => {'reason': reason, 'until': ?until};
+}
+
 Object? readView(String? type, Object? json) => switch (type) {
   'connection' => Connection.fromJson(json),
   'conversations' => ConversationList.fromJson(json),
@@ -3065,7 +3102,7 @@ Object? readView(String? type, Object? json) => switch (type) {
 };
 
 Object? joinItems(Object? news, Object? last, List<T> Function<T>(List<T>, List<T>) join) => switch ((news, last)) {
-  (final ConversationList news, final ConversationList last) => ConversationList(items: join(news.items, last.items), hasMore: news.hasMore, loading: news.loading, stored: news.stored),
+  (final ConversationList news, final ConversationList last) => ConversationList(items: join(news.items, last.items), hasMore: news.hasMore, loading: news.loading, stored: news.stored, full: news.full),
   (final MessageList news, final MessageList last) => MessageList(items: join(news.items, last.items), hasEarlier: news.hasEarlier, hasLater: news.hasLater, loading: news.loading, stored: news.stored),
   (final ThreadList news, final ThreadList last) => ThreadList(items: join(news.items, last.items), hasMore: news.hasMore, loading: news.loading, unread: news.unread),
   _ => news,

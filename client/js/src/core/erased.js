@@ -49,6 +49,9 @@ export function forgetErased(store) {
 export function forgetUser(store, user) {
   store.copy?.erase((view) => without(view, user));
   for (const conversation of store.list.all.values()) {
+    const others = conversation.view.others?.filter((one) => one !== user);
+    if (others?.length !== conversation.view.others?.length)
+      store.list.update(conversation, { others: others?.length ? others : undefined });
     for (const place of [conversation, ...conversation.threads.values()]) {
       const { timeline, last, view } = place;
       for (const line of timeline ? [...timeline.lines, ...timeline.quotes.values()] : []) {
@@ -70,7 +73,7 @@ export function forgetUser(store, user) {
 export function rereadSoon(store, conversation) {
   store.after(`erased ${conversation.id}`, DESTRUCTION_MS, () => {
     store.outdated(conversation, 0, Infinity, false);
-    store.list.look();
+    if (conversation.listed) store.list.ask([conversation.id]);
     if (!conversation.view.peer)
       for (const place of [conversation, ...conversation.threads.values()]) reread(store, place, 0);
   });

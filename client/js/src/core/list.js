@@ -1,4 +1,3 @@
-import { shelfOf } from "./folders.js";
 import { countBefore, peerOf } from "./ids.js";
 import { changed, RECOUNTED, shown } from "./message.js";
 import { stable } from "./stable.js";
@@ -7,10 +6,8 @@ import { stable } from "./stable.js";
 
 const PAGE = 50;
 const MOST = 500;
-/** The service's list keeps this many, and its total counts no others. */
-const KEPT = 2_000;
-/** Between two looks at the newest conversations. */
-const LOOK_MS = 1_000;
+/** The service cuts a list that grows beyond this, and does not say which rows have left. */
+const KEPT = 2_200;
 
 /**
  * What is known of a conversation.
@@ -110,11 +107,22 @@ export class List {
   folders = [];
   /** @type {string | undefined} */
   cursor = undefined;
-  /** Unread in conversations that are not loaded, and in all. */
-  #elsewhere = { messages: 0, mentions: 0, conversations: 0 };
-  #sum = this.#elsewhere;
-  /** The next look is for a line behind the first page. */
-  #isDeep = false;
+  /** Quiet conversations have left the service's list. */
+  full = false;
+  /**
+   * What is unread in the conversations that are not loaded, by their ids. An older service tells only the sum, which has an empty id.
+   * @type {Map<string, { unread: number, mentions?: number, head?: number, conversations?: number }>}
+   */
+  elsewhere = new Map();
+  #sum = { messages: 0, mentions: 0, conversations: 0 };
+  /** The ids of the rows to ask for. @type {Set<string>} */
+  doubtful = new Set();
+  /** The rows that the service has not shown on this connection. @type {Set<Entry>} */
+  stale = new Set();
+  /** This connection began with more rows than it renews. */
+  isLong = false;
+  /** The counts were asked for on this connection. */
+  isCounted = false;
 
   /** @param {import("./store.js").Store} store */
   constructor(store) {
@@ -138,6 +146,12 @@ export class List {
     return countBefore(this.order, (other) => this.inOrder(other.view, view) < 0);
   }
 
+  /** The service does not rewrite an arrangement when a message brings the conversation back. @param {Entry} conversation */
+  shelfOf({ arranged, last, answered }) {
+    const { shelf = "main", returns_after = Infinity } = arranged ?? {};
+    return Math.max(last?.seq ?? 0, answered) > returns_after ? "main" : shelf;
+  }
+
   /** Shows what has changed. @param {Entry} conversation @param {Partial<Conversation>} [changes] */
   update(conversation, changes, listed = conversation.listed) {
     const { view: before, last, unread, marked } = conversation;
@@ -147,7 +161,7 @@ export class List {
       ...before,
       lastMessage,
       unread: unread || Number(marked),
-      shelf: shelfOf(conversation),
+      shelf: this.shelfOf(conversation),
       ...changes,
     };
     if (listed === conversation.listed && isSame(before, after)) return;
@@ -155,7 +169,14 @@ export class List {
     conversation.view = after;
     conversation.listed = listed;
     if (listed) this.order.splice(this.#at(conversation), 0, conversation);
-    if (this.order.length > KEPT) this.update(this.order[KEPT], {}, false);
+    if (this.order.length > KEPT) {
+      this.full = true;
+      // As in the service, what is unread or pinned leaves last.
+      const quiet = this.order.filter((one) => one !== conversation && !one.view.unread && !one.view.pinned);
+      this.update(quiet.pop() ?? this.order[KEPT], {}, false);
+    }
+    if (after.readOnly !== before.readOnly)
+      this.#store.extended(({ planWriting }) => planWriting(this.#store, conversation));
     this.#store.threads.inherit(conversation, before);
     this.changed();
   }
@@ -169,12 +190,27 @@ export class List {
   take(item) {
     const conversation = this.get(item.conversation);
     const { view } = conversation;
-    const { name = "", avatar, role, members, head } = item;
+    const { name = "", avatar, role, members, head, attributes, others, read_only, peer_read = 0 } = item;
+    this.stale.delete(conversation);
     if (view.peer) this.#store.people.called(view.peer, name, avatar);
     // Until `sync` has answered, so that the main list does not show it for a moment.
     conversation.arranged ??= item.shelf && { shelf: item.shelf };
+    const until = read_only?.until_ms;
+    // The offset is not exact. A device that is ahead would otherwise ask again and again.
+    const isOver = until <= this.#store.now + this.#store.clockOffsetMs;
+    const readOnly = read_only && !isOver ? { reason: read_only.reason, until } : undefined;
     /** @type {Partial<Conversation>} */
-    const changes = view.peer ? { members } : { title: name, avatar, role, members };
+    const changes = view.peer
+      ? { members, peerRead: Math.max(view.peerRead, peer_read) }
+      : {
+          title: name,
+          avatar,
+          role,
+          members,
+          attributes: stable(view.attributes, attributes),
+          others: stable(view.others, others),
+          readOnly: stable(view.readOnly, readOnly),
+        };
     // Otherwise an event has overtaken it.
     if (head >= view.head) {
       const read = Math.max(view.read, item.read);
@@ -185,8 +221,32 @@ export class List {
       conversation.unread = Math.min(left, item.unread);
       const mentions = Math.min(left, item.mentions ?? 0);
       Object.assign(changes, { head, read, mentions, activeAt: item.active_ms });
-    } else this.look();
+      this.elsewhere.delete(view.id);
+    } else this.look(conversation);
     this.update(conversation, changes, true);
+  }
+
+  /** A connection begins. The rows that it brings follow. */
+  connected() {
+    this.isCounted = false;
+    this.isLong = this.order.length > MOST;
+    this.stale = new Set(this.order.slice(0, MOST));
+  }
+
+  /** The list is right up to the last item that came. @param {any[]} conversations as `resumed` has them */
+  resumed(conversations) {
+    const items = conversations.filter(({ item }) => item).length;
+    const stale = () => [...this.stale].filter(({ listed }) => listed);
+    const renew = () => this.ask(stale().map(({ id }) => id));
+    // Rows that were never loaded may belong between the others, but not between pinned ones.
+    if (stale().some(({ view }) => !view.pinned) || (conversations.length && !items))
+      return this.load(this.order.length, undefined, renew);
+    this.loading = false;
+    this.hasMore = items < conversations.length;
+    this.full &&= this.hasMore;
+    this.changed();
+    this.total();
+    renew();
   }
 
   /** Asks for the newest ones, or for those behind a place. @param {number} count @param {string} [cursor] */
@@ -197,12 +257,14 @@ export class List {
       this.loading = false;
       this.changed();
       for (const item of answer?.items ?? []) this.take(item);
-      if (answer && isEnd) {
-        this.cursor = answer.cursor;
-        this.hasMore = Boolean(answer.cursor);
+      if (answer) {
+        if (isEnd) {
+          this.cursor = answer.cursor;
+          this.hasMore = Boolean(answer.cursor);
+        }
+        this.full = Boolean(answer.full);
+        this.total();
       }
-      // What has changed may have been counted with the lines that are not loaded.
-      if (answer && (isEnd || this.#elsewhere.messages)) this.total();
       done();
     });
   }
@@ -210,54 +272,71 @@ export class List {
   /** @param {() => void} done */
   more(done) {
     if (!this.hasMore) return done();
-    if (this.cursor) this.load(PAGE, this.cursor, done);
-    else this.load(this.order.length + PAGE, undefined, done);
+    this.load(this.cursor ? PAGE : this.order.length + PAGE, this.cursor, done);
   }
 
-  /** Reads the rest of the list. */
-  whole() {
-    if (this.hasMore) this.load(MOST, this.cursor, () => this.whole());
+  /** Asks for these rows now. @param {Iterable<string>} wanted */
+  ask(wanted, done = () => {}) {
+    const most = this.#store.limits.rows_at_once || PAGE;
+    const ids = [...new Set(wanted)].sort();
+    for (let from = 0; from < ids.length; from += most) this.#askPage(ids.slice(from, from + most), done);
   }
 
-  /** Some line of the list may be out of date: one of the newest. @param {Entry} [place] or this line or thread */
+  /**
+   * An older service ignores `only`, so its pages are read until they have had all these rows.
+   * @param {string[]} only @param {() => void} done @param {string} [cursor]
+   */
+  #askPage(only, done, cursor) {
+    const frame = { type: "recent_conversations", only, cursor, limit: cursor ? MOST : PAGE };
+    this.#store.requests.ask(frame, (answer) => {
+      if (!answer) return done();
+      const missing = new Set(only);
+      for (const item of answer.items) {
+        this.take(item);
+        missing.delete(item.conversation);
+      }
+      if (missing.size && answer.cursor) return this.#askPage([...missing], done, answer.cursor);
+      for (const id of missing) this.elsewhere.delete(id);
+      this.total();
+      done();
+    });
+  }
+
+  /** This row or thread may be out of date. @param {Entry} place */
   look(place) {
-    if (place?.view.thread) return this.#store.threads.views?.refresh(place);
-    if (place?.listed && this.#at(place) >= PAGE) this.#isDeep = true;
-    this.#store.sparingly("look", LOOK_MS, () => {
-      this.load(this.#isDeep ? this.order.length : PAGE);
-      this.#isDeep = false;
-    });
+    if (place.view.thread) return this.#store.threads.views?.refresh(place);
+    this.doubtful.add(place.id);
+    this.#store.extended(({ askDoubtful }) => askDoubtful(this.#store));
   }
 
-  /** Counts what is unread in the conversations that are not here. */
+  /** A conversation was added, read or removed. */
+  recount() {
+    this.#store.extended(({ recount }) => recount(this.#store));
+  }
+
   total() {
-    const none = { messages: 0, mentions: 0, conversations: 0 };
-    if (!this.hasMore) {
-      this.#elsewhere = none;
-      return;
-    }
-    this.#store.requests.ask({ type: "unread_total" }, (answer) => {
-      if (!answer || !this.hasMore) return;
-      this.#elsewhere = none;
-      const here = this.unread();
-      this.#elsewhere = {
-        messages: answer.unread - here.messages,
-        mentions: answer.mentions - here.mentions,
-        conversations: answer.conversations - here.conversations,
-      };
-      this.#store.version += 1;
-    });
+    this.#store.extended(({ countElsewhere }) => countElsewhere(this.#store));
   }
 
   unread() {
-    const total = { ...this.#elsewhere };
-    for (const { unread, view } of this.order) {
+    const total = { messages: 0, mentions: 0, conversations: 0 };
+    const add = (/** @type {number} */ unread, mentions = 0, conversations = Math.sign(unread)) => {
       total.messages += unread;
-      total.mentions += view.mentions;
-      if (unread) total.conversations += 1;
-    }
+      total.mentions += mentions;
+      total.conversations += conversations;
+    };
+    for (const { unread, mentions, conversations } of this.elsewhere.values()) add(unread, mentions, conversations);
+    // A row that an event has brought does not know its counts yet.
+    for (const { id, unread, view } of this.order) if (!this.elsewhere.has(id)) add(unread, view.mentions);
     this.#sum = stable(this.#sum, total);
     return this.#sum;
+  }
+
+  /** The user is no member any more. @param {Entry} conversation */
+  remove(conversation) {
+    this.elsewhere.delete(conversation.id);
+    this.update(conversation, {}, false);
+    this.changed();
   }
 
   /** A new event of a conversation. @param {Entry} conversation @param {any} event */
@@ -268,7 +347,10 @@ export class List {
     // The line of the list knows of it.
     if (seq <= view.head) return;
     const isAside = this.#store.threads.isAside(conversation, event);
-    if (isAside && !conversation.listed) return RECOUNTED.test(event.event) ? this.look() : undefined;
+    // The comings and goings of other people are no activity.
+    const isQuiet = /^(joined|left|kicked|banned)$/.test(event.event) && !event.users?.includes(user);
+    if ((isAside || isQuiet) && !conversation.listed)
+      return RECOUNTED.test(event.event) ? this.look(conversation) : undefined;
     // What was said in a hole is not counted.
     let isKnown = seq === view.head + 1;
     if (last && last.seq === target) conversation.last = changed(last, event, user);
@@ -278,14 +360,16 @@ export class List {
     if (event.event === "edited" && event.by !== user) isKnown &&= target <= view.read;
     if (event.mentions?.roles?.length) isKnown = false;
     // A ban does not say whether the user was a member.
-    if (!isKnown || event.event === "banned") this.look();
+    if (!isKnown || event.event === "banned") this.look(conversation);
+    else if (event.event !== "message")
+      this.#store.extended(({ followGroup }) => followGroup(this.#store, view, event));
     if (isAside && event.event === "message") conversation.answered = seq;
     if (isAside) return this.update(conversation, { head: seq });
     const changes = event.event === "message" ? this.#message(conversation, event) : this.#member(view, event);
     // Imported messages, and the other events of an import, may be older than those before them.
     const mayBeOld = event.imported || /^(edited|reacted|pinned|joined|poll_closed)$/.test(event.event);
     const activeAt = mayBeOld ? Math.max(event.time_ms, view.activeAt) : event.time_ms;
-    this.update(conversation, { ...changes, head: seq, activeAt }, true);
+    this.update(conversation, { ...changes, head: seq, activeAt: isQuiet ? view.activeAt : activeAt }, true);
   }
 
   /** @param {Entry} conversation @param {any} event @returns {Partial<Conversation>} */
@@ -303,14 +387,18 @@ export class List {
   }
 
   /** @param {Conversation} view @param {any} event @returns {Partial<Conversation>} */
-  #member({ members, role }, { event, users, user, role: given, by, change }) {
+  #member({ members, role, attributes }, { event, users, user, role: given, by, change }) {
     const me = this.#store.user;
     if (event === "joined") return { members: members + users.length };
     if (event === "left" || event === "kicked") return { members: members - 1 };
     if (event === "role_changed")
       return { role: user === me ? given : given === "owner" && by === me ? "admin" : role };
     if (change?.name) return { title: change.name };
-    return change?.attribute?.key === "avatar" ? { avatar: change.attribute.value } : {};
+    if (!change?.attribute) return {};
+    const { key, value } = change.attribute;
+    const { [key]: _, ...rest } = attributes ?? {};
+    const all = typeof value === "string" ? { ...rest, [key]: value } : rest;
+    return { attributes: Object.keys(all).length ? all : undefined, ...(key === "avatar" && { avatar: value }) };
   }
 
   /** @param {Entry} conversation @param {number} seq */
@@ -318,10 +406,11 @@ export class List {
     const { read, head, mentions } = conversation.view;
     if (seq <= read) return;
     const left = Math.max(0, head - seq);
+    const count = this.elsewhere.get(conversation.id);
     // Not all of what is left need be messages of others: the service knows.
-    if (left && conversation.unread) this.look(conversation);
-    // It has been counted with those that are not loaded.
-    else if (!conversation.listed && !conversation.view.thread && this.#elsewhere.messages) this.look();
+    if ((left && conversation.unread) || seq < (count?.head ?? 0)) this.look(conversation);
+    else if (count) this.elsewhere.delete(conversation.id);
+    else if (!conversation.listed && !conversation.view.thread) this.recount();
     conversation.unread = Math.min(conversation.unread, left);
     this.update(conversation, { read: seq, mentions: Math.min(mentions, left) });
   }
@@ -332,6 +421,7 @@ export class List {
       items: this.order.map(({ view }) => view),
       hasMore: this.hasMore,
       loading: this.loading,
+      ...(this.full && { full: true }),
       ...(this.stored && { stored: true }),
     };
     return this.#view;

@@ -1,6 +1,5 @@
 // Frames that answer no request.
 
-import { keep, sync } from "./marks.js";
 import { DELETED_USER, messageId } from "./message.js";
 import { recount } from "./polls.js";
 import { readBy } from "./reading.js";
@@ -15,18 +14,19 @@ export const PUSHED = {
   },
   conversation_added(store, { live_after, item }, conversation) {
     if (item) store.list.take(item);
+    else store.list.look(conversation);
     // It may push a conversation that is not loaded out of a full list, and so out of the total.
-    if (!item || store.list.hasMore) store.list.look();
+    store.list.recount();
     store.delivery.startAt(conversation, live_after);
   },
   conversation_removed(store, _, conversation) {
-    if (!conversation.listed && store.list.hasMore) store.list.look();
+    if (!conversation.listed) store.list.recount();
     store.removed(conversation);
   },
   must_resync(store, { reason, oldest_seq }, conversation) {
     if (reason === "epoch") {
       store.delivery.forget(conversation);
-      store.list.look();
+      if (conversation.listed) store.list.look(conversation);
     } else if ((conversation.held ?? oldest_seq) < oldest_seq - 1) store.delivery.skip(conversation, oldest_seq - 1);
   },
   read_moved(store, { user, seq }, conversation) {
@@ -49,9 +49,7 @@ export const PUSHED = {
     store.threads.views?.recount();
   },
   items_changed(store, { items }) {
-    for (const pushed of store.syncs) pushed.push(...items);
-    if (items.length) keep(store, items);
-    else sync(store);
+    store.extended(({ itemsChanged }) => itemsChanged(store, items));
   },
   join_asked(store, { group, user, text = "" }) {
     store.out.push({ emit: "joinAsked", value: { conversation: `g:${group}`, user, text } });

@@ -7,7 +7,6 @@ import { Drafts } from "./drafts.js";
 import { conversationId } from "./ids.js";
 import { serviceError } from "./link-error.js";
 import { List } from "./list.js";
-import { sync } from "./marks.js";
 import { Outbox } from "./outbox.js";
 import { People } from "./people.js";
 import { PUSHED } from "./pushed.js";
@@ -19,6 +18,7 @@ import { Uploads } from "./uploads.js";
 
 /** @import { ServiceError, Target } from "../types.js" */
 /** @typedef {import("./list.js").Entry} Conversation */
+/** @typedef {typeof import("./items.js") & typeof import("./rows.js")} LateCode */
 /**
  * What the shell is to do. A promise's id is what the action returned.
  * @typedef {{ ask: any } | { save: import("./outbox.js").Stored } | { drop: string } | { settle: string, value?: any, error?: ServiceError }
@@ -31,6 +31,7 @@ const LIMITS = {
   in_flight: 64,
   history_page: 200,
   followed_threads: 0,
+  rows_at_once: 0,
   edit_window_ms: 86_400_000,
   dedupe_window_ms: 604_800_000,
   /** @type {number | undefined} */
@@ -46,11 +47,17 @@ const THREAD = /^t:(\d+):/;
 export class Store {
   /** The shell sets it before each call, in milliseconds. */
   now = 0;
+  /** How far the service's clock is ahead. The shell sets it before `up`. */
+  clockOffsetMs = 0;
   /** Grows with everything that a `get…` shows. */
   version = 0;
   online = false;
   /** For each `sync` without an answer, the items that were pushed since. @type {Set<any[]>} */
   syncs = new Set();
+  /** The user's items are here up to this version. @type {{ epoch?: number, version?: number }} */
+  synced = {};
+  /** What would remove each mark, arrangement and folder that is here. @type {Map<string, object>} */
+  removals = new Map();
   limits = LIMITS;
   /** What `hello` says of calls, if the service has them. @type {object | undefined} */
   calls;
@@ -68,6 +75,10 @@ export class Store {
   erasure;
   /** The same. @type {typeof import("./untold.js").askUntold | undefined} */
   askUntold;
+  /** The same. @type {LateCode | undefined} */
+  lateCode;
+  /** What waits for it, in order. @type {((code: LateCode) => void)[]} */
+  lateActions = [];
   /** What the app reads. Once its code is here, it has the waiting changes too. @type {Store | import("./overlay.js").Overlay} */
   views = this;
 
@@ -120,6 +131,7 @@ export class Store {
     this.online = true;
     const { conversations } = resumed;
     const here = new Set();
+    this.list.connected();
     for (const { conversation: id, live_after, head, gone, item } of conversations) {
       const conversation = this.conversation(id);
       if (gone) this.removed(conversation);
@@ -133,7 +145,7 @@ export class Store {
     // Conversations that begin here and now are in no answer yet.
     const gone = this.list.order.filter((one) => !here.has(one) && one.held !== undefined);
     for (const one of gone) this.list.update(one, {}, false);
-    this.#listed(conversations);
+    this.list.resumed(conversations);
     this.requests.pump();
     for (const conversation of this.timelines.all) this.timelines.begin(conversation);
     this.threads.up();
@@ -142,20 +154,9 @@ export class Store {
     this.outbox.up();
     this.uploads.next();
     this.people.up();
-    sync(this);
+    this.extended(({ sync }) => sync(this));
     this.calls = session.calls;
     if (this.calls) this.tellCalls(session);
-  }
-
-  /** The list is right up to the last item that came. @param {any[]} conversations */
-  #listed(conversations) {
-    const items = conversations.filter(({ item }) => item).length;
-    const { list } = this;
-    if (list.order.length > items || (conversations.length && !items)) return list.load(list.order.length);
-    list.loading = false;
-    list.hasMore = items < conversations.length;
-    list.changed();
-    list.total();
   }
 
   /** @param {ServiceError} [final] No other connection follows. */
@@ -236,6 +237,12 @@ export class Store {
     this.version += 1;
   }
 
+  /** Acts now, or once the code that is loaded after the first paint is here. @param {(code: LateCode) => void} action */
+  extended(action) {
+    if (this.lateCode) action(this.lateCode);
+    else this.lateActions.push(action);
+  }
+
   /** Later, unless that is planned already. @param {unknown} key @param {number} pause_ms @param {() => void} action */
   after(key, pause_ms, action) {
     if (!this.timers.has(key)) this.timers.set(key, { at: this.now + pause_ms, action });
@@ -257,7 +264,7 @@ export class Store {
     conversation.held = undefined;
     conversation.filling = undefined;
     this.threads.views?.left(conversation);
-    this.list.update(conversation, {}, false);
+    this.list.remove(conversation);
     this.outdated(conversation, 0, Infinity);
   }
 

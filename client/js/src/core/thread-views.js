@@ -230,7 +230,8 @@ export class ThreadViews {
         for (const thread of this.#store.threads.all)
           if (!this.#exact.has(thread) && !thread.timeline?.viewers) this.#unfollowed(thread);
         // Answers move no conversation up, so the list may not reach their names.
-        if (this.shown().items.some(({ conversation }) => !store.conversation(conversation).listed)) store.list.whole();
+        const parents = this.shown().items.map(({ conversation }) => conversation);
+        store.list.ask(parents.filter((id) => !store.conversation(id).listed));
       }
       const here = [...this.#store.threads.all].filter(({ unread }) => unread).length;
       if (answer) this.#unreadElsewhere = this.#cursor ? Math.max(0, answer.unread_threads - here) : 0;

@@ -154,7 +154,7 @@ export class Timelines {
       this.begin(conversation);
     };
     if (timeline.thread) this.#store.threads.page(conversation, { limit: 1 }, done);
-    else this.#store.list.load(Infinity, undefined, done);
+    else this.#store.list.ask([conversation.id], done);
   }
 
   /** What is held no longer continues: `first` comes next. @param {Conversation} conversation @param {number} first */

@@ -9,7 +9,7 @@ import { stable } from "./stable.js";
 
 /** A page that is on its way may be older than the edit, so the message is read once more after this time. */
 const PAGE_MS = 250;
-/** Only the order depends on it, so many reactions share one look at the list. */
+/** Only the order depends on it, so many reactions share one request for the row. */
 const ORDER_MS = 3_000;
 
 /** @param {Store} store @param {Conversation} conversation @param {any} change */
@@ -19,7 +19,8 @@ export function askUntold(store, conversation, change) {
   // A message that is not held here was taken for an answer in a thread, which moves nothing.
   const isAnswer = [...conversation.threads.values()].some((thread) => timelines.line(thread, change.target));
   const isOnTop = list.order.find(({ view }) => view.pinned === conversation.view.pinned) === conversation;
-  if (threads.isAside(conversation, change) && !isAnswer && !isOnTop) store.after("order", ORDER_MS, () => list.look());
+  if (threads.isAside(conversation, change) && !isAnswer && !isOnTop)
+    store.after(`order ${conversation.id}`, ORDER_MS, () => list.look(conversation));
 }
 
 /** @param {Store} store @param {Conversation} conversation @param {any} change */

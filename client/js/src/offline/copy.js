@@ -72,6 +72,7 @@ export class OfflineCopy {
     if (!this.#upAt) this.#source = record.source;
     if (!this.#upAt && store.list.loading) {
       store.epoch ??= record.source.epoch;
+      store.clockOffsetMs = record.source.clockOffsetMs;
       store.limits = list.limits;
       store.people.blocked = list.blocked;
       Object.assign(store.list, { loading: false, stored: true, hasMore: list.hasMore, folders: list.folders });

@@ -10,11 +10,11 @@ const arrangement = (value) => ({ item: "arrangement", conversation: BOB, arrang
 
 test("a late answer to sync does not undo what was pushed meanwhile", () => {
   const talk = new Talk();
-  const marks = (value) => ({ item: "marks", conversation: BOB, marks: value });
+  const marks = (value, version) => ({ item: "marks", conversation: BOB, marks: value, version });
   talk.up([line(BOB, 4)]);
   const [sync] = talk.asked("sync");
-  changed(talk, marks({ pinned: true, muted_until_ms: 9 }));
-  talk.answer(sync, { type: "synced", items: [marks({ muted_until_ms: 9 })] });
+  changed(talk, marks({ pinned: true, muted_until_ms: 9 }, 2));
+  talk.answer(sync, { type: "synced", items: [marks({ muted_until_ms: 9 }, 1)], version: 1 });
   assert.equal(talk.store.getConversation(BOB).pinned, true);
 });
 

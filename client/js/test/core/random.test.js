@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { addLateCode } from "../../src/core/extras.js";
 import * as reading from "../../src/core/reading.js";
 import { Store } from "../../src/core/store.js";
 import * as writing from "../../src/core/writing.js";
@@ -19,6 +20,7 @@ class World {
     let ids = 0;
     const makeId = () => `id-${++ids}`;
     this.store = new Store({ user: USER, makeId, random: this.random, positions: everyEvent ? {} : undefined });
+    addLateCode(this.store);
     this.now = 1;
     this.online = false;
     /** Answers on their way to the store, each behind those before it. */

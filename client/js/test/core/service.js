@@ -19,8 +19,10 @@ const CHANGED = {
 };
 
 export class Service {
-  constructor(user) {
+  /** Without `rowsAtOnce` it is an older service, which cannot be asked by key. */
+  constructor(user, rowsAtOnce = 0) {
     this.user = user;
+    this.rowsAtOnce = rowsAtOnce;
     this.now = 1_000_000;
     /** id → {events, read, ids} */
     this.conversations = new Map();
@@ -71,10 +73,11 @@ export class Service {
       ({ seq, event, from, body }) => event === "message" && body && from !== this.user && seq > conversation.read,
     );
     const peer = peerOf(this.user, conversation.id);
+    const isQuiet = ({ event, users }) => /^(joined|left|kicked|banned)$/.test(event) && !users?.includes(this.user);
     return {
       conversation: conversation.id,
       name: peer ? undefined : "Group",
-      active_ms: shown.at(-1)?.time_ms ?? 0,
+      active_ms: shown.findLast((event) => !isQuiet(event))?.time_ms ?? 0,
       last_message: shown.findLast(({ event, body }) => event === "message" && body),
       unread: unread.length,
       mentions: unread.filter(({ mentions }) => mentions?.users.includes(this.user)).length,
@@ -82,6 +85,7 @@ export class Service {
       read: conversation.read,
       role: "member",
       members: 2,
+      ...conversation.row,
     };
   }
 
@@ -161,13 +165,18 @@ const ANSWERS = {
       as_of_seq: head,
     });
   },
-  recent_conversations(service, { cursor, limit }) {
-    const all = service.recent();
+  recent_conversations(service, { cursor, limit, only }) {
+    const all = service.recent().filter((item) => !only || !service.rowsAtOnce || only.includes(item.conversation));
     const from = cursor ? all.findIndex((item) => `${item.active_ms}.${item.conversation}` === cursor) + 1 : 0;
     const items = all.slice(from, from + limit);
     const last = items.at(-1);
     const more = from + limit < all.length && { cursor: `${last.active_ms}.${last.conversation}` };
     return structuredClone({ type: "recent_conversations", items, ...more });
+  },
+  unread_counts(service) {
+    const unread = service.recent().filter((item) => item.unread);
+    const counts = unread.map(({ conversation, head, unread, mentions }) => ({ conversation, head, unread, mentions }));
+    return { type: "unread_counts", counts, full: service.isFull };
   },
   unread_total(service) {
     const sum = (count) => service.recent().reduce((total, item) => total + count(item), 0);

@@ -1,4 +1,5 @@
 import { forgetErased } from "../../src/core/erased.js";
+import { addLateCode } from "../../src/core/extras.js";
 import { Store } from "../../src/core/store.js";
 
 /** A store, and what the node would hear of it. */
@@ -7,6 +8,7 @@ export class Talk {
     let ids = 0;
     this.store = new Store({ user: "alice", makeId: () => `id-${++ids}`, random: () => 0.5, ...options });
     forgetErased(this.store);
+    addLateCode(this.store);
     this.now = 1_000;
     this.store.now = this.now;
     this.effects = [];

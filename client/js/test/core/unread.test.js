@@ -17,32 +17,41 @@ test("an edit passes its mentions, and the count follows an edit of an unread me
   assert.equal(talk.store.getUnread().mentions, 1);
 });
 
-test("the list and its total keep 2,000 conversations, as those of the service do", () => {
+test("the list keeps 2,200 conversations, and an unread one leaves last", () => {
   const talk = new Talk();
   talk.up([]);
-  for (let n = 1; n <= 2_011; n++) talk.say({ type: "conversation_added", ...unread(`g:${n}`, n) });
-  const { items } = talk.store.getConversations();
-  assert.deepEqual([items.length, items.at(-1).id, talk.store.getUnread().messages], [2_000, "g:12", 2_000]);
+  for (let n = 1; n <= 2_211; n++) talk.say({ type: "conversation_added", ...(n === 1 ? unread : line)(`g:${n}`, n) });
+  const { items, full } = talk.store.getConversations();
+  assert.deepEqual([items.length, items.at(-2).id, items.at(-1).id, full], [2_200, "g:13", "g:1", true]);
 });
 
-test("the total stays at 2,000 when a new conversation pushes out one that is not loaded", () => {
+test("a conversation that is not loaded is asked for when another device marks it unread", () => {
+  const talk = new Talk();
+  talk.up([line(BOB, 3), { conversation: "g:old", live_after: 1, head: 1 }]);
+  const items = [{ version: 1, item: "marks", conversation: "g:old", marks: { unread: true } }];
+  talk.say({ type: "items_changed", items, version: 1 });
+  const [asked] = talk.asked("recent_conversations");
+  assert.deepEqual(asked.only, ["g:old"]);
+  talk.answer(asked, { items: [line("g:old", 1).item] });
+  assert.equal(talk.store.getConversations().items.find(({ id }) => id === "g:old").unread, 1);
+});
+
+test("with an older service, the total stays at 2,000 when a new conversation pushes out one that is not loaded", () => {
   const talk = new Talk();
   const loaded = Array.from({ length: 60 }, (_, n) => unread(`g:${n}`, 100 - n));
   talk.up([...loaded, { conversation: BOB, live_after: 2, head: 2 }]);
   talk.answer(talk.asked("unread_total")[0], total(2_000));
   talk.say({ type: "conversation_added", ...unread("g:new", 200) });
-  talk.answer(talk.asked("recent_conversations")[0], { items: [], cursor: "next" });
   talk.answer(talk.asked("unread_total")[0], total(2_000));
   assert.equal(talk.store.getUnread().messages, 2_000);
 });
 
-test("the total falls when another device reads a conversation that is not loaded", () => {
+test("with an older service, the total falls when another device reads a conversation that is not loaded", () => {
   const talk = new Talk();
   const loaded = Array.from({ length: 60 }, (_, n) => line(`g:${n}`, 100 - n));
   talk.up([...loaded, { conversation: BOB, live_after: 2, head: 2 }]);
   talk.answer(talk.asked("unread_total")[0], total(1));
   talk.say({ type: "read_moved", conversation: BOB, user: "alice", seq: 2 });
-  talk.answer(talk.asked("recent_conversations")[0], { items: [], cursor: "next" });
   talk.answer(talk.asked("unread_total")[0], total(0));
   assert.equal(talk.store.getUnread().messages, 0);
 });

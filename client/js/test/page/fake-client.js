@@ -196,7 +196,7 @@ export function createClient(options) {
   if (!wanted.has("empty")) {
     add(TEAM, 3, "x", {
       title: "Bell ringers",
-      members: 7,
+      members: wanted.has("crowd") ? 10_000 : 7,
       unread: 2,
       mentions: 1,
       read: 13,
@@ -323,6 +323,7 @@ export function createClient(options) {
       listed ??= {
         items: [...conversations.values()].sort((a, b) => b.pinned - a.pinned || b.activeAt - a.activeAt),
         hasMore: false,
+        full: wanted.has("full"),
         loading: false,
       };
       return listed;
@@ -418,7 +419,11 @@ export function createClient(options) {
       changed();
     },
     watchPresence: () => () => {},
-    loadProfiles() {},
+    loadProfiles(users) {
+      if (!users.includes("zoe") || profiles.has("zoe")) return;
+      profiles.set("zoe", { name: "Zoe Zimmer", avatar: "", fields: {} });
+      changed();
+    },
     async createGroup(title) {
       const id = `g:${crypto.randomUUID()}`;
       update(id, { title, activeAt: Date.now(), role: "owner" });
@@ -446,5 +451,8 @@ export function createClient(options) {
   if (wanted.has("threads")) addThreads(client, { group: TEAM, histories, message, update });
   addSearch(client);
   addLater(client);
+  const { request } = client;
+  client.request = async (frame) =>
+    frame.type === "find_people" && frame.group ? { people: [{ user: "zoe" }] } : request(frame);
   return client;
 }

@@ -49,7 +49,7 @@ export async function looksAtPollsAndFolders(browser, url) {
   await button("Remove “Work”?").click();
   await inspect(page, "folders");
   await button("Hidden conversations").click();
-  assert.deepEqual(await page.locator("#folders bdi").allTextContents(), ["All", "Choir", "Hidden"]);
+  assert.deepEqual(await page.locator("#folders bdi").allTextContents(), ["All", "Unread", "Choir", "Hidden"]);
   await row(page, "Bell ringers").click();
   await button("Details of the conversation").click();
   await button("Let in: 佐藤 由紀").click();

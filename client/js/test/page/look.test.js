@@ -40,6 +40,42 @@ after(async () => {
   server?.close();
 });
 
+test("the list can show only what is unread, and keeps the conversation that is being read", async () => {
+  const { page, problems } = await enter(browser, { url: server.url, query: "?many=30&full" });
+  await page.locator("#folders").getByRole("button", { name: "Unread", exact: true }).click();
+  await page.getByText("The list is full").waitFor();
+  assert.equal(await page.locator("#conversations [role=option]:not(.unread)").count(), 0);
+  await inspect(page, "unread conversations in a full list");
+  await row(page, "Bell ringers").click();
+  await page.locator(`[data-id="${TEAM}"]:not(.unread)`).waitFor();
+  assert.deepEqual(problems, []);
+});
+
+test("a member beyond the first page is found on the service, and mentioned", async () => {
+  const { page, problems } = await enter(browser, { url: server.url, query: "?crowd" });
+  await row(page, "Bell ringers").click();
+  const field = page.getByRole("textbox", { name: "Message" });
+  await field.fill("@Zoe");
+  await page.locator("#suggestions").getByText("Zoe Zimmer").waitFor();
+  await field.fill("@Zoe Zimmer please look");
+  await field.press("Enter");
+  await page.locator(".mention", { hasText: "@Zoe Zimmer" }).waitFor();
+  assert.deepEqual(problems, []);
+});
+
+test("a pasted text mentions a member beyond the first page", async () => {
+  const { page, problems } = await enter(browser, { url: server.url, query: "?crowd" });
+  await row(page, "Bell ringers").click();
+  const field = page.getByRole("textbox", { name: "Message" });
+  await field.fill("@");
+  await page.locator("#suggestions").getByText("Everybody").waitFor();
+  await field.fill("hi @zoe, please look");
+  await field.press("Enter");
+  await page.locator(".mention", { hasText: /@zoe/i }).waitFor();
+  assert.equal(await field.inputValue(), "");
+  assert.deepEqual(problems, []);
+});
+
 test("nothing typed to one person stands in front of another", async () => {
   const { page, problems } = await enter(browser, { url: server.url });
   const field = page.getByRole("textbox", { name: "Message" });

@@ -262,6 +262,18 @@ test("the mentions of a scheduled message follow its text", async () => {
   assert.equal(await after("Good morning @Ann Lee"), undefined);
 });
 
+test("a scheduled message can mention any member of a large group", async () => {
+  const members = Array.from({ length: 500 }, (_, number) => ({ user: `user-${number}` }));
+  const zoe = { user: "zoe", profile: { name: "Zoe Lee" } };
+  const client = {
+    getProfile() {},
+    supports: () => true,
+    request: async ({ group, text }) => ({ members, people: group === "1" && text === "Zoe Lee" ? [zoe] : [] }),
+  };
+  const item = { conversation: "g:1", message: { text: "Hello" } };
+  assert.deepEqual(await newMentions(client, item, "Hello @Zoe Lee."), { users: ["zoe"], all: false });
+});
+
 test("a search for people that failed is repeated for the same text", async () => {
   const answers = [() => Promise.reject(new Error("no leader")), () => ["ben"]];
   let tell;

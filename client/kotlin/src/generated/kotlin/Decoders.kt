@@ -183,6 +183,9 @@ internal fun JsonElement.toConversation(): Conversation = Conversation(
     at("count").orNull()?.toLong(),
     at("following").orNull()?.asBoolean ?: false,
     at("error").orNull()?.toChatError(),
+    at("attributes").orNull()?.toMap { it.asString },
+    at("others").orNull()?.toList { it.asString },
+    at("readOnly").orNull()?.toWritingRefusal(),
 )
 
 internal fun JsonElement.toConversationKind(): ConversationKind =
@@ -193,6 +196,7 @@ internal fun JsonElement.toConversationList(): ConversationList = ConversationLi
     at("hasMore").asBoolean,
     at("loading").asBoolean,
     at("stored").orNull()?.asBoolean ?: false,
+    at("full").orNull()?.asBoolean ?: false,
 )
 
 internal fun JsonElement.toCurrentCall(): CurrentCall = CurrentCall(
@@ -280,6 +284,7 @@ internal fun JsonElement.toLimits(): Limits = Limits(
     at("recall_window_ms").toLong(),
     at("file_bytes").orNull()?.toLong() ?: 0,
     at("followed_threads").orNull()?.toLong() ?: 0,
+    at("rows_at_once").orNull()?.toLong(),
 )
 
 internal fun JsonElement.toLocalFile(): LocalFile = LocalFile(
@@ -740,3 +745,5 @@ internal fun JsonElement.toWireEvent(): WireEvent = when (at("event").variant())
     )
     else -> WireEvent.Unrecognized(this)
 }
+
+internal fun JsonElement.toWritingRefusal(): WritingRefusal = WritingRefusal(at("reason").asString, at("until").orNull()?.toLong())

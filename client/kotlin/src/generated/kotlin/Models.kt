@@ -345,6 +345,11 @@ data class Conversation(
     val count: Long? = null,
     val following: Boolean = false,
     val error: ChatError? = null,
+    /** Those of a group, if it has any. */
+    val attributes: Map<String, String>? = null,
+    /** The other members of a group of at most five. */
+    val others: List<String>? = null,
+    val readOnly: WritingRefusal? = null,
 )
 
 enum class ConversationKind(internal val word: String) {
@@ -361,6 +366,8 @@ data class ConversationList(
     val loading: Boolean,
     /** The items are from the store, and the service has not confirmed them yet. */
     val stored: Boolean = false,
+    /** Quiet conversations have left the list, and return with their next event. */
+    val full: Boolean = false,
 )
 
 /** A call between the user and `peer`. */
@@ -542,6 +549,11 @@ data class Limits(
     val fileBytes: Long = 0,
     /** The threads that a user can follow in one conversation. 0 if the service has no threads yet. */
     val followedThreads: Long = 0,
+    /**
+     * The conversations that `recent_conversations` takes as `only`. 0 if the service ignores `only` and
+     * `unread` there, ignores `group` in `find_people`, and does not know `unread_counts`.
+     */
+    val rowsAtOnce: Long? = null,
 )
 
 /** A file to send. Common photos and videos lose their metadata. */
@@ -1309,3 +1321,11 @@ sealed interface WireEvent {
         val json: JsonElement,
     ) : WireEvent
 }
+
+/** Why the user may not write in a group now. */
+data class WritingRefusal(
+    /** `group_dissolved`, `muted` or `forbidden`. */
+    val reason: String,
+    /** The time when that ends by itself. */
+    val until: Long? = null,
+)

@@ -7,6 +7,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::Views;
+use super::items::SyncedItems;
 use super::list::List;
 use super::pages::{PageRequest, RENEW_MS};
 use super::people::Profile;
@@ -97,6 +98,7 @@ impl Views {
         }
         self.forget_people();
         self.list = List::default();
+        self.items = SyncedItems::default();
         self.list_changed();
         self.copy.confirmed_ms = None;
         self.records.delete_copies(|_| true);
@@ -129,6 +131,7 @@ impl Views {
                     let read_ms = records.remove(format!("{PAGE_READ}{id}").as_str()).and_then(decode);
                     page.read_ms = read_ms.unwrap_or(page.read_ms);
                 }
+                self.plan_writing(slot);
             }
         }
         self.records.delete_copies(|name| records.contains_key(name));
@@ -149,7 +152,7 @@ impl Views {
     fn renew_list_later(&mut self) {
         self.after(Timer::RenewList, RENEW_MS, |views| {
             if views.online {
-                views.load_rows(STORED_ROWS, None, |views, _| views.confirm_copy());
+                views.load_rows(STORED_ROWS, None, Self::confirm_copy);
                 views.renew_list_later();
             }
         });

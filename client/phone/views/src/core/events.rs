@@ -22,7 +22,7 @@ impl Views {
     pub fn frame(&mut self, frame: &Value, now_ms: u64) {
         self.set_time(now_ms);
         match frame.text("type") {
-            "items_changed" if frame.list("items").is_empty() => self.sync_items(0),
+            "items_changed" if frame.list("items").is_empty() => self.sync_items(),
             "items_changed" => {
                 if self.open_syncs > 0 {
                     self.pushed_items.extend_from_slice(frame.list("items"));
@@ -40,24 +40,25 @@ impl Views {
         match frame.text("type") {
             "event" => self.live_event(slot, frame),
             "conversation_added" => {
-                if let Some(item) = frame.present("item") {
-                    self.take_row(item);
+                match frame.present("item") {
+                    Some(item) => self.take_row(item),
+                    None => self.refresh_row(slot),
                 }
                 // It may push a conversation that is not loaded out of a full list, and so out of the total.
-                if !frame.has("item") || self.list.has_more {
-                    self.refresh_list();
-                }
+                self.recount();
                 self.start_after(slot, frame.number("live_after"));
             }
             "conversation_removed" => {
-                if !self.places[slot].is_listed && self.list.has_more {
-                    self.refresh_list();
+                if !self.places[slot].is_listed {
+                    self.recount();
                 }
                 self.remove_conversation(slot);
             }
             "must_resync" if frame["reason"] == "epoch" => {
                 self.forget_events(slot);
-                self.refresh_list();
+                if self.places[slot].is_listed {
+                    self.refresh_row(slot);
+                }
             }
             "must_resync" => {
                 let deleted = frame.number("oldest_seq").saturating_sub(1);
@@ -93,6 +94,7 @@ impl Views {
 
     pub(super) fn resume(&mut self, conversations: &[Value]) {
         let mut here = BTreeSet::new();
+        self.doubt_list();
         for one in conversations {
             let slot = self.slot(one.text("conversation"));
             if one.flag("gone") {
@@ -178,6 +180,7 @@ impl Views {
             self.unfollow(thread);
         }
         self.recount_threads();
+        self.list.elsewhere.remove(&self.places[slot].id);
         self.unlist(slot);
     }
 

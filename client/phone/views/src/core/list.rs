@@ -1,21 +1,23 @@
-//! The list of conversations, with its unread counts and the user's marks.
+//! The list of conversations, with its unread counts.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
 use super::Views;
-use super::people::Profile;
 use super::place::{Place, Row, Slot};
-use super::waiting::Timer;
-use crate::json::Fields;
+use super::waiting::{Action, Timer};
+use crate::json::{Fields, compact};
 use crate::message::{Message, change_message, removes_text};
 use crate::output::ViewKey;
 
 const PAGE_ROWS: usize = 50;
-pub(super) const LARGEST_PAGE_ROWS: usize = 500;
-/// The service's list keeps this many, and its total counts no others.
-const KEPT_ROWS: usize = 2_000;
+const LARGEST_PAGE_ROWS: usize = 500;
+/// The service cuts a list that grows beyond this, and does not say which rows have left.
+const KEPT_ROWS: usize = 2_200;
+/// A row names the other members of a group of at most this size.
+const SMALL_GROUP: u64 = 5;
 
 /// Signed, because the service's total may be older than the rows that are subtracted from it.
 #[derive(Clone, Copy, Default)]
@@ -23,6 +25,8 @@ pub(super) struct Unread {
     pub(super) messages: i64,
     pub(super) mentions: i64,
     pub(super) conversations: i64,
+    /// The counts of one conversation include the events up to this one.
+    pub(super) head: u64,
 }
 
 #[derive(Default)]
@@ -32,10 +36,19 @@ pub(super) struct List {
     pub(super) is_restored: bool,
     pub(super) has_more: bool,
     cursor: Option<String>,
-    /// What is unread in conversations that are not loaded.
-    pub(super) elsewhere: Unread,
-    /// The next refresh is for a row behind the first page.
-    is_deep: bool,
+    /// Quiet conversations have left the service's list.
+    pub(super) is_full: bool,
+    /// What is unread in the conversations that are not loaded, by their ids. An older service tells only the sum,
+    /// which has an empty id.
+    pub(super) elsewhere: BTreeMap<String, Unread>,
+    /// The ids of the rows to ask for.
+    doubtful: BTreeSet<String>,
+    /// The rows that the service has not shown on this connection.
+    stale: Vec<Slot>,
+    /// This connection began with more rows than it renews.
+    is_long: bool,
+    /// The counts were asked for on this connection.
+    is_counted: bool,
 }
 
 impl Row {
@@ -56,8 +69,31 @@ impl Row {
             "role_changed" if event["user"] == user => self.role = event.owned("role"),
             "role_changed" if event["role"] == "owner" && event["by"] == user => self.role = Some("admin".to_owned()),
             _ if !change.text("name").is_empty() => self.title = change.owned("name"),
-            _ if change["attribute"]["key"] == "avatar" => self.avatar = change["attribute"].owned("value"),
+            _ if change.has("attribute") => self.take_attribute(&change["attribute"]),
             _ => {}
+        }
+    }
+
+    fn take_attribute(&mut self, attribute: &Value) {
+        let key = attribute.text("key");
+        if key == "avatar" {
+            self.avatar = attribute.owned("value");
+        }
+        match attribute.owned("value") {
+            Some(value) => self.attributes.insert(key.to_owned(), value),
+            None => self.attributes.remove(key),
+        };
+    }
+
+    /// Whether the event may change who the others are, or whether the user can write.
+    fn is_outdated_by(&self, event: &Value, user: &str) -> bool {
+        let change = event["change"].as_object().and_then(|change| change.keys().next());
+        match change.map_or(event.text("event"), String::as_str) {
+            "joined" | "left" | "kicked" => self.members <= SMALL_GROUP + 1,
+            // A new owner takes the role from the old one.
+            "muted" | "unmuted" | "role_changed" => event["user"] == user || event["role"] == "owner",
+            "dissolved" | "mute_all" | "mute_all_for_ms" | "rights" | "permissions" => true,
+            _ => false,
         }
     }
 }
@@ -108,7 +144,11 @@ impl Views {
     pub(super) fn enlist(&mut self, slot: Slot) {
         let was_listed = std::mem::replace(&mut self.update(slot).is_listed, true);
         if !was_listed && self.listed_rows() > KEPT_ROWS {
-            self.unlist(self.order()[KEPT_ROWS]);
+            // As in the service, what is unread or pinned leaves last.
+            let order = self.order();
+            let is_quiet = |row: &Row| row.unread == 0 && !row.marked_unread && !row.pinned;
+            let quiet = order.iter().rfind(|one| **one != slot && is_quiet(&self.places[**one].row));
+            self.unlist(*quiet.unwrap_or(&order[KEPT_ROWS]));
         }
     }
 
@@ -130,6 +170,8 @@ impl Views {
         if let Some(peer) = self.places[slot].peer.clone() {
             self.take_name(&peer, item.text("name"), item.text("avatar"));
         }
+        self.list.stale.retain(|stale| *stale != slot);
+        let service_ms = self.now_ms.saturating_add_signed(self.clock_offset_ms);
         let place = &mut self.places[slot];
         let row = &mut place.row;
         // Until `sync` has answered, so that the main list does not show it for a moment.
@@ -141,7 +183,14 @@ impl Views {
             row.title = Some(item.text("name").to_owned());
             row.avatar = item.owned("avatar");
             row.role = item.owned("role");
+            row.attributes = serde_json::from_value(item["attributes"].clone()).unwrap_or_default();
+            row.others = item.texts("others");
+            // A device whose clock is ahead would otherwise ask again and again.
+            let lasts = |why: &&Value| why["until_ms"].as_u64().is_none_or(|until_ms| until_ms > service_ms);
+            let read_only = item.present("read_only").filter(lasts);
+            row.read_only = read_only.map(|why| compact(json!({"reason": why["reason"], "until": why["until_ms"]})));
         }
+        row.peer_read = row.peer_read.max(item.number("peer_read"));
         if item.number("head") >= row.head {
             if std::mem::take(&mut place.is_restored) {
                 row.read = place.sure_read;
@@ -150,23 +199,57 @@ impl Views {
             row.last = Message::of(&item["last_message"], &self.user);
             row.answered = if item.has("shelf") { 0 } else { item.number("head") };
             row.active_ms = item.number("active_ms");
+            self.list.elsewhere.remove(&place.id);
         } else {
             // An event has overtaken the item.
-            self.refresh_list();
+            self.refresh_row(slot);
         }
+        self.plan_writing(slot);
         self.enlist(slot);
         self.save_at_once();
+    }
+
+    /// No event tells that a mute has run out. Another reason may remain.
+    pub(super) fn plan_writing(&mut self, slot: Slot) {
+        self.cancel(&Timer::Writing(slot));
+        let Some(until_ms) = self.places[slot].row.read_only.as_ref().and_then(|why| why["until"].as_u64()) else {
+            return;
+        };
+        let pause_ms = until_ms.saturating_sub(self.now_ms.saturating_add_signed(self.clock_offset_ms));
+        self.after(Timer::Writing(slot), pause_ms, move |views| {
+            views.update(slot).row.read_only = None;
+            views.ask_rows([views.places[slot].id.clone()].into());
+        });
+    }
+
+    /// A connection begins. The rows that it brings follow.
+    pub(super) fn doubt_list(&mut self) {
+        self.list.is_counted = false;
+        self.list.stale = self.order();
+        self.list.is_long = self.list.stale.len() > LARGEST_PAGE_ROWS;
+        self.list.stale.truncate(LARGEST_PAGE_ROWS);
+    }
+
+    fn stale_rows(&self) -> impl Iterator<Item = &Place> {
+        self.list.stale.iter().map(|slot| &self.places[*slot]).filter(|place| place.is_listed)
+    }
+
+    fn renew_stale_rows(&mut self) {
+        self.ask_rows(self.stale_rows().map(|place| place.id.clone()).collect());
     }
 
     /// The list is right up to the last item that `resumed` has.
     pub(super) fn resume_list(&mut self, conversations: &[Value]) {
         let items = conversations.iter().filter(|one| one.has("item")).count();
-        if self.listed_rows() > items || (items == 0 && !conversations.is_empty()) {
-            return self.load_rows(self.listed_rows(), None, |_, _| {});
+        // Rows that were never loaded may belong between the others, but not between pinned ones.
+        if self.stale_rows().any(|place| !place.row.pinned) || (items == 0 && !conversations.is_empty()) {
+            return self.load_rows(self.listed_rows(), None, Self::renew_stale_rows);
         }
         self.list.has_more = items < conversations.len();
+        self.list.is_full &= self.list.has_more;
         self.list_loaded();
         self.count_elsewhere();
+        self.renew_stale_rows();
     }
 
     fn list_loaded(&mut self) {
@@ -175,12 +258,12 @@ impl Views {
         self.list_changed();
     }
 
-    /// Loads the newest rows, or those behind a cursor. `done` learns whether they came.
+    /// Loads the newest rows, or those behind a cursor.
     pub(super) fn load_rows(
         &mut self,
         count: usize,
         cursor: Option<String>,
-        done: impl FnOnce(&mut Self, bool) + Send + 'static,
+        done: impl FnOnce(&mut Self) + Send + 'static,
     ) {
         let limit = count.clamp(PAGE_ROWS, LARGEST_PAGE_ROWS);
         let is_end = cursor.is_some() || limit >= self.listed_rows();
@@ -189,7 +272,7 @@ impl Views {
             if let Ok(answer) = answer {
                 views.take_rows(answer, is_end);
             }
-            done(views, answer.is_ok());
+            done(views);
         });
     }
 
@@ -205,10 +288,8 @@ impl Views {
                 self.update(slot).row.last = None;
             }
         }
-        // What has changed may have been counted with the rows that are not loaded.
-        if is_end || self.list.elsewhere.messages != 0 {
-            self.count_elsewhere();
-        }
+        self.list.is_full = answer.flag("full");
+        self.count_elsewhere();
     }
 
     pub(super) fn load_more_rows(&mut self, call: u64) {
@@ -216,57 +297,136 @@ impl Views {
             return self.finish(call);
         }
         let count = if self.list.cursor.is_some() { PAGE_ROWS } else { self.listed_rows() + PAGE_ROWS };
-        self.load_rows(count, self.list.cursor.clone(), move |views, _| views.finish(call));
+        self.load_rows(count, self.list.cursor.clone(), move |views| views.finish(call));
     }
 
-    pub(super) fn load_all_rows(&mut self) {
-        if self.list.has_more {
-            self.load_rows(LARGEST_PAGE_ROWS, self.list.cursor.clone(), |views, came| {
-                if came {
-                    views.load_all_rows();
-                }
-            });
+    /// Is 0 if the service cannot be asked for single rows.
+    fn rows_at_once(&self) -> usize {
+        self.limits.number("rows_at_once") as usize
+    }
+
+    pub(super) fn ask_rows(&mut self, ids: BTreeSet<String>) {
+        let most = Some(self.rows_at_once()).filter(|most| *most > 0).unwrap_or(PAGE_ROWS);
+        for only in Vec::from_iter(ids).chunks(most) {
+            self.ask_some_rows(only.to_vec(), None, Box::new(|_| {}));
         }
     }
 
-    /// One of the newest rows may be out of date.
-    pub(super) fn refresh_list(&mut self) {
-        self.throttled(Timer::RefreshList, |views| {
-            let count = if std::mem::take(&mut views.list.is_deep) { views.listed_rows() } else { PAGE_ROWS };
-            views.load_rows(count, None, |_, _| {});
+    /// An older service ignores `only`, so its pages are read until they have had all these rows.
+    pub(super) fn ask_some_rows(&mut self, mut only: Vec<String>, cursor: Option<String>, done: Action) {
+        let limit = if cursor.is_some() { LARGEST_PAGE_ROWS } else { PAGE_ROWS };
+        let frame = json!({"type": "recent_conversations", "only": only, "cursor": cursor, "limit": limit});
+        self.ask(frame, move |views, answer| {
+            let Ok(answer) = answer else { return done(views) };
+            for item in answer.list("items") {
+                views.take_row(item);
+                only.retain(|id| item["conversation"] != *id);
+            }
+            if !only.is_empty() && answer.has("cursor") {
+                return views.ask_some_rows(only, answer.owned("cursor"), done);
+            }
+            views.list.elsewhere.retain(|id, _| !only.contains(id));
+            views.count_elsewhere();
+            done(views);
         });
     }
 
+    /// This row or thread may be out of date.
     pub(super) fn refresh_row(&mut self, slot: Slot) {
         if self.places[slot].thread.is_some() {
             return self.refresh_thread(slot);
         }
-        self.list.is_deep |= self.order().iter().skip(PAGE_ROWS).any(|one| *one == slot);
-        self.refresh_list();
-    }
-
-    fn count_elsewhere(&mut self) {
-        if !self.list.has_more {
-            self.list.elsewhere = Unread::default();
-            return;
-        }
-        self.ask(json!({"type": "unread_total"}), |views, answer| {
-            let Some(total) = answer.ok().filter(|_| views.list.has_more) else { return };
-            let here = views.add_unread(Unread::default());
-            views.list.elsewhere = Unread {
-                messages: total.number("unread") as i64 - here.messages,
-                mentions: total.number("mentions") as i64 - here.mentions,
-                conversations: total.number("conversations") as i64 - here.conversations,
-            };
-            views.changed.insert(ViewKey::Unread);
+        self.list.doubtful.insert(self.places[slot].id.clone());
+        self.throttled(Timer::RefreshRows, |views| {
+            let ids = std::mem::take(&mut views.list.doubtful);
+            views.ask_rows(ids);
         });
     }
 
-    /// Adds the counts of the loaded rows.
-    pub(super) fn add_unread(&self, mut total: Unread) -> Unread {
-        for Place { row, .. } in self.places.iter().filter(|place| place.is_listed) {
-            total.messages += row.unread as i64;
-            total.mentions += row.mentions as i64;
+    /// A conversation was added, read or removed. An older service must then count all again.
+    pub(super) fn recount(&mut self) {
+        if self.rows_at_once() == 0 {
+            self.throttled(Timer::Recount, Self::count_elsewhere);
+        }
+    }
+
+    fn count_elsewhere(&mut self) {
+        self.changed.insert(ViewKey::Unread);
+        if !self.list.has_more {
+            self.list.elsewhere.clear();
+        }
+        if self.list.is_counted || !(self.list.has_more || (self.list.is_long && self.rows_at_once() > 0)) {
+            return;
+        }
+        self.list.is_counted = self.rows_at_once() > 0;
+        let kind = if self.list.is_counted { "unread_counts" } else { "unread_total" };
+        self.ask(json!({"type": kind}), |views, answer| {
+            let Ok(answer) = answer else {
+                views.list.is_counted = false;
+                return;
+            };
+            if answer.has("counts") {
+                views.check_rows(answer.list("counts"));
+            }
+            if views.list.has_more {
+                views.take_elsewhere(answer);
+            }
+        });
+    }
+
+    /// A connection renews only the first rows. The counts show which of the others have changed meanwhile.
+    fn check_rows(&mut self, counts: &[Value]) {
+        let numbers = |count: &Value| (count.number("unread"), count.number("mentions"));
+        let by_id = BTreeMap::from_iter(counts.iter().map(|count| (count.text("conversation"), numbers(count))));
+        for slot in self.order() {
+            let Place { row, id, .. } = &self.places[slot];
+            let differs = by_id.get(id.as_str()).copied().unwrap_or_default() != (row.unread, row.mentions);
+            // A stale row is asked for anyway.
+            if differs && !self.list.stale.contains(&slot) {
+                self.refresh_row(slot);
+            }
+        }
+    }
+
+    fn take_elsewhere(&mut self, answer: &Value) {
+        self.list.is_full = answer.flag("full");
+        self.list.elsewhere.clear();
+        for count in answer.list("counts") {
+            let slot = self.slot(count.text("conversation"));
+            let place = &self.places[slot];
+            let head = count.number("head");
+            if !place.is_listed && place.row.read < head {
+                let messages = count.number("unread") as i64;
+                let mentions = count.number("mentions") as i64;
+                let unread = Unread { messages, mentions, conversations: messages.signum(), head };
+                self.list.elsewhere.insert(place.id.clone(), unread);
+            }
+        }
+        if !answer.has("counts") {
+            let here = self.unread();
+            let rest = Unread {
+                messages: answer.number("unread") as i64 - here.messages,
+                mentions: answer.number("mentions") as i64 - here.mentions,
+                conversations: answer.number("conversations") as i64 - here.conversations,
+                head: 0,
+            };
+            self.list.elsewhere.insert(String::new(), rest);
+        }
+        self.changed.extend([ViewKey::Conversations, ViewKey::Unread]);
+    }
+
+    pub(super) fn unread(&self) -> Unread {
+        let mut total = Unread::default();
+        for count in self.list.elsewhere.values() {
+            total.messages = total.messages.saturating_add(count.messages);
+            total.mentions = total.mentions.saturating_add(count.mentions);
+            total.conversations += count.conversations;
+        }
+        // A row that an event has brought does not know its counts yet.
+        let knows_counts = |place: &&Place| place.is_listed && !self.list.elsewhere.contains_key(&place.id);
+        for Place { row, .. } in self.places.iter().filter(knows_counts) {
+            total.messages = total.messages.saturating_add_unsigned(row.unread);
+            total.mentions = total.mentions.saturating_add_unsigned(row.mentions);
             total.conversations += i64::from(row.unread > 0);
         }
         total
@@ -279,12 +439,16 @@ impl Views {
             return;
         }
         let is_aside = self.is_aside(slot, event);
-        if is_aside && !self.places[slot].is_listed {
+        // The comings and goings of other people are no activity.
+        let is_quiet = matches!(kind, "joined" | "left" | "kicked" | "banned")
+            && !event.list("users").iter().any(|user| *user == self.user);
+        if (is_aside || is_quiet) && !self.places[slot].is_listed {
             if removes_text(event) {
-                self.refresh_list();
+                self.refresh_row(slot);
             }
             return;
         }
+        let is_outdated = self.rows_at_once() > 0 && self.places[slot].row.is_outdated_by(event, &self.user);
         let row = &mut self.places[slot].row;
         let is_about_last = change_message(&mut row.last, event, &self.user);
         let is_about_unread = event.number("target") > row.read;
@@ -296,8 +460,8 @@ impl Views {
             "banned" => true,
             _ => !event["mentions"].list("roles").is_empty(),
         };
-        if needs_service || seq != row.head + 1 {
-            self.refresh_list();
+        if needs_service || is_outdated || seq != row.head + 1 {
+            self.refresh_row(slot);
         }
         self.update(slot).row.head = seq;
         if is_aside {
@@ -314,63 +478,9 @@ impl Views {
         // The events of an import may be older than those before them.
         let may_be_old =
             event.flag("imported") || matches!(kind, "edited" | "reacted" | "pinned" | "joined" | "poll_closed");
-        place.row.active_ms = event.number("time_ms").max(if may_be_old { place.row.active_ms } else { 0 });
+        if !is_quiet {
+            place.row.active_ms = event.number("time_ms").max(if may_be_old { place.row.active_ms } else { 0 });
+        }
         self.enlist(slot);
-    }
-
-    /// Loads what the service keeps the same on all devices of the user.
-    pub(super) fn sync_items(&mut self, after: u64) {
-        self.open_syncs += 1;
-        let pushed_before = self.pushed_items.len();
-        self.ask(json!({"type": "sync", "after": after, "limit": 200, "list": true}), move |views, answer| {
-            let pushed = views.pushed_items[pushed_before..].to_vec();
-            views.open_syncs -= 1;
-            if views.open_syncs == 0 {
-                views.pushed_items.clear();
-            }
-            let Ok(answer) = answer else { return };
-            // The service forgets old removals.
-            if after == 0 {
-                for user in views.people.blocked.clone() {
-                    views.set_blocked(&user, false);
-                }
-            }
-            views.take_items(&[answer.list("items"), &pushed].concat());
-            if answer.flag("more") {
-                views.sync_items(answer.number("version"));
-            }
-        });
-    }
-
-    pub(super) fn take_items(&mut self, items: &[Value]) {
-        let mut lacks_pinned = false;
-        for item in items {
-            match item.text("item") {
-                "blocked" => self.set_blocked(item.text("user"), item.number("since_ms") > 0),
-                "profile" => self.take_profile(&self.user.clone(), Profile::of(&item["profile"])),
-                "arrangement" => {
-                    let slot = self.slot(item.text("conversation"));
-                    let row = &mut self.update(slot).row;
-                    row.arrangement = item.present("arrangement").cloned().unwrap_or(json!({}));
-                    // Only the service knows whether those later events are answers.
-                    if row.shelf(row.answered) != row.shelf(0) {
-                        self.refresh_row(slot);
-                    }
-                }
-                "marks" => {
-                    let slot = self.slot(item.text("conversation"));
-                    let place = self.update(slot);
-                    place.row.pinned = item["marks"].flag("pinned");
-                    place.row.marked_unread = item["marks"].flag("unread");
-                    place.row.muted_until_ms = item["marks"].number("muted_until_ms");
-                    lacks_pinned |= place.row.pinned && !place.is_listed;
-                }
-                _ => {}
-            }
-        }
-        // They belong on top, however long nothing has happened in them.
-        if lacks_pinned {
-            self.load_all_rows();
-        }
     }
 }

@@ -4,6 +4,7 @@ mod acts;
 mod commands;
 mod copy;
 mod events;
+mod items;
 mod list;
 mod mentions;
 mod outbox;
@@ -64,6 +65,7 @@ pub struct Views {
     quote_calls: BTreeMap<u64, Vec<u64>>,
     delivery: Delivery<RawEvent>,
     list: list::List,
+    items: items::SyncedItems,
     threads: threads::Threads,
     people: people::People,
     outbox: outbox::Outbox,
@@ -109,6 +111,7 @@ impl Views {
             quote_calls: BTreeMap::new(),
             delivery: Delivery::new([]),
             list: list::List::default(),
+            items: items::SyncedItems::default(),
             threads: threads::Threads::new(threads),
             people: people::People::default(),
             outbox: outbox::Outbox::default(),
@@ -172,7 +175,7 @@ impl Views {
         self.send_all();
         self.start_uploads();
         self.reload_people();
-        self.sync_items(0);
+        self.sync_items();
         self.continue_copy();
     }
 

@@ -1,6 +1,8 @@
 //! A place is a conversation or a thread. A thread has its own counts and timeline, and shares the events, the seqs and
 //! the outbox of its conversation. A further range of either is a place too, with nothing but a timeline.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -38,6 +40,14 @@ pub(super) struct Row {
     /// An answer in a thread, which `last` does not show, may be as late as this seq.
     #[serde(default)]
     pub(super) answered: u64,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) attributes: BTreeMap<String, String>,
+    /// The other members of a small group.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) others: Vec<String>,
+    /// Why the user may not write, as the app sees it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) read_only: Option<Value>,
 }
 
 #[derive(Default)]

@@ -62,11 +62,14 @@ impl Views {
             return;
         }
         let left = place.row.head.saturating_sub(seq);
-        if left > 0 && place.row.unread > 0 {
+        let counted = self.list.elsewhere.get(&place.id).map(|count| count.head);
+        if (left > 0 && place.row.unread > 0) || counted.is_some_and(|head| seq < head) {
             // Only the service knows how many of the later events are messages of others.
             self.refresh_row(slot);
-        } else if !place.is_listed && place.thread.is_none() && self.list.elsewhere.messages != 0 {
-            self.refresh_list();
+        } else if counted.is_some() {
+            self.list.elsewhere.remove(&place.id);
+        } else if !place.is_listed && place.thread.is_none() {
+            self.recount();
         }
         let row = &mut self.update(slot).row;
         row.read = seq;

@@ -105,6 +105,9 @@ impl Views {
             return;
         }
         for slot in 0..self.places.len() {
+            if self.places[slot].row.others.iter().any(|other| other == user) {
+                self.update(slot).row.others.retain(|other| other != user);
+            }
             let place = &mut self.places[slot];
             let was_loaded = place.timeline.as_mut().is_some_and(|timeline| {
                 erase_in(&mut timeline.window.lines, timeline.quotes.values_mut().map(|quote| &mut quote.message), user)
@@ -122,7 +125,9 @@ impl Views {
     /// Only the service knows which messages a group keeps without their author.
     fn reread_soon(&mut self, conversation: Slot) {
         self.after(Timer::Reread(conversation), DESTRUCTION_MS, move |views| {
-            views.refresh_list();
+            if views.places[conversation].is_listed {
+                views.ask_rows([views.places[conversation].id.clone()].into());
+            }
             if views.places[conversation].peer.is_none() {
                 for slot in views.with_threads(conversation) {
                     views.reread(slot, 0);

@@ -31,7 +31,7 @@ impl Views {
         match key {
             ViewKey::Conversations => {
                 let stored = self.list.is_restored.then_some(true);
-                let list = json!({"hasMore": self.list.has_more, "loading": !self.list.is_loaded, "stored": stored});
+                let list = json!({"hasMore": self.list.has_more, "loading": !self.list.is_loaded, "stored": stored, "full": self.list.is_full.then_some(true)});
                 let mut rows = self.show_rows(&self.preview_order());
                 rows.sort_by_key(|row| row["pinned"] != true);
                 with_items(rows, list)
@@ -46,7 +46,7 @@ impl Views {
             }
             ViewKey::Threads => self.show_threads(),
             ViewKey::Unread => {
-                let total = self.add_unread(self.list.elsewhere);
+                let total = self.unread();
                 json!({
                     "messages": total.messages.max(0),
                     "mentions": total.mentions.max(0),
@@ -92,6 +92,9 @@ impl Views {
             "read": row.read,
             "peerRead": row.peer_read,
             "head": row.head,
+            "attributes": Some(&row.attributes).filter(|attributes| !attributes.is_empty()),
+            "others": Some(&row.others).filter(|others| !others.is_empty()),
+            "readOnly": row.read_only,
             "pinned": row.pinned,
             "shelf": row.shelf(row.answered),
             "typing": place.typing,

@@ -329,9 +329,8 @@ impl Views {
                 self.unfollow(slot);
             }
             // Answers move no conversation up, so the list may not reach their names.
-            if self.followed_threads().into_iter().any(|slot| !self.parent(slot).is_listed) {
-                self.load_all_rows();
-            }
+            let parents = self.followed_threads().into_iter().map(|slot| self.parent(slot));
+            self.ask_rows(parents.filter(|parent| !parent.is_listed).map(|parent| parent.id.clone()).collect());
         }
         let here = self.slots_where(|place| place.thread.is_some() && place.row.unread > 0).len() as u64;
         let total = if self.threads.cursor.is_some() { answer.number("unread_threads") } else { 0 };

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::Views;
-use super::list::LARGEST_PAGE_ROWS;
 use super::place::{Place, Slot};
 use super::quotes::Quote;
 use super::waiting::Answer;
@@ -236,7 +235,7 @@ impl Views {
         };
         match self.places[slot].thread {
             Some(_) => self.ask_page(slot, json!({"limit": 1}), move |views, _| done(views)),
-            None => self.load_rows(LARGEST_PAGE_ROWS, None, move |views, _| done(views)),
+            None => self.ask_some_rows(vec![self.places[slot].id.clone()], None, Box::new(done)),
         }
     }
 

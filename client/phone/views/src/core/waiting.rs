@@ -19,12 +19,14 @@ pub(super) struct Refusal {
 
 pub(super) type Answer<'a> = Result<&'a Value, &'a Refusal>;
 type OnAnswer = Box<dyn FnOnce(&mut Views, Answer) + Send>;
-type Action = Box<dyn FnOnce(&mut Views) + Send>;
+pub(super) type Action = Box<dyn FnOnce(&mut Views) + Send>;
 
 /// Each of these is planned at most once.
 #[derive(Clone, PartialEq)]
 pub(super) enum Timer {
-    RefreshList,
+    RefreshRows,
+    Recount,
+    Writing(Slot),
     RefreshThread(Slot),
     CountThreads,
     Profiles,

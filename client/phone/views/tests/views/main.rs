@@ -2,6 +2,7 @@
 #![cfg(test)]
 
 mod comparison;
+mod list;
 mod marks;
 mod mentions;
 mod offline;

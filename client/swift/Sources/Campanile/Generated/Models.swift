@@ -959,6 +959,11 @@ public struct Conversation: Codable, Hashable, Sendable, Identifiable {
     public var count: Int?
     public var following: Bool
     public var error: ChatError?
+    /// Those of a group, if it has any.
+    public var attributes: [String: String]?
+    /// The other members of a group of at most five.
+    public var others: [String]?
+    public var readOnly: WritingRefusal?
 
     public init(
         id: String,
@@ -984,7 +989,10 @@ public struct Conversation: Codable, Hashable, Sendable, Identifiable {
         first: Message? = nil,
         count: Int? = nil,
         following: Bool = false,
-        error: ChatError? = nil
+        error: ChatError? = nil,
+        attributes: [String: String]? = nil,
+        others: [String]? = nil,
+        readOnly: WritingRefusal? = nil
     ) {
         self.id = id
         self.kind = kind
@@ -1010,6 +1018,9 @@ public struct Conversation: Codable, Hashable, Sendable, Identifiable {
         self.count = count
         self.following = following
         self.error = error
+        self.attributes = attributes
+        self.others = others
+        self.readOnly = readOnly
     }
 
     public init(from decoder: any Decoder) throws {
@@ -1038,6 +1049,9 @@ public struct Conversation: Codable, Hashable, Sendable, Identifiable {
         self.count = try values.optional("count")
         self.following = try values.optional("following") ?? false
         self.error = try values.optional("error")
+        self.attributes = try values.optional("attributes")
+        self.others = try values.optional("others")
+        self.readOnly = try values.optional("readOnly")
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -1066,6 +1080,9 @@ public struct Conversation: Codable, Hashable, Sendable, Identifiable {
         try values.encodeIfPresent(self.count, forKey: "count")
         try values.encodeIfPresent(self.following, forKey: "following")
         try values.encodeIfPresent(self.error, forKey: "error")
+        try values.encodeIfPresent(self.attributes, forKey: "attributes")
+        try values.encodeIfPresent(self.others, forKey: "others")
+        try values.encodeIfPresent(self.readOnly, forKey: "readOnly")
     }
 }
 
@@ -1085,12 +1102,15 @@ public struct ConversationList: Codable, Hashable, Sendable {
     public var loading: Bool
     /// The items are from the store, and the service has not confirmed them yet.
     public var stored: Bool
+    /// Quiet conversations have left the list, and return with their next event.
+    public var full: Bool
 
-    public init(items: [Conversation], hasMore: Bool, loading: Bool, stored: Bool = false) {
+    public init(items: [Conversation], hasMore: Bool, loading: Bool, stored: Bool = false, full: Bool = false) {
         self.items = items
         self.hasMore = hasMore
         self.loading = loading
         self.stored = stored
+        self.full = full
     }
 
     public init(from decoder: any Decoder) throws {
@@ -1099,6 +1119,7 @@ public struct ConversationList: Codable, Hashable, Sendable {
         self.hasMore = try values.required("hasMore")
         self.loading = try values.required("loading")
         self.stored = try values.optional("stored") ?? false
+        self.full = try values.optional("full") ?? false
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -1107,6 +1128,7 @@ public struct ConversationList: Codable, Hashable, Sendable {
         try values.encode(self.hasMore, forKey: "hasMore")
         try values.encode(self.loading, forKey: "loading")
         try values.encodeIfPresent(self.stored, forKey: "stored")
+        try values.encodeIfPresent(self.full, forKey: "full")
     }
 }
 
@@ -1601,6 +1623,9 @@ public struct Limits: Codable, Hashable, Sendable {
     public var fileBytes: Int
     /// The threads that a user can follow in one conversation. 0 if the service has no threads yet.
     public var followedThreads: Int
+    /// The conversations that `recent_conversations` takes as `only`. 0 if the service ignores `only` and `unread`
+    /// there, ignores `group` in `find_people`, and does not know `unread_counts`.
+    public var rowsAtOnce: Int?
 
     public init(
         frameBytes: Int,
@@ -1615,7 +1640,8 @@ public struct Limits: Codable, Hashable, Sendable {
         editWindowMs: Int,
         recallWindowMs: Int,
         fileBytes: Int = 0,
-        followedThreads: Int = 0
+        followedThreads: Int = 0,
+        rowsAtOnce: Int? = nil
     ) {
         self.frameBytes = frameBytes
         self.textBytes = textBytes
@@ -1630,6 +1656,7 @@ public struct Limits: Codable, Hashable, Sendable {
         self.recallWindowMs = recallWindowMs
         self.fileBytes = fileBytes
         self.followedThreads = followedThreads
+        self.rowsAtOnce = rowsAtOnce
     }
 
     public init(from decoder: any Decoder) throws {
@@ -1647,6 +1674,7 @@ public struct Limits: Codable, Hashable, Sendable {
         self.recallWindowMs = try values.required("recall_window_ms")
         self.fileBytes = try values.optional("file_bytes") ?? 0
         self.followedThreads = try values.optional("followed_threads") ?? 0
+        self.rowsAtOnce = try values.optional("rows_at_once")
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -1664,6 +1692,7 @@ public struct Limits: Codable, Hashable, Sendable {
         try values.encode(self.recallWindowMs, forKey: "recall_window_ms")
         try values.encodeIfPresent(self.fileBytes, forKey: "file_bytes")
         try values.encodeIfPresent(self.followedThreads, forKey: "followed_threads")
+        try values.encodeIfPresent(self.rowsAtOnce, forKey: "rows_at_once")
     }
 }
 
@@ -4889,5 +4918,30 @@ public struct WireEventCallChanged: Codable, Hashable, Sendable {
         try values.encode(self.timeMs, forKey: "time_ms")
         try values.encode(self.target, forKey: "target")
         try values.encode(self.call, forKey: "call")
+    }
+}
+
+/// Why the user may not write in a group now.
+public struct WritingRefusal: Codable, Hashable, Sendable {
+    /// `group_dissolved`, `muted` or `forbidden`.
+    public var reason: String
+    /// The time when that ends by itself.
+    public var until: Int?
+
+    public init(reason: String, until: Int? = nil) {
+        self.reason = reason
+        self.until = until
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: FieldName.self)
+        self.reason = try values.required("reason")
+        self.until = try values.optional("until")
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: FieldName.self)
+        try values.encode(self.reason, forKey: "reason")
+        try values.encodeIfPresent(self.until, forKey: "until")
     }
 }

@@ -15,7 +15,9 @@ const LIMITS = { history_page: 200, followed_threads: 200, dedupe_window_ms: 604
 
 const seed = Number(process.argv[2]);
 const hasThreads = seed % 2 === 1;
-const service = new WiderService(USER);
+/** Some services are older ones. */
+const rows_at_once = seed % 4 === 1 ? 0 : 50;
+const service = new WiderService(USER, rows_at_once);
 const client = new Recorder();
 /** What is on its way to the client, in order. */
 let wire = [];
@@ -63,11 +65,20 @@ function happen(place) {
   }
   const ofGroup = pick([
     { event: "joined", by, users: OTHERS },
+    { event: "joined", by, users: ["erin", USER] },
+    { event: "left", user: "dave" },
+    { event: pick(["muted", "unmuted"]), by, user: pick([USER, "dave"]) },
+    { event: "group_changed", by, change: pick([{ mute_all: true }, { slow_mode_ms: 5 }]) },
+    { event: "group_changed", by, change: { attribute: { key: pick(["avatar", "item"]), value: pick(["a", null]) } } },
     { event: "banned", by, user: "dave" },
     { event: "role_changed", by, user: USER, role: "admin" },
     { event: "nickname_changed", by, user: by, nickname: "Nick" },
     { event: "group_changed", by, change: { name: `Group ${draws}` } },
   ]);
+  const read_only = pick([undefined, { reason: "forbidden" }, { reason: "muted", until_ms: client.now + 3_000 }]);
+  service.conversation(place).row = place.startsWith("g:")
+    ? { members: pick([5, 20]), others: [by], attributes: pick([undefined, { item: "bike" }]), read_only }
+    : { peer_read: target };
   const reacted = { event: "reacted", target, by, reaction: pick(["+", "-"]), on: !oneIn(3) };
   const call = { state: "ended", video: true, reason: "completed", duration_ms: draws };
   service.happen(
@@ -92,6 +103,7 @@ function notice(conversation) {
   const thread = oneIn(3) && someThread(conversation);
   if (thread) service.follow(conversation, thread, oneIn(2));
   if (oneIn(3)) service.answer({ type: "mark", conversation, pinned: oneIn(2), muted_until_ms: draws });
+  service.isFull = oneIn(2);
   if (oneIn(25)) {
     service.erased.add(user);
     service.tell({ type: "signal", conversation, from: "deleted-user", body: { erased: user } });
@@ -104,6 +116,8 @@ function notice(conversation) {
       { type: "deleted_for_me", conversation, first: seq, last: seq },
       { type: "items_changed", items: [{ item: "arrangement", conversation, arrangement }] },
       { type: "items_changed", items: [{ item: "blocked", user, since_ms: below(2) }] },
+      { type: "items_changed", items: [] },
+      { type: "read_moved", conversation, user: USER, seq },
       { type: "stream", conversation, from: user, client_msg_id: "s", offset: 0, text: "so" },
       { type: oneIn(3) && !isFilling() ? "conversation_removed" : "of_a_newer_node", conversation },
     ]),
@@ -151,7 +165,7 @@ function connect() {
   const positions = client.store.getPositions(1, client.now);
   // A node may leave it to the client to read what it has missed.
   const resumed = service.resume(oneIn(4) ? {} : positions);
-  const hello = { epoch: 1, limits: LIMITS, threads: hasThreads };
+  const hello = { epoch: 1, limits: { ...LIMITS, rows_at_once }, threads: hasThreads };
   client.record({ type: "up", positions, hello, resumed }, (store) => store.up(hello, resumed));
 }
 
@@ -200,7 +214,7 @@ function receive({ ask, frame }) {
 
 // Some histories have a conversation, or a list, of several pages.
 for (let count = 0; count < (seed % 3 ? 0 : 150); count++) happen(PLACES[2]);
-for (let count = 0; count < (seed % 7 === 5 ? 55 : 0); count++) happen(`p:alice:user${count}`);
+for (let count = 0; count < (seed % 7 === 2 || seed % 7 === 1 ? 55 : 0); count++) happen(`p:alice:user${count}`);
 for (const user of [USER, ...OTHERS]) client.watch(`profile ${user}`, `presence ${user}`);
 client.start(hasThreads);
 for (let step = 0; step < STEPS; step++) {

@@ -1,6 +1,7 @@
 // Runs the JavaScript client's core, and writes down each input, what the core asks and tells, and the views that change.
 import { createHash } from "node:crypto";
 import * as erased from "../../../../../js/src/core/erased.js";
+import { addLateCode } from "../../../../../js/src/core/extras.js";
 import * as reading from "../../../../../js/src/core/reading.js";
 import { Store } from "../../../../../js/src/core/store.js";
 import { ThreadViews } from "../../../../../js/src/core/thread-views.js";
@@ -92,6 +93,7 @@ export class Recorder {
       this.#asks.push({ ...ask, frame: { ...frame, users: frame.users?.toSorted() } });
     };
     this.store.threads.loaded(ThreadViews);
+    addLateCode(this.store);
     this.store.erasure = erased;
     this.store.askUntold = askMentions;
     this.record({ type: "start", threads, seed: this.#starts }, (store) =>

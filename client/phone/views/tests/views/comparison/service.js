@@ -15,6 +15,7 @@ export class WiderService extends Service {
   followed = new Map();
 
   tell(frame) {
+    for (const item of frame.items ?? []) item.version = this.now;
     if (this.live) this.told.push(frame);
   }
 
@@ -97,6 +98,8 @@ const ANSWERS = {
       .filter((user) => (now + user.length) % 3)
       .map((user) => ({ user, name: erased.has(user) ? "deleted-user" : user.toUpperCase(), avatar: `${now}` })),
   }),
+  // It has forgotten all marks, which shows after a reset.
+  sync: ({ now }, { after }) => ({ items: [], version: now, reset: after > 0 && now % 3 === 0 }),
   readers: (_, { seq }) => ({ readers: [{ user: "bob", read: seq }] }),
   subscribe_presence: (_, { users }) => ({ users: users.map((user) => ({ user, state: "online" })) }),
 };

@@ -1,4 +1,5 @@
-import "./page/kit-5PAT5TOU.js";
-import "./page/chunk-JV2NUCJB.js";
-import "./page/chunk-RGMCYDK2.js";
+import "./page/kit-NEH56RY2.js";
+import "./page/chunk-MB3TUWVM.js";
+import "./page/chunk-XBIP4WGC.js";
 import "./page/chunk-IMDCOXNH.js";
+import "./page/chunk-WOT6VMZA.js";

@@ -1,0 +1,114 @@
+// What the list needs only after its first paint: the rows that are not loaded, and what a group's events leave open.
+
+/** @import { Conversation, ListFilter } from "../types.js" */
+/** @import { Entry } from "./list.js" */
+/** @import { Store } from "./store.js" */
+
+const PAGE = 500;
+/** Between two requests for doubtful rows. */
+const LOOK_MS = 1_000;
+/** A row names the other members of a group of at most this size. */
+const SMALL_GROUP = 5;
+/** The kinds of events, and of a group's changes, that may decide whether the user can write. */
+const RIGHTS = /^((un)?muted|dissolved|role_changed|mute_all.*|rights|permissions)$/;
+
+/** @param {Store} store */
+export function askDoubtful(store) {
+  const { list } = store;
+  store.sparingly("look", LOOK_MS, () => {
+    list.ask(list.doubtful);
+    list.doubtful.clear();
+  });
+}
+
+/** An older service must count all again. @param {Store} store */
+export function recount(store) {
+  if (!store.limits.rows_at_once) store.sparingly("total", LOOK_MS, () => countElsewhere(store));
+}
+
+/** Counts what is unread in the conversations that are not here, and checks the rows that are. @param {Store} store */
+export function countElsewhere(store) {
+  const { limits, requests, list } = store;
+  store.version += 1;
+  if (!list.hasMore) list.elsewhere.clear();
+  if (list.isCounted || !(list.hasMore || (list.isLong && limits.rows_at_once))) return;
+  list.isCounted = Boolean(limits.rows_at_once);
+  requests.ask({ type: list.isCounted ? "unread_counts" : "unread_total" }, (answer) => {
+    if (!answer) list.isCounted = false;
+    if (answer?.counts) checkRows(list, answer.counts);
+    if (!answer || !list.hasMore) return;
+    list.full = Boolean(answer.full);
+    list.elsewhere.clear();
+    for (const count of answer.counts ?? []) {
+      const { id, listed, view } = list.get(count.conversation);
+      if (!listed && view.read < count.head) list.elsewhere.set(id, count);
+    }
+    if (!answer.counts) {
+      const here = list.unread();
+      list.elsewhere.set("", {
+        unread: answer.unread - here.messages,
+        mentions: answer.mentions - here.mentions,
+        conversations: answer.conversations - here.conversations,
+      });
+    }
+    list.changed();
+  });
+}
+
+/**
+ * A connection renews only the first rows. The counts show which of the others have changed meanwhile.
+ * @param {Store["list"]} list @param {{ conversation: string, unread: number, mentions?: number }[]} counts
+ */
+function checkRows(list, counts) {
+  const byId = new Map(counts.map((count) => [count.conversation, count]));
+  for (const row of list.order) {
+    const { unread = 0, mentions = 0 } = byId.get(row.id) ?? {};
+    // A stale row is asked for anyway.
+    if (!list.stale.has(row) && (unread !== row.unread || mentions !== row.view.mentions)) list.look(row);
+  }
+}
+
+/**
+ * Asks for the row if the event may change who the others are, or whether the user can write.
+ * @param {Store} store @param {Conversation} before The row before the event. @param {any} event
+ */
+export function followGroup({ list, limits, user }, before, event) {
+  const [kind = event.event] = Object.keys(event.change ?? {});
+  // A new owner takes the role from the old one.
+  const isOwn = [undefined, user].includes(event.user) || event.role === "owner";
+  const isOutdated = /^(joined|left|kicked)$/.test(kind)
+    ? before.members <= SMALL_GROUP + 1
+    : isOwn && RIGHTS.test(kind);
+  if (isOutdated && limits.rows_at_once) list.look(list.get(before.id));
+}
+
+/** No event tells that a mute has run out. Another reason may remain. @param {Store} store @param {Entry} conversation */
+export function planWriting(store, conversation) {
+  const until = conversation.view.readOnly?.until;
+  const key = `writing ${conversation.id}`;
+  store.timers.delete(key);
+  if (!until) return;
+  store.after(key, until - store.now - store.clockOffsetMs, () => {
+    store.list.update(conversation, { readOnly: undefined });
+    store.list.ask([conversation.id]);
+  });
+}
+
+/**
+ * Adds all conversations that pass a filter to the list, however old they are.
+ * @param {Store} store @param {ListFilter} filter
+ * @param {(value?: undefined, error?: import("../types.js").ServiceError) => void} settle
+ */
+export function loadPart(store, filter, settle) {
+  /** @param {string} [cursor] */
+  const load = (cursor) =>
+    store.requests.ask({ type: "recent_conversations", ...filter, cursor, limit: PAGE }, (answer, error) => {
+      for (const item of answer?.items ?? []) store.list.take(item);
+      if (answer?.cursor) return load(answer.cursor);
+      // An older service has counted what is unread in them among the conversations that are not here.
+      store.list.total();
+      settle(undefined, error);
+    });
+  if (store.list.hasMore || store.list.loading) load();
+  else settle();
+}

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-ZU7QCGG2.js";export{b as prove,a as solve};
