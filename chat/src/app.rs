@@ -473,6 +473,9 @@ pub enum AppCommand {
     Team {
         command: crate::team::TeamCommand,
     },
+    /// Feature level 9: the mail addresses from before that level are indexed.
+    #[cfg(feature = "latest")]
+    CompleteAddressIndex,
 }
 
 impl AppCommand {
@@ -490,6 +493,8 @@ impl AppCommand {
             Self::Filter { command, .. } => command.size_bound(),
             Self::RemoveTokenKey { .. } | Self::RevokeApiKey { .. } | Self::SetFrozen { .. } => 0,
             Self::CompleteSpellings { .. } => 0,
+            #[cfg(feature = "latest")]
+            Self::CompleteAddressIndex => 0,
             #[cfg(feature = "latest")]
             Self::Team { .. } => 2 * limits::NAME_BYTES + 40 * crate::team::NEWCOMER_GROUPS + 512,
         }

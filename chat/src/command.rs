@@ -334,6 +334,12 @@ pub enum UserCommand {
         password: Option<SealedText>,
         details: Box<crate::team::AccountDetails>,
     },
+    /// Feature level 9: the hash by which the account is found, if it still has this mail address.
+    #[cfg(feature = "latest")]
+    IndexAddress {
+        address: SealedText,
+        hash: [u8; 8],
+    },
 }
 
 /// Changes of a user's marks on a conversation. Fields that are none stay unchanged.
@@ -465,6 +471,8 @@ impl Command {
                 UserCommand::SetMailAddress { address } => address.as_ref().map_or(0, SealedText::len),
                 #[cfg(feature = "latest")]
                 UserCommand::IndexPush { addresses, .. } => IDS + 16 * addresses.len(),
+                #[cfg(feature = "latest")]
+                UserCommand::IndexAddress { address, .. } => address.len() + 8,
                 #[cfg(feature = "latest")]
                 UserCommand::CreateAccountWith { password, details } => {
                     let name = details.profile.as_ref().map(|profile| &profile.name);

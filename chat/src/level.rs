@@ -140,6 +140,12 @@ pub const GRANTS: u16 = 9;
 /// From this level on, an archived conversation that leaves its list loses its item, and a full account still blocks.
 pub const ITEMS_MAKE_ROOM: u16 = 9;
 
+/// From this level on, a full list grows to [`crate::limits::LIST_CUT_ABOVE`] before it is cut.
+pub const LISTS_HAVE_SLACK: u16 = 9;
+
+/// From this level on, accounts are found by a hash of their mail address.
+pub const ADDRESS_INDEX: u16 = 9;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -247,7 +253,8 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  an invite stays ended when its maker gets the right back; \
                  groups know who let a member in, so that what an intruder granted is taken back; \
                  only a colleague inherits the group of an erased owner; newcomers wait for a quarantined group; \
-                 an account archives any number of conversations until their next message, and can always block",
+                 an account archives any number of conversations until their next message, and can always block; \
+                 a full list grows by 200 before it is cut; accounts are indexed by their mail addresses",
     },
 ];
 
@@ -393,6 +400,8 @@ pub fn required_level(command: &Command) -> u16 {
                 ..
             } => 5,
             ClusterCommand::App { command: AppCommand::CompleteSpellings { .. }, .. } => IDENTITIES,
+            #[cfg(feature = "latest")]
+            ClusterCommand::App { command: AppCommand::CompleteAddressIndex, .. } => ADDRESS_INDEX,
             ClusterCommand::App { .. } => 1,
             ClusterCommand::WithdrawJoinTokens => 2,
             ClusterCommand::TakeTurn { .. } | ClusterCommand::EndTurn { .. } => 3,
@@ -442,6 +451,8 @@ pub fn required_level(command: &Command) -> u16 {
             UserCommand::SetPicture { .. } => PICTURES,
             #[cfg(feature = "latest")]
             UserCommand::IndexPush { .. } => PUSH_OWNERS,
+            #[cfg(feature = "latest")]
+            UserCommand::IndexAddress { .. } => ADDRESS_INDEX,
         },
         Command::Conversation { command, .. } => required_level_in_conversation(command),
         Command::FromBackend { command, .. } => required_level_in_conversation(command).max(6),

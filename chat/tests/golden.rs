@@ -1964,3 +1964,22 @@ fn grants() {
     let of_app = |command| Command::Cluster(ClusterCommand::App { app: app(), command: AppCommand::Team { command } });
     golden(Kind::Entry, "entry_grants", &EntryBatch { time_ms: TIME_MS, commands: of_team.map(of_app).to_vec() });
 }
+
+#[test]
+fn the_index_of_addresses() {
+    use chat::state::record::{AddressHash, AddressHolder, AppAddressIndex};
+
+    let mut hash = AddressHash::default();
+    hash.hash = Some([7; 8]);
+    state("address_hash", hash);
+    state("address_holder", serde_json::from_value::<AddressHolder>(serde_json::json!({"user": "ann"})).unwrap());
+    let mut index = AppAddressIndex::default();
+    index.is_complete = true;
+    state("app_address_index", index);
+    let command = UserCommand::IndexAddress { address: chat::sealed::SealedText::new("sealed"), hash: [7; 8] };
+    let commands = vec![
+        Command::User { app: app(), user: UserId::new("ann").unwrap(), command },
+        Command::Cluster(ClusterCommand::App { app: app(), command: AppCommand::CompleteAddressIndex }),
+    ];
+    golden(Kind::Entry, "entry_address_index", &EntryBatch { time_ms: TIME_MS, commands });
+}

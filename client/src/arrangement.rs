@@ -36,6 +36,24 @@ impl Client {
         self.done(Request::RemoveFolder { folder: id }).await
     }
 
+    /// The rows of up to [`protocol::limits::ROWS_AT_ONCE`] conversations. Those of which the user is no member are
+    /// missing. An older node answers with the first page of the list instead.
+    #[cfg(feature = "latest")]
+    pub async fn recent_conversations_of(&self, only: Vec<ConversationId>) -> Result<RecentPage, RequestError> {
+        let only = Some(only);
+        let read = ReadMode::default();
+        let request = Request::RecentConversations {
+            cursor: None,
+            shelf: None,
+            folder: None,
+            limit: None,
+            read,
+            only,
+            unread: false,
+        };
+        self.recent_page(&request).await
+    }
+
     /// Like [`Self::recent_conversations`], for one shelf, one folder, or both. A folder alone has no hidden
     /// conversations.
     pub async fn recent_conversations_in(
@@ -44,8 +62,22 @@ impl Client {
         folder: Option<Uuid>,
         cursor: Option<String>,
     ) -> Result<RecentPage, RequestError> {
-        let request = Request::RecentConversations { cursor, shelf, folder, limit: None, read: ReadMode::default() };
-        match *self.ask(&request).await? {
+        let request = Request::RecentConversations {
+            cursor,
+            shelf,
+            folder,
+            limit: None,
+            read: ReadMode::default(),
+            #[cfg(feature = "latest")]
+            only: None,
+            #[cfg(feature = "latest")]
+            unread: false,
+        };
+        self.recent_page(&request).await
+    }
+
+    async fn recent_page(&self, request: &Request) -> Result<RecentPage, RequestError> {
+        match *self.ask(request).await? {
             ServerFrame::RecentConversations { items, cursor, .. } => Ok(RecentPage { items, cursor }),
             _ => Err(RequestError::UnexpectedAnswer),
         }

@@ -86,6 +86,8 @@ impl Client {
                 limit,
                 #[cfg(feature = "latest")]
                 browse: false,
+                #[cfg(feature = "latest")]
+                group: None,
             })
             .await?
         {

@@ -14,10 +14,11 @@ use chat::limits;
 use openraft::async_runtime::watch::WatchReceiver;
 use storage::ShardRemoval;
 use tokio::task::AbortHandle;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::Instant;
 
 use crate::callbacks::ApplyListener;
 use crate::context::ClusterInner;
+use crate::jobs::Job;
 use crate::maintenance::repair;
 use crate::membership::placement::first_voters;
 use crate::outbox;
@@ -37,11 +38,10 @@ const COPY_TIMEOUT: Duration = Duration::from_millis(limits::REMOVED_REPLICA_COP
 type WaitingRemovals = BTreeMap<ShardId, Instant>;
 
 pub(crate) async fn run(inner: Arc<ClusterInner>) {
-    let mut ticker = interval(CHECK_INTERVAL);
-    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut timer = inner.jobs.every(Job::Replicas, CHECK_INTERVAL);
     let mut waiting = WaitingRemovals::new();
     loop {
-        ticker.tick().await;
+        let mut round = timer.next().await;
         let table = inner.member_table();
         // Nothing changes before the cluster's founding, or while this node is being removed from the cluster.
         if table.roster.is_none() || table.member(inner.node).is_none() {
@@ -53,6 +53,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
                 (None, true) if awaits_placement(&inner, &table, shard) => {}
                 (None, true) => {
                     if let Err(error) = start_replica(&inner, shard).await {
+                        round.fail(&error);
                         tracing::error!(event = "replica_failed", %shard, %error, "cannot start the replica of a shard that was placed here");
                     }
                 }

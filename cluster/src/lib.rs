@@ -26,6 +26,7 @@ mod handle;
 mod holding;
 mod identity;
 mod integrity;
+pub mod jobs;
 mod leadership;
 mod level;
 mod load;
@@ -61,7 +62,7 @@ pub use clock::{Clock, machine_ms};
 pub use consensus::timing::Timing;
 pub use disk_space::DiskSpace;
 pub use handle::{
-    Cluster, ClusterOptions, ClusterStatus, LinkFault, Listening, PeerStatus, ReplicaReadError, ShardDigest,
+    Cluster, ClusterOptions, ClusterStatus, LinkFault, Listening, PeerStatus, ReadAhead, ReplicaReadError, ShardDigest,
     ShardStatus,
 };
 pub use integrity::{Integrity, ShardView};

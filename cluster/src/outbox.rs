@@ -13,6 +13,7 @@ use chat::ids::ShardId;
 use chat::state::query;
 
 use crate::context::ClusterInner;
+use crate::jobs::Job;
 use crate::proposal::ProposeError;
 use crate::replica::Replica;
 
@@ -29,10 +30,12 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, replica: Arc<Replica>) {
     loop {
         replica.outbox_filled.notified().await;
         while replica.leader() == Some(inner.node) {
+            let mut round = inner.jobs.round_of_part(Job::Outbox, &shard);
             match send_page(&inner, &replica).await {
                 Ok(0) => break,
                 Ok(_) => {}
                 Err(error) => {
+                    round.fail(&error);
                     tracing::debug!(%shard, %error, "delivery to other shards failed, will retry");
                     tokio::time::sleep(RETRY_PAUSE).await;
                 }

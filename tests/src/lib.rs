@@ -197,6 +197,13 @@ impl TestStage {
         .await
     }
 
+    /// Waits until a new cluster has marked its app's index of addresses as complete, which it does by itself.
+    pub async fn addresses_indexed(&self) -> Result<()> {
+        let has_done =
+            |node| std::fs::read_to_string(self.cluster.log(node)).is_ok_and(|log| log.contains("addresses_indexed"));
+        until("the addresses are indexed", async || Ok(self.cluster.nodes().into_iter().any(has_done))).await
+    }
+
     /// Waits until all running nodes that hold a shard have applied the same there, and their state digests are equal.
     pub async fn equal_digests(&mut self) -> Result<()> {
         let started = Instant::now();

@@ -132,7 +132,7 @@ pub const FIND_TEXT_BYTES: usize = 256;
 pub const FIND_PEOPLE: usize = 50;
 /// Users whose names a node keeps in memory for searches, about 200 bytes each. Larger apps find users by id alone.
 pub const FIND_USERS: u64 = 1_000_000;
-/// Users that a user knows from contacts and conversations. In apps without a directory, search finds only these.
+/// Users from contacts and conversations that a search reads first. It checks further matches against the groups one by one.
 pub const FIND_KNOWN: usize = 5_000;
 /// Bytes of a text to find messages by.
 pub const SEARCH_TEXT_BYTES: usize = 256;
@@ -301,8 +301,14 @@ pub const INVITE_LIFE_MS_MAX: u64 = 365 * 24 * 3_600 * 1_000;
 pub const REQUEST_TEXT_BYTES: usize = 512;
 /// Users in one `create_group` or `invite` request.
 pub const INVITE_USERS: usize = 500;
-/// Conversations in a user's list, and in a client's `resume` request.
+/// Conversations that a user's list keeps, and conversations in a client's `resume` request.
 pub const USER_CONVERSATIONS: usize = 2_000;
+/// A list that grows beyond this is cut to [`USER_CONVERSATIONS`], because choosing what leaves reads all of it.
+pub const LIST_CUT_ABOVE: usize = 2_200;
+/// Conversations that one `recent_conversations` request names.
+pub const ROWS_AT_ONCE: usize = 50;
+/// In a group with at most this many members, a row of the list names the others.
+pub const ROW_MEMBERS: u64 = 5;
 /// Conversations that clients get while the user's list is temporarily longer: the ones that were added last.
 pub const LISTED_AT_ONCE: usize = 2_500;
 /// A session that follows this many conversations does not add one because its client opened it.

@@ -44,7 +44,7 @@ pub use login::{Credentials, Device, DeviceItem, LoginQuestion, LoginQuestionKin
 pub use poll::{PollVote, ShownPoll};
 pub use presence::{Appearance, Audience, PresenceState, ReadAudience, SignalBody, UserPresence};
 pub use push::{PushCarrier, PushKeys, PushTarget, QuietHours};
-pub use recent::RecentConversation;
+pub use recent::{ReadOnly, RecentConversation, UnreadCount};
 pub use request::{ClientFrame, Position, ReadMode, Request, Target};
 pub use search::{MessageQuery, SearchHit};
 pub(crate) use tables::FieldReader;

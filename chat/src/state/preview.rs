@@ -42,7 +42,9 @@ pub fn may_end_consent(command: &UserCommand) -> bool {
         | UserCommand::Arrange { .. }
         | UserCommand::SetPicture { .. } => false,
         #[cfg(feature = "latest")]
-        UserCommand::IndexPush { .. } | UserCommand::CreateAccountWith { .. } => false,
+        UserCommand::IndexPush { .. } | UserCommand::CreateAccountWith { .. } | UserCommand::IndexAddress { .. } => {
+            false
+        }
     }
 }
 

@@ -63,14 +63,14 @@ pub use later::{
 };
 pub use ledger::{LedgerPage, last_erased, ledger, ledger_head, vaults};
 pub use list::{
-    conversations, crowded_lists, has_left_list, joined_conversations, joining_conversations, listed, page_of_list,
-    shown_list, unlisted,
+    conversations, crowded_lists, has_left_list, is_crowded, joined_conversations, joining_conversations, listed,
+    page_of_list, shown_list, unlisted,
 };
 pub use live::{is_live_writer, live_room, member_or_newcomer, watched_room};
 pub use load::Page;
 pub use login::{
-    asked_logins, device_place, first_password, is_logged_out, kept_login, logged_out_devices, read_privacy,
-    spelled_account,
+    address_holders, asked_logins, device_place, first_password, has_address_index, is_address_indexed, is_logged_out,
+    kept_login, logged_out_devices, read_privacy, spelled_account,
 };
 pub use messages::{
     Located, annotation, annotations, count_messages_from, floor, last_message, locate, oldest_seq, pins,

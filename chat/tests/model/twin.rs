@@ -437,6 +437,7 @@ impl Twin {
                 | UserCommand::DescribeContact { .. }
                 | UserCommand::SetPush { .. }
                 | UserCommand::IndexPush { .. }
+                | UserCommand::IndexAddress { .. }
                 | UserCommand::CreateAccountWith { .. }
                 | UserCommand::Later { .. }
                 | UserCommand::Mailed { .. }

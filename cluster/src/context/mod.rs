@@ -1,6 +1,7 @@
 //! State that all parts of a running node share: replicas, connections, the member table, and the way to a shard's
 //! leader. Background tasks use this module, never the reverse.
 
+pub(crate) mod answers;
 pub(crate) mod held;
 pub(crate) mod history;
 pub(crate) mod leaving;
@@ -11,7 +12,7 @@ pub(crate) mod unresponsive;
 pub(crate) mod writable;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use chat::command::Command;
@@ -23,6 +24,7 @@ use storage::Engine;
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
+use self::answers::WholeReader;
 use self::held::HeldShards;
 use self::leaving::Leaving;
 use self::reach::PeerReach;
@@ -36,6 +38,7 @@ use crate::consensus::timing::Timing;
 use crate::disk_pace::DiskPace;
 use crate::disk_space::DiskSpaceGauge;
 use crate::gathering::SharedDelay;
+use crate::jobs::Jobs;
 use crate::level::FeatureLevels;
 use crate::load::{ShardLoad, ShardLoads};
 use crate::outside::WorkHandle;
@@ -86,6 +89,8 @@ pub(crate) struct ClusterInner {
     pub(crate) feature_levels: Arc<FeatureLevels>,
     pub(crate) rejected_peers: Arc<RejectedPeers>,
     pub(crate) clock: Clock,
+    pub(crate) jobs: Jobs,
+    pub(crate) whole_reader: OnceLock<WholeReader>,
 }
 
 impl ClusterInner {

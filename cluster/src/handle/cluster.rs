@@ -17,11 +17,11 @@ use crate::ShardLeader;
 use crate::callbacks::{ApplyListener, PeerService};
 use crate::clock::Clock;
 use crate::context::ClusterInner;
+use crate::context::answers::ReadAnswers;
 use crate::maintenance::scrub::Scrub;
 use crate::membership::drain;
 use crate::peer::connection::CallError;
 use crate::peer::rejected::RejectedPeer;
-use crate::remote::answers::ReadAnswers;
 use crate::start_error::StartError;
 
 /// Maximum number of worker threads of the cluster's runtime, which otherwise uses half of the cores. Fewer threads

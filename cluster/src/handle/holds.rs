@@ -10,9 +10,9 @@ use chat::level;
 use chat::restore::RestoreLock;
 use chat::state::{containment, hold};
 use futures_util::future::join_all;
-use tokio::time::{MissedTickBehavior, interval};
 
 use super::cluster::Cluster;
+use crate::jobs::{Job, JobRound};
 use crate::maintenance::holds;
 use crate::proposal::ProposeError;
 
@@ -77,17 +77,16 @@ impl Cluster {
 
     /// Keeps the shards that this node leads in step with the holds. Runs as long as the node.
     pub async fn follow_legal_holds(self) {
-        let mut clock = interval(CHECK_INTERVAL);
-        clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        while self.legal_holds().await.is_err() {
-            clock.tick().await;
+        let mut timer = self.jobs().every(Job::LegalHolds, CHECK_INTERVAL);
+        while let Err(error) = self.legal_holds().await {
+            timer.next().await.fail(&error);
         }
         self.knows_holds.store(true, Ordering::Release);
         let mut known = None;
         let mut read_at = None;
         let mut settled = BTreeSet::new();
         loop {
-            clock.tick().await;
+            let mut round = timer.next().await;
             let applied = self.applied(ShardId::META);
             if applied != read_at {
                 let Some(now) = self.local_holds() else { continue };
@@ -98,13 +97,13 @@ impl Cluster {
                 read_at = applied;
             }
             if self.level() >= level::PROMISES {
-                self.settle_holds(&mut settled).await;
+                self.settle_holds(&mut settled, &mut round).await;
             }
         }
     }
 
     /// All copies come first, because discarding may take long.
-    async fn settle_holds(&self, settled: &mut BTreeSet<ShardId>) {
+    async fn settle_holds(&self, settled: &mut BTreeSet<ShardId>, round: &mut JobRound) {
         let led: BTreeSet<ShardId> =
             (1..=self.shards()).map(ShardId).filter(|shard| self.leader(*shard) == Some(self.node())).collect();
         settled.retain(|shard| led.contains(shard));
@@ -115,6 +114,7 @@ impl Cluster {
             if updated.is_ok() && holds::discard(&self.inner, shard).await.is_ok() {
                 settled.insert(shard);
             } else {
+                round.fail(&format_args!("the holds of shard {shard} cannot be updated"));
                 tracing::debug!(%shard, "cannot update the legal holds of the shard, will retry");
             }
         }

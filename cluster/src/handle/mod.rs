@@ -14,5 +14,5 @@ mod write;
 pub use cluster::Cluster;
 pub use listen::Listening;
 pub use options::ClusterOptions;
-pub use read::ReplicaReadError;
+pub use read::{ReadAhead, ReplicaReadError};
 pub use status::{ClusterStatus, LinkFault, PeerStatus, ShardDigest, ShardStatus};

@@ -11,6 +11,7 @@ use super::cluster::Cluster;
 use super::status::{self, ClusterStatus, PeerStatus};
 use crate::context::leaving::LeaveReason;
 use crate::disk_space::DiskSpace;
+use crate::jobs::Jobs;
 use crate::leadership::transfer;
 use crate::maintenance::maintenance_slot::{self, NotNow};
 use crate::maintenance::verify::{self, Comparison};
@@ -20,6 +21,10 @@ use crate::peer::message::PeerRequest;
 use crate::proposal::ProposeError;
 
 impl Cluster {
+    pub fn jobs(&self) -> &Jobs {
+        &self.inner.jobs
+    }
+
     pub fn status(&self) -> ClusterStatus {
         status::cluster_status(&self.inner, self.scrub.progress())
     }

@@ -2,17 +2,21 @@
 //! node.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
+use bytes::Bytes;
 use chat::codec::{self, Kind};
 use chat::command::EntryBatch;
 use chat::ids::ShardId;
+use futures_util::future::try_join_all;
 use storage::{LogPayload, SegmentCursor, StorageError};
 
 use super::cluster::Cluster;
 use super::status::ShardDigest;
+use crate::context::answers::ReadAnswers;
 use crate::integrity::ShardView;
 use crate::proposal::ProposeError;
-use crate::remote::answers::ReadAnswers;
+use crate::remote::ahead::barrier_with_answers;
 use crate::remote::read as remote;
 
 /// The reason why an entry or a digest could not be read.
@@ -25,6 +29,10 @@ pub enum ReplicaReadError {
     #[error("cannot decode the entry")]
     Decode(#[from] codec::CodecError),
 }
+
+/// What other nodes have answered to [`Cluster::read_ahead`].
+#[derive(Default)]
+pub struct ReadAhead(Arc<ReadAnswers>);
 
 impl Cluster {
     /// Returns a view of the shard, or `None` if it does not exist. No read shows less than an earlier one. If another
@@ -44,7 +52,34 @@ impl Cluster {
     /// first ([`StorageError::Elsewhere`]). It is requested, and `read` is called again until nothing is missing.
     /// `read` must therefore have no side effects.
     pub async fn reading<T>(&self, shard: ShardId, read: impl Fn(&ShardView) -> T) -> Option<T> {
+        self.reading_from(Arc::default(), shard, read).await
+    }
+
+    /// As [`Self::reading`] after [`Self::read_barrier`], or with `confirmed` after [`Self::access_barrier`]. Another
+    /// node gets the barrier and the first reads in one request.
+    pub async fn reading_fresh<T>(
+        &self,
+        shard: ShardId,
+        confirmed: bool,
+        read: impl Fn(&ShardView) -> T,
+    ) -> Result<Option<T>, ProposeError> {
+        let mut reads = Vec::new();
+        if !self.holds(shard) {
+            let probe = Arc::<ReadAnswers>::default();
+            drop(remote::view(&self.inner, shard, Some(&probe)).map(|view| read(&view)));
+            reads = probe.take_missing().remove(&shard).unwrap_or_default();
+        }
         let answers = Arc::default();
+        Box::pin(barrier_with_answers(&self.inner, (shard, confirmed), (reads, None), &answers)).await?;
+        Ok(self.reading_from(answers, shard, read).await)
+    }
+
+    async fn reading_from<T>(
+        &self,
+        answers: Arc<ReadAnswers>,
+        shard: ShardId,
+        read: impl Fn(&ShardView) -> T,
+    ) -> Option<T> {
         loop {
             let found = read(&remote::view(&self.inner, shard, Some(&answers))?);
             if !remote::fetch_missing(&self.inner, &answers).await {
@@ -53,10 +88,36 @@ impl Cluster {
         }
     }
 
-    /// Does the same for reads of many shards, on the blocking pool. `read` receives a handle for its reads. It
+    /// Passes the read barriers of these shards side by side. The leader of a shard that other nodes hold also gets the
+    /// question, and returns what [`Self::reading_all_after`] is about to read there.
+    pub async fn read_ahead(&self, questions: Vec<(ShardId, Option<Bytes>)>) -> Result<ReadAhead, ProposeError> {
+        let ahead = ReadAhead::default();
+        let ask =
+            |(shard, question)| barrier_with_answers(&self.inner, (shard, false), (Vec::new(), question), &ahead.0);
+        try_join_all(questions.into_iter().map(ask)).await?;
+        Ok(ahead)
+    }
+
+    /// Sets the function that makes the reads of another node's question. It runs on the blocking pool, and reads
+    /// through the handle that it gets.
+    pub fn answer_questions(&self, read: impl Fn(&Self, &[u8]) + Send + Sync + 'static) {
+        let cluster = self.clone();
+        self.inner
+            .whole_reader
+            .get_or_init(|| Arc::new(move |answers, question| read(&cluster.with_answers(answers), question)));
+    }
+
+    /// As [`Self::reading`] for many shards, on the blocking pool. `read` receives a handle for its reads. It
     /// continues after missing data, so that all of it is requested at once. Returns `None` if the runtime has stopped.
     pub async fn reading_all<T: Send + 'static>(&self, read: impl Fn(&Self) -> T + Send + Sync + 'static) -> Option<T> {
-        let answers = Arc::<ReadAnswers>::default();
+        self.reading_all_after(ReadAhead::default(), read).await
+    }
+
+    pub async fn reading_all_after<T: Send + 'static>(
+        &self,
+        ReadAhead(answers): ReadAhead,
+        read: impl Fn(&Self) -> T + Send + Sync + 'static,
+    ) -> Option<T> {
         let cluster = self.with_answers(answers.clone());
         let read = Arc::new(read);
         loop {
@@ -77,12 +138,21 @@ impl Cluster {
 
     /// Returns whether this node reads the shard from its own replica.
     pub fn holds(&self, shard: ShardId) -> bool {
-        self.inner.readable_replica(shard).is_some()
+        self.inner.readable_replica(shard).is_some() && !self.records(shard)
+    }
+
+    fn records(&self, shard: ShardId) -> bool {
+        self.answers.as_ref().is_some_and(|answers| answers.records(shard))
     }
 
     /// The number of requests to other nodes about shards that this node does not hold.
     pub fn questions(&self) -> u64 {
         self.inner.subscriptions.remote_requests()
+    }
+
+    /// The number of records that were read from this node's present replicas.
+    pub fn records_read(&self) -> u64 {
+        self.inner.replicas().iter().map(|replica| replica.health.reads.load(Ordering::Relaxed)).sum()
     }
 
     /// Returns whether this node reads every data shard from its own replica.
@@ -126,7 +196,7 @@ impl Cluster {
         log_index: u64,
         cursor: &mut SegmentCursor,
     ) -> Result<Option<EntryBatch>, ReplicaReadError> {
-        let Some(replica) = self.inner.readable_replica(shard) else {
+        let Some(replica) = self.inner.readable_replica(shard).filter(|_| !self.records(shard)) else {
             return Ok(self.entries(shard, &[log_index])?.pop().flatten());
         };
         match replica.log.get_near(log_index, cursor)? {

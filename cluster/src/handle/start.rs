@@ -28,6 +28,7 @@ use crate::disk_space::DiskSpaceGauge;
 use crate::gathering::SharedDelay;
 use crate::identity::Identity;
 use crate::integrity::{Health, ShardView};
+use crate::jobs::Jobs;
 use crate::level::FeatureLevels;
 use crate::maintenance::scrub::Scrub;
 use crate::membership::placement::first_voters;
@@ -96,6 +97,8 @@ pub(super) async fn start(
         replicas.push(replica.await?);
     }
     let inner = Arc::new(ClusterInner {
+        jobs: Jobs::default(),
+        whole_reader: Default::default(),
         node: options.node,
         cluster: options.cluster,
         configured_members: options.members,

@@ -80,6 +80,8 @@ impl LineBudget {
 
 pub(crate) struct Health {
     shard: ShardId,
+    /// Records that views of this replica have read. An empty scan counts as one.
+    pub(crate) reads: AtomicU64,
     /// Held while an entry is applied, and while the state is replaced.
     pub(crate) apply_lock: tokio::sync::Mutex<()>,
     listener: Arc<dyn ApplyListener>,
@@ -108,6 +110,7 @@ impl Health {
     pub(crate) fn new(shard: ShardId, listener: Arc<dyn ApplyListener>, applied: watch::Sender<u64>) -> Self {
         Self {
             shard,
+            reads: AtomicU64::new(0),
             apply_lock: tokio::sync::Mutex::default(),
             listener,
             applied,

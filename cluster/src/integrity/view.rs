@@ -1,6 +1,7 @@
 //! Views of a shard's state. Those of a local replica hide a state that is known to be wrong.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use chat::state::View;
@@ -44,14 +45,21 @@ impl View for ShardView {
 
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
         match &self.0 {
-            StateLocation::Local { state, health } => health.read_state(|| state.get(key)),
+            StateLocation::Local { state, health } => {
+                health.reads.fetch_add(1, Ordering::Relaxed);
+                health.read_state(|| state.get(key))
+            }
             StateLocation::Remote(state) => state.get(key),
         }
     }
 
     fn scan(&self, prefix: &[u8], after: Option<&[u8]>, limit: usize) -> Result<Vec<(Bytes, Bytes)>, StorageError> {
         match &self.0 {
-            StateLocation::Local { state, health } => health.read_state(|| state.scan(prefix, after, limit)),
+            StateLocation::Local { state, health } => {
+                let pairs = health.read_state(|| state.scan(prefix, after, limit))?;
+                health.reads.fetch_add(pairs.len().max(1) as u64, Ordering::Relaxed);
+                Ok(pairs)
+            }
             StateLocation::Remote(state) => state.scan(prefix, after, limit),
         }
     }

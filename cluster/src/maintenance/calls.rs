@@ -16,6 +16,7 @@ use storage::StorageError;
 use tokio::time::{Instant, sleep};
 
 use crate::context::ClusterInner;
+use crate::jobs::Job;
 use crate::replica::Replica;
 use crate::storage_work::blocking;
 
@@ -35,9 +36,12 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
         paused_until.retain(|_, until| *until > now);
         let mut replicas = inner.replicas();
         replicas.retain(|replica| replica.leader() == Some(inner.node) && !paused_until.contains_key(&replica.shard));
+        let begin = |replica: &Arc<Replica>| inner.jobs.round_of_part(Job::CallTimeouts, &replica.shard);
+        let rounds: Vec<_> = replicas.iter().map(begin).collect();
         let pauses = join_all(replicas.iter().map(|replica| sweep(&inner, replica))).await;
-        for (replica, pause) in replicas.iter().zip(pauses) {
+        for ((replica, pause), mut round) in replicas.iter().zip(pauses).zip(rounds) {
             let pause = pause.unwrap_or_else(|error| {
+                round.fail(&error);
                 tracing::warn!(shard = %replica.shard, %error, "cannot end calls, will retry");
                 LONGEST_PAUSE
             });

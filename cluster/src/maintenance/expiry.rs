@@ -11,25 +11,26 @@ use chat::state::hold::keeps_history;
 use chat::state::query;
 use futures_util::future::join_all;
 use storage::StorageError;
-use tokio::time::{MissedTickBehavior, interval};
 
 use super::holds::{HoldsCheck, refresh_holds};
 use super::housekeeping::Housekeeping;
 use super::polls;
 use crate::context::ClusterInner;
+use crate::jobs::Job;
 use crate::replica::Replica;
 use crate::storage_work::blocking;
 
 pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
-    let mut ticker = interval(housekeeping.sweep_every);
-    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut timer = inner.jobs.every(Job::Expiry, housekeeping.sweep_every);
     loop {
-        ticker.tick().await;
+        let mut round = timer.next().await;
         for replica in &inner.replicas() {
             if let Err(error) = expire(&inner, replica).await {
+                round.fail(&error);
                 tracing::warn!(shard = %replica.shard, %error, "cannot delete expired messages, will retry");
             }
             if let Err(error) = polls::sweep(&inner, replica).await {
+                round.fail(&error);
                 tracing::warn!(shard = %replica.shard, %error, "cannot end polls, will retry");
             }
         }

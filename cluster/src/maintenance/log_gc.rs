@@ -13,10 +13,10 @@ use bytes::Bytes;
 use chat::ids::ShardId;
 use chat::state::walk;
 use storage::{LogStore, StorageError};
-use tokio::time::{MissedTickBehavior, interval};
 
 use super::housekeeping::Housekeeping;
 use crate::context::ClusterInner;
+use crate::jobs::Job;
 use crate::replica::Replica;
 use crate::storage_work::{PAUSE, blocking};
 
@@ -80,17 +80,17 @@ impl EntryMarks {
 }
 
 pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
-    let mut ticker = interval(housekeeping.collect_every);
-    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut timer = inner.jobs.every(Job::LogCollection, housekeeping.collect_every);
     let mut done: BTreeMap<ShardId, CollectedThrough> = BTreeMap::new();
     loop {
-        ticker.tick().await;
+        let mut round = timer.next().await;
         for replica in &inner.replicas() {
             let before = done.entry(replica.shard).or_default();
             match collect_shard(replica, before.clone()).await {
                 Ok(after) => *before = after,
                 Err(error) => {
-                    tracing::warn!(shard = %replica.shard, %error, "log garbage collection failed, will retry")
+                    round.fail(&error);
+                    tracing::warn!(shard = %replica.shard, %error, "log garbage collection failed, will retry");
                 }
             }
         }

@@ -9,31 +9,30 @@
 use std::sync::Arc;
 
 use chat::command::{Command, RetentionCommand};
-use tokio::time::{MissedTickBehavior, interval};
 
 use super::housekeeping::Housekeeping;
 use crate::context::ClusterInner;
+use crate::jobs::{Job, JobRound};
 use crate::replica::Replica;
 
 /// Minimum number of entries in a purge, because each one costs a log entry and a checkpoint.
 const PURGE_MIN: u64 = 64;
 
 pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
-    let mut ticker = interval(housekeeping.purge_every);
-    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut timer = inner.jobs.every(Job::LogPurge, housekeeping.purge_every);
     loop {
-        ticker.tick().await;
+        let mut round = timer.next().await;
         for replica in &inner.replicas() {
             if replica.leader() == Some(inner.node) {
-                propose_purge(replica, housekeeping.log_keep_entries).await;
+                propose_purge(replica, housekeeping.log_keep_entries, &mut round).await;
             }
-            purge(replica).await;
+            purge(replica, &mut round).await;
         }
     }
 }
 
 /// On the leader: announces the new limit to all replicas, if it is worthwhile.
-async fn propose_purge(replica: &Replica, keep: u64) {
+async fn propose_purge(replica: &Replica, keep: u64, round: &mut JobRound) {
     let (matched, _) = replica.progress();
     let purged = replica.log.bounds().purged.map_or(0, |position| position.index);
     let slowest = matched.values().copied().min();
@@ -44,6 +43,7 @@ async fn propose_purge(replica: &Replica, keep: u64) {
     };
     let command = Command::Retention(RetentionCommand::Purge { through });
     if let Err(error) = replica.proposer.propose(command).await {
+        round.fail(&error);
         tracing::debug!(shard = %replica.shard, %error, "cannot announce the log purge, will retry");
     }
 }
@@ -55,7 +55,7 @@ fn purgeable(slowest: Option<u64>, applied: u64, purged: u64, keep: u64) -> Opti
 }
 
 /// On every replica: makes the state durable, then moves the marker.
-async fn purge(replica: &Replica) {
+async fn purge(replica: &Replica, round: &mut JobRound) {
     let through = replica.maintenance_hints().purge_through.min(replica.applied_index());
     let purged = replica.log.bounds().purged.map_or(0, |position| position.index);
     // A node that receives a copy continues after it, and needs the entries that follow.
@@ -64,7 +64,10 @@ async fn purge(replica: &Replica) {
     }
     match replica.purge_log(through).await {
         Ok(()) => tracing::debug!(shard = %replica.shard, through, "log purged"),
-        Err(error) => tracing::warn!(shard = %replica.shard, %error, "log purge failed, will retry"),
+        Err(error) => {
+            round.fail(&error);
+            tracing::warn!(shard = %replica.shard, %error, "log purge failed, will retry");
+        }
     }
 }
 

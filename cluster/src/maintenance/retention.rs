@@ -10,13 +10,13 @@ use chat::ids::ShardId;
 use chat::state::walk;
 use futures_util::future::join_all;
 use storage::StorageError;
-use tokio::time::{MissedTickBehavior, interval};
 
 use super::holds::{HoldsCheck, refresh_holds};
 use super::housekeeping::Housekeeping;
 use super::retention_plan::{AppPolicies, Planned, RetentionBatch, RetentionTimes};
 use super::retention_schedule::{RetentionSchedule, ScheduledConversation};
 use crate::context::ClusterInner;
+use crate::jobs::Job;
 use crate::replica::Replica;
 use crate::storage_work::{PAUSE, blocking};
 
@@ -26,11 +26,10 @@ const PAGE: usize = 64;
 const REPEATS_MAX: u32 = 64;
 
 pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
-    let mut ticker = interval(housekeeping.sweep_every);
-    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut timer = inner.jobs.every(Job::Retention, housekeeping.sweep_every);
     let mut shards: BTreeMap<ShardId, ShardRetention> = BTreeMap::new();
     loop {
-        ticker.tick().await;
+        let mut round = timer.next().await;
         let mut before = std::mem::take(&mut shards);
         for replica in &inner.replicas() {
             let swept = match update(&inner, replica, before.remove(&replica.shard)).await {
@@ -41,6 +40,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
                 }
             };
             if let Err(error) = swept {
+                round.fail(&error);
                 tracing::warn!(shard = %replica.shard, %error, "retention check of the shard failed, will retry");
             }
         }

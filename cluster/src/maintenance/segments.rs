@@ -8,6 +8,7 @@ use tokio::time::sleep;
 use super::housekeeping::Housekeeping;
 use crate::context::ClusterInner;
 use crate::disk_space::DiskSpace;
+use crate::jobs::Job;
 use crate::outside::now_ms;
 use crate::replica::Replica;
 use crate::storage_work::{PAUSE, blocking};
@@ -36,6 +37,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
 
 /// Returns true if there may be more to do.
 async fn step(inner: &ClusterInner, replica: &Replica) -> bool {
+    let mut round = inner.jobs.round_of_part(Job::HistorySegments, &replica.shard);
     let state = replica.state.clone();
     // A move takes space at first: sled's file does not shrink until it is compacted.
     let has_space = inner.disk_space.disk_space() == DiskSpace::Ample;
@@ -45,7 +47,8 @@ async fn step(inner: &ClusterInner, replica: &Replica) -> bool {
     });
     done.await.unwrap_or_else(|error| {
         if !matches!(error, storage::StorageError::Closed) {
-            tracing::warn!(event = "history_stays", shard = %replica.shard, %error, "cannot move old history into segments, will retry");
+            round.fail(&error);
+tracing::warn!(event = "history_stays", shard = %replica.shard, %error, "cannot move old history into segments, will retry");
         }
         false
     })

@@ -17,6 +17,7 @@ use storage::hex;
 
 use crate::context::ClusterInner;
 use crate::integrity::{DIGEST_TIMEOUT, ShardHash};
+use crate::jobs::{Job, JobRound};
 use crate::peer::message::{PeerRequest, Response};
 use crate::proposal::{ProposeError, Proposed};
 use crate::replica::Replica;
@@ -113,25 +114,27 @@ fn majority(hashes: &[ShardHash], members: usize) -> Option<ShardHash> {
 /// Compares the replicas of the shards that this node leads, one after the other.
 pub(crate) async fn run(inner: Arc<ClusterInner>) {
     // Each shard is compared once within that time.
-    let mut ticker = tokio::time::interval(Duration::from_millis(VERIFY_EVERY_MS) / (u32::from(inner.shards) + 1));
-    ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    ticker.tick().await;
+    let mut timer = inner
+        .jobs
+        .every(Job::ReplicaComparison, Duration::from_millis(VERIFY_EVERY_MS) / (u32::from(inner.shards) + 1));
+    drop(timer.next().await);
     let mut next_turns = BTreeMap::new();
     for turn in 0.. {
         for shard in (0..=inner.shards).map(ShardId) {
-            ticker.tick().await;
+            drop(timer.next().await);
+            let round = inner.jobs.round_of_part(Job::ReplicaComparison, &shard);
             if next_turns.get(&shard).is_some_and(|next| turn < *next) {
                 continue;
             }
             if let Some(replica) = inner.replica(shard).filter(|replica| replica.leader() == Some(inner.node)) {
-                next_turns.insert(shard, turn + 1 + compare(&inner, &replica).await / RECORDS_PER_TURN);
+                next_turns.insert(shard, turn + 1 + compare(&inner, &replica, round).await / RECORDS_PER_TURN);
             }
         }
     }
 }
 
 /// Returns the number of records if the replicas are equal, or else 0.
-async fn compare(inner: &ClusterInner, replica: &Replica) -> u64 {
+async fn compare(inner: &ClusterInner, replica: &Replica, mut round: JobRound) -> u64 {
     let shard = replica.shard;
     match verify(inner, shard).await {
         Ok(comparison) if comparison.divergent().is_empty() => {
@@ -142,7 +145,10 @@ async fn compare(inner: &ClusterInner, replica: &Replica) -> u64 {
             let divergent = comparison.divergent();
             tracing::error!(event = "replica_divergent", %shard, index = comparison.index, ?divergent, "replicas differ");
         }
-        Err(error) => tracing::warn!(%shard, %error, "cannot compare the replicas"),
+        Err(error) => {
+            round.fail(&error);
+            tracing::warn!(%shard, %error, "cannot compare the replicas");
+        }
     }
     0
 }

@@ -162,6 +162,26 @@ pub(crate) enum ReadAnswer {
     Entries(Vec<Option<Bytes>>),
 }
 
+impl ShardRead {
+    pub(crate) fn bytes(&self) -> usize {
+        match self {
+            Self::Get { key } => key.len(),
+            Self::Scan { prefix, after, .. } => prefix.len() + after.as_ref().map_or(0, Bytes::len),
+            Self::Entries { indexes } => 8 * indexes.len(),
+        }
+    }
+}
+
+impl ReadAnswer {
+    pub(crate) fn bytes(&self) -> usize {
+        match self {
+            Self::Value(value) => value.as_ref().map_or(0, Bytes::len),
+            Self::Pairs { pairs, .. } => pairs.iter().map(|(key, value)| key.len() + value.len()).sum(),
+            Self::Entries(entries) => entries.iter().flatten().map(Bytes::len).sum(),
+        }
+    }
+}
+
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum PeerRequest {
     Append {
@@ -308,6 +328,13 @@ pub(crate) enum PeerRequest {
     },
     /// Returns the leader of the metadata shard, once a majority has confirmed it. Since [`super::hello::PROTOCOL_8`].
     ConfirmLeader,
+    /// Sent to a shard's leader, which passes a read barrier, and then answers `reads` and all reads that `question`
+    /// leads to. Since [`super::hello::PROTOCOL_8`].
+    ReadAhead {
+        shard: ShardId,
+        reads: Vec<ShardRead>,
+        question: Option<Bytes>,
+    },
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -388,6 +415,8 @@ pub(crate) enum Response {
         term: u64,
         through: u64,
     },
+    /// As many as fit.
+    ReadAhead(Vec<(ShardRead, ReadAnswer)>),
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -443,6 +472,7 @@ impl PeerRequest {
             | Self::Changes { shard, .. }
             | Self::SnapshotChunks { shard, .. }
             | Self::EntryTimes { shard, .. }
+            | Self::ReadAhead { shard, .. }
             | Self::Submit { shard, .. } => Some(*shard),
             Self::ConfirmLeader => Some(ShardId::META),
             Self::Leaving { .. } | Self::Reach | Self::Report(_) | Self::Clock | Self::Loads | Self::Pause { .. } => {
@@ -455,7 +485,10 @@ impl PeerRequest {
     /// position. [`Self::ReadIndex`] and [`Self::Submit`] return an index themselves.
     pub(crate) fn reads(&self) -> Option<ShardId> {
         match self {
-            Self::Read { shard, .. } | Self::Subscribe { shard, .. } | Self::Listen { shard, .. } => Some(*shard),
+            Self::Read { shard, .. }
+            | Self::ReadAhead { shard, .. }
+            | Self::Subscribe { shard, .. }
+            | Self::Listen { shard, .. } => Some(*shard),
             _ => None,
         }
     }
@@ -491,6 +524,7 @@ impl PeerRequest {
             | Self::Changes { .. }
             | Self::Report(_)
             | Self::EntryTimes { .. }
+            | Self::ReadAhead { .. }
             | Self::ConfirmLeader => false,
         }
     }
@@ -505,6 +539,7 @@ impl PeerRequest {
             Self::Submit { .. } => chat::limits::ENTRY_BYTES,
             Self::Subscribe { keys, .. } | Self::Listen { keys, .. } => 64 + 10 * keys.len(),
             Self::Read { reads, .. } => 128 * reads.len(),
+            Self::ReadAhead { reads, question, .. } => 128 * reads.len() + question.as_ref().map_or(0, Bytes::len),
             Self::Vote { .. }
             | Self::Transfer { .. }
             | Self::ReadIndex { .. }

@@ -11,16 +11,16 @@ use futures_util::future::join_all;
 use storage::StorageError;
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::context::answers::ReadAnswers;
 use crate::context::{ClusterInner, REQUEST_TIMEOUT, RETRY_PAUSE, check_response};
 use crate::integrity::{RemoteState, ShardView};
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::message::{PeerRequest, ReadAnswer, Response, ShardRead};
 use crate::proposal::ProposeError;
-use crate::remote::answers::ReadAnswers;
 use crate::serving;
 
 /// Timeout for one node's answer. The next node is asked afterwards.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time limit for finding a node that answers, and the shorter one while no node with a replica is connected.
 const HOLDERS_TIMEOUT: Duration = Duration::from_secs(3);
 const NO_HOLDERS_TIMEOUT: Duration = Duration::from_millis(250);
@@ -81,7 +81,7 @@ pub(crate) fn view(inner: &Arc<ClusterInner>, shard: ShardId, answers: Option<&A
     if shard.0 > inner.shards {
         return None;
     }
-    if let Some(replica) = inner.readable_replica(shard) {
+    if let Some(replica) = inner.readable_replica(shard).filter(|_| !answers.is_some_and(|it| it.records(shard))) {
         return Some(replica.view());
     }
     Some(ShardView::remote(Arc::new(RemoteShard::new(inner, shard, answers))))

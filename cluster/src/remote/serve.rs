@@ -16,7 +16,7 @@ use crate::storage_work::blocking;
 use crate::stream::Subscribed;
 
 /// A replica that does not reach the required entry within this time is behind. The caller then asks another node.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(500);
+pub(super) const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(500);
 /// Pairs that are read at once.
 const SCAN_BATCH: usize = 256;
 
@@ -101,17 +101,13 @@ fn answer_reads(replica: &Replica, reads: Vec<ShardRead>) -> Result<Vec<ReadAnsw
             break;
         }
         let answer = answer_read(replica, read)?;
-        bytes += match &answer {
-            ReadAnswer::Value(value) => value.as_ref().map_or(0, Bytes::len),
-            ReadAnswer::Pairs { pairs, .. } => pairs.iter().map(|(key, value)| key.len() + value.len()).sum(),
-            ReadAnswer::Entries(entries) => entries.iter().flatten().map(Bytes::len).sum(),
-        };
+        bytes += answer.bytes();
         answers.push(answer);
     }
     Ok(answers)
 }
 
-fn answer_read(replica: &Replica, read: ShardRead) -> Result<ReadAnswer, StorageError> {
+pub(super) fn answer_read(replica: &Replica, read: ShardRead) -> Result<ReadAnswer, StorageError> {
     let view = replica.view();
     match read {
         ShardRead::Get { key } => Ok(ReadAnswer::Value(view.get(&key)?)),

@@ -19,7 +19,7 @@ use crate::peer::PEER_TIMEOUT;
 use crate::peer::message::{Append, AppendOutcome, PeerFailure, PeerRequest, Response, StreamMessage};
 use crate::peer::server::PeerHandler;
 use crate::proposal::ProposeError;
-use crate::remote::serve as remote;
+use crate::remote::{ahead, serve as remote};
 use crate::replica::Replica;
 use crate::replica::ballot::VoteRequest;
 use crate::replica::leader_liveness::KnownLeader;
@@ -137,6 +137,7 @@ impl ClusterInner {
                 Response::Done
             }
             PeerRequest::Read { at_least, reads, .. } => remote::read(replica.clone(), at_least, reads).await,
+            PeerRequest::ReadAhead { reads, question, .. } => ahead::serve(self, replica, reads, question).await,
             PeerRequest::History { at_least, range, .. } => remote::history(replica.clone(), at_least, range).await,
             PeerRequest::Changes { since, .. } => remote::changes(replica, since),
             PeerRequest::Leave { shard } => match self.switch_to_remote(shard).await {
@@ -164,6 +165,7 @@ fn has_peer_timeout(request: &PeerRequest) -> bool {
             | PeerRequest::Vote { .. }
             | PeerRequest::Transfer { .. }
             | PeerRequest::ReadIndex { .. }
+            | PeerRequest::ReadAhead { .. }
             | PeerRequest::IsMember { .. }
             | PeerRequest::ConfirmLeader
             | PeerRequest::Submit { .. }

@@ -103,9 +103,9 @@ impl Accounts for ClusterAccounts {
     ) -> AccountsFuture<'a, Option<LoginAccount>> {
         Box::pin(async move {
             let home = self.cluster.home_shard(app, user);
-            self.cluster.access_barrier(home).await.map_err(propose_error)?;
-            let account = self.cluster.reading(home, |view| account_in(view, &self.texts, (app, user), device)).await;
-            account.ok_or(AccountsError::Internal)?.map_err(read_error)
+            let account =
+                self.cluster.reading_fresh(home, true, |view| account_in(view, &self.texts, (app, user), device));
+            account.await.map_err(propose_error)?.ok_or(AccountsError::Internal)?.map_err(read_error)
         })
     }
 

@@ -12,17 +12,17 @@ pub async fn read_fresh<T>(
     shard: ShardId,
     read: impl Fn(&ShardView) -> Result<T, StorageError>,
 ) -> Result<T, ErrorCode> {
-    await_commits(cluster, shard).await?;
-    Box::pin(cluster.reading(shard, read)).await.ok_or(ErrorCode::Internal)?.map_err(read_failure)
+    let found = Box::pin(cluster.reading_fresh(shard, false, read)).await.map_err(barrier_failure)?;
+    found.ok_or(ErrorCode::Internal)?.map_err(read_failure)
 }
 
 /// Waits until this node shows everything that was committed in the shard before the call.
 pub async fn await_commits(cluster: &Cluster, shard: ShardId) -> Result<(), ErrorCode> {
-    match Box::pin(cluster.read_barrier(shard)).await {
-        Ok(_) => Ok(()),
-        Err(ProposeError::Overloaded) => Err(ErrorCode::Overloaded),
-        Err(_) => Err(ErrorCode::Unavailable),
-    }
+    Box::pin(cluster.read_barrier(shard)).await.map(drop).map_err(barrier_failure)
+}
+
+fn barrier_failure(error: ProposeError) -> ErrorCode {
+    if matches!(error, ProposeError::Overloaded) { ErrorCode::Overloaded } else { ErrorCode::Unavailable }
 }
 
 /// Data that is being repaired, or that another node has not sent, can be read soon.

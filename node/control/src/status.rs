@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use chat::ids::{AppId, ShardId, UserId};
 pub use cluster::DiskSpace;
+use cluster::jobs::JobStatus;
 use cluster::{ClockState, ClusterStatus, ShardStatus};
 use node_auth::password::PasswordsState;
 use security::addresses::SharedAddress;
@@ -48,6 +49,8 @@ pub struct NodeStatus {
     /// A digest of each setting of the cluster that does not have its default here. Earlier releases report none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings: Option<BTreeMap<String, String>>,
+    #[serde(default)]
+    pub jobs: Vec<JobStatus>,
     #[serde(flatten)]
     pub cluster: ClusterStatus,
 }

@@ -81,6 +81,16 @@ tests:
         expr: count(ALERTS{alertname="CampanileNodeUnfit"})
         exp_samples: [{ labels: '{}', value: 1 }]
 
+  - name: one background job keeps failing, and another one fails for a moment
+    interval: 1m
+    input_series:
+      - { series: 'campanile_job_stuck{job="campanile", instance="a", task="erasures"}', values: '1x10' }
+      - { series: 'campanile_job_stuck{job="campanile", instance="a", task="outbox"}', values: '1 1 0x8' }
+    promql_expr_test:
+      - eval_time: 6m
+        expr: count by (alertname, task) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="CampanileJobStuck", task="erasures"}', value: 1 }]
+
   - name: two of five nodes die at once, one shard loses its majority, and the disks of another one are full
     interval: 1m
     input_series:

@@ -58,6 +58,14 @@ groups:
           summary: Node {{ $labels.node }} is unfit ({{ $labels.cause }})
           description: It runs, but does not do its work. One more fault can stop writes.
           runbook: docs/operate/alerts.md#campanilenodeunfit
+      - alert: CampanileJobStuck
+        expr: campanile_job_stuck == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The background job {{ $labels.task }} makes no progress on {{ $labels.instance }}
+          description: It keeps failing, or one of its rounds hangs.
+          runbook: docs/operate/alerts.md#campanilejobstuck
       - alert: CampanileOtherHistory
         expr: max by (job, node) (campanile_node_unfit{cause="other_history"}) == 1
         labels: { severity: critical }

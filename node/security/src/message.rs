@@ -95,6 +95,12 @@ pub enum LoginOutcome<'a> {
         identity: &'a Identity,
         session: &'a str,
     },
+    /// The caller has read the user's consent during this login.
+    AcceptedWith {
+        identity: &'a Identity,
+        session: &'a str,
+        consented: Consented,
+    },
     /// A guest was accepted. The record has neither a user nor a device.
     Guest {
         app: &'a AppId,
@@ -356,6 +362,9 @@ impl SecurityLog {
         let (visit, result) = match outcome {
             LoginOutcome::Accepted { identity, session } => {
                 let consented = self.consented(identity).await;
+                (self.visit(visitor, Some(identity), Some(session), consented), LoginResult::Accepted)
+            }
+            LoginOutcome::AcceptedWith { identity, session, consented } => {
                 (self.visit(visitor, Some(identity), Some(session), consented), LoginResult::Accepted)
             }
             LoginOutcome::Guest { app, session } => {

@@ -101,6 +101,13 @@ impl Texts {
         self.0.is_destroyed(app, user)
     }
 
+    /// A keyed hash of a text, which differs from app to app. Equal hashes do not prove equal texts.
+    pub fn short_hash(&self, app: &AppId, text: &str) -> [u8; 4] {
+        // No user's id begins with a space.
+        let hash = self.0.name(app.as_str(), Some(&format!(" {text}"))).user.unwrap_or_default();
+        (hash as u32).to_be_bytes()
+    }
+
     /// The id under which others see the user: `deleted-user` after an erasure.
     pub fn shown_id(&self, app: &AppId, user: UserId) -> UserId {
         if !is_reserved(&user) && self.is_erased(app, &user) { deleted_user() } else { user }

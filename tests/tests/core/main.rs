@@ -84,6 +84,7 @@ mod imports {
 }
 
 mod messaging {
+    mod by_key;
     mod calls;
     mod chat;
     mod deferred;

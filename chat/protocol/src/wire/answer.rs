@@ -223,6 +223,10 @@ server_frames! {
         cursor: Option<String>,
         #[serde(default)]
         read: ReadMode,
+        /// The user's list is full. Conversations that have left it are missing until their next event.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "is_default")]
+        full: bool,
     },
     /// The response to `unread_total`.
     UnreadTotal {
@@ -231,6 +235,18 @@ server_frames! {
         mentions: u64,
         /// The number of conversations with unread messages.
         conversations: u64,
+        /// The user's list is full. Conversations that have left it are missing until their next event.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "is_default")]
+        full: bool,
+    },
+    /// The response to `unread_counts`.
+    UnreadCounts if "latest" {
+        re: u64,
+        counts: Vec<super::recent::UnreadCount>,
+        /// The user's list is full. Conversations that have left it are missing until their next event.
+        #[serde(default, skip_serializing_if = "is_default")]
+        full: bool,
     },
     /// A conversation was added to the user's list. Its live delivery starts after `live_after`.
     ConversationAdded {
@@ -289,7 +305,14 @@ server_frames! {
     /// in the address of the connection.
     FileAddress { re: u64, url: String, until_ms: u64 },
     /// The response to `find_people`, the best match first.
-    People { re: u64, people: Vec<Person> },
+    People {
+        re: u64,
+        people: Vec<Person>,
+        /// Further users may match. A longer text finds them.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "is_default")]
+        more: bool,
+    },
     /// The response to `schedule` and `remind`.
     LaterItem { re: u64, item: Box<LaterItem> },
     /// The response to `later`.
@@ -502,6 +525,11 @@ pub struct Limits {
     /// The threads that a user can follow in one conversation. 0 if the service has no threads yet.
     #[serde(default)]
     pub followed_threads: usize,
+    /// The conversations that `recent_conversations` takes as `only`. 0 if the service ignores `only` and `unread` there,
+    /// ignores `group` in `find_people`, and does not know `unread_counts`.
+    #[cfg(any(test, feature = "latest"))]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub rows_at_once: usize,
 }
 
 impl Default for Limits {
@@ -520,6 +548,8 @@ impl Default for Limits {
             recall_window_ms: limits::RECALL_WINDOW_MS,
             file_bytes: limits::FILE_BYTES,
             followed_threads: limits::FOLLOWED_THREADS,
+            #[cfg(any(test, feature = "latest"))]
+            rows_at_once: limits::ROWS_AT_ONCE,
         }
     }
 }

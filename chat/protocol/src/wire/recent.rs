@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::event::WireEvent;
 use super::request::is_default;
 use crate::arrangement::Shelf;
+use crate::errors::ErrorCode;
 use crate::group::Role;
 use crate::ids::ConversationId;
 
@@ -35,4 +36,56 @@ pub struct RecentConversation {
     /// The part of the list that the conversation is in now.
     #[serde(default, skip_serializing_if = "is_default")]
     pub shelf: Shelf,
+    /// The attributes of a group.
+    #[cfg(any(test, feature = "latest"))]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub attributes: std::collections::BTreeMap<String, String>,
+    /// The other members of a group of at most five.
+    #[cfg(any(test, feature = "latest"))]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub others: Vec<crate::ids::UserId>,
+    /// Present if the user may not write in the group now.
+    #[cfg(any(test, feature = "latest"))]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub read_only: Option<ReadOnly>,
+    /// The read position of the other user of a private conversation, as far as that user shows it.
+    #[cfg(any(test, feature = "latest"))]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub peer_read: u64,
+}
+
+/// Why a member may not write in a group.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct ReadOnly {
+    /// The error that a message would get: `group_dissolved`, `muted` or `forbidden`.
+    pub reason: String,
+    /// The time when that ends by itself, in Unix milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until_ms: Option<u64>,
+}
+
+impl ReadOnly {
+    pub fn new(reason: ErrorCode, until_ms: Option<u64>) -> Self {
+        Self { reason: reason.name().to_owned(), until_ms }
+    }
+}
+
+/// What is unread in one conversation, up to the event `head`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct UnreadCount {
+    pub conversation: ConversationId,
+    pub head: u64,
+    pub unread: u64,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub mentions: u64,
+}
+
+impl UnreadCount {
+    pub fn new(conversation: ConversationId, head: u64, unread: u64, mentions: u64) -> Self {
+        Self { conversation, head, unread, mentions }
+    }
 }

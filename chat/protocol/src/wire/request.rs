@@ -353,9 +353,18 @@ requests! {
         limit: Option<usize>,
         #[serde(default, skip_serializing_if = "ReadMode::is_linearizable")]
         read: ReadMode,
+        /// Only these conversations, at most `rows_at_once` of the limits in `hello`, also if they have left a full list.
+        /// Those of which the user is no member are left out.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        only if "latest": Option<Vec<ConversationId>>,
+        /// Only conversations that have unread messages, or are marked as unread.
+        #[serde(default, skip_serializing_if = "is_default")]
+        unread if "latest": bool,
     },
     /// Returns the number of unread messages and mentions in all conversations.
     UnreadTotal = "unread_total" -> "unread_total", Reads,
+    /// Returns these numbers for each conversation that has unread messages.
+    UnreadCounts if "latest" = "unread_counts" -> "unread_counts", Reads,
     /// Sends a part of a message that is still being written. `text` begins at byte `offset`. Members that are online
     /// see it, and nothing is stored: `send` with the same id sends the complete message.
     Stream = "stream" -> "done", Messages { to: Target, client_msg_id: ClientMsgId, offset: u64, text: String },
@@ -432,6 +441,9 @@ requests! {
         /// With an empty text, lists colleagues by name.
         #[serde(default, skip_serializing_if = "is_default")]
         browse if "latest": bool,
+        /// Finds only members of this group, of which the user is a member.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        group if "latest": Option<GroupId>,
     },
     /// Sends a message at a later time, with `later_id` as its `client_msg_id`. If the id is known, nothing changes.
     Schedule = "schedule" -> "later_item", Messages {

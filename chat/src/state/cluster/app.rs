@@ -49,6 +49,12 @@ pub(crate) fn apply<V: View>(
         AppCommand::CompleteSpellings { generation } => complete_spellings(overlay, app, *generation),
         #[cfg(feature = "latest")]
         AppCommand::Team { command } => super::team::apply(overlay, app, command),
+        #[cfg(feature = "latest")]
+        AppCommand::CompleteAddressIndex => {
+            require_app(overlay, app)?;
+            overlay.store(key::app_address_index(app), &crate::state::record::AppAddressIndex { is_complete: true });
+            Ok(done(false))
+        }
         AppCommand::Push { command } => {
             require_app(overlay, app)?;
             push::set_carriers(overlay, app, command)

@@ -47,6 +47,24 @@ pub(crate) fn spelling(app: &AppId, folded: &UserId) -> Bytes {
     of_app(app, Space::Spelling, &[], folded.as_str().as_bytes())
 }
 
+pub(crate) fn address_hash(app: &AppId, user: &UserId) -> Bytes {
+    of_app(app, Space::AddressHash, &[], user.as_str().as_bytes())
+}
+
+/// The holders of addresses whose hashes begin in this way, or of those that have no hash yet.
+pub(crate) fn address_holders(app: &AppId, hash: Option<&[u8]>) -> Bytes {
+    of_app(app, Space::AddressHolder, &[&[u8::from(hash.is_some())]], hash.unwrap_or_default())
+}
+
+pub(crate) fn address_holder(app: &AppId, hash: Option<&[u8; 8]>, user: &UserId) -> Bytes {
+    [&address_holders(app, hash.map(|hash| &hash[..]))[..], user.as_str().as_bytes()].concat().into()
+}
+
+/// Metadata shard.
+pub(crate) fn app_address_index(app: &AppId) -> Bytes {
+    of_app(app, Space::AppAddressIndex, &[], b"")
+}
+
 pub(crate) fn read_privacy(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::ReadPrivacy, &[], user.as_str().as_bytes())
 }

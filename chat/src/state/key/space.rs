@@ -204,6 +204,9 @@ pub(crate) enum Space {
     MemberGrants = 169,
     HookMaker = 187,
     WaitingNewcomer = 188,
+    AddressHash = 68,
+    AddressHolder = 69,
+    AppAddressIndex = 77,
 }
 
 /// Passes the bytes of a key to `write`, in pieces. The pieces of `last` form one part.

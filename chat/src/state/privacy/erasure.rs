@@ -18,7 +18,7 @@ use crate::state::messages::{call, poll, review};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
 use crate::state::record::{Conversation, Erasure, Member, Record, RightRequest};
 use crate::state::threads::following;
-use crate::state::users::{account, later};
+use crate::state::users::{account, address_index, later};
 use crate::state::view::View;
 use crate::state::{counts, key, outbox, pictures, sequence};
 
@@ -132,6 +132,7 @@ fn remove<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, user: &UserId) -> 
             return Ok(removed as u64);
         }
     }
+    address_index::remove(overlay, app, user)?;
     for key in single_keys(app, user) {
         if View::get(overlay, &key).map_err(ApplyError::View)?.is_none() {
             continue;

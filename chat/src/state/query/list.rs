@@ -96,6 +96,11 @@ pub fn has_left_list<V: View>(
     Ok(entry.is_some_and(|entry| entry.order.is_none()))
 }
 
+/// Returns true if the user's list is being cut.
+pub fn is_crowded<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<bool, V::Error> {
+    Ok(view.get(&key::crowded_list(app, user))?.is_some())
+}
+
 /// Users of all apps in this home shard whose lists are too long.
 pub fn crowded_lists<V: View>(view: &V, limit: usize) -> Result<Vec<CrowdedList>, V::Error> {
     let records = view.scan(&key::crowded_lists(), None, limit)?;

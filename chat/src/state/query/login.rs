@@ -9,7 +9,8 @@ use crate::login::KeptLogin;
 use crate::sealed::SealedText;
 use crate::state::key;
 use crate::state::record::{
-    Account, AskedLogin, DevicePlace, FirstPassword, LoggedOutDevice, ReadPrivacy, Record, Spelling,
+    Account, AddressHolder, AppAddressIndex, AskedLogin, DevicePlace, FirstPassword, LoggedOutDevice, ReadPrivacy,
+    Record, Spelling,
 };
 use crate::state::view::View;
 use crate::wire::ReadAudience;
@@ -65,6 +66,22 @@ pub fn asked_logins<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Vec
     let mut asked: Vec<_> = records.iter().filter_map(parse).collect();
     asked.sort_by_key(|(id, asked)| (std::cmp::Reverse(asked.time_ms), *id));
     Ok(asked)
+}
+
+/// The accounts whose address has a hash that begins in this way. Without a hash, those that wait for theirs.
+pub fn address_holders<V: View>(view: &V, app: &AppId, hash: Option<&[u8]>) -> Result<Vec<UserId>, V::Error> {
+    let records = view.scan(&key::address_holders(app, hash), None, usize::MAX)?;
+    Ok(records.iter().map(|(_, holder)| AddressHolder::from_bytes(holder).user).collect())
+}
+
+/// Returns false for an address from before [`crate::level::ADDRESS_INDEX`] that is not in the index yet.
+pub fn is_address_indexed<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<bool, V::Error> {
+    Ok(view.get(&key::address_hash(app, user))?.is_some())
+}
+
+/// Returns true if the index has all addresses of the app (metadata shard).
+pub fn has_address_index<V: View>(meta: &V, app: &AppId) -> Result<bool, V::Error> {
+    Ok(load::<V, AppAddressIndex>(meta, &key::app_address_index(app))?.unwrap_or_default().is_complete)
 }
 
 /// The account that a login with another spelling means: `folded` is [`crate::login::folded_id`] of the id that the user

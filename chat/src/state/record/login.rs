@@ -60,6 +60,27 @@ pub struct Spelling {
     pub user: UserId,
 }
 
+/// The hash under which the user in the key is an [`AddressHolder`]. There is none until a node has calculated it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct AddressHash {
+    pub hash: Option<[u8; 8]>,
+}
+
+/// An account whose mail address has the hash in the key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct AddressHolder {
+    pub user: UserId,
+}
+
+/// Tells whether the app's addresses from before feature level 9 are indexed. Without a record, they are not.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct AppAddressIndex {
+    pub is_complete: bool,
+}
+
 /// The users who learn that this user has read their messages. Without a record, everyone does.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReadPrivacy {
@@ -74,5 +95,8 @@ stored! {
     DevicePlace in DevicePlace: DEVICE { place: G3 } => DEVICES.preserved();
     AskedLogin in AskedLogin: DEVICE { kind: G2, time_ms: G2, device: G3, place: G3, mine: G2 } => LOGIN_QUESTIONS;
     Spelling in Spelling: ACCOUNT { user: G3 } => USER_INDEX.erased(ByOwnRule);
+    AddressHash in AddressHash: ADDRESS { hash: G2 } => USER_INDEX;
+    AddressHolder in AddressHolder: ADDRESS { user: G3 } => USER_INDEX.erased(ByOwnRule);
+    AppAddressIndex in AppAddressIndex: OPERATION { is_complete: G1 } => BOOKKEEPING;
     ReadPrivacy in ReadPrivacy: PRESENCE { read: G1 } => PREFERENCES;
 }

@@ -2,7 +2,7 @@
 
 use uuid::Uuid;
 
-use super::{arrangement, items, later, login, presence, push, reset_links};
+use super::{address_index, arrangement, items, later, login, presence, push, reset_links};
 use crate::app::{LoginPolicy, is_reserved};
 use crate::command::{Outcome, Revoked, UserCommand};
 use crate::errors::ErrorCode;
@@ -56,6 +56,16 @@ pub(crate) fn apply<V: View>(
             begin_session(work, app, user, Some(device), (*session, platform, *policy))
         }
         UserCommand::SetMailAddress { address } => set_mail_address(work, app, user, address.as_ref()),
+        #[cfg(feature = "latest")]
+        UserCommand::IndexAddress { address, hash } => {
+            let stored = work.load::<MailAddress>(&key::mail_address(app, user))?;
+            let is_current =
+                work.level >= level::ADDRESS_INDEX && stored.is_some_and(|stored| stored.address == *address);
+            if is_current {
+                address_index::insert(work, app, user, Some(*hash))?;
+            }
+            Ok(done(!is_current))
+        }
         UserCommand::Consent { change } => consent::change_consent(work, app, user, change),
         UserCommand::Right { command } => requests::apply(work, app, user, command),
         UserCommand::SetKind { kind } => set_kind(work, app, user, *kind),
@@ -180,6 +190,11 @@ fn set_mail_address<V: View>(
         Some(address) => work.store(key, &MailAddress { address: address.clone() }),
         None if work.load::<MailAddress>(&key)?.is_none() => return Ok(done(true)),
         None => work.remove(key),
+    }
+    match address {
+        _ if work.level < level::ADDRESS_INDEX => {}
+        Some(_) => address_index::insert(work, app, user, None)?,
+        None => address_index::remove(work, app, user)?,
     }
     announce_change(work, app, user);
     Ok(done(false))

@@ -7,7 +7,7 @@
 use crate::command::{ListChange, Outcome};
 use crate::event::Committed;
 use crate::ids::{AppId, UserId};
-use crate::level::since;
+use crate::level::{self, since};
 use crate::limits;
 use crate::state::key;
 use crate::state::overlay::{ApplyResult, Overlay, done};
@@ -82,7 +82,8 @@ fn enter<V: View>(work: &mut Overlay<'_, V>, change: &ListChange) -> ApplyResult
     head.next_order += 1;
     head.listed += 1;
     work.store(head_key, &head);
-    if head.listed == MAX_LISTED + 1 {
+    let longest = if work.level >= level::LISTS_HAVE_SLACK { limits::LIST_CUT_ABOVE as u64 } else { MAX_LISTED };
+    if head.listed == longest + 1 {
         work.store(key::crowded_list(&app, &user), &CrowdedList { app: app.clone(), user: user.clone() });
     }
     work.store(key::list_order(&app, &user, order), &ListOrder { conversation: conversation.clone() });
@@ -220,7 +221,8 @@ mod tests {
 
     #[test]
     fn a_full_list_is_marked_until_enough_conversations_have_left_it() {
-        let mut home = Shard::upgraded();
+        let mut home = Shard::default();
+        home.one(Command::Upgrade { level: crate::level::LISTS_HAVE_SLACK - 1 });
         let limit = limits::USER_CONVERSATIONS as u128;
         home.entry((1..=limit).map(|n| change(&group(n), 1, true)).collect());
         let crowded = |home: &Shard| query::crowded_lists(&home.state, 9).unwrap();
@@ -239,6 +241,20 @@ mod tests {
         assert!(query::has_left_list(&home.state, &app(), &user("u"), &group(7)).unwrap());
         assert_eq!((home.one(change(&group(9), 4, false)), crowded(&home).len()), (ok(0), 0));
         assert_eq!(query::listed(&home.state, &app(), &user("u")).unwrap().len(), limits::USER_CONVERSATIONS);
+    }
+
+    #[test]
+    fn from_level_9_a_list_is_marked_above_its_slack_and_until_it_is_cut() {
+        let mut home = Shard::upgraded();
+        let (kept, longest) = (limits::USER_CONVERSATIONS as u128, limits::LIST_CUT_ABOVE as u128);
+        let mut is_marked_after = |numbers: std::ops::RangeInclusive<u128>, listed: bool| {
+            home.entry(numbers.map(|n| change(&group(n), 1, listed)).collect());
+            query::is_crowded(&home.state, &app(), &user("u")).unwrap()
+        };
+        assert!(!is_marked_after(1..=longest, true));
+        assert!(is_marked_after(longest + 1..=longest + 1, true));
+        assert!(is_marked_after(1..=longest - kept, false));
+        assert!(!is_marked_after(longest..=longest, false));
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Data of users: accounts, items and conversation lists (home shards).
 
 pub(crate) mod account;
+pub(crate) mod address_index;
 mod arrangement;
 pub(crate) mod items;
 pub(crate) mod later;

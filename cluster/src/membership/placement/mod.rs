@@ -22,7 +22,7 @@ use chat::ids::{NodeId, ShardId};
 use chat::level;
 use chat::state::record::{NodeState, Roster};
 use futures_util::future::join_all;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::Instant;
 
 use self::absence::Absences;
 pub(crate) use self::founding::first_voters;
@@ -32,6 +32,7 @@ pub use self::preview::{NodeShare, PlacementPlan, PlannedMove, PlannedNode};
 use self::settle::ShardTarget;
 use self::weight::Weights;
 use crate::context::ClusterInner;
+use crate::jobs::Job;
 use crate::load::{ShardLoad, ShardLoads};
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::message::{PeerRequest, Response};
@@ -47,11 +48,10 @@ const CHANGES_MAX: usize = 16;
 
 /// Maintains the placement while this node leads the metadata shard.
 pub(crate) async fn run(inner: Arc<ClusterInner>, replace_after: Duration) {
-    let mut ticker = interval(CHECK_INTERVAL);
-    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut timer = inner.jobs.every(Job::Placement, CHECK_INTERVAL);
     let mut state = PlacementState::default();
     loop {
-        ticker.tick().await;
+        let mut round = timer.next().await;
         let leads = inner.replica(ShardId::META).is_some_and(|meta| meta.leader() == Some(inner.node));
         if !leads {
             state = PlacementState::default();
@@ -59,6 +59,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, replace_after: Duration) {
         }
         update_absences(&inner, &mut state, replace_after);
         if let Err(error) = check_placement(&inner, &mut state).await {
+            round.fail(&error);
             tracing::debug!(%error, "placement check failed, will retry");
         }
     }

@@ -59,6 +59,7 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
         restore: Default::default(),
         audit_logs: Default::default(),
         bucket_error: None,
+        jobs: Vec::new(),
         settings: None,
         cluster: ClusterStatus {
             cluster: "c".into(),

@@ -16,6 +16,7 @@ const PEERS: &str = "other nodes";
 const LINKS: &str = "links";
 const WRITES: &str = "writes";
 const DATA: &str = "stored data";
+const JOBS: &str = "background jobs";
 const LEVEL: &str = "feature level";
 
 /// `config` is the configuration's path for suggested commands.
@@ -26,6 +27,7 @@ pub(crate) fn judge(answers: &NodeAnswers, config: &str, now_ms: u64) -> Vec<Fin
     findings.push(writes(status, config));
     findings.extend(peers(status, config));
     findings.extend(damage(status, config));
+    findings.extend(jobs(status));
     findings.push(backups::judge(&answers.page, status.uptime_ms, config, now_ms));
     findings.push(level(status, config));
     let reminders = reminders(status.restore, &format!(" --config {config}"));
@@ -93,6 +95,18 @@ fn peers(status: &NodeStatus, config: &str) -> Vec<Finding> {
                 count => format!("{count} of {count} are reached"),
             },
         ));
+    }
+    findings
+}
+
+fn jobs(status: &NodeStatus) -> Vec<Finding> {
+    let next = "remove that cause, or restart the node if a round hangs; the node's log has more under job_stuck";
+    let stuck = status.jobs.iter().filter_map(|job| {
+        Some(Finding::problem(JOBS, format!("{} makes no progress", job.name), next).about(job.trouble.as_ref()?))
+    });
+    let mut findings: Vec<Finding> = stuck.collect();
+    if findings.is_empty() && !status.jobs.is_empty() {
+        findings.push(Finding::ok(JOBS, "none fails or hangs"));
     }
     findings
 }

@@ -10,6 +10,7 @@ use chat::ids::ShardId;
 use chat::incident::{IncidentCommand, Initiator};
 use chat::state::{query, staff};
 use chat::{level, limits};
+use cluster::jobs::Job;
 use cluster::process_clock::{judges, unix_ms};
 use cluster::{Cluster, ShardView};
 use futures_util::future::join_all;
@@ -74,20 +75,20 @@ struct CoordinatorState {
 impl Coordinator {
     /// Runs until the node stops.
     pub(super) async fn run(self) {
-        let mut clock = tokio::time::interval(POLL_INTERVAL);
-        clock.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut timer = self.cluster.jobs().every(Job::Incidents, POLL_INTERVAL);
         let mut state = CoordinatorState::default();
         loop {
-            tokio::select! {
-                _ = clock.tick() => {}
-                () = self.changed.notified() => {}
-            }
+            let mut round = tokio::select! {
+                round = timer.next() => round,
+                () = self.changed.notified() => self.cluster.jobs().round(Job::Incidents),
+            };
             if self.cluster.leader(ShardId::META) != Some(self.cluster.node()) || !judges() {
                 // Running effects go on. Their keys prevent that they take effect twice.
                 state = CoordinatorState::default();
                 continue;
             }
             if let Err(error) = self.process(&mut state).await {
+                round.fail(&error);
                 tracing::warn!(%error, "cannot read incidents, will retry");
             }
         }

@@ -9,6 +9,7 @@ use chat::ids::ShardId;
 use chat::muting::{MuteCommand, RuleMute, RuleTrial};
 use chat::state::muting;
 use cluster::Cluster;
+use cluster::jobs::Job;
 use cluster::outcome::propose;
 use cluster::process_clock::unix_ms;
 use serde::{Deserialize, Serialize};
@@ -124,11 +125,11 @@ impl Mutes {
 
     /// Runs until the node stops.
     pub(super) async fn run(self, detector: Detector) {
-        let mut clock = tokio::time::interval(POLL_INTERVAL);
-        clock.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut timer = self.cluster.jobs().every(Job::RuleMutes, POLL_INTERVAL);
         loop {
-            clock.tick().await;
+            let mut round = timer.next().await;
             if let Err(error) = self.apply(&detector) {
+                round.fail(&error);
                 tracing::warn!(%error, "cannot read the mutes and trials of rules, will retry");
             }
         }

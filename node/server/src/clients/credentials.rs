@@ -291,6 +291,10 @@ pub(crate) async fn is_recent_device(
     device: &DeviceId,
 ) -> bool {
     let read = |home: &ShardView| {
+        if home.is_elsewhere() {
+            // This requests all missing data together.
+            let _ = query::devices(home, app, user);
+        }
         let came_ms = query::device(home, app, user, device).ok()??.first_seen_ms;
         let has_older = || Some(query::devices(home, app, user).ok()?.iter().any(|(_, it)| it.first_seen_ms < came_ms));
         Some(unix_ms() < came_ms + RECENT_DEVICE_MS && has_older()?)

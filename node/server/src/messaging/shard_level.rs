@@ -7,9 +7,9 @@ use chat::command::Command;
 use chat::ids::ShardId;
 use chat::level;
 use chat::state::query;
+use cluster::jobs::Job;
 use cluster::{Cluster, ShardView};
 use storage::StorageError;
-use tokio::time::{MissedTickBehavior, interval};
 
 /// Interval of the check for a higher level.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -28,10 +28,9 @@ fn upgrade_for(shard: &ShardView, level: u16) -> Result<Option<Command>, Storage
 /// Proposes upgrades to the shards that this node leads. Returns once all shards have the newest level that this build
 /// knows.
 pub(crate) async fn propose_upgrades(cluster: Cluster) {
-    let mut clock = interval(CHECK_INTERVAL);
-    clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut timer = cluster.jobs().every(Job::FeatureLevel, CHECK_INTERVAL);
     loop {
-        clock.tick().await;
+        let mut round = timer.next().await;
         let mut all_upgraded = cluster.level() >= level::NEWEST;
         let is_newest = all_upgraded;
         for shard in (1..=cluster.shards()).map(ShardId) {
@@ -48,6 +47,7 @@ pub(crate) async fn propose_upgrades(cluster: Cluster) {
             };
             all_upgraded = false;
             if let Err(error) = proposed {
+                round.fail(&error);
                 tracing::debug!(%shard, error, "cannot propose the feature level to the shard, will retry");
             }
         }

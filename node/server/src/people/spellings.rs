@@ -15,9 +15,9 @@ use chat::login::folded_id;
 use chat::state::{apps, query};
 use chat::{level, limits};
 use cluster::Cluster;
+use cluster::jobs::Job;
 use node_auth::registration::{RegistrationError, claim_existing, has_account, ignores_capitals, release_spelling};
 use storage::StorageError;
-use tokio::time::sleep;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Accounts that are read at once.
@@ -27,17 +27,21 @@ const ACCOUNTS_PAGE: usize = 500;
 pub(crate) async fn reserve_existing(cluster: Cluster) {
     let mut done = HashSet::new();
     let mut checked_at = None;
+    let mut timer = cluster.jobs().every(Job::IdSpellings, CHECK_INTERVAL);
     loop {
+        let mut round = timer.next().await;
         let now = Some((cluster.applied(ShardId::META), cluster.level()));
         if cluster.leader(ShardId::META) != Some(cluster.node()) {
             done.clear();
         } else if checked_at != now {
             match Box::pin(reserve_missing(&cluster, &mut done)).await {
                 Ok(()) => checked_at = now,
-                Err(error) => tracing::debug!(%error, "cannot reserve the spellings of ids, will retry"),
+                Err(error) => {
+                    round.fail(&error);
+                    tracing::debug!(%error, "cannot reserve the spellings of ids, will retry");
+                }
             }
         }
-        sleep(CHECK_INTERVAL).await;
     }
 }
 

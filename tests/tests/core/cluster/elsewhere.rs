@@ -14,7 +14,7 @@ use node_control::push_credentials::PushCredentials;
 use node_control::status::NewUser;
 use node_control::webhooks::AddWebhook;
 use serde_json::{Value, json};
-use tests::attachments::{brought, client, content, place, send};
+use tests::attachments::{ask, brought, client, content, place, send};
 use tests::http::HttpBackend;
 use tests::outside::{HookReceiver, only};
 use tests::raw::Raw;
@@ -125,7 +125,7 @@ async fn uploads_ask_few_nodes_and_their_limits_stay_exact() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn signals_and_questions_about_devices_get_from_each_node_to_each_other() -> Result<()> {
+async fn signals_reads_and_questions_about_devices_get_from_each_node_to_each_other() -> Result<()> {
     let stage = stage(1).await?;
     let group = GroupId(Uuid::now_v7());
     let name = |node| format!("on{node}");
@@ -154,6 +154,25 @@ async fn signals_and_questions_about_devices_get_from_each_node_to_each_other() 
             }
         }
         assert_eq!(heard, expected, "on node {node}");
+    }
+
+    // A list asks for the user's conversations, for their rows, and for the user's own arrangement of them.
+    let history = json!({"type": "history", "conversation": ConversationId::from(group)});
+    let far = node_without(&stage, &group.into(), 1).await?;
+    let mut reader = stage.logged_in("on1", "reader", far).await?;
+    let leader = stage.cluster.admin(far)?.status().await?.cluster.shards[1].leader.context("a leader")?;
+    let mut local = stage.logged_in("on1", "local", leader).await?;
+    for (request, most) in
+        [(history, 1), (json!({"type": "recent_conversations"}), 3), (json!({"type": "unread_total"}), 2)]
+    {
+        let expected = ask(&mut local, 2, request.clone()).await?;
+        // Subscriptions ask too. They only add, so the cheapest read counts.
+        until(&format!("{request} takes {most} questions"), async || {
+            let before = questions(&stage).await?;
+            assert_eq!(ask(&mut reader, 2, request.clone()).await?, expected);
+            Ok(questions(&stage).await? - before <= most)
+        })
+        .await?;
     }
 
     for asking in nodes.clone() {

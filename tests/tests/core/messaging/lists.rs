@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context, Result, ensure};
 use campanile_client::Client;
 use chat::ids::{ConversationId, GroupId};
-use chat::limits::USER_CONVERSATIONS;
+use chat::limits::{LIST_CUT_ABOVE, USER_CONVERSATIONS};
 use chat::wire::Target;
 use futures_util::future::try_join_all;
 use serde_json::{Value, json};
@@ -70,11 +70,13 @@ async fn a_full_list_forgets_no_user_who_says_something() -> Result<()> {
     let unanswered = early.send_text(to_desk(), "hello?").await?.conversation;
     let with_first = first.send_text(to_desk(), "hello?").await?.conversation;
     let with_second = second.send_text(to_desk(), "hello?").await?.conversation;
-    // A user who came first and says more is not the quietest one any more.
-    first.send_text(to_desk(), "anybody there?").await?;
-    desk.read(with_first.clone(), 2).await?;
     desk.read(with_second.clone(), 1).await?;
     let (owner, _owners) = stage.connect("owner", &[1]).await?;
+    let slack = LIST_CUT_ABOVE - USER_CONVERSATIONS;
+    make_groups(&owner, slack).await?;
+    // A user who came first and says more is not among the quietest ones any more.
+    first.send_text(to_desk(), "anybody there?").await?;
+    desk.read(with_first.clone(), 2).await?;
     make_groups(&owner, USER_CONVERSATIONS - 2).await?;
     let full_without = async |quiet, unread| {
         let is_full = async || {
@@ -113,9 +115,9 @@ async fn a_full_list_forgets_no_user_who_says_something() -> Result<()> {
         let event = next(session, &with_second).await?;
         ensure!(event["type"] == "event" && event["seq"] == 2, "{event}");
     }
-    // It is listed and counted, and the one that is the quietest now has left for it.
-    full_without(&with_first, 2).await?;
     ensure!(listed(&desk).await?.contains(&with_second), "it is back");
+    let total = tests::attachments::ask(&mut waits, 9, json!({"type": "unread_total"})).await?;
+    ensure!(total["unread"] == 2 && total["full"] == true, "{total}");
 
     // As people look at it.
     let mut seen = Vec::new();
@@ -127,7 +129,7 @@ async fn a_full_list_forgets_no_user_who_says_something() -> Result<()> {
         cursor = Some(next);
     }
     let different: BTreeSet<_> = seen.iter().map(|item| &item.conversation).collect();
-    ensure!((seen.len(), different.len()) == (USER_CONVERSATIONS, USER_CONVERSATIONS), "{}", seen.len());
+    ensure!((seen.len(), different.len()) == (USER_CONVERSATIONS + 1, USER_CONVERSATIONS + 1), "{}", seen.len());
     ensure!(seen.is_sorted_by(|one, next| one.active_ms >= next.active_ms), "the newest first");
     ensure!(seen[0].conversation == with_second && seen[0].unread == 1, "{:?}", seen[0]);
     Ok(())

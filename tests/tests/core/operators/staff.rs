@@ -320,6 +320,7 @@ async fn who_may_not_ask_gets_403_and_nothing_happens() -> Result<()> {
         Ok(all.len() == StaffRole::ALL.len() && all.iter().all(|account| account.seen_ms.is_some()))
     };
     until("the last use of every account is on record", seen).await?;
+    stage.addresses_indexed().await?;
 
     // Everything written from now on is a change by staff.
     let state = async || -> Result<String> {

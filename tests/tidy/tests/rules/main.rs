@@ -143,6 +143,35 @@ fn cores_are_pure() {
     report("a core decides and does nothing else: no clock, no randomness, no I/O, no await", findings);
 }
 
+/// Timers of consensus and connections, and those whose work cannot fail or has its own place in the status.
+const OWN_TIMERS: &[&str] = &[
+    "cluster/src/jobs.rs",
+    "cluster/src/leadership/",
+    "cluster/src/maintenance/clock_watch.rs",
+    "cluster/src/membership/drain.rs",
+    "cluster/src/remote/subscription.rs",
+    "node/security/src/response/signal_exchange.rs",
+    "node/server/src/backends/consumers/runner.rs",
+    "node/server/src/backends/push/mod.rs",
+    "node/server/src/clients/session/roster.rs",
+    "node/server/src/ldap/sync/mod.rs",
+    "node/server/src/messaging/rates.rs",
+    "node/server/src/messaging/search/mod.rs",
+    "node/server/src/operators/admin/history.rs",
+    "node/server/src/operators/compaction/mod.rs",
+    "node/server/src/operators/disk_space/mod.rs",
+];
+
+#[test]
+fn background_jobs_have_one_runner() {
+    let is_in = |source: &Source, folders: &[&str]| folders.iter().any(|folder| source.path.starts_with(folder));
+    let of_node = |source: &&Source| is_in(source, &["cluster/", "node/server/", "node/security/"]);
+    let others = sources().iter().filter(of_node).filter(|source| !is_in(source, OWN_TIMERS));
+    let timers = [" interval(", "::interval(", "interval_at("];
+    let has_timer = |line: &str, test: bool| !test && timers.iter().any(|timer| line.contains(timer));
+    report("no job fails unseen (ADR 188)", find(others, has_timer, "`Jobs::every` in cluster/src/jobs.rs"));
+}
+
 /// What a doc comment says to justify length.
 const REASON: &str = "long because";
 

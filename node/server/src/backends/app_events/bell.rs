@@ -5,10 +5,11 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use chat::event::{Committed, SequencedEvent};
-use chat::ids::{AppId, ShardId};
+use chat::ids::{AppId, NodeId, ShardId};
+use cluster::Cluster;
 use node_base::started_cluster::StartedCluster;
 use parking_lot::{Mutex, RwLock};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 use super::reports::FeedReports;
 
@@ -17,7 +18,11 @@ use super::reports::FeedReports;
 pub(crate) struct EventNotifier {
     listeners: Arc<RwLock<HashMap<AppId, Vec<Arc<PendingShards>>>>>,
     pub(super) reports: Arc<FeedReports>,
+    /// The position and the leader of each shard.
+    positions: Arc<watch::Sender<Vec<ShardPosition>>>,
 }
+
+type ShardPosition = (Option<u64>, Option<NodeId>);
 
 /// Shards with new events since the listener last took them.
 #[derive(Default)]
@@ -35,7 +40,21 @@ pub(crate) struct EventListener {
 
 impl EventNotifier {
     pub(crate) fn new(cluster: StartedCluster) -> Self {
-        Self { listeners: Arc::default(), reports: Arc::new(FeedReports::new(cluster)) }
+        Self { listeners: Arc::default(), reports: Arc::new(FeedReports::new(cluster)), positions: Arc::default() }
+    }
+
+    /// Wakes the idle consumers if a log has moved, or a shard has another leader. One look serves all of them.
+    pub(crate) fn check_shards(&self, cluster: &Cluster) {
+        let mut now: Vec<_> =
+            (0..=cluster.shards()).map(ShardId).map(|it| (cluster.applied(it), cluster.leader(it))).collect();
+        self.positions.send_if_modified(|known| {
+            std::mem::swap(known, &mut now);
+            *known != now
+        });
+    }
+
+    pub(crate) fn watch_shards(&self) -> watch::Receiver<Vec<ShardPosition>> {
+        self.positions.subscribe()
     }
 
     /// Called while entries are applied, so it must not wait.

@@ -16,6 +16,7 @@ use chat::ids::{ConversationId, ShardId, UserId};
 use chat::state::record::OpenBroadcast;
 use chat::state::{apps, query};
 use cluster::Cluster;
+use cluster::jobs::Job;
 use cluster::outcome::code_of;
 use futures_util::future::{join_all, try_join_all};
 use node_auth::Caller;
@@ -59,9 +60,11 @@ impl Broadcasts {
             };
             sleep_until(turn.at).await;
             let started = Instant::now();
+            let mut round = self.cluster.jobs().round_of_part(Job::Broadcasts, open);
             match Box::pin(self.step(open, &mut pace)).await {
                 Ok(spacing) => *turn = BroadcastTurn { at: started + spacing, failures: 0 },
                 Err(code) => {
+                    round.fail(&code.name());
                     let failures = turn.failures.saturating_add(1);
                     *turn = BroadcastTurn { at: Instant::now() + CHECK_INTERVAL, failures };
                     if failures == FAILURES_LOGGED {

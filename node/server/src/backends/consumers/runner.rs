@@ -13,7 +13,7 @@ use futures_util::StreamExt;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
 use node_base::clock::unix_ms;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until, timeout};
 
 use super::follow;
 use super::plan::{Job, JobFailure, JobResult, Plan};
@@ -21,6 +21,8 @@ use crate::backends::app_events::EventNotifier;
 
 /// Interval at which the shards' leaders are checked and positions are stored.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The same while no log moves and nothing is being delivered. It only repeats reads that have failed.
+const IDLE_INTERVAL: Duration = Duration::from_secs(30);
 /// The shortest pause between two reads of new events.
 const MIN_PAUSE: Duration = Duration::from_millis(5);
 
@@ -92,6 +94,8 @@ impl Consumer {
         let mut clock = interval(CHECK_INTERVAL);
         clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut changed_shards = BTreeSet::new();
+        let mut shards = self.event_notifier.watch_shards();
+        let mut was_check = false;
         let end = loop {
             changed_shards = self.read_events(changed_shards);
             // Checked before the new events are delivered.
@@ -106,6 +110,14 @@ impl Consumer {
             }
             let now_ms = unix_ms();
             let pause = self.plan.next_start_ms().map(|at_ms| Duration::from_millis(at_ms.saturating_sub(now_ms)));
+            let has_work = !(jobs.is_empty() && saves.is_empty() && changed_shards.is_empty() && pause.is_none());
+            let is_idle = std::mem::take(&mut was_check) && !has_work;
+            let next_check = async {
+                if is_idle {
+                    drop(timeout(IDLE_INTERVAL, shards.changed()).await);
+                }
+                clock.tick().await
+            };
             tokio::select! {
                 Some((job, end)) = jobs.next() => {
                     if let Some(end) = self.finish_job(&job, &end) {
@@ -115,7 +127,8 @@ impl Consumer {
                 Some(result) = saves.next() => self.finish_save(result),
                 () = sleep(pause.unwrap_or(CHECK_INTERVAL).max(MIN_PAUSE)), if pause.is_some() => {}
                 () = async { listener.wait().await; sleep(MIN_PAUSE).await } => changed_shards.extend(listener.take_shards()),
-                _ = clock.tick() => {
+                _ = next_check => {
+                    was_check = true;
                     changed_shards = (1..=self.cluster.shards()).map(ShardId).filter(|it| !self.is_quiet(*it)).collect();
                     self.update_shards(&changed_shards);
                     saves.extend(self.save_positions(sink.settled_at()));

@@ -12,6 +12,7 @@ use chat::push::AwayMail;
 use chat::state::{apps, query};
 use chat::user::{AccountKind, ItemKey, ItemValue};
 use cluster::ShardView;
+use cluster::jobs::Job;
 use futures_util::{StreamExt, stream};
 use node_base::clock::{sure_ms, unix_ms};
 use storage::StorageError;
@@ -33,15 +34,25 @@ impl PushNotifier {
     /// Runs as long as the node, on a thread that may block on disks.
     pub(crate) async fn run_away_mail(self, mailer: impl AwayMailer) {
         let mut last_checks: HashMap<AppId, Instant> = HashMap::new();
+        let mut apps = Vec::new();
+        let mut read_at = None;
         loop {
-            for (app, mail) in self.apps_with_mail() {
+            let applied = self.0.audience.cluster.applied(ShardId::META);
+            if applied.is_none() || applied != read_at {
+                let read = self.apps_with_mail();
+                read_at = applied.filter(|_| read.is_some());
+                apps = read.unwrap_or_default();
+            }
+            for (app, mail) in &apps {
                 let every = Duration::from_millis(mail.after_ms / 10).clamp(CHECK_INTERVALS.0, CHECK_INTERVALS.1);
                 // Without a reliable clock the length of an absence is unknown.
-                if sure_ms().is_none() || last_checks.get(&app).is_some_and(|at| at.elapsed() < every) {
+                if sure_ms().is_none() || last_checks.get(app).is_some_and(|at| at.elapsed() < every) {
                     continue;
                 }
                 last_checks.insert(app.clone(), Instant::now());
-                if let Err(error) = self.mail_away_users(&mailer, &app, &mail).await {
+                let mut round = self.0.audience.cluster.jobs().round_of_part(Job::AwayMail, app);
+                if let Err(error) = self.mail_away_users(&mailer, app, mail).await {
+                    round.fail(&error);
                     tracing::debug!(%app, %error, "cannot send mail to users who are away, will retry");
                 }
             }
@@ -49,15 +60,16 @@ impl PushNotifier {
         }
     }
 
-    fn apps_with_mail(&self) -> Vec<(AppId, AwayMail)> {
+    /// `None` if they cannot be read, or while a restored cluster is closed.
+    fn apps_with_mail(&self) -> Option<Vec<(AppId, AwayMail)>> {
         let cluster = &self.0.audience.cluster;
-        let Some(meta) = cluster.view(ShardId::META).filter(|_| !cluster.is_closed()) else { return Vec::new() };
-        let all = query::apps(&meta, limits::APPS).unwrap_or_default();
-        let mail = |app: AppId| {
-            let mail = apps::push(&meta, &app).ok()?.mail.filter(|mail| mail.switched_on().is_none())?;
-            Some((app, mail))
-        };
-        all.into_iter().filter_map(|(app, _)| mail(app)).collect()
+        let meta = cluster.view(ShardId::META).filter(|_| !cluster.is_closed())?;
+        let mut all = Vec::new();
+        for (app, _) in query::apps(&meta, limits::APPS).ok()? {
+            let mail = apps::push(&meta, &app).ok()?.mail.filter(|mail| mail.switched_on().is_none());
+            all.extend(mail.map(|mail| (app, mail)));
+        }
+        Some(all)
     }
 
     async fn mail_away_users(&self, mailer: &dyn AwayMailer, app: &AppId, mail: &AwayMail) -> Result<(), HistoryError> {

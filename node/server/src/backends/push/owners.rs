@@ -8,6 +8,7 @@ use chat::ids::{AppId, ShardId};
 use chat::level;
 use chat::state::query;
 use cluster::ShardView;
+use cluster::jobs::Job;
 use cluster::outcome::propose_for;
 use node_base::fresh_read::read_fresh;
 use serde_json::Value;
@@ -42,13 +43,18 @@ impl PushNotifier {
         let mut done = HashSet::new();
         loop {
             sleep(CHECK_INTERVAL).await;
+            let mut round = cluster.jobs().round(Job::PushIndex);
             let apps: Vec<AppId> = self.0.apps.lock().keys().cloned().collect();
             for shard in (1..=cluster.shards()).map(ShardId) {
                 let is_due = cluster.level() >= level::PUSH_OWNERS && cluster.leader(shard) == Some(cluster.node());
                 for app in apps.iter().filter(|_| is_due) {
                     let part = (app.clone(), shard);
-                    if !done.contains(&part) && Box::pin(self.index_shard(app, shard)).await.is_ok() {
-                        done.insert(part);
+                    if done.contains(&part) {
+                        continue;
+                    }
+                    match Box::pin(self.index_shard(app, shard)).await {
+                        Ok(()) => drop(done.insert(part)),
+                        Err(code) => round.fail(&code.name()),
                     }
                 }
             }

@@ -20,6 +20,7 @@ use chat::limits;
 use chat::state::query;
 use chat::state::record::{FeedPage, Webhook};
 use chat::webhook::{WebhookCommand, WebhookOff, WebhookOptions};
+use cluster::jobs::Job;
 use cluster::{Cluster, ShardView};
 use node_base::clock::sure_ms;
 use node_base::config::host_in_url;
@@ -28,7 +29,6 @@ use security::SecurityLog;
 use security::backend_reads::{BackendReader, BackendReaderKind};
 use storage::{StorageError, WordSealer};
 use tokio::task::JoinHandle;
-use tokio::time::{MissedTickBehavior, interval};
 
 use crate::backends::app_events::{AppEvent, AppEvents, EventNotifier};
 use crate::backends::consumers::{Consumer, FollowEnd, backend_consumer};
@@ -73,14 +73,14 @@ impl WebhookService {
 
     /// Runs as long as the node, on its own thread, because it reads this node's replicas from disk.
     pub(crate) async fn run(self) {
-        let mut clock = interval(CHECK_INTERVAL);
-        clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut timer = self.0.cluster.jobs().every(Job::Webhooks, CHECK_INTERVAL);
         let mut running: HashMap<(AppId, KeyId), JoinHandle<()>> = HashMap::new();
         let mut reviews = ReviewSweep::default();
         // The log index of the metadata shard at which all webhooks were running.
         let mut started_at = None;
         for check in 0u32.. {
-            clock.tick().await;
+            let mut round = timer.next().await;
+            self.0.event_notifier.check_shards(&self.0.cluster);
             let before = running.len();
             running.retain(|_, runner| !runner.is_finished());
             let applied = self.0.cluster.applied(ShardId::META);
@@ -96,12 +96,17 @@ impl WebhookService {
                             .or_insert_with(|| actix::spawn(self.clone().deliver(app, id, webhook)));
                     }
                 }
-                Some(Err(error)) => tracing::debug!(%error, "cannot read the webhooks, will retry"),
+                Some(Err(error)) => {
+                    round.fail(&error);
+                    tracing::debug!(%error, "cannot read the webhooks, will retry");
+                }
             }
-            if check.is_multiple_of(CHECKS_PER_CLEANUP)
-                && let Err(error) = self.clean_up(&mut reviews).await
-            {
-                tracing::debug!(%error, "cleanup of event feeds failed, will retry");
+            if check.is_multiple_of(CHECKS_PER_CLEANUP) {
+                let mut round = self.0.cluster.jobs().round_of_part(Job::Webhooks, &"cleanup");
+                if let Err(error) = self.clean_up(&mut reviews).await {
+                    round.fail(&error);
+                    tracing::debug!(%error, "cleanup of event feeds failed, will retry");
+                }
             }
         }
     }

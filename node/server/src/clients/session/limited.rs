@@ -101,7 +101,8 @@ pub(super) fn declare(caller: &UserId, request: &Request) -> LimitedAccess {
         // It leaves out what it finds of others.
         R::FindPeople { .. } => Free,
         R::Login { .. } | R::Resume { .. } | R::Ping | R::Logout | R::Refresh { .. } => Free,
-        R::Conversations { .. } | R::RecentConversations { .. } | R::UnreadTotal | R::Sync { .. } | R::Calls => Free,
+        R::Conversations { .. } | R::RecentConversations { .. } | R::Sync { .. } | R::Calls => Free,
+        R::UnreadTotal | R::UnreadCounts => Free,
         R::Mark { .. } | R::Arrange { .. } | R::SetFolder { .. } | R::RemoveFolder { .. } => Free,
         R::Later { .. } | R::WithdrawLater { .. } | R::Saved { .. } | R::Upload { .. } | R::LinkPreview { .. } => Free,
         R::UnsubscribePresence { .. } | R::SetPresence { .. } | R::UnwatchRoom { .. } | R::LikeRoom { .. } => Free,
@@ -190,7 +191,7 @@ impl SessionReader {
         Ok(shares_group || is_related || has_written || kind.map_err(internal)?.works_for_app())
     }
 
-    fn is_in(&self, group: &ConversationId, user: &UserId) -> Result<bool, ErrorCode> {
+    pub(super) fn is_in(&self, group: &ConversationId, user: &UserId) -> Result<bool, ErrorCode> {
         Ok(query::member(&self.view(self.shard(group))?, &self.caller.app, group, user).map_err(internal)?.is_some())
     }
 }

@@ -15,6 +15,7 @@ use chat::wire::{Credentials, Device, FactorProof, Limits, Token};
 use chat::{level, limits};
 use cluster::outcome::{code_of, propose_for};
 use cluster::{Cluster, ProposeError, Proposed, ShardView};
+use futures_util::future::join5;
 use node_auth::factor::FactorRefusal;
 use node_auth::ticket::end_tickets;
 use node_auth::{
@@ -25,6 +26,7 @@ use node_base::apps::{self, clients};
 use node_base::clock::unix_ms;
 use node_base::fresh_read::read_failure;
 use node_base::refusal_log;
+use security::consented::load_consent;
 use security::detect::{Flag, Flags, Kind, Signal, SignalFacts};
 use security::usage::RecordedOperation;
 use security::watch::signals;
@@ -76,12 +78,21 @@ pub(super) async fn login(
     let device = info.device.clone();
     let session = info.session;
     let platform = info.platform.clone();
-    visitor.new_device = is_new_device(&services, identity, &device).await;
+    // Each of these may be a round trip to another node. The slot takes over the subscription.
+    let _listening = services.cluster.listen_for_user(&identity.app, &identity.user);
+    let (new_device, is_recent_device, kind, consented, _) = Box::pin(join5(
+        is_new_device(&services, identity, &device),
+        credentials::is_recent_device(&services, identity, &device),
+        account_kind(&services, identity),
+        load_consent(&services.cluster, identity),
+        services.cluster.wait_subscribed(services.cluster.home_shard(&identity.app, &identity.user)),
+    ))
+    .await;
+    visitor.new_device = new_device;
     info.token = login.token.clone();
     let joined = Box::pin(newcomers::join_first_groups(&services, identity, visitor.new_device != Some(false))).await;
     joined.map_err(|_| (ErrorCode::Unavailable, "the groups of a newcomer cannot be joined now"))?;
-    let works_for_app = account_kind(&services, identity).await.works_for_app();
-    let max_sessions = if works_for_app { limits::STAFF_SESSIONS } else { limits::USER_SESSIONS };
+    let max_sessions = if kind.works_for_app() { limits::STAFF_SESSIONS } else { limits::USER_SESSIONS };
     let result = match services.sessions.acquire_session(identity, info, max_sessions) {
         None => Err((ErrorCode::TooManySessions, "too many sessions of this user on this node")),
         Some(mut slot) => match admitted_settings(&services, &login, &device, &visitor, &mut slot).await {
@@ -104,7 +115,7 @@ pub(super) async fn login(
             return Err((code, words).into());
         }
     };
-    let outcome = LoginOutcome::Accepted { identity, session: &session.simple().to_string() };
+    let outcome = LoginOutcome::AcceptedWith { identity, session: &session.simple().to_string(), consented };
     credentials::record_login(&services, &visitor, &auth, outcome).await?;
     if is_own_change {
         services.security.act(
@@ -115,36 +126,46 @@ pub(super) async fn login(
         );
     }
     services.usage.add_user(identity);
-    let mut stay = match &auth {
+    let stay = keep_device(&services, (&auth, stays), &login, &device).await?;
+    let AppSettings { edit_window_ms, recall_window_ms, .. } = settings;
+    let followed_threads = if services.cluster.level() >= level::THREADS { limits::FOLLOWED_THREADS } else { 0 };
+    let limits = Limits { edit_window_ms, recall_window_ms, followed_threads, ..Limits::default() };
+    let device_flags = device_flags(new_device == Some(true), is_recent_device);
+    Ok(CompletedLogin { login, slot, limits, kind, device_flags, stay })
+}
+
+/// Renews the secret with which the device stays logged in, or returns a new one.
+async fn keep_device(
+    services: &Services,
+    (auth, stays): (&Credentials, bool),
+    login: &Login,
+    device: &DeviceId,
+) -> Result<Option<String>, LoginRefusal> {
+    let identity = &login.identity;
+    let mut stay = match auth {
         Credentials::Stay { secret, .. } => {
-            kept::renew(&services.cluster, identity, &device, secret, login.kept_ms.unwrap_or_default()).await;
+            kept::renew(&services.cluster, identity, device, secret, login.kept_ms.unwrap_or_default()).await;
             None
         }
         // Without a secret, the client asks for the password next time. So an error does not end the login.
         Credentials::Password { .. } | Credentials::NewPassword { .. } | Credentials::Provider { .. } if stays => {
-            kept::keep_logged_in(&services.cluster, identity, &device).await.ok()
+            kept::keep_logged_in(&services.cluster, identity, device).await.ok()
         }
         _ => None,
     };
     // A new password or a revocation since the check has ended all secrets, but perhaps before this one was stored.
     let keeps_secret = stay.is_some() || login.kept_ms.is_some();
-    if keeps_secret && services.authenticator.last_revoked_ms(identity, &device).await != Ok(login.seen_revoked_ms) {
-        kept::forget(&services.cluster, identity, &device).await.map_err(|code| (code, "the login was revoked"))?;
+    if keeps_secret && services.authenticator.last_revoked_ms(identity, device).await != Ok(login.seen_revoked_ms) {
+        kept::forget(&services.cluster, identity, device).await.map_err(|code| (code, "the login was revoked"))?;
         stay = None;
     }
-    let AppSettings { edit_window_ms, recall_window_ms, .. } = settings;
-    let followed_threads = if services.cluster.level() >= level::THREADS { limits::FOLLOWED_THREADS } else { 0 };
-    let limits = Limits { edit_window_ms, recall_window_ms, followed_threads, ..Limits::default() };
-    let device_flags = device_flags(&services, identity, &device, visitor.new_device == Some(true)).await;
-    Ok(CompletedLogin { login, slot, limits, kind, device_flags, stay })
+    Ok(stay)
 }
 
-async fn device_flags(services: &Services, identity: &Identity, device: &DeviceId, is_first_session: bool) -> Flags {
+fn device_flags(is_first_session: bool, is_recent: bool) -> Flags {
     match is_first_session {
         true => Flags::default().with(Flag::FirstSync).with(Flag::NewDevice),
-        false if credentials::is_recent_device(services, identity, device).await => {
-            Flags::default().with(Flag::NewDevice)
-        }
+        false if is_recent => Flags::default().with(Flag::NewDevice),
         false => Flags::default(),
     }
 }

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use bytestring::ByteString;
 use chat::errors::ErrorCode;
-use chat::ids::{ConversationId, ShardId, UserId};
+use chat::ids::{ConversationId, GroupId, ShardId, UserId};
 use chat::limits;
 use chat::state::{apps, query};
 use chat::user::{AccountKind, Contact, ContactState, Item, ItemKey, ItemValue};
@@ -12,36 +11,115 @@ use chat::wire::{Person, ServerFrame};
 use node_auth::{AccountStatus, Identity, account_status};
 use node_base::net::frames::encode;
 
-use super::reads::{SessionReader, internal, read_all};
+use super::reads::{SessionReader, await_barriers, internal, read_all};
 use super::work::{Checked, PageRead, page_limit};
-use crate::people::search::{SearchQuery, SearchScope};
+use crate::people::search::{FoundUser, FoundUsers, Match, SearchQuery, SearchScope};
 
-pub(super) fn find(text: String, limit: Option<usize>) -> Checked<PageRead> {
+/// Members that are read of each group. Further matches are checked against a larger group one by one.
+const MEMBERS_READ: usize = 500;
+/// The best matches of the whole app that are checked in this way, and the most checks for all groups together.
+const CHECKED_MATCHES: usize = 2_000;
+const MEMBER_CHECKS: usize = 50_000;
+
+/// The people among whom a user searches.
+#[derive(Default)]
+struct SearchedPeople {
+    users: BTreeSet<UserId>,
+    /// Groups that have further members.
+    large_groups: Vec<ConversationId>,
+}
+
+pub(super) fn find(text: String, group: Option<GroupId>, limit: Option<usize>) -> Checked<PageRead> {
     let limit = page_limit(limit, limits::FIND_PEOPLE)?;
-    Ok(PageRead::new(async move |reader, re| reader.find_people(re, text, limit).await))
+    Ok(PageRead::new(async move |reader, re| {
+        let (found, more) = match group {
+            Some(group) => reader.find_members(group.into(), text, limit).await?,
+            None => reader.find_people(text, limit).await?,
+        };
+        let read = move |reader: &SessionReader| read_all(&found, |user| reader.person(user));
+        let people = reader.gather(read).await?.into_iter().flatten().collect();
+        Ok(encode(&ServerFrame::People { re, people, more }))
+    }))
 }
 
 impl SessionReader {
-    async fn find_people(self, re: u64, text: String, limit: usize) -> Result<ByteString, ErrorCode> {
-        let app = self.caller.app.clone();
+    async fn find_people(&self, text: String, limit: usize) -> Result<(Vec<UserId>, bool), ErrorCode> {
+        let app = &self.caller.app;
         let is_limited = self.gather(|reader| reader.kind_of(&reader.caller.user)).await? == AccountKind::Limited;
-        let scope = match apps::has_directory(&self.view(ShardId::META)?, &app).map_err(internal)? && !is_limited {
-            true => SearchScope::Directory,
-            false => SearchScope::Known(self.gather(Self::known_people).await?),
-        };
-        let query = SearchQuery { text: text.clone(), scope, limit };
-        let mut found: Vec<UserId> = match self.services.user_search.find(&app, query).await {
-            // The app has too many users to find them by name.
-            Err(ErrorCode::LimitReached) => UserId::new(text).into_iter().collect(),
-            found => found?.users.into_iter().map(|found| found.user).collect(),
-        };
+        if apps::has_directory(&self.view(ShardId::META)?, app).map_err(internal)? && !is_limited {
+            let found = self.search(&text, SearchScope::Directory, limit).await?;
+            return Ok((found.users.into_iter().map(|found| found.user).collect(), found.more));
+        }
+        let (mut found, more) = self.find_among(self.gather(Self::known_people).await?, &text, limit).await?;
         if is_limited {
             let hidden = self.hidden_users(found.clone()).await?;
             found.retain(|user| !hidden.contains(user));
         }
-        let read = move |reader: &Self| read_all(&found, |user| reader.person(user));
-        let people = self.gather(read).await?.into_iter().flatten().collect();
-        Ok(encode(&ServerFrame::People { re, people }))
+        Ok((found, more))
+    }
+
+    async fn find_members(
+        &self,
+        group: ConversationId,
+        text: String,
+        limit: usize,
+    ) -> Result<(Vec<UserId>, bool), ErrorCode> {
+        await_barriers(&self.cluster, [self.shard(&group)].into()).await?;
+        let of_group = group.clone();
+        let members = self.gather(move |reader| {
+            let mut members = SearchedPeople::default();
+            let read = reader.add_members(&mut members, &of_group);
+            if reader.is_in(&of_group, &reader.caller.user)? {
+                read.map(|()| members)
+            } else {
+                Err(ErrorCode::NotAMember)
+            }
+        });
+        let (found, more) = self.find_among(members.await?, &text, limit).await?;
+        // The search finds everybody by a complete id.
+        let members =
+            self.gather(move |reader| read_all(&found, |user| Ok(reader.is_in(&group, user)?.then(|| user.clone()))));
+        Ok((members.await?.into_iter().flatten().collect(), more))
+    }
+
+    /// The best matches, and whether there may be more.
+    async fn find_among(
+        &self,
+        among: SearchedPeople,
+        text: &str,
+        limit: usize,
+    ) -> Result<(Vec<UserId>, bool), ErrorCode> {
+        let SearchedPeople { users, large_groups } = among;
+        let FoundUsers { users: mut found, mut more } = self.search(text, SearchScope::Known(users), limit).await?;
+        if text.is_empty() {
+            more |= !large_groups.is_empty();
+        } else if !large_groups.is_empty() {
+            let checked = MEMBER_CHECKS.div_ceil(large_groups.len()).min(CHECKED_MATCHES);
+            let matches = self.search(text, SearchScope::Directory, checked).await?;
+            // With a small number, `matches.more` would count people whom the user does not reach.
+            more |= matches.more || checked < CHECKED_MATCHES;
+            let members = self.gather(move |reader| {
+                let is_member = |user: &UserId| read_all(&large_groups, |group| reader.is_in(group, user));
+                read_all(&matches.users, |found| Ok(is_member(&found.user)?.contains(&true).then(|| found.clone())))
+            });
+            found.extend(members.await?.into_iter().flatten());
+            found.sort_unstable();
+            found.dedup();
+            more |= found.len() > limit;
+        }
+        Ok((found.into_iter().take(limit).map(|found| found.user).collect(), more))
+    }
+
+    async fn search(&self, text: &str, scope: SearchScope, limit: usize) -> Result<FoundUsers, ErrorCode> {
+        let query = SearchQuery { text: text.to_owned(), scope, limit };
+        match self.services.user_search.find(&self.caller.app, query).await {
+            // The app has too many users to find them by name.
+            Err(ErrorCode::LimitReached) => {
+                let by_id = UserId::new(text).map(|user| FoundUser { fit: Match::Whole, name: String::new(), user });
+                Ok(FoundUsers { users: by_id.into_iter().collect(), more: true })
+            }
+            found => found,
+        }
     }
 
     pub(super) fn kind_of(&self, user: &UserId) -> Result<AccountKind, ErrorCode> {
@@ -50,7 +128,7 @@ impl SessionReader {
     }
 
     /// Contacts of the user, and users with whom the user has a conversation.
-    fn known_people(&self) -> Result<BTreeSet<UserId>, ErrorCode> {
+    fn known_people(&self) -> Result<SearchedPeople, ErrorCode> {
         let Identity { app, user } = &*self.caller;
         let home = self.view(self.cluster.home_shard(app, user))?;
         let items = query::all_items(&home, app, user);
@@ -61,19 +139,21 @@ impl SessionReader {
             }
             _ => None,
         };
-        let mut known: BTreeSet<UserId> = items.map_err(internal)?.filter_map(contact).collect();
-        known.extend(listed.items.iter().filter_map(|conversation| conversation.peer_of(user).cloned()));
+        let peers = listed.items.iter().filter_map(|conversation| conversation.peer_of(user).cloned());
+        let users = items.map_err(internal)?.filter_map(contact).chain(peers).collect();
+        let mut known = SearchedPeople { users, large_groups: Vec::new() };
         let groups = listed.items.iter().filter(|conversation| matches!(conversation, ConversationId::Group(_)));
-        let mut missing = None;
-        for group in groups {
-            let Some(left) = limits::FIND_KNOWN.checked_sub(known.len()).filter(|left| *left > 0) else { break };
-            // The reading continues after missing data, so that all of it is requested at once.
-            match query::members(&self.view(self.shard(group))?, app, group, None, left) {
-                Ok(members) => known.extend(members.items.into_iter().map(|(member, _)| member)),
-                Err(error) => missing = Some(internal(error)),
-            }
-        }
-        missing.map_or(Ok(known), Err)
+        read_all(groups, |group| self.add_members(&mut known, group))?;
+        Ok(known)
+    }
+
+    fn add_members(&self, people: &mut SearchedPeople, group: &ConversationId) -> Result<(), ErrorCode> {
+        let limit = limits::FIND_KNOWN.saturating_sub(people.users.len()).min(MEMBERS_READ);
+        let page =
+            query::members(&self.view(self.shard(group))?, &self.caller.app, group, None, limit).map_err(internal)?;
+        people.users.extend(page.items.into_iter().map(|(member, _)| member));
+        people.large_groups.extend(page.more.then(|| group.clone()));
+        Ok(())
     }
 
     /// None for users who cannot log in, and for the user who asks.

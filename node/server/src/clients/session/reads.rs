@@ -1,6 +1,6 @@
 //! Reads this node's replicas for a session: pages for the client, and events that the session missed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,9 +9,9 @@ use bytestring::ByteString;
 use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, DeviceId, ShardId};
 use chat::state::{query, record};
-use chat::wire::{ConversationItem, ReadMode, ResyncReason, ServerFrame, WireEvent};
+use chat::wire::{ReadMode, ResyncReason, ServerFrame, WireEvent};
 use chat::{level, limits};
-use cluster::{Cluster, ProposeError, ShardView};
+use cluster::{Cluster, ProposeError, ReadAhead, ShardView};
 use futures_util::future::try_join_all;
 use node_auth::{Caller, Identity};
 use node_base::clock::{now_ms, unix_ms};
@@ -20,11 +20,14 @@ use parking_lot::Mutex;
 use security::detect::{Flags, Kind, Signal, SignalFacts};
 use security::watch::signals;
 
+use super::member::{HistoryPage, MemberReader, RequestedEvents};
+pub(super) use super::member::{internal, read_all};
+use super::question::ReadPart;
 use super::work::{Checked, PageRead, page_limit};
 use crate::clients::services::Services;
 use crate::messaging::delivery::live::LiveEvent;
 use crate::messaging::files::HolderToken;
-use crate::messaging::history::{EventSpan, HistoryError, HistoryReader, ShownEvent, Viewer};
+use crate::messaging::history::{EventSpan, HistoryReader, ShownEvent, Viewer};
 use crate::messaging::lists;
 
 /// Pause before data that is being repaired is read again.
@@ -67,43 +70,19 @@ pub(super) async fn within_deadline<T>(work: impl Future<Output = Result<T, Erro
     tokio::time::timeout(deadline, work).await.unwrap_or(Err(ErrorCode::Unavailable))
 }
 
-/// Reads all items, also those after one that cannot be read. So missing data is requested from other nodes at once.
-pub(super) fn read_all<I, T>(
-    all: impl IntoIterator<Item = I>,
-    read: impl FnMut(I) -> Result<T, ErrorCode>,
-) -> Result<Vec<T>, ErrorCode> {
-    let all: Vec<_> = all.into_iter().map(read).collect();
-    all.into_iter().collect()
-}
-
 /// Waits until this node shows everything that was committed in these shards before now.
 pub(super) async fn await_barriers(cluster: &Cluster, shards: BTreeSet<ShardId>) -> Result<(), ErrorCode> {
-    let barrier = async |shard| match cluster.read_barrier(shard).await {
-        Ok(_) => Ok(()),
-        Err(ProposeError::Overloaded) => Err(ErrorCode::Overloaded),
-        Err(ProposeError::Storage | ProposeError::NotSwitchedOn { .. }) => Err(ErrorCode::Internal),
-        Err(
-            ProposeError::NotLeader { .. } | ProposeError::Unavailable | ProposeError::Unknown | ProposeError::NoSpace,
-        ) => Err(ErrorCode::Unavailable),
-    };
-    try_join_all(shards.into_iter().map(barrier)).await.map(drop)
+    try_join_all(shards.into_iter().map(|shard| cluster.read_barrier(shard))).await.map(drop).map_err(barrier_failure)
 }
 
-/// Converts an error of a read. The reason is for the log, not for the client. Data that is being repaired is
-/// unavailable, because it can be read soon.
-pub(super) fn internal(error: impl Into<HistoryError>) -> ErrorCode {
-    let error = error.into();
-    if error.is_elsewhere() {
-        // Reads that do not wait miss remote data once.
-        tracing::debug!(%error, "session read needs data of another node");
-        return ErrorCode::Unavailable;
+fn barrier_failure(error: ProposeError) -> ErrorCode {
+    match error {
+        ProposeError::Overloaded => ErrorCode::Overloaded,
+        ProposeError::Storage | ProposeError::NotSwitchedOn { .. } => ErrorCode::Internal,
+        ProposeError::NotLeader { .. } | ProposeError::Unavailable | ProposeError::Unknown | ProposeError::NoSpace => {
+            ErrorCode::Unavailable
+        }
     }
-    if error.is_repairable() {
-        tracing::warn!(%error, "session read failed: the replica is being repaired");
-        return ErrorCode::Unavailable;
-    }
-    tracing::error!(%error, "session read failed");
-    ErrorCode::Internal
 }
 
 pub(super) fn history(
@@ -116,8 +95,10 @@ pub(super) fn history(
     let limit = page_limit(limit, limits::HISTORY_PAGE)?;
     let viewed = Some(conversation.clone());
     let page = PageRead::of_frames(async move |reader, re| {
-        reader.await_shards(std::slice::from_ref(&conversation), read).await?;
-        reader.gather(move |reader| reader.history(re, &conversation, after, before, limit, read)).await
+        let range = RequestedEvents { after, before, limit };
+        let part = (reader.shard(&conversation), ReadPart::History(conversation.clone(), range));
+        let ahead = reader.read_ahead([part], read).await?;
+        reader.gather_after(ahead, move |reader| reader.history(re, &conversation, range, read)).await
     });
     Ok(PageRead { viewed, may_be_missing: true, ..page })
 }
@@ -133,8 +114,8 @@ pub(super) fn conversations(after: Option<ConversationId>, limit: Option<usize>,
     let limit = page_limit(limit, limits::LIST_PAGE)?;
     Ok(PageRead::new(async move |reader, re| {
         let (listed, more) = reader.list(after, limit, read).await?;
-        reader.await_shards(&listed, read).await?;
-        reader.gather(move |reader| reader.conversations(re, &listed, more, read)).await
+        let ahead = reader.read_ahead(reader.by_shard(&listed, ReadPart::Items), read).await?;
+        reader.gather_after(ahead, move |reader| reader.conversations(re, &listed, more, read)).await
     }))
 }
 
@@ -145,8 +126,40 @@ impl SessionReader {
         &self,
         read: impl Fn(&Self) -> Result<T, ErrorCode> + Send + Sync + 'static,
     ) -> Result<T, ErrorCode> {
+        self.gather_after(ReadAhead::default(), read).await
+    }
+
+    /// Waits for these shards, unless the read is local. Those of other nodes answer their part of the read at once.
+    pub(super) async fn read_ahead(
+        &self,
+        parts: impl IntoIterator<Item = (ShardId, ReadPart)>,
+        read: ReadMode,
+    ) -> Result<ReadAhead, ErrorCode> {
+        if read == ReadMode::Local {
+            return Ok(ReadAhead::default());
+        }
+        let question =
+            |(shard, part)| (shard, if self.cluster.holds(shard) { None } else { self.member().question(part) });
+        self.cluster.read_ahead(parts.into_iter().map(question).collect()).await.map_err(barrier_failure)
+    }
+
+    pub(super) fn by_shard(
+        &self,
+        conversations: &[ConversationId],
+        part: impl Fn(Vec<ConversationId>) -> ReadPart,
+    ) -> BTreeMap<ShardId, ReadPart> {
+        let mut shards = BTreeMap::<ShardId, Vec<_>>::new();
+        conversations.iter().for_each(|it| shards.entry(self.shard(it)).or_default().push(it.clone()));
+        shards.into_iter().map(|(shard, conversations)| (shard, part(conversations))).collect()
+    }
+
+    pub(super) async fn gather_after<T: Send + 'static>(
+        &self,
+        ahead: ReadAhead,
+        read: impl Fn(&Self) -> Result<T, ErrorCode> + Send + Sync + 'static,
+    ) -> Result<T, ErrorCode> {
         let reader = self.clone();
-        let gathered = self.cluster.reading_all(move |cluster| {
+        let gathered = self.cluster.reading_all_after(ahead, move |cluster| {
             let history = reader.history.with_cluster(cluster);
             read(&Self { cluster: cluster.clone(), history, ..reader.clone() })
         });
@@ -185,8 +198,8 @@ impl SessionReader {
     /// The user's list without the conversations that are about to leave it. So pages and totals agree, whether they are
     /// read before or after a full list is shortened.
     pub(super) async fn kept_list(&self, read: ReadMode) -> Result<Vec<ConversationId>, ErrorCode> {
-        let listed = self.listed_as(read).await?;
-        if listed.len() <= limits::USER_CONVERSATIONS {
+        let (listed, is_crowded) = self.listed_as(read).await?;
+        if !is_crowded {
             return Ok(listed);
         }
         self.await_shards(&listed, read).await?;
@@ -197,19 +210,14 @@ impl SessionReader {
 
     /// The user's list. From a list that is too long, the conversations that entered it last.
     pub(super) async fn listed(&self) -> Result<Vec<ConversationId>, ErrorCode> {
-        self.listed_as(ReadMode::Linearizable).await
+        Ok(self.listed_as(ReadMode::Linearizable).await?.0)
     }
 
-    async fn listed_as(&self, read: ReadMode) -> Result<Vec<ConversationId>, ErrorCode> {
+    /// The list, and whether it is being cut.
+    async fn listed_as(&self, read: ReadMode) -> Result<(Vec<ConversationId>, bool), ErrorCode> {
         let home = self.cluster.home_shard(&self.caller.app, &self.caller.user);
-        if read == ReadMode::Linearizable {
-            await_barriers(&self.cluster, [home].into()).await?;
-        }
-        self.gather(move |reader| {
-            let Identity { app, user } = &*reader.caller;
-            query::shown_list(&reader.view(home)?, app, user).map_err(internal)
-        })
-        .await
+        let ahead = self.read_ahead([(home, ReadPart::List)], read).await?;
+        self.gather_after(ahead, |reader| reader.member().list()).await
     }
 
     pub(super) async fn privacy(self, re: u64) -> Result<ByteString, ErrorCode> {
@@ -245,7 +253,7 @@ impl SessionReader {
     /// True if the event happened while this session was open and its user was a member.
     fn was_live(&self, conversation: &ConversationId, event: &WireEvent) -> Result<bool, ErrorCode> {
         let login_ms = unix_ms().saturating_sub(now_ms().saturating_sub(self.since_ms));
-        let membership = self.membership(&self.view(self.shard(conversation))?, conversation)?;
+        let membership = self.member().membership(&self.view(self.shard(conversation))?, conversation)?;
         Ok(event.time_ms > login_ms && membership.is_some_and(|(member, _)| event.seq >= member.joined))
     }
 
@@ -253,46 +261,15 @@ impl SessionReader {
         &self,
         re: u64,
         conversation: &ConversationId,
-        after: u64,
-        before: Option<u64>,
-        limit: usize,
+        range: RequestedEvents,
         read: ReadMode,
     ) -> Result<Vec<ByteString>, ErrorCode> {
-        let (head, visible) = self.readable_range(conversation)?;
-        let (from, limit) = match before {
-            None => ((after + 1).max(visible), limit),
-            Some(before) => {
-                let end = before.min(head + 1);
-                let from = end.saturating_sub(limit as u64).max(after + 1).max(visible);
-                (from, end.saturating_sub(from) as usize)
-            }
-        };
-        let history = &self.history;
-        // Backwards the page ends at `before`, so a page that is too large is cut at its beginning.
-        let max_bytes = if before.is_some() { usize::MAX } else { limits::HISTORY_PAGE_BYTES };
-        let span = history.events(&self.caller.app, conversation, from, limit, max_bytes).map_err(internal)?;
-        let EventSpan { oldest_seq, mut events } = span;
-        let oldest_seq = oldest_seq.max(visible);
-        // The page ends before `before`, even if the stored events begin after it.
-        events.retain(|event| before.is_none_or(|before| event.seq() < before));
-        if before.is_some() {
-            cut_front(&mut events, limits::HISTORY_PAGE_BYTES);
-        }
-        let first = events.first().map_or(from, ShownEvent::seq);
-        let more = match before {
-            Some(_) => first > oldest_seq.max(after + 1),
-            None => events.last().map_or(from.max(oldest_seq) - 1, ShownEvent::seq) < head,
-        };
-        // Without a notice, a client that continues from its last event would not see the gap.
-        let gap =
-            before.is_none() && after > 0 && after + 1 < oldest_seq && events.first().is_none_or(|e| e.seq() > from);
+        let HistoryPage { events, head, more, oldest_seq, gap } = self.member().history(conversation, range)?;
         let resync = gap.then(|| ServerFrame::MustResync {
             conversation: conversation.clone(),
             reason: ResyncReason::Retention,
             oldest_seq,
         });
-        let viewer = self.viewer(conversation)?;
-        let events = history.show_with_answers(&self.caller.app, conversation, &viewer, &events).map_err(internal)?;
         // Bots read each message again that had to wait, which discloses nothing more.
         if !matches!(&events[..], [only] if self.was_live(conversation, only)?) {
             self.report_reads(events.len());
@@ -320,37 +297,17 @@ impl SessionReader {
         Ok(encode(&ServerFrame::Pins { re, conversation, events, read, as_of_seq }))
     }
 
-    /// The user as a viewer of the conversation.
+    pub(super) fn member(&self) -> MemberReader<'_> {
+        let Identity { app, user } = &*self.caller;
+        MemberReader { history: &self.history, app, user, knows_threads: self.knows_threads }
+    }
+
     pub(super) fn viewer(&self, conversation: &ConversationId) -> Result<Viewer<'_>, ErrorCode> {
-        let view = self.view(self.shard(conversation))?;
-        let Identity { app, user } = &*self.caller;
-        let deleted = query::deleted(&view, app, conversation, user).map_err(internal)?;
-        Ok(Viewer::member(user, deleted, unix_ms()).with_threads(self.knows_threads))
+        self.member().viewer(conversation)
     }
 
-    /// The user's membership, and the conversation. `None` if the user is not a member.
-    pub(super) fn membership(
-        &self,
-        view: &ShardView,
-        conversation: &ConversationId,
-    ) -> Result<Option<(record::Member, record::Conversation)>, ErrorCode> {
-        let Identity { app, user } = &*self.caller;
-        let member = query::member(view, app, conversation, user);
-        let record = query::conversation(view, app, conversation);
-        if view.is_elsewhere() {
-            // `visible_from` reads these next. Reading them here requests all missing data together.
-            let _ = (query::oldest_seq(view, app, conversation), query::group_settings(view, app, conversation));
-        }
-        Ok(member.map_err(internal)?.zip(record.map_err(internal)?))
-    }
-
-    /// The conversation's head, and the first event that the user may read.
     pub(super) fn readable_range(&self, conversation: &ConversationId) -> Result<(u64, u64), ErrorCode> {
-        let view = self.view(self.shard(conversation))?;
-        let app = &self.caller.app;
-        let (member, record) = self.membership(&view, conversation)?.ok_or(ErrorCode::NotAMember)?;
-        let visible = query::visible_from(&view, app, conversation, &member).map_err(internal)?;
-        Ok((record.head, visible))
+        self.member().readable_range(conversation)
     }
 
     fn conversations(
@@ -360,33 +317,10 @@ impl SessionReader {
         more: bool,
         read: ReadMode,
     ) -> Result<ByteString, ErrorCode> {
-        let items = read_all(listed, |conversation| self.item(conversation.clone()))?;
+        let items = read_all(listed, |conversation| self.member().item(conversation.clone()))?;
         // The list is in another shard, and may be a moment behind a removal.
         let items = items.into_iter().flatten().collect();
         Ok(encode(&ServerFrame::Conversations { re, items, more, read }))
-    }
-
-    pub(super) fn item(&self, conversation: ConversationId) -> Result<Option<ConversationItem>, ErrorCode> {
-        let view = self.view(self.shard(&conversation))?;
-        let app = &self.caller.app;
-        let Some((member, record)) = self.membership(&view, &conversation)? else { return Ok(None) };
-        let oldest_seq = query::visible_from(&view, app, &conversation, &member).map_err(internal)?;
-        let viewer = self.viewer(&conversation)?;
-        let seen = member.seen(oldest_seq);
-        let mentions = self.history.unread_mentions(app, &conversation, &viewer, None, seen);
-        let unread = self.history.unread(app, &conversation, &viewer, seen + 1).map_err(internal)?;
-        let mentions = mentions.map_err(internal)?;
-        Ok(Some(ConversationItem {
-            mentions,
-            conversation,
-            name: record.name,
-            head: record.head,
-            read: member.read,
-            unread,
-            joined: member.joined,
-            role: member.role,
-            members: record.members,
-        }))
     }
 
     /// The next events of a lagging conversation. This needs no barrier, because the replica has applied the events
@@ -422,15 +356,4 @@ impl SessionReader {
         })
         .await
     }
-}
-
-/// Drops events at the front until the rest fits into `max_bytes`. At least the last one stays.
-fn cut_front(events: &mut Vec<ShownEvent>, max_bytes: usize) {
-    let mut bytes = 0;
-    let fitting = events.iter().rev().take_while(|event| {
-        bytes += event.json_bound();
-        bytes <= max_bytes
-    });
-    let keep = fitting.count().max(1).min(events.len());
-    events.drain(..events.len() - keep);
 }

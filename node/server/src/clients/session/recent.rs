@@ -1,22 +1,19 @@
 //! The chat list: a user's conversations, the newest first, each with its last message.
 
-use chat::arrangement::Shelf;
+use std::collections::BTreeSet;
+
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, ConversationId, ShardId, UserId};
+use chat::ids::{ConversationId, UserId};
 use chat::limits;
-use chat::picture::AVATAR;
-use chat::state::query;
 use chat::wire::{ReadMode, RecentConversation, ServerFrame};
-use cluster::Cluster;
 use node_auth::Identity;
 use node_base::net::frames::encode;
-use uuid::Uuid;
 
-use super::reads::{SessionReader, internal, read_all};
+use super::question::ReadPart;
+use super::reads::{SessionReader, read_all};
 use super::shelves::ListFilter;
 use super::work::{Checked, PageRead, page_limit, page_start};
-use crate::messaging::history::{HistoryError, ShownEvent};
-use crate::messaging::lists::{ListPosition, newest, read_listed, read_listed_without_threads};
+use crate::messaging::lists::{ListPosition, is_full};
 
 /// Encodes the position after which the next page begins.
 fn cursor(position: &ListPosition) -> String {
@@ -29,27 +26,43 @@ fn parse_cursor(cursor: &str) -> Option<ListPosition> {
     Some(ListPosition { active_ms: active_ms.parse().ok()?, conversation: conversation.parse().ok()? })
 }
 
-fn time_of(cluster: &Cluster, shard: ShardId, index: u64) -> Result<u64, HistoryError> {
-    // An entry that was removed is old.
-    Ok(cluster.entry(shard, index)?.map_or(0, |entry| entry.time_ms))
-}
-
+/// With `only`, the list itself is not read.
 pub(super) fn list(
     cursor: Option<String>,
-    shelf: Option<Shelf>,
-    folder: Option<Uuid>,
+    only: Option<Vec<ConversationId>>,
+    filter: ListFilter,
     limit: Option<usize>,
     read: ReadMode,
 ) -> Checked<PageRead> {
     let after = page_start(cursor, parse_cursor)?;
     let limit = page_limit(limit, limits::LIST_PAGE)?;
     Ok(PageRead::new(async move |reader, re| {
-        let listed = reader.kept_list(read).await?;
-        reader.await_shards(&listed, read).await?;
-        let page = reader.gather(move |reader| {
-            let listed = reader.filter_list(&listed, ListFilter { shelf, folder })?;
+        let is_named = only.is_some();
+        let listed = match only {
+            Some(only) => BTreeSet::from_iter(only).into_iter().collect(),
+            None => reader.kept_list(read).await?,
+        };
+        // A shard is asked for twice its share of the page, and a few more rows.
+        let rows = |conversations: Vec<ConversationId>| {
+            let count = (2 * (limit + 1) * conversations.len() / listed.len() + 4).min(limit + 1);
+            ReadPart::Rows { conversations, after: after.clone(), count }
+        };
+        let mut parts = reader.by_shard(&listed, rows);
+        if is_named {
+            let home = reader.cluster.home_shard(&reader.caller.app, &reader.caller.user);
+            parts.entry(home).or_insert(ReadPart::Items(Vec::new()));
+        }
+        let ahead = reader.read_ahead(parts, read).await?;
+        let page = reader.gather_after(ahead, move |reader| {
+            let full = is_full(&listed);
+            // A cursor tells when a conversation was active, so those of other people must not get that far.
+            let is_own = |conversation: &ConversationId| {
+                Ok::<_, ErrorCode>(!is_named || reader.is_in(conversation, &reader.caller.user)?)
+            };
+            let own = read_all(&listed, |conversation| Ok(is_own(conversation)?.then(|| conversation.clone())))?;
+            let listed = reader.filter_list(&own.into_iter().flatten().collect::<Vec<_>>(), filter)?;
             let (items, cursor) = reader.recent_items(&listed, after.as_ref(), limit)?;
-            Ok(encode(&ServerFrame::RecentConversations { re, items, cursor, read }))
+            Ok(encode(&ServerFrame::RecentConversations { re, items, cursor, read, full }))
         });
         page.await
     }))
@@ -63,29 +76,8 @@ impl SessionReader {
         after: Option<&ListPosition>,
         limit: usize,
     ) -> Result<(Vec<RecentConversation>, Option<String>), ErrorCode> {
-        let app = &self.caller.app;
-        let cluster = &self.cluster;
-        let read_activity = if self.knows_threads { read_listed_without_threads } else { read_listed };
-        let all = read_all(listed, |conversation| {
-            let shard = self.shard(conversation);
-            read_activity(&self.view(shard)?, shard, app, conversation.clone()).map_err(internal)
-        })?;
-        let all = all.into_iter().flatten().collect();
-        // A conversation that cannot be read counts as the newest until the others are read, too.
-        let mut missed = None;
-        let mut unknown_ms = u64::MAX;
-        let time_of = |shard, index| {
-            time_of(cluster, shard, index).or_else(|error| {
-                missed.get_or_insert(error);
-                unknown_ms -= 1;
-                Ok::<_, HistoryError>(unknown_ms)
-            })
-        };
         // One more than the limit shows whether there is another page.
-        let positions = newest(all, after, limit + 1, time_of).map_err(internal)?;
-        if let Some(error) = missed {
-            return Err(internal(error));
-        }
+        let positions = self.member().newest(listed, after, limit + 1)?;
         let mut read_items = read_all(&positions, |position| self.recent_item(position))?.into_iter();
         let mut positions = positions.into_iter().peekable();
         let mut items = Vec::new();
@@ -104,38 +96,18 @@ impl SessionReader {
         Ok((items, positions.peek().and(last.as_ref()).map(cursor)))
     }
 
-    /// The item of one conversation, and an upper bound for the size of its last message. `None` if the user is no
-    /// longer a member.
+    /// Adds to a row what the shards of users know.
     fn recent_item(&self, position: &ListPosition) -> Result<Option<(RecentConversation, usize)>, ErrorCode> {
-        let ListPosition { active_ms, conversation } = position.clone();
-        let Some(item) = self.item(conversation.clone())? else { return Ok(None) };
+        let Some((mut row, bytes)) = self.member().row(position)? else { return Ok(None) };
         let Identity { app, user } = &*self.caller;
-        let (head, visible) = self.readable_range(&conversation)?;
-        let history = &self.history;
-        let viewer = self.viewer(&conversation)?;
-        let last = history.last_message(app, &conversation, &viewer, (visible, head)).map_err(internal)?;
-        let bytes = last.as_ref().map_or(0, ShownEvent::json_bound);
-        let shelf = self.shelf(&conversation)?;
-        let last_message = last.map(|last| history.encoder().show(&last, &viewer)).transpose().map_err(internal)?;
-        let (name, avatar) = match conversation.peer_of(user) {
-            Some(peer) => self.name_and_avatar(peer)?,
-            None => (item.name, self.group_avatar(app, &conversation)?),
-        };
-        let recent = RecentConversation {
-            name,
-            avatar,
-            active_ms,
-            last_message,
-            conversation,
-            unread: item.unread,
-            mentions: item.mentions,
-            head: item.head,
-            read: item.read,
-            role: item.role,
-            members: item.members,
-            shelf,
-        };
-        Ok(Some((recent, bytes)))
+        // Both are read before the first failure is returned, so that missing data is requested at once.
+        let shelf = self.shelf(&row.conversation);
+        if let Some(peer) = position.conversation.peer_of(user) {
+            (row.name, row.avatar) = self.name_and_avatar(peer)?;
+        }
+        row.shelf = shelf?;
+        row.others.retain(|other| !self.services.texts.is_erased(app, other));
+        Ok(Some((row, bytes)))
     }
 
     /// The name and avatar from a user's profile.
@@ -143,11 +115,6 @@ impl SessionReader {
         let profile = self.profile(user)?.map(|known| known.profile).unwrap_or_default();
         let non_empty = |text: String| (!text.is_empty()).then_some(text);
         Ok((non_empty(profile.name), non_empty(profile.avatar)))
-    }
-
-    fn group_avatar(&self, app: &AppId, group: &ConversationId) -> Result<Option<String>, ErrorCode> {
-        let settings = query::group_settings(&self.view(self.shard(group))?, app, group).map_err(internal)?;
-        Ok(settings.and_then(|mut settings| settings.attributes.remove(AVATAR)))
     }
 }
 

@@ -14,6 +14,7 @@ use chat::wire::{Appearance, Request, Token};
 use super::calls::{self, CallStart, OutgoingSignal};
 use super::core::ephemeral::{EphemeralMessage, StreamedText};
 use super::reads::SessionReader;
+use super::shelves::ListFilter;
 use super::watching::RoomRequest;
 use super::work::{Checked, PageRead, SessionTask};
 use super::{account, factors, files, find_groups, groups, later, passwords, people, polls, privacy, reads};
@@ -216,10 +217,11 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
         R::LikeRoom { group, count } => Route::Room(RoomRequest::Like(group, count.unwrap_or(1))),
 
         R::Conversations { after, limit, read } => Page(reads::conversations(after, limit, read)?),
-        R::RecentConversations { cursor, shelf, folder, limit, read } => {
-            Page(recent::list(cursor, shelf, folder, limit, read)?)
+        R::RecentConversations { cursor, shelf, folder, limit, read, only, unread } => {
+            Page(recent::list(cursor, only, ListFilter { shelf, folder, unread }, limit, read)?)
         }
         R::UnreadTotal => Page(PageRead::new(SessionReader::unread_total)),
+        R::UnreadCounts => Page(PageRead::new(SessionReader::unread_counts)),
         R::Mark { conversation, pinned, muted_until_ms, unread, draft } => {
             Task(user_data::mark(conversation, MarksChange { pinned, muted_until_ms, unread, draft: None }, draft))
         }
@@ -245,7 +247,7 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
         R::Block { user } => act(pair(user), A::Block { on: true }),
         R::Unblock { user } => act(pair(user), A::Block { on: false }),
         R::DescribeContact { user, remark, tags } => Task(user_data::describe_contact(user, remark, tags)),
-        R::FindPeople { text, limit, browse: _ } => Page(people::find(text, limit)?),
+        R::FindPeople { text, limit, group, browse: _ } => Page(people::find(text, group, limit)?),
         R::Profiles { users } => Page(user_reads::profiles(users)),
 
         R::SetPicture { picture } => Task(pictures::set_own(picture)?),

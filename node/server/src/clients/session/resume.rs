@@ -99,7 +99,7 @@ fn read_status(
 ) -> Result<Option<ConversationStatus>, ErrorCode> {
     let view = reader.view(reader.shard(&conversation))?;
     let app = &reader.caller.app;
-    let Some((member, record)) = reader.membership(&view, &conversation)? else { return Ok(None) };
+    let Some((member, record)) = reader.member().membership(&view, &conversation)? else { return Ok(None) };
     let oldest = query::visible_from(&view, app, &conversation, &member).map_err(internal)?;
     let is_new = match since_ms {
         None => false,

@@ -1,10 +1,12 @@
-//! Selects a part of the user's list: the main list, the archive, the hidden conversations, or a folder.
+//! Selects a part of the user's list: the main list, the archive, the hidden conversations, a folder, or what is unread.
 
 use chat::arrangement::{Arrangement, Shelf};
 use chat::errors::ErrorCode;
 use chat::ids::ConversationId;
+use chat::limits;
 use chat::state::query;
-use chat::user::ItemKey;
+use chat::user::{ItemKey, ItemValue};
+use cluster::ShardView;
 use node_auth::Identity;
 use uuid::Uuid;
 
@@ -16,6 +18,7 @@ use crate::messaging::history::ShownEvent;
 pub(crate) struct ListFilter {
     pub(super) shelf: Option<Shelf>,
     pub(super) folder: Option<Uuid>,
+    pub(super) unread: bool,
 }
 
 impl SessionReader {
@@ -30,23 +33,34 @@ impl SessionReader {
         }
         let Identity { app, user } = &*self.caller;
         let home = self.view(self.cluster.home_shard(app, user))?;
-        let arrangements = query::arrangements(&home, app, user).map_err(internal)?;
+        // A few conversations are read by key, because a user can have thousands of arrangements.
+        let all = (listed.len() > limits::ROWS_AT_ONCE).then(|| query::arrangements(&home, app, user));
+        let all = all.transpose().map_err(internal)?;
         if let Some(id) = filter.folder
             && query::item(&home, app, user, &ItemKey::Folder(id)).map_err(internal)?.is_none()
         {
             return Ok(Vec::new());
         }
-        let untouched = Arrangement::default();
         let passing = read_all(listed, |conversation| {
-            let arrangement = arrangements.get(conversation).unwrap_or(&untouched);
+            let arrangement = &match &all {
+                Some(all) => all.get(conversation).cloned().unwrap_or_default(),
+                None => query::arrangement(&home, app, user, conversation).map_err(internal)?,
+            };
             if filter.folder.is_some_and(|id| !arrangement.folders.contains(&id)) {
                 return Ok(None);
             }
             let shelf = arrangement.shelf_now(self.returning_message(conversation, arrangement)?);
             let passes = filter.shelf.map_or(shelf != Shelf::Hidden, |wanted| shelf == wanted);
-            Ok(passes.then(|| conversation.clone()))
+            Ok((passes && (!filter.unread || self.is_unread(&home, conversation)?)).then(|| conversation.clone()))
         })?;
         Ok(passing.into_iter().flatten().collect())
+    }
+
+    fn is_unread(&self, home: &ShardView, conversation: &ConversationId) -> Result<bool, ErrorCode> {
+        let Identity { app, user } = &*self.caller;
+        let marks = query::item(home, app, user, &ItemKey::Marks(conversation.clone()));
+        let has_unread = self.member().item(conversation.clone())?.is_some_and(|item| item.unread > 0);
+        Ok(has_unread || matches!(marks.map_err(internal)?, Some(ItemValue::Marks(marks)) if marks.unread))
     }
 
     /// The seq of the last message, if it brings the conversation back to the main list.

@@ -230,7 +230,7 @@ impl SessionReader {
             }
             let run = query::last_thread_run(&view, app, conversation);
             // The user may have left a moment ago.
-            let Some((member, _)) = self.membership(&view, conversation)? else { return Ok(None) };
+            let Some((member, _)) = self.member().membership(&view, conversation)? else { return Ok(None) };
             let visible = query::visible_from(&view, app, conversation, &member).map_err(internal)?;
             Ok(run.map_err(internal)?.map(|run| (Reverse(run.last_ms), conversation, visible, threads)))
         })?;

@@ -119,9 +119,11 @@ impl SessionReader {
         let Identity { app, user: reader } = &*self.caller;
         let home = self.view(self.cluster.home_shard(app, reader))?;
         let others = read_all(users.iter().filter(|user| *user != reader), |user| {
+            // Both are read by key, so that the list is read only for other people.
+            let has_chat = self.is_in(&ConversationId::private(reader.clone(), user.clone()), reader);
             let item = query::item(&home, app, reader, &ItemKey::Contact(user.clone())).map_err(internal)?;
             let is_contact = matches!(item, Some(ItemValue::Contact(Contact { state: ContactState::Contact, .. })));
-            Ok((!is_contact).then(|| user.clone()))
+            Ok((!has_chat? && !is_contact).then(|| user.clone()))
         })?;
         let others: Vec<UserId> = others.into_iter().flatten().collect();
         if others.is_empty() {
@@ -214,24 +216,5 @@ impl SessionReader {
             SequencedEvent { event: Event::Message { author, .. }, seq: at, .. } if at == seq => Some(author),
             _ => None,
         }))
-    }
-
-    /// Sums up all conversations in the list.
-    pub(super) async fn unread_total(self, re: u64) -> Result<ByteString, ErrorCode> {
-        let listed = self.kept_list(ReadMode::Linearizable).await?;
-        self.await_shards(&listed, ReadMode::Linearizable).await?;
-        self.gather(move |reader| {
-            let items = read_all(&listed, |conversation| reader.item(conversation.clone()))?;
-            let mut unread = 0;
-            let mut mentions = 0;
-            let mut conversations = 0;
-            for item in items.into_iter().flatten() {
-                unread += item.unread;
-                mentions += item.mentions;
-                conversations += u64::from(item.unread > 0);
-            }
-            Ok(encode(&ServerFrame::UnreadTotal { re, unread, mentions, conversations }))
-        })
-        .await
     }
 }

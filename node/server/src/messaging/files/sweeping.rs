@@ -6,8 +6,9 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use chat::limits::{FILE_PART_BYTES, FILES_PAGE, SCRUB_BYTES_PER_S};
+use cluster::jobs::{Job, JobRound, Jobs};
 use storage::files::{FileEntry, PartFor};
-use tokio::time::{MissedTickBehavior, interval, sleep};
+use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::FileService;
@@ -23,7 +24,13 @@ const _: () = assert!(256 % BATCHES as usize == 0);
 const CHECKED_BYTES_PER_S: f64 = 64.0 * 1024.0 * 1024.0;
 
 /// Runs as long as the node.
-pub(crate) async fn run(files: FileService, history: HistoryReader, every: Duration, replace_after: Duration) {
+pub(crate) async fn run(
+    files: FileService,
+    history: HistoryReader,
+    jobs: Jobs,
+    every: Duration,
+    replace_after: Duration,
+) {
     files.check_bucket().await;
     files.offload_batches(0..=u8::MAX).await;
     tokio::spawn(files.clone().offload());
@@ -33,11 +40,10 @@ pub(crate) async fn run(files: FileService, history: HistoryReader, every: Durat
     }
     let collector = FileCollector { files: files.clone(), history };
     let mut sweep = Sweep { files, collector, batch: 0, scrubbed: (0, None) };
-    let mut clock = interval(every);
-    clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut timer = jobs.every(Job::FileSweep, every);
     loop {
-        clock.tick().await;
-        sweep.sweep_batches().await;
+        let _round = timer.next().await;
+        sweep.sweep_batches(jobs.round_of_part(Job::FileSweep, &sweep.batch)).await;
         sweep.scrub(SCRUB_BYTES_PER_S.saturating_mul(every.as_secs().max(1))).await;
     }
 }
@@ -59,12 +65,13 @@ pub(super) async fn blocking<T: Send + 'static>(
 
 impl Sweep {
     /// Sweeps some of the 256 directories.
-    async fn sweep_batches(&mut self) {
+    async fn sweep_batches(&mut self, mut round: JobRound) {
         let mut first = self.batch;
         let end = self.batch + (BATCHES - 1);
         loop {
             let swept = self.collector.collect_batches(first, end).await;
             let last = swept.unwrap_or_else(|error| {
+                round.fail(&error);
                 tracing::warn!(event = "files_not_swept", %error, "cannot sweep some files, will retry");
                 end
             });

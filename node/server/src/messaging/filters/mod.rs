@@ -31,6 +31,7 @@ use chat::limits;
 use chat::state::query;
 use chat::state::record::AppFilter;
 use chat::wire::Body;
+use cluster::jobs::{Job, Jobs};
 use node_base::net::outbound::Outbound;
 use node_base::net::outbound::signing::SigningKey;
 use node_base::started_cluster::StartedCluster;
@@ -38,7 +39,6 @@ use node_control::filters::SilentHook;
 use parking_lot::RwLock;
 use security::backend_reads::BackendReads;
 use storage::{StorageError, WordSealer};
-use tokio::time::{MissedTickBehavior, interval};
 
 use hook::{HookCalls, HookFailure, HookVerdict, MessageHook};
 use links::AllowedHosts;
@@ -184,12 +184,15 @@ impl MessageFilters {
     }
 
     /// Runs as long as the node.
-    pub(crate) async fn run(self) {
-        let mut clock = interval(CHECK_INTERVAL);
-        clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    pub(crate) async fn run(self, jobs: Jobs) {
+        let mut timer = jobs.every(Job::Filters, CHECK_INTERVAL);
+        let mut read_at = None;
         loop {
-            clock.tick().await;
-            self.reload();
+            let mut round = timer.next().await;
+            let applied = self.0.cluster.get().and_then(|cluster| cluster.applied(ShardId::META));
+            if applied.is_none() || applied != read_at {
+                read_at = self.refresh().inspect_err(|error| round.fail(error)).ok().and(applied);
+            }
         }
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use chat::ids::{ConversationId, ShardId};
+use serde::{Deserialize, Serialize};
 
 /// Time of the last activity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,7 +69,7 @@ pub(super) fn least_missed<E>(
 }
 
 /// The end of a page: its last conversation, and the time when that was last active.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ListPosition {
     pub(crate) active_ms: u64,
     pub(crate) conversation: ConversationId,

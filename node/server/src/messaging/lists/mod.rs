@@ -7,21 +7,22 @@
 
 mod core;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chat::arrangement::Shelf;
 use chat::command::{Command, ConversationCommand};
+use chat::event::Event;
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::import::is_imported;
 use chat::limits;
 use chat::state::query::{self, Located};
 use chat::state::record::CrowdedList;
 use chat::user::{ItemKey, ItemValue};
+use cluster::jobs::{Job, JobRound, QuietShards};
 use cluster::{Cluster, ProposeError, ReplicaReadError, ShardView};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use storage::StorageError;
-use tokio::time::{MissedTickBehavior, interval};
 
 pub(crate) use self::core::{LastActivity, ListPosition, ListedConversation, newest};
 use self::core::{ListWorth, least_missed};
@@ -47,33 +48,35 @@ enum ListError {
 
 /// Runs on every node until the node stops. Only the leader of a shard has something to do.
 pub(crate) async fn shorten_full_lists(cluster: Cluster) {
-    let mut clock = interval(CHECK_INTERVAL);
-    clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    // The log index at which no list of the shard was full. Until there is another entry, none is.
-    let mut checked_at = BTreeMap::new();
+    let mut timer = cluster.jobs().every(Job::FullLists, CHECK_INTERVAL);
+    let mut quiet = QuietShards::default();
     loop {
-        clock.tick().await;
+        let mut round = timer.next().await;
         for shard in (1..=cluster.shards()).map(ShardId) {
             let applied = cluster.applied(shard);
-            if cluster.leader(shard) != Some(cluster.node()) || checked_at.get(&shard) == Some(&applied) {
+            if cluster.leader(shard) != Some(cluster.node()) || quiet.contains(shard, applied, 0) {
                 continue;
             }
-            match shorten_lists(&cluster, shard).await {
-                Ok(true) => drop(checked_at.insert(shard, applied)),
+            match shorten_lists(&cluster, shard, &mut round).await {
+                Ok(true) => quiet.insert(shard, applied, u64::MAX),
                 Ok(false) => {}
-                Err(error) => tracing::debug!(%shard, %error, "cannot find full lists, will retry"),
+                Err(error) => {
+                    round.fail(&error);
+                    tracing::debug!(%shard, %error, "cannot find full lists, will retry");
+                }
             }
         }
     }
 }
 
 /// Returns true if there was nothing to do.
-async fn shorten_lists(cluster: &Cluster, shard: ShardId) -> Result<bool, ListError> {
+async fn shorten_lists(cluster: &Cluster, shard: ShardId, round: &mut JobRound) -> Result<bool, ListError> {
     let home = cluster.view(shard).ok_or(ListError::Ending)?;
     let full_lists = blocking(move || Ok(query::crowded_lists(&home, LISTS_PER_RUN)?)).await?;
     for list in &full_lists {
         // A failure does not stop the work on the other lists.
         if let Err(error) = shorten(cluster, list).await {
+            round.fail(&error);
             tracing::debug!(%shard, %error, "cannot shorten a full list, will retry");
         }
     }
@@ -125,7 +128,7 @@ fn find_quietest(
     let candidate = |conversation: &ConversationId| -> Result<Option<ListedConversation>, ListError> {
         let shard = cluster.conversation_shard(app, conversation);
         let view = cluster.view(shard).ok_or(ListError::Ending)?;
-        let found = read_listed(&view, shard, app, conversation.clone());
+        let found = read_listed(&view, shard, (app, conversation, user), false);
         Ok(if may_leave(&view, (app, conversation, user))? { found? } else { None })
     };
     // All are read before the first failure is returned, so that missing data is requested at once.
@@ -145,7 +148,10 @@ fn find_quietest(
             return Ok(ListWorth::Marked);
         }
         let view = cluster.view(listed.shard).ok_or(ListError::Ending)?;
-        let is_unread = !is_shelved(listed) && query::unread(&view, app, conversation, user)?.unwrap_or(0) > 0;
+        // Other events, such as the creation of a group, are nothing that a person misses.
+        let member = query::member(&view, app, conversation, user);
+        let last_message = query::last_message(&view, app, conversation, listed.head + 1)?;
+        let is_unread = !is_shelved(listed) && member?.is_some_and(|member| last_message > Some(member.seen(0)));
         Ok::<_, ListError>(if is_unread { ListWorth::Unread } else { ListWorth::Ordinary })
     };
     // An entry that cannot be read is old.
@@ -156,29 +162,36 @@ fn find_quietest(
     Ok(leaving)
 }
 
-/// Reads when a conversation of this shard was last active.
+/// Conversations may have left a list of this length.
+pub(crate) fn is_full(listed: &[ConversationId]) -> bool {
+    listed.len() >= limits::USER_CONVERSATIONS
+}
+
+/// Reads when a conversation of this shard was last active for a user. The comings and goings of other people are no
+/// activity, and neither are answers in threads for a client that `knows_threads`.
 pub(crate) fn read_listed(
     view: &ShardView,
     shard: ShardId,
-    app: &AppId,
-    conversation: ConversationId,
+    (app, conversation, user): (&AppId, &ConversationId, &UserId),
+    knows_threads: bool,
 ) -> Result<Option<ListedConversation>, StorageError> {
-    let Some(record) = query::conversation(view, app, &conversation)? else { return Ok(None) };
-    let last = activity_at(view, shard, (app, &conversation), record.head)?;
-    Ok(Some(ListedConversation { conversation, shard, head: record.head, last }))
-}
-
-/// The same without the activity in threads.
-pub(crate) fn read_listed_without_threads(
-    view: &ShardView,
-    shard: ShardId,
-    app: &AppId,
-    conversation: ConversationId,
-) -> Result<Option<ListedConversation>, StorageError> {
-    let Some(record) = query::conversation(view, app, &conversation)? else { return Ok(None) };
-    let seq = query::last_main_seq(view, app, &conversation, record.head)?;
-    let last = activity_at(view, shard, (app, &conversation), seq)?;
-    Ok(Some(ListedConversation { conversation, shard, head: record.head, last }))
+    let Some(head) = query::conversation(view, app, conversation)?.map(|record| record.head) else { return Ok(None) };
+    let locate =
+        |seq| Ok::<_, StorageError>(query::locate(view, app, conversation, seq, 1)?.pop().filter(|it| it.seq() == seq));
+    let mut seq = if knows_threads { query::last_main_seq(view, app, conversation, head)? } else { head };
+    let mut located = locate(seq)?;
+    if let Some(Located::Inline(
+        ..,
+        Event::Joined { .. } | Event::Left { .. } | Event::Kicked { .. } | Event::Banned { .. },
+    )) = located
+    {
+        let last_message = if knows_threads { query::last_main_message } else { query::last_message };
+        let joined = query::member(view, app, conversation, user);
+        seq = last_message(view, app, conversation, seq)?.unwrap_or(0).max(joined?.map_or(0, |member| member.joined));
+        located = locate(seq)?;
+    }
+    let last = activity_at(view, shard, (app, conversation), seq, located)?;
+    Ok(Some(ListedConversation { conversation: conversation.clone(), shard, head, last }))
 }
 
 fn activity_at(
@@ -186,8 +199,8 @@ fn activity_at(
     shard: ShardId,
     (app, conversation): (&AppId, &ConversationId),
     seq: u64,
+    located: Option<Located>,
 ) -> Result<LastActivity, StorageError> {
-    let located = query::locate(view, app, conversation, seq, 1)?.pop().filter(|found| found.seq() == seq);
     let was_sent =
         matches!(located, Some(Located::Message { position_in_batch, .. }) if !is_imported(position_in_batch));
     // An imported event may be older than the events before it.

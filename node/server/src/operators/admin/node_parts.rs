@@ -103,6 +103,7 @@ impl NodeParts {
         let stats = self.engine.stats();
         let disk_reading = self.disk_space.last_reading();
         NodeStatus {
+            jobs: self.cluster.jobs().status(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
             sessions: self.drain_control.sessions.connections() as u64,
@@ -183,6 +184,7 @@ impl NodeParts {
             backups: self.backups.last_copies(),
             files: files.filter(|files| files.known && files.silent.is_empty()),
             questions: self.cluster.questions(),
+            records_read: self.cluster.records_read(),
             file_requests_to_all: self.files.requests_to_all(),
             search_cache_bytes: self.message_search.cache_bytes(),
             process: ProcessUse::now(),

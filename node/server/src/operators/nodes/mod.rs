@@ -16,6 +16,7 @@ use chat::ids::{NodeId, ShardId};
 use chat::limits::{self, APPS};
 use chat::state::checkpoint::{self, Checkpoint};
 use chat::state::{query, root_token};
+use cluster::jobs::Job;
 use cluster::{Cluster, LiveCertificate, ProposeError, Proposed, ShardView};
 use node_base::certificates::{self, CertificateAuthority};
 use node_base::clock::unix_ms;
@@ -299,10 +300,10 @@ fn describe_join_refusal(code: ErrorCode, peer: SocketAddr) -> String {
 /// become invalid then.
 pub(crate) async fn publish_certificate(cluster: Cluster, live: Arc<LiveCertificate>) {
     const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-    let mut clock = tokio::time::interval(CHECK_INTERVAL);
+    let mut timer = cluster.jobs().every(Job::Certificate, CHECK_INTERVAL);
     let mut published_s = 0;
     loop {
-        clock.tick().await;
+        let mut round = timer.next().await;
         let since_s = live.since_s();
         if since_s == published_s || cluster.level() < 5 {
             continue;
@@ -310,7 +311,10 @@ pub(crate) async fn publish_certificate(cluster: Cluster, live: Arc<LiveCertific
         let command = ClusterCommand::RenewCertificate { node: cluster.node(), since_s };
         match cluster.submit(ShardId::META, Command::Cluster(command)).await {
             Ok(_) => published_s = since_s,
-            Err(error) => tracing::debug!(%error, "cannot publish the certificate's validity, will retry"),
+            Err(error) => {
+                round.fail(&error);
+                tracing::debug!(%error, "cannot publish the certificate's validity, will retry");
+            }
         }
     }
 }

@@ -21,6 +21,7 @@ use chat::ids::{AppId, DeviceId, KeyId, ShardId};
 use chat::restore::RestoreLock;
 use chat::state::containment;
 use chat::wire::Device;
+use cluster::jobs::Job;
 use cluster::outcome::propose;
 use cluster::{Cluster, ShardView};
 use node_auth::{Identity, Login, SignedToken};
@@ -339,13 +340,14 @@ impl Containments {
 
     /// Runs until the node stops.
     pub async fn run(self, cluster: Cluster) {
-        let mut clock = tokio::time::interval(CHECK_INTERVAL);
+        let mut timer = cluster.jobs().every(Job::Containment, CHECK_INTERVAL);
         let mut checks = 0u32;
         loop {
-            clock.tick().await;
+            let mut round = timer.next().await;
             if self.0.reload_needed.swap(false, Ordering::AcqRel)
                 && let Err(error) = self.load(&cluster)
             {
+                round.fail(&error);
                 tracing::warn!(%error, "cannot read the containment measures, will retry");
                 self.on_snapshot();
             }

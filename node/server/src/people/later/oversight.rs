@@ -11,6 +11,7 @@ use chat::later::LaterStage;
 use chat::state::record::{LaterDue, NodeVault, RestorePause, StoredLater};
 use chat::state::{containment, query};
 use cluster::ShardView;
+use cluster::jobs::Job;
 use futures_util::future::join_all;
 use node_auth::Identity;
 use node_base::clock::unix_ms;
@@ -207,6 +208,7 @@ impl LaterService {
         let mut is_swept: HashMap<ShardId, bool> = HashMap::new();
         loop {
             let started = Instant::now();
+            let mut round = self.cluster.jobs().round(Job::ScheduledChecks);
             let version = Some((self.cluster.applied(ShardId::META), self.containments.version()));
             if version != read_at
                 && let Ok(current) = self.sweep_causes()
@@ -220,8 +222,11 @@ impl LaterService {
             for shard in (1..=self.cluster.shards()).map(ShardId) {
                 let is_done = is_swept.entry(shard).or_default();
                 let leads = self.cluster.leader(shard) == Some(self.cluster.node());
-                *is_done = leads && (*is_done || Box::pin(self.sweep(shard)).await.is_ok());
+                *is_done = leads
+                    && (*is_done
+                        || Box::pin(self.sweep(shard)).await.inspect_err(|code| round.fail(&code.name())).is_ok());
             }
+            drop(round);
             // Causes change all the time during an attack, and chat comes first.
             sleep((started.elapsed() * 10).clamp(SWEEP_INTERVAL, SWEEP_INTERVAL * 60)).await;
         }

@@ -17,6 +17,7 @@ use chat::limits;
 use chat::state::query;
 use chat::state::record::{LaterDue, StoredLater};
 use chat::wire::Body;
+use cluster::jobs::{Job, QuietShards};
 use cluster::outcome::code_of;
 use futures_util::StreamExt;
 use futures_util::stream::{self, FuturesUnordered};
@@ -26,7 +27,7 @@ use node_base::clock::unix_ms;
 use node_base::fresh_read::{await_commits, read_failure, read_fresh};
 use node_control::deferred::DeferredWait;
 use storage::StorageError;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
+use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 use super::core::{QueuedLater, due_again_ms, is_queued, is_tried_again, notice, queues, working_stage};
@@ -43,9 +44,6 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const LANES: usize = 128;
 /// Due items of one shard in one read: several times as many as one user can have.
 const DUE_AT_ONCE: usize = 1_024;
-
-/// For each shard: its last entry when it was read, and the time of its next item.
-type QuietShards = HashMap<ShardId, (Option<u64>, u64)>;
 
 /// An overdue item that has to wait. The search passes over it, so that it holds up no other.
 struct ParkedItem {
@@ -85,15 +83,14 @@ fn next_owners(
 impl LaterService {
     /// Runs on every node until the node stops.
     pub(crate) async fn run(self) {
-        let mut clock = interval(CHECK_INTERVAL);
-        clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut timer = self.cluster.jobs().every(Job::Scheduled, CHECK_INTERVAL);
         let mut working = FuturesUnordered::new();
         let mut busy: HashSet<Identity> = HashSet::new();
-        let mut quiet = QuietShards::new();
+        let mut quiet = QuietShards::default();
         let mut parked = ParkedItems::new();
         loop {
             tokio::select! {
-                _ = clock.tick() => {
+                _round = timer.next() => {
                     if self.unpark(&mut parked) {
                         quiet.clear();
                     }
@@ -141,16 +138,19 @@ impl LaterService {
         let mut all = Vec::new();
         for shard in (1..=self.cluster.shards()).map(ShardId) {
             let applied = self.cluster.applied(shard);
-            let is_quiet = quiet.get(&shard).is_some_and(|(read_at, next_ms)| *read_at == applied && *next_ms > now_ms);
-            if is_quiet || self.cluster.leader(shard) != Some(self.cluster.node()) {
+            if quiet.contains(shard, applied, now_ms) || self.cluster.leader(shard) != Some(self.cluster.node()) {
                 continue;
             }
+            let mut round = self.cluster.jobs().round_of_part(Job::Scheduled, &shard);
             match self.read_due(shard, now_ms, parked) {
                 Ok(items) => {
-                    quiet.insert(shard, (applied, items.first().map_or(u64::MAX, |first| first.due_ms)));
+                    quiet.insert(shard, applied, items.first().map_or(u64::MAX, |first| first.due_ms));
                     all.extend(items.into_iter().take_while(|item| item.due_ms <= now_ms));
                 }
-                Err(error) => tracing::debug!(%shard, %error, "cannot read the scheduled messages, will retry"),
+                Err(error) => {
+                    round.fail(&error);
+                    tracing::debug!(%shard, %error, "cannot read the scheduled messages, will retry");
+                }
             }
         }
         all
@@ -169,7 +169,9 @@ impl LaterService {
 
     async fn work_for(&self, owner: Identity, skipped: HashSet<LaterDue>) -> (Identity, ParkedItems) {
         let mut parked = ParkedItems::new();
+        let mut round = self.cluster.jobs().round_of_part(Job::Scheduled, &owner);
         if let Err(code) = Box::pin(self.work_on_queues(&owner, &skipped, &mut parked)).await {
+            round.fail(&code.name());
             tracing::debug!(code = code.name(), "a scheduled message or a reminder has not moved on, will retry");
             sleep(CHECK_INTERVAL).await;
         }

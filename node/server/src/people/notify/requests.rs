@@ -8,6 +8,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId};
 use chat::wire::privacy::RightItem;
 use cluster::Cluster;
+use cluster::jobs::Job;
 use node_base::clock::{display_utc, unix_ms};
 use security::incident::Draft;
 use security::incident::template::Variable;
@@ -42,15 +43,16 @@ impl RequestStage {
 
 /// Runs until the node stops.
 pub(crate) async fn remind(cluster: Cluster, service: PrivacyService, teller: Notifier) {
-    let mut clock = tokio::time::interval(CHECK_INTERVAL);
+    let mut timer = cluster.jobs().every(Job::PrivacyRequests, CHECK_INTERVAL);
     let mut notified: HashMap<Uuid, RequestStage> = HashMap::new();
     loop {
-        clock.tick().await;
+        let mut round = timer.next().await;
         if cluster.leader(ShardId::META) != Some(cluster.node()) {
             notified.clear();
             continue;
         }
         if let Err(code) = check_requests(&service, &teller, &mut notified).await {
+            round.fail(&code.name());
             tracing::debug!(code = code.name(), "cannot read users' requests about their data, will retry");
         }
     }

@@ -33,7 +33,7 @@ pub(crate) enum SearchScope {
 }
 
 /// The name and the domain of an address. Mail servers deliver `name+anything` to `name`.
-fn mailbox(address: &str) -> Option<(&str, &str)> {
+pub(super) fn mailbox(address: &str) -> Option<(&str, &str)> {
     let (name, domain) = address.rsplit_once('@')?;
     Some((name.split('+').next()?, domain))
 }

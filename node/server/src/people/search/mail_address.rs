@@ -13,6 +13,7 @@ use node_base::apps;
 use node_base::fresh_read::{read_failure, read_fresh};
 use storage::{StorageError, TextKind};
 
+use super::address_index::{AddressIndex, WantedAddresses};
 use super::{FoundUser, Match, SearchQuery, SearchScope, UserSearch};
 
 /// Searches for logins that run at once. They come before any check of credentials, so they get only a part of a node.
@@ -39,6 +40,9 @@ impl UserSearch {
         if addresses.is_empty() || self.0.cluster.get().is_none_or(|cluster| cluster.level() < level::TEAMS) {
             return Ok(Vec::new());
         }
+        if let Some(found) = self.find_indexed(app, WantedAddresses::These(addresses.clone())).await? {
+            return Ok(found);
+        }
         let limit = addresses.len() * CANDIDATES;
         match self.find(app, SearchQuery { text: String::new(), scope: SearchScope::Addresses(addresses), limit }).await
         {
@@ -52,6 +56,9 @@ impl UserSearch {
     pub(crate) async fn mailbox_holders(&self, app: &AppId, address: &str) -> Result<Vec<FoundUser>, ErrorCode> {
         if self.0.cluster.get().is_none_or(|cluster| cluster.level() < level::GRANTS) {
             return Ok(Vec::new());
+        }
+        if let Some(found) = self.find_indexed(app, WantedAddresses::OfMailbox(address.to_lowercase())).await? {
+            return Ok(found);
         }
         let scope = SearchScope::Mailbox(address.to_lowercase());
         match self.find(app, SearchQuery { text: String::new(), scope, limit: limits::LIST_PAGE }).await {
@@ -100,16 +107,27 @@ impl UserSearch {
         }
         let turn = tokio::time::timeout(Duration::from_millis(limits::PASSWORD_WAIT_MS), self.0.logins.acquire()).await;
         let _turn = turn.map_err(|_| ErrorCode::Overloaded)?;
-        let query = SearchQuery { text: address.to_owned(), scope: SearchScope::Staff, limit: CANDIDATES };
-        let found = self.find(app, query).await?;
+        let found = match self.find_indexed(app, WantedAddresses::These([address.to_owned()].into())).await? {
+            Some(found) => found,
+            None => {
+                let query = SearchQuery { text: address.to_owned(), scope: SearchScope::Staff, limit: CANDIDATES };
+                self.find(app, query).await?.users
+            }
+        };
         let mut holders = Vec::new();
-        for user in found.users.into_iter().filter(|found| found.fit == Match::Whole).map(|found| found.user) {
+        for user in found.into_iter().filter(|found| found.fit == Match::Whole).map(|found| found.user) {
             // The search also finds a user who has chosen the address as a name.
             let read = |view: &ShardView| self.status_if_holder(view, app, &user, address).ok();
             let status = cluster.reading(cluster.home_shard(app, &user), read).await;
             holders.extend(status.flatten().ok_or(ErrorCode::Unavailable)?.map(|status| (user, status)));
         }
         Ok(only_holder(holders))
+    }
+
+    /// `None` until the index has all addresses of the app. The search for names then stands in for it.
+    async fn find_indexed(&self, app: &AppId, wanted: WantedAddresses) -> Result<Option<Vec<FoundUser>>, ErrorCode> {
+        let cluster = self.0.cluster.get().ok_or(ErrorCode::Unavailable)?.clone();
+        AddressIndex { cluster, texts: self.0.texts.clone() }.find(app, wanted).await
     }
 
     fn status_if_holder(

@@ -3,10 +3,12 @@
 //! other shards are asked.
 //!
 //! - [`index`]: the names of a shard, and the search in them. Pure.
+//! - `address_index`: the stored index of mail addresses.
 //! - `changes`: users whose names have to be read again.
 //! - `groups`: the search for groups.
 //! - `mail_address`: the accounts that have a mail address.
 
+mod address_index;
 mod changes;
 mod groups;
 mod index;
@@ -36,6 +38,7 @@ use tokio::sync::Semaphore;
 
 use crate::keys_gone::{KeyDependent, KeysGone};
 use crate::peers::Topic;
+pub(crate) use address_index::AddressIndex;
 use changes::{Changed, Changes};
 pub(crate) use groups::GroupNames;
 pub(crate) use index::{FoundUser, Match, SearchQuery, SearchScope};

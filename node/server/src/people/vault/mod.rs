@@ -16,6 +16,7 @@ use chat::ledger::KeysCommand;
 use chat::state::query;
 use chat::{level, limits};
 use cluster::Cluster;
+use cluster::jobs::Job;
 use cluster::outcome::code_of;
 use cluster::pending_calls::Questions;
 use node_base::started_cluster::StartedCluster;
@@ -233,7 +234,8 @@ impl KeySync {
         let mut failing = false;
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
-            match self.synchronize(&cluster).await {
+            let mut round = cluster.jobs().round(Job::UserKeys);
+            match self.synchronize(&cluster).await.inspect_err(|error| round.fail(error)) {
                 Ok(_) => failing = false,
                 Err(error) if !std::mem::replace(&mut failing, true) => {
                     tracing::warn!(event = "keys_behind", %error, "users' keys are not up to date");

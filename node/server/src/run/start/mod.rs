@@ -138,13 +138,16 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     tokio::spawn(shard_level::propose_upgrades(cluster.clone()));
     tokio::spawn(cluster.clone().follow_legal_holds());
     tokio::spawn(spellings::reserve_existing(cluster.clone()));
+    let texts = ::storage::Texts::new(parts.people.eraser.vault.clone());
+    tokio::spawn(crate::people::search::AddressIndex { cluster: cluster.clone(), texts }.run());
     tokio::spawn(lists::shorten_full_lists(cluster.clone()));
-    tokio::spawn(parts.people.claims.clone().run());
+    tokio::spawn(parts.people.claims.clone().run(cluster.jobs().clone()));
     tokio::spawn(notify::remind(cluster.clone(), parts.people.privacy.clone(), parts.notifier.clone()));
     tokio::spawn(replicas.key_sync.clone().run(cluster.clone()));
     tokio::spawn(parts.people.eraser.clone().run());
     tokio::spawn(compaction::release_turn(cluster.clone()));
-    let filters = replicas.filters.clone();
+    tokio::spawn(cluster.jobs().clone().watch());
+    let filters = replicas.filters.clone().run(cluster.jobs().clone());
     let teller = parts.notifier.clone();
     let webhooks = parts.backends.webhooks.clone();
     let push = parts.backends.push.clone();
@@ -154,7 +157,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     let read = replicas.notified_keys.lock().take();
     // Tasks that call other servers or send messages by themselves have a thread of their own, which may wait for disks.
     Arbiter::new().spawn_fn(move || {
-        actix::spawn(filters.run());
+        actix::spawn(filters);
         actix::spawn(webhooks.run());
         actix::spawn(later.clone().run_sweeps());
         actix::spawn(later.run());
@@ -167,7 +170,13 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     });
     let every = config.retention.sweep_every;
     tokio::spawn(files::check(replicas.files.clone(), parts.history.clone(), config.storage.scrub_every));
-    tokio::spawn(files::sweep(replicas.files.clone(), parts.history.clone(), every, config.cluster.replace_after));
+    tokio::spawn(files::sweep(
+        replicas.files.clone(),
+        parts.history.clone(),
+        cluster.jobs().clone(),
+        every,
+        config.cluster.replace_after,
+    ));
 }
 
 /// Returns once the cluster is founded, and this node has applied the ledger of keys, knows the time and does not drain.

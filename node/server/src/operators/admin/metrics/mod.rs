@@ -11,6 +11,7 @@ use chat::ids::{NodeId, ShardId};
 use chat::incident::Level;
 use chat::limits;
 use chat::state::incident;
+use cluster::jobs::JobStatus;
 use cluster::{ClockState, Cluster, DiskSpace, UnfitCause};
 use node_base::connection_limit::ConnectionLimit;
 use node_control::files::{ClusterFiles, FileCounts};
@@ -74,6 +75,7 @@ pub(super) struct NodeReadings {
     pub(super) leaving: Vec<(NodeId, u64)>,
     /// Number of requests to other nodes about shards that this node does not have.
     pub(super) questions: u64,
+    pub(super) records_read: u64,
     pub(super) file_requests_to_all: u64,
     pub(super) search_cache_bytes: u64,
     pub(super) process: ProcessUse,
@@ -162,6 +164,7 @@ impl Collector for NodeReadings {
         let mut writer = Writer(encoder);
         self.node(&mut writer)?;
         self.fitness(&mut writer)?;
+        self.jobs(&mut writer)?;
         self.clients(&mut writer)?;
         self.storage(&mut writer)?;
         self.files(&mut writer)?;
@@ -223,6 +226,28 @@ impl NodeReadings {
         });
         let help = "Entries that a replica is behind its leader, on the node that leads; absent if it has not answered";
         writer.gauges_by_two("campanile_replica_lag", help, lags)
+    }
+
+    /// The label is `task`, because Prometheus gives each series its own `job`.
+    fn jobs(&self, writer: &mut Writer<'_>) -> fmt::Result {
+        let each = |value: fn(&JobStatus) -> u64| {
+            self.status.jobs.iter().map(move |job| (("task", job.name.clone()), value(job)))
+        };
+        let help = "1 if a background job keeps failing, or if a round of it hangs";
+        writer.gauges("campanile_job_stuck", help, None, each(|job| u64::from(job.trouble.is_some())))?;
+        writer.gauges(
+            "campanile_job_failures",
+            "Failed rounds of a background job in a row",
+            None,
+            each(|job| job.failures),
+        )?;
+        let help = "End of the last successful round of a background job, in Unix time; 0 if it has had none";
+        writer.gauges(
+            "campanile_job_success_timestamp",
+            help,
+            Some(Unit::Seconds),
+            each(|job| job.succeeded_ms / 1_000),
+        )
     }
 
     fn clients(&self, writer: &mut Writer<'_>) -> fmt::Result {
@@ -331,6 +356,7 @@ impl NodeReadings {
         writer.gauges("campanile_shard_held", "1 if this node has a replica of the shard", None, held)?;
         let help = "Requests to other nodes about shards that this node has no replica of";
         writer.counter("campanile_shard_questions", help, None, self.questions)?;
+        writer.counter("campanile_records_read", "Records read from this node's shards", None, self.records_read)?;
         // Other nodes report the figures of the other shards.
         let shards: Vec<_> = shards.iter().filter(|shard| shard.held).collect();
         let terms = shards.iter().map(|shard| (shard_label(shard.shard), shard.term));

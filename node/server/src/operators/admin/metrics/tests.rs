@@ -42,6 +42,7 @@ fn readings() -> NodeReadings {
     clients.closed(CloseCode::GoingAway);
     clients.acked(std::time::Duration::from_millis(3));
     let status = NodeStatus {
+        jobs: cluster::jobs::Jobs::default().status(),
         version: "0.1.0".into(),
         uptime_ms: 1_500,
         sessions: 5,
@@ -84,6 +85,7 @@ fn readings() -> NodeReadings {
         files: Some(ClusterFiles { files: 20, lacking: 8, known: true, silent: Vec::new() }),
         leaving: vec![(2, 11)],
         questions: 4,
+        records_read: 9,
         file_requests_to_all: 2,
         search_cache_bytes: 4_096,
         process: ProcessUse::now(),

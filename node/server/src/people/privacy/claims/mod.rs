@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::limits;
+use cluster::jobs::{Job, Jobs};
 use node_base::clock::unix_ms;
 use node_control::claims::{ClaimVerdict, shipped};
 use parking_lot::Mutex;
-use tokio::time::Instant;
 
 use probe::Evidence;
 pub use probe::ProbeParts;
@@ -69,13 +69,12 @@ impl ClaimsService {
     }
 
     /// Runs until the node stops.
-    pub async fn run(self) {
-        let every = Duration::from_millis(limits::CLAIMS_EVERY_MS);
-        // The first check is delayed, to keep the start of the node fast.
-        let mut clock = tokio::time::interval_at(Instant::now() + every, every);
-        clock.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    pub async fn run(self, jobs: Jobs) {
+        let mut timer = jobs.every(Job::PrivacyClaims, Duration::from_millis(limits::CLAIMS_EVERY_MS));
+        // The first check is left out, to keep the start of the node fast.
+        drop(timer.next().await);
         loop {
-            clock.tick().await;
+            let _round = timer.next().await;
             self.verify().await;
         }
     }

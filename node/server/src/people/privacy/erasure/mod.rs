@@ -10,7 +10,6 @@ mod core;
 pub(crate) mod service;
 mod turns;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -24,6 +23,7 @@ use chat::state::record::{Erasure, ErasureDue};
 use chat::state::{query, team};
 use chat::team::{TeamCommand, newcomer_mark};
 use chat::{level, limits};
+use cluster::jobs::{Job, JobRound, QuietShards};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_auth::directory::{AppGroups, forget_erased};
@@ -31,7 +31,6 @@ use node_auth::registration::{RegistrationError, release_spelling};
 use node_base::clock::{sure_ms, unix_ms};
 use storage::StorageError;
 use storage::vault::Vault;
-use tokio::time::{MissedTickBehavior, interval};
 
 use self::core::{ErasureFacts, ErasureNext};
 use self::turns::ErasureTurns;
@@ -77,26 +76,31 @@ pub type OnLeft = Arc<dyn Fn(AppId, ConversationId, UserId) + Send + Sync>;
 
 impl Eraser {
     pub async fn run(self) {
-        let mut clock = interval(Duration::from_millis(limits::ERASURES_EVERY_MS));
-        clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        // For each shard without erasures, the index of the entry at which this was checked. It stays true until there
-        // is a new entry.
-        let mut without_erasures = BTreeMap::new();
+        let mut timer = self.cluster.jobs().every(Job::Erasures, Duration::from_millis(limits::ERASURES_EVERY_MS));
+        let mut quiet = QuietShards::default();
+        let mut meta_read_at = None;
         let mut turns = ErasureTurns::new(TURN, WARN_EVERY);
         loop {
-            clock.tick().await;
+            let mut round = timer.next().await;
             for running in turns.overdue(Instant::now()) {
                 tracing::warn!(event = "erasure_waits", running_s = running.as_secs(), "an erasure has not ended yet");
             }
+            // The times for cooling off and the certificates are in the metadata shard.
+            let meta_applied = self.cluster.applied(ShardId::META);
+            if std::mem::replace(&mut meta_read_at, meta_applied) != meta_applied {
+                quiet.clear();
+            }
             for shard in (1..=self.cluster.shards()).map(ShardId) {
                 let applied = self.cluster.applied(shard);
-                if !self.is_responsible(shard) || applied.is_some() && without_erasures.get(&shard) == Some(&applied) {
+                if !self.is_responsible(shard) || quiet.contains(shard, applied, sure_ms().unwrap_or(0)) {
                     continue;
                 }
                 match self.process_shard(shard, &mut turns).await {
-                    Ok(true) => drop(without_erasures.insert(shard, applied)),
-                    Ok(false) => {}
-                    Err(error) => tracing::debug!(%shard, %error, "cannot process erasures, will retry"),
+                    Ok(next_ms) => quiet.insert(shard, applied, next_ms),
+                    Err(error) => {
+                        round.fail(&error);
+                        tracing::debug!(%shard, %error, "cannot process erasures, will retry");
+                    }
                 }
             }
         }
@@ -108,39 +112,53 @@ impl Eraser {
     }
 
     /// Processes the erasures of users whose home is this shard, as long as this node is responsible for it. Returns
-    /// true if there are none.
-    async fn process_shard(&self, shard: ShardId, turns: &mut ErasureTurns) -> Result<bool, ErasureError> {
+    /// the time at which one of them is due, unless the logs move before.
+    async fn process_shard(&self, shard: ShardId, turns: &mut ErasureTurns) -> Result<u64, ErasureError> {
         let mut after: Option<Bytes> = None;
+        let mut next_ms = u64::MAX;
         while self.is_responsible(shard) {
             let from = after.clone();
             let read = move |home: &ShardView| query::erasures(home, from.as_deref(), limits::ERASURES_AT_ONCE);
-            let Some(page) = self.cluster.reading(shard, read).await else { return Ok(false) };
+            let Some(page) = self.cluster.reading(shard, read).await else { break };
             let page = page?;
-            let Some((last, ..)) = page.last() else { return Ok(after.is_none()) };
+            let Some((last, ..)) = page.last() else { return Ok(next_ms) };
             after = Some(last.clone());
             for (key, due, erasure) in page {
-                match self.next_step(&due, &erasure) {
-                    Ok(ErasureNext::Wait) => {}
-                    Ok(step) => {
-                        let eraser = self.clone();
-                        let work = async move { eraser.advance(&due, step).await.unwrap_or_else(report_interruption) };
-                        turns.run(key, Box::pin(work)).await;
-                    }
-                    Err(error) => report_interruption(error),
+                let step = self.next_step(&due, &erasure);
+                if let Ok((ErasureNext::Wait, until_ms)) = step {
+                    next_ms = next_ms.min(until_ms);
+                    continue;
                 }
+                next_ms = 0;
+                let eraser = self.clone();
+                let part = key.clone();
+                let work = async move {
+                    let round = eraser.cluster.jobs().round_of_part(Job::Erasures, &part);
+                    if let Err(error) = async { eraser.advance(&due, step?.0).await }.await {
+                        report_interruption(error, round);
+                    }
+                };
+                turns.run(key, Box::pin(work)).await;
             }
         }
-        Ok(false)
+        Ok(0)
     }
 
-    fn next_step(&self, ErasureDue { app, user }: &ErasureDue, erasure: &Erasure) -> Result<ErasureNext, ErasureError> {
+    /// Also returns the time at which the step changes by itself.
+    fn next_step(
+        &self,
+        ErasureDue { app, user }: &ErasureDue,
+        erasure: &Erasure,
+    ) -> Result<(ErasureNext, u64), ErasureError> {
         let meta = self.cluster.view(ShardId::META).ok_or(ErasureError::Ending)?;
         let cooling_off_ms = query::app(&meta, app)?.map_or(0, |app| app.settings.cooling_off_ms);
         let subject = self.vault.name(app.as_str(), Some(user.as_str()));
         // Only the beginning depends on the time, so it needs a reliable clock.
         let sure_ms = sure_ms().unwrap_or(0);
         let facts = ErasureFacts { now_ms: sure_ms, cooling_off_ms, certificate: query::certificate(&meta, subject)? };
-        Ok(core::next_step(erasure, &facts))
+        let until_ms =
+            if erasure.begun_ms.is_none() { erasure.asked_ms.saturating_add(cooling_off_ms) } else { u64::MAX };
+        Ok((core::next_step(erasure, &facts), until_ms))
     }
 
     /// Advances an erasure from this step on, as far as possible now.
@@ -279,8 +297,9 @@ impl Eraser {
     }
 }
 
-fn report_interruption(error: ErasureError) {
+fn report_interruption(error: ErasureError, mut round: JobRound) {
     if !matches!(error, ErasureError::Held) {
+        round.fail(&error);
         tracing::warn!(event = "erasure_waits", %error, "an erasure is interrupted, will retry");
     }
 }

@@ -58,6 +58,7 @@ pub(super) fn start(
     let router = Router::new(cluster.clone(), replicas.forwarding.clone());
     let texts = Texts::new(stored.vault.clone());
     let history = HistoryReader::new(cluster.clone(), EventEncoder::new(BodySealer::new(stored.vault.clone())));
+    crate::clients::session::question::answer_questions(&history);
     let notify_parts = NotifyParts {
         cluster: cluster.clone(),
         router: router.clone(),

@@ -2,6 +2,7 @@
 //! then requested at once, and the caller reads again with the answers.
 
 use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 
 use chat::ids::ShardId;
 use parking_lot::Mutex;
@@ -27,17 +28,46 @@ struct AnswerCache {
     invalidations: u32,
 }
 
-#[derive(Debug, Default)]
-pub(crate) struct ReadAnswers(Mutex<AnswerCache>);
+/// Makes the reads of a whole question that another node has sent. Only the server knows what a question means.
+pub(crate) type WholeReader = Arc<dyn Fn(Arc<ReadAnswers>, &[u8]) + Send + Sync>;
+type AnswerSource = Box<dyn Fn(ShardRead) -> Option<ReadAnswer> + Send + Sync>;
+
+#[derive(Default)]
+pub(crate) struct ReadAnswers {
+    cache: Mutex<AnswerCache>,
+    /// The shard that is read for another node, in the way in which that node will read it.
+    recorded: Option<(ShardId, AnswerSource)>,
+}
 
 impl ReadAnswers {
+    /// Each read of the shard is answered by `source` at once, and kept for [`Self::take_recorded`].
+    pub(crate) fn recording(shard: ShardId, source: AnswerSource) -> Self {
+        Self { cache: Mutex::default(), recorded: Some((shard, source)) }
+    }
+
+    pub(crate) fn records(&self, shard: ShardId) -> bool {
+        self.recorded.as_ref().is_some_and(|(recorded, _)| *recorded == shard)
+    }
+
+    pub(crate) fn take_recorded(&self, shard: ShardId) -> Vec<(ShardRead, ReadAnswer)> {
+        let all = self.cache.lock().answers.remove(&shard).unwrap_or_default().into_iter();
+        let received =
+            |(read, answer)| if let CachedAnswer::Received(answer) = answer { Some((read, answer)) } else { None };
+        all.filter_map(received).collect()
+    }
+
     /// Returns the answer if it is known. Otherwise the read is noted as missing, unless it was requested before.
-    pub(super) fn get_or_request(&self, shard: ShardId, read: ShardRead) -> Option<ReadAnswer> {
-        let AnswerCache { answers, missing, .. } = &mut *self.0.lock();
+    pub(crate) fn get_or_request(&self, shard: ShardId, read: ShardRead) -> Option<ReadAnswer> {
+        let AnswerCache { answers, missing, .. } = &mut *self.cache.lock();
         let of_shard = answers.entry(shard).or_default();
         match of_shard.get(&read) {
             Some(CachedAnswer::Received(answer)) => Some(answer.clone()),
             Some(CachedAnswer::Requested | CachedAnswer::Unavailable) => None,
+            None if self.records(shard) => {
+                let answer = self.recorded.as_ref().and_then(|(_, source)| source(read.clone()))?;
+                of_shard.insert(read, CachedAnswer::Received(answer.clone()));
+                Some(answer)
+            }
             None => {
                 missing.entry(shard).or_default().push(read.clone());
                 of_shard.insert(read, CachedAnswer::Requested);
@@ -47,19 +77,19 @@ impl ReadAnswers {
     }
 
     /// Takes the reads that must be requested now.
-    pub(super) fn take_missing(&self) -> BTreeMap<ShardId, Vec<ShardRead>> {
-        std::mem::take(&mut self.0.lock().missing)
+    pub(crate) fn take_missing(&self) -> BTreeMap<ShardId, Vec<ShardRead>> {
+        std::mem::take(&mut self.cache.lock().missing)
     }
 
     /// Stores an answer. `None` means that no node gave one.
-    pub(super) fn insert(&self, shard: ShardId, read: ShardRead, answer: Option<ReadAnswer>) {
+    pub(crate) fn insert(&self, shard: ShardId, read: ShardRead, answer: Option<ReadAnswer>) {
         let answer = answer.map_or(CachedAnswer::Unavailable, CachedAnswer::Received);
-        self.0.lock().answers.entry(shard).or_default().insert(read, answer);
+        self.cache.lock().answers.entry(shard).or_default().insert(read, answer);
     }
 
     /// Discards the shard's answers because they may be outdated. Returns `false` if that has happened too often.
     pub(crate) fn invalidate(&self, shard: ShardId) -> bool {
-        let mut cache = self.0.lock();
+        let mut cache = self.cache.lock();
         if cache.invalidations >= INVALIDATIONS_MAX {
             return false;
         }

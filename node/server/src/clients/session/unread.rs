@@ -1,0 +1,39 @@
+//! Counts what is unread in all conversations of a user's list.
+
+use bytestring::ByteString;
+use chat::errors::ErrorCode;
+use chat::wire::{ConversationItem, ReadMode, ServerFrame, UnreadCount};
+use node_base::net::frames::encode;
+
+use super::question::ReadPart;
+use super::reads::{SessionReader, read_all};
+use crate::messaging::lists::is_full;
+
+impl SessionReader {
+    pub(super) async fn unread_total(self, re: u64) -> Result<ByteString, ErrorCode> {
+        let (counts, full) = self.count_unread().await?;
+        let unread = counts.iter().map(|count| count.unread).sum();
+        let mentions = counts.iter().map(|count| count.mentions).sum();
+        let conversations = counts.iter().filter(|count| count.unread > 0).count() as u64;
+        Ok(encode(&ServerFrame::UnreadTotal { re, unread, mentions, conversations, full }))
+    }
+
+    pub(super) async fn unread_counts(self, re: u64) -> Result<ByteString, ErrorCode> {
+        let (counts, full) = self.count_unread().await?;
+        Ok(encode(&ServerFrame::UnreadCounts { re, counts, full }))
+    }
+
+    /// The conversations in which something is unread, and whether the list is full.
+    async fn count_unread(&self) -> Result<(Vec<UnreadCount>, bool), ErrorCode> {
+        let listed = self.kept_list(ReadMode::Linearizable).await?;
+        let ahead = self.read_ahead(self.by_shard(&listed, ReadPart::Items), ReadMode::Linearizable).await?;
+        self.gather_after(ahead, move |reader| {
+            let items = read_all(&listed, |conversation| reader.member().item(conversation.clone()))?;
+            let count = |ConversationItem { conversation, head, unread, mentions, .. }| {
+                (unread + mentions > 0).then(|| UnreadCount::new(conversation, head, unread, mentions))
+            };
+            Ok((items.into_iter().flatten().filter_map(count).collect(), is_full(&listed)))
+        })
+        .await
+    }
+}
