@@ -12,6 +12,7 @@ pub mod compare;
 pub mod corpus;
 pub mod crowds;
 pub mod day;
+pub mod desk;
 pub mod engine;
 pub mod files;
 pub mod idle;

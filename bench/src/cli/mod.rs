@@ -10,6 +10,7 @@ mod connections;
 mod corpus;
 mod crowds;
 mod day;
+mod desk;
 mod failover;
 mod groups;
 mod growth;
@@ -79,6 +80,9 @@ enum BenchCommand {
     /// People who type and read in groups: measures CPU and frames for each message.
     #[command(after_help = EXIT_CODES)]
     Day(day::DayArgs),
+    /// A support desk: customers write to one account, and its agents answer and archive.
+    #[command(after_help = EXIT_CODES)]
+    Desk(desk::DeskArgs),
     /// Kills, freezes or disconnects leaders while messages are sent: measures pauses, and checks for lost and
     /// duplicated messages.
     #[command(after_help = EXIT_CODES)]
@@ -196,6 +200,7 @@ fn run() -> Result<u8, BenchFailure> {
         BenchCommand::Reconnect(reconnect) => reconnect.run(),
         BenchCommand::Mixed(mixed) => mixed.run(),
         BenchCommand::Day(day) => day.run(),
+        BenchCommand::Desk(desk) => desk.run(),
         BenchCommand::Failover(failover) => failover.run(),
         BenchCommand::Growth(growth) => growth.run(),
         BenchCommand::Scenario(scenario) => scenario.run(),

@@ -10,6 +10,7 @@ mod backends {
 }
 
 mod hosts {
+    mod distant;
     mod half_failures;
     mod network;
     mod thin_link;
@@ -23,7 +24,9 @@ mod imports {
 
 mod loads {
     mod budget;
+    mod costs;
     mod crowds;
+    mod full_limits;
     mod growth;
     mod idle;
     mod many_files;
@@ -31,6 +34,7 @@ mod loads {
     mod resumes;
     mod rolling;
     mod search_speed;
+    mod size;
     mod soak;
     mod subscribers;
     mod uninvited;
@@ -40,6 +44,7 @@ mod operations {
     mod last_release;
     mod new_machines;
     mod reproducible;
+    mod stuck_job;
     mod year;
 }
 
