@@ -156,6 +156,16 @@ async fn signals_reads_and_questions_about_devices_get_from_each_node_to_each_ot
         assert_eq!(heard, expected, "on node {node}");
     }
 
+    for asking in nodes.clone() {
+        let backend = HttpBackend::of(&stage, asking).await?;
+        for path in nodes.clone().map(|node| format!("/v1/users/{}/devices", name(node))) {
+            until(&format!("node {asking} finds {path}"), async || {
+                Ok(backend.get(&path).await?["devices"][0]["online"] == true)
+            })
+            .await?;
+        }
+    }
+
     // A list asks for the user's conversations, for their rows, and for the user's own arrangement of them.
     let history = json!({"type": "history", "conversation": ConversationId::from(group)});
     let far = node_without(&stage, &group.into(), 1).await?;
@@ -173,16 +183,6 @@ async fn signals_reads_and_questions_about_devices_get_from_each_node_to_each_ot
             Ok(questions(&stage).await? - before <= most)
         })
         .await?;
-    }
-
-    for asking in nodes.clone() {
-        let backend = HttpBackend::of(&stage, asking).await?;
-        for path in nodes.clone().map(|node| format!("/v1/users/{}/devices", name(node))) {
-            until(&format!("node {asking} finds {path}"), async || {
-                Ok(backend.get(&path).await?["devices"][0]["online"] == true)
-            })
-            .await?;
-        }
     }
     Ok(())
 }
