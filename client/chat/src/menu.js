@@ -71,11 +71,12 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
   function actions(message) {
     const { conversation, seq, body, call } = message;
     const text = isFile(body) ? body.text : !call && message.text;
-    const { kind, role } = client.getConversation(conversation);
+    const { kind, role, readOnly } = client.getConversation(conversation);
     const rules = kind === "private" || role !== "member";
     const field = threads.composeAt(back) ?? compose;
     return [
-      isOn(client, "replies") &&
+      !readOnly &&
+        isOn(client, "replies") &&
         item("answer", t("Answer"), () => {
           close(null);
           field.answer(message);

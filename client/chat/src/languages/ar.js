@@ -636,6 +636,7 @@ export default {
   "Make another member the owner before you leave.": "عيّن عضوًا آخر مالكًا قبل المغادرة.",
   "That is more than the service allows.": "هذا أكثر مما تسمح به الخدمة.",
   "You may not write here now.": "لا يمكنك الكتابة هنا الآن.",
+  "You may not write here until {time}.": "لا يمكنك الكتابة هنا حتى {time}.",
   "This person is banned from the group.": "هذا الشخص محظور من المجموعة.",
   "This group is in slow mode. Wait a little before the next message.":
     "المجموعة في الوضع البطيء. انتظر قليلًا قبل الرسالة التالية.",

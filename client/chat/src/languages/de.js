@@ -653,6 +653,7 @@ export default {
   "Make another member the owner before you leave.": "Machen Sie ein anderes Mitglied zum Inhaber, bevor Sie gehen.",
   "That is more than the service allows.": "Das ist mehr, als der Dienst erlaubt.",
   "You may not write here now.": "Sie dürfen hier gerade nicht schreiben.",
+  "You may not write here until {time}.": "Sie dürfen hier bis {time} nicht schreiben.",
   "This person is banned from the group.": "Diese Person ist für die Gruppe gesperrt.",
   "This group is in slow mode. Wait a little before the next message.":
     "Diese Gruppe ist im langsamen Modus. Warten Sie kurz vor der nächsten Nachricht.",

@@ -641,6 +641,7 @@ export default {
   "Make another member the owner before you leave.": "Make another member the owner before you leave.",
   "That is more than the service allows.": "That is more than the service allows.",
   "You may not write here now.": "You may not write here now.",
+  "You may not write here until {time}.": "You may not write here until {time}.",
   "This person is banned from the group.": "This person is banned from the group.",
   "This group is in slow mode. Wait a little before the next message.":
     "This group is in slow mode. Wait a little before the next message.",

@@ -652,6 +652,7 @@ export default {
   "Make another member the owner before you leave.": "Haz propietario a otro miembro antes de salir.",
   "That is more than the service allows.": "Es más de lo que permite el servicio.",
   "You may not write here now.": "Ahora no puedes escribir aquí.",
+  "You may not write here until {time}.": "No puedes escribir aquí hasta el {time}.",
   "This person is banned from the group.": "Esta persona está vetada en el grupo.",
   "This group is in slow mode. Wait a little before the next message.":
     "El grupo está en modo lento. Espera un poco antes del próximo mensaje.",

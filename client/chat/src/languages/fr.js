@@ -656,6 +656,7 @@ export default {
   "Make another member the owner before you leave.": "Nommez un autre propriétaire avant de partir.",
   "That is more than the service allows.": "C’est plus que le service n’autorise.",
   "You may not write here now.": "Vous ne pouvez pas écrire ici pour le moment.",
+  "You may not write here until {time}.": "Vous ne pouvez pas écrire ici avant le {time}.",
   "This person is banned from the group.": "Cette personne est bannie du groupe.",
   "This group is in slow mode. Wait a little before the next message.":
     "Ce groupe est en mode lent. Patientez avant le prochain message.",

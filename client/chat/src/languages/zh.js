@@ -613,6 +613,7 @@ export default {
   "Make another member the owner before you leave.": "退出前请先将群主转让给他人。",
   "That is more than the service allows.": "超出了服务允许的上限。",
   "You may not write here now.": "您现在不能在此发言。",
+  "You may not write here until {time}.": "您在 {time} 之前不能在此发言。",
   "This person is banned from the group.": "此人被禁止加入群组。",
   "This group is in slow mode. Wait a little before the next message.": "群组处于慢速模式，请稍后再发。",
   "This group has ended.": "群组已解散。",

@@ -1,10 +1,11 @@
 // @ts-check
-// How the user stands with other people: contacts, requests and deactivated accounts. A bar at the message field says what matters there.
+// How the user stands with other people: contacts, requests, deactivated accounts and mutes. A bar at the message field says what matters there.
 
 import { focused, make } from "../dom.js";
 import { number, parts, t } from "../language.js";
 import { isDeactivated, isolated, nameOf } from "../people.js";
 import { addStyles } from "../styles.js";
+import { inFull } from "../time.js";
 import { canAsk, contactButtons, contactWith } from "./contacts.js";
 import { makePerson } from "./person.js";
 import { refusedBy, sendWhenAccepted } from "./refused.js";
@@ -60,6 +61,17 @@ export function makeRelations(client, chat) {
     return [make("button", properties, t("Requests to join"), " ", badge)];
   }
 
+  /** Why the user cannot write in the open conversation, and so in its threads. */
+  function whyClosed() {
+    if (isDeactivated(client, peer())) return t("This account is deactivated.");
+    const id = opened.id();
+    const readOnly = id && client.getConversation(id).readOnly;
+    if (!readOnly) return undefined;
+    if (readOnly.reason === "group_dissolved") return t("This group has ended.");
+    if (!readOnly.until) return t("You may not write here now.");
+    return t("You may not write here until {time}.", { time: inFull(readOnly.until) });
+  }
+
   /** @param {Pick<Chat, "at" | "compose">} parts @param {string} className @param {() => HTMLElement[]} contents */
   function addBar({ at, compose }, className, contents) {
     const bar = make("div", { className: `buttons ${className}` });
@@ -94,8 +106,10 @@ export function makeRelations(client, chat) {
     /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose">} parts */
     extend(parts) {
       person.listen(parts);
-      const isClosed = () => isDeactivated(client, peer());
-      addBar(parts, "blocked-bar", () => (isClosed() ? [status(t("This account is deactivated."))] : []));
+      addBar(parts, "blocked-bar", () => {
+        const sentence = whyClosed();
+        return sentence ? [status(sentence)] : [];
+      });
     },
   };
 }

@@ -227,3 +227,38 @@ test("colleagues ask, answer, type and read on", async (t) => {
   await comesFromUnknownAddress(team);
   assert.deepEqual([...nina.problems, ...omar.problems], []);
 });
+
+test("the reason why the user may not write replaces the field, and the draft returns with it", async (t) => {
+  const { clients, pageOf } = await startTeam(t, { nina: "Nina Berg", omar: "Omar Haddad" });
+  const id = await clients.nina.createGroup("Tower", ["omar"]);
+  const ask = (type, more) => clients.nina.request({ type, group: id.slice(2), ...more });
+  await clients.nina.send(id, "Welcome");
+  const { page, problems } = await pageOf("omar");
+  await row(page, "Tower").click();
+  await field(page).fill("Thank you");
+  await page.keyboard.press("Enter");
+  await page.locator(".own [data-icon=sent]").waitFor();
+  await field(page).fill("Half a thought");
+  const bar = page.locator("#compose");
+
+  await ask("change_group", { change: { mute_all: true } });
+  await see(bar, "You may not write here now.");
+  assert.equal(await field(page).isVisible(), false);
+  await look(page, "a muted group");
+  // Whether a message may be edited is for the service to say.
+  await page.locator(".own").click({ button: "right" });
+  await page.getByRole("menuitem", { name: "Edit" }).waitFor();
+  assert.equal(await page.getByRole("menuitem", { name: "Answer", exact: true }).count(), 0);
+  await page.getByRole("menuitem", { name: "Edit" }).click();
+  await field(page).press("Escape");
+  await gone(field(page));
+  await ask("change_group", { change: { mute_all: false } });
+  await field(page).waitFor();
+  assert.equal(await field(page).inputValue(), "Half a thought");
+
+  await ask("mute", { user: "omar", duration_ms: 3_600_000 });
+  await see(bar, /^You may not write here until .*\d/);
+  await ask("dissolve");
+  await see(bar, "This group has ended.");
+  assert.deepEqual(problems, []);
+});
