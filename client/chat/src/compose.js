@@ -6,7 +6,7 @@ import { emoji, loadEmoji, mayHaveShortcode, withEmoji } from "./emoji/shortcode
 import { isOn } from "./features.js";
 import { isFile } from "./files/about.js";
 import { t } from "./language.js";
-import { ALL, findMentions } from "./mentions.js";
+import { ALL, findMentions, searchUnknown } from "./mentions.js";
 import { isOnline, OFFLINE } from "./offline.js";
 import { draftOf, setDraft } from "./own-account.js";
 import { nameOf, titleIn } from "./people.js";
@@ -46,7 +46,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   let sendLater;
   let recorder;
   let writing;
-  let findUnknown;
+  /** Until then no member is known. */
+  let findUnknown = (text, known) => searchUnknown(client, id, text, known);
   /** Sends the text that waits in the field for the search of its names. */
   let sendWaiting;
   const recording = {
@@ -245,7 +246,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     if (!emoji && mayHaveShortcode(field.value)) await loadEmoji();
     if (here !== id || sendWaiting) return;
     const typed = field.value;
-    const search = findUnknown?.(typed, known);
+    const search = findUnknown(typed, known);
     if (!search) return sendField();
     // The text stays in the field meanwhile, so a reload does not lose it and no later message overtakes it.
     const finish = (searched) => {
@@ -294,7 +295,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     const target = id;
     const typed = field.value;
     if (!emoji && mayHaveShortcode(typed)) await loadEmoji();
-    const searched = await findUnknown?.(typed, known);
+    const searched = await findUnknown(typed, known);
     if (target !== id) return undefined;
     const text = withEmoji(typed.trim());
     const named = client.getConversation(id).kind === "group" ? mentions(text, searched) : undefined;

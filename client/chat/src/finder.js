@@ -26,25 +26,6 @@ export async function findPeople(client, text) {
   return withIds(others.map(({ user, profile }) => ({ user, name: profile?.name || user, avatar: profile?.avatar })));
 }
 
-export const NAMED = /(?<![\w.@/])[@＠]([\p{L}\p{N}]+(?:[._-][\p{L}\p{N}]+)*)( [\p{L}\p{N}]+)?/gu;
-
-/**
- * Searches with one word after each @ and with two, because the second need not belong to the name.
- * @param {import("@campanile/client").ChatClient} client @param {string} group @param {string} text
- */
-export async function findNamed(client, group, text) {
-  const names = new Set([...text.matchAll(NAMED)].flatMap(([, first, second = ""]) => [first, first + second]));
-  const found = [];
-  for (const name of names) {
-    /** @type {any} */
-    const frame = { type: "find_people", group, ...searchFor(name) };
-    /** @type {any} */
-    const answer = await client.request(frame);
-    for (const { user, profile } of answer.people) found.push({ user, name: profile?.name || user });
-  }
-  return found;
-}
-
 /**
  * `found(people, text, error)` is called with what the service has for the newest text. Returns whether that is still to come.
  * With `look` it finds something else than people. `retry` repeats a search that has failed.

@@ -1,9 +1,9 @@
 // @ts-check
 // Who can be mentioned in the open group, and whether the user is a member of it.
 
-import { findNamed, makeFinder, NAMED } from "./finder.js";
+import { makeFinder } from "./finder.js";
 import { joinOffer } from "./joining.js";
-import { ALL, findMentions } from "./mentions.js";
+import { searchUnknown } from "./mentions.js";
 import { isOnline } from "./offline.js";
 import { SYSTEM } from "./people.js";
 
@@ -13,8 +13,6 @@ import { SYSTEM } from "./people.js";
 /** The members of a larger group are also searched on the service. */
 const PAGE = 500;
 const FOUND = 6;
-/** A message waits no longer for the search of its names. */
-const WAIT_MS = 2_000;
 
 /**
  * Holds a group's first members, the authors that are shown, and those whom a search has found.
@@ -105,18 +103,7 @@ export function makeMembers(client, { views: { parts }, redraw, signal }) {
       answered = text ? done : undefined;
       find(text);
     },
-    /**
-     * Searches the names in a text that are none of `known`. Without any there is nothing to wait for. A failure finds nobody.
-     * @param {string} text @param {() => Person[]} known @returns {Promise<Person[]> | undefined}
-     */
-    findUnknown(text, known) {
-      if (!group.id || !needsSearch() || !isOnline(client)) return undefined;
-      let rest = text;
-      for (const { start } of findMentions(text, [ALL, ...known()]))
-        rest = `${rest.slice(0, start)} ${rest.slice(start + 1)}`;
-      if (rest.search(NAMED) < 0) return undefined;
-      const search = findNamed(client, group.id.slice(2), rest).catch(() => []);
-      return Promise.race([search, new Promise((resolve) => setTimeout(resolve, WAIT_MS, []))]);
-    },
+    /** Searches the names in a text, unless all members are known. @param {string} text @param {() => Person[]} known */
+    findUnknown: (text, known) => (needsSearch() ? searchUnknown(client, group.id, text, known) : undefined),
   };
 }

@@ -3,10 +3,9 @@
 
 import { show } from "../dialogs/dialogs.js";
 import { make } from "../dom.js";
-import { findNamed } from "../finder.js";
 import { form } from "../forms.js";
 import { t } from "../language.js";
-import { ALL, findMentions } from "../mentions.js";
+import { ALL, findMentions, findNamed } from "../mentions.js";
 import { mentioned, nameOf } from "../people.js";
 import { refusal } from "../words.js";
 import { quoteOf } from "./quotes.js";

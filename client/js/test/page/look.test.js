@@ -76,6 +76,18 @@ test("a pasted text mentions a member beyond the first page", async () => {
   assert.deepEqual(problems, []);
 });
 
+test("a pasted text mentions a member before the extras have loaded", async () => {
+  const page = await newPage(browser);
+  await page.route("**/page/extras-*.js", () => {});
+  await page.goto(`${server.url}/#user=alice&token=any`, { waitUntil: "commit" });
+  await row(page, "Bell ringers").click();
+  const field = page.getByRole("textbox", { name: "Message" });
+  await field.fill("hi @zoe, please look");
+  await field.press("Enter");
+  await page.locator(".own", { hasText: "please look" }).waitFor();
+  assert.deepEqual(await page.evaluate((id) => window.service.last(id).mentions?.users, TEAM), ["zoe"]);
+});
+
 test("nothing typed to one person stands in front of another", async () => {
   const { page, problems } = await enter(browser, { url: server.url });
   const field = page.getByRole("textbox", { name: "Message" });
