@@ -44,6 +44,7 @@ export function createClient(options) {
     getContacts: () => store().people.contacts,
     getStanding: (user) => store().people.standings.get(user),
     getUnread: () => store().getUnread(),
+    getUnreadElsewhere: () => store().views.getUnreadElsewhere(),
     getPositions: () => store().getPositions(),
     getServiceTime: () => engine.serviceTime(),
     conversationId: (target) => store().conversationId(target),

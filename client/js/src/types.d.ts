@@ -166,6 +166,9 @@ export interface Conversation extends Partial<ThreadFields> {
   typing: string[];
 }
 
+/** What is known of an unread conversation without its row. */
+export type UnreadElsewhere = Pick<Conversation, "id" | "unread" | "mentions" | "mutedUntil" | "shelf" | "folders">;
+
 export type Shelf = "main" | "archive" | "hidden";
 
 export interface Folder {
@@ -456,6 +459,8 @@ export interface ChatClient {
   getProfile(user: string): Profile | undefined;
   getPresence(user: string): Presence | undefined;
   getUnread(): { messages: number; mentions: number; conversations: number };
+  /** The unread conversations that `getUnread` counts and the list has not loaded. An older service names none. */
+  getUnreadElsewhere(): readonly UnreadElsewhere[];
 
   /** The id of a conversation: `p:alice:bob`, `g:…`. */
   conversationId(target: Target): string;

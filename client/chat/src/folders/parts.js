@@ -2,7 +2,7 @@
 // The parts of the list: the main one, folders, the archive, and what is hidden. A part's key is a shelf or a folder's id.
 // The part `unread` cuts across them.
 
-/** @import { Conversation, ListFilter, Shelf } from "@campanile/client" */
+/** @import { Conversation, ListFilter, Shelf, UnreadElsewhere as Counts } from "@campanile/client" */
 
 /** @param {string} key @returns {key is Shelf} */
 export const isShelf = (key) => /^(main|archive|hidden)$/.test(key);
@@ -15,15 +15,15 @@ export const filterOf = (key) =>
 export const isInPart = (key, one, open) =>
   key === "unread" ? one.shelf !== "hidden" && (one.unread > 0 || one.id === open) : partsOf(one).includes(key);
 
-/** A folder has its archived conversations too, but no hidden ones. @param {Conversation} conversation */
+/** A folder has its archived conversations too, but no hidden ones. @param {Counts} conversation */
 export const partsOf = ({ shelf, folders }) => (shelf === "hidden" ? [shelf] : [shelf, ...folders]);
 
-/** @param {Conversation} conversation @param {number} now */
+/** @param {Counts} conversation @param {number} now */
 const isNew = ({ unread, mentions, mutedUntil }, now) => mentions > 0 || (unread > 0 && mutedUntil <= now);
 
 /**
  * How many conversations of each part are unread and not muted. Parts without conversations are missing.
- * @param {readonly Conversation[]} conversations @param {number} now
+ * @param {readonly Counts[]} conversations @param {number} now
  */
 export function unreadByPart(conversations, now) {
   /** @type {Map<string, number>} */

@@ -46,14 +46,17 @@ export function makeTabs(client, { at, stored, list, signal }) {
     const { items, hasMore, loading, full } = client.getConversations();
     const folders = client.getFolders();
     const isOffered = client.supports("folders");
+    // The site may have brought an older client.
+    const elsewhere = client.getUnreadElsewhere?.();
+    const all = [...items, ...(elsewhere ?? [])];
     // A mute ends without a word from the service.
-    const muted = items.filter(({ mutedUntil }) => mutedUntil > Date.now()).length;
-    const now = [items, folders, isOffered, wanted, muted, list.isEmpty()];
+    const muted = all.filter(({ mutedUntil }) => mutedUntil > Date.now()).length;
+    const now = [items, elsewhere, folders, isOffered, wanted, muted, list.isEmpty()];
     if (now.every((value, place) => value === seen[place])) return;
     seen = now;
     const exists = isShelf(wanted) || wanted === "unread" || folders.some(({ id }) => id === wanted);
     show(isOffered && exists ? wanted : "main", hasMore);
-    const unread = unreadByPart(items, Date.now());
+    const unread = unreadByPart(all, Date.now());
     const parts = [{ id: "main", name: t("All") }, { id: "unread", name: t("Unread") }, ...folders];
     // Archived conversations may be among those that are not loaded.
     if (unread.has("archive") || hasMore || shown === "archive") parts.push({ id: "archive", name: t("Archive") });

@@ -2,7 +2,7 @@
 
 /** @import { Arrangement, Shelf, Target } from "../types.js" */
 /** @import { Store } from "./store.js" */
-/** As the service has it. @typedef {{ shelf?: Shelf, returns_after?: number, folders?: string[] }} Arranged */
+/** As the service has it. @typedef {{ shelf?: Shelf, returns_after?: number | null, folders?: string[] }} Arranged */
 
 /** @param {Store} store @param {Target} target @param {Arrangement} arrangement */
 export function arrange(store, target, { shelf, stay, folders }) {

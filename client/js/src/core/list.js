@@ -6,8 +6,6 @@ import { stable } from "./stable.js";
 
 const PAGE = 50;
 const MOST = 500;
-/** The service cuts a list that grows beyond this, and does not say which rows have left. */
-const KEPT = 2_200;
 
 /**
  * What is known of a conversation.
@@ -148,8 +146,8 @@ export class List {
 
   /** The service does not rewrite an arrangement when a message brings the conversation back. @param {Entry} conversation */
   shelfOf({ arranged, last, answered }) {
-    const { shelf = "main", returns_after = Infinity } = arranged ?? {};
-    return Math.max(last?.seq ?? 0, answered) > returns_after ? "main" : shelf;
+    const { shelf = "main", returns_after } = arranged ?? {};
+    return Math.max(last?.seq ?? 0, answered) > (returns_after ?? Infinity) ? "main" : shelf;
   }
 
   /** Shows what has changed. @param {Entry} conversation @param {Partial<Conversation>} [changes] */
@@ -169,12 +167,8 @@ export class List {
     conversation.view = after;
     conversation.listed = listed;
     if (listed) this.order.splice(this.#at(conversation), 0, conversation);
-    if (this.order.length > KEPT) {
-      this.full = true;
-      // As in the service, what is unread or pinned leaves last.
-      const quiet = this.order.filter((one) => one !== conversation && !one.view.unread && !one.view.pinned);
-      this.update(quiet.pop() ?? this.order[KEPT], {}, false);
-    }
+    // After the first paint, because so many rows never come before it.
+    this.#store.lateCode?.shorten(this, conversation);
     if (after.readOnly !== before.readOnly)
       this.#store.extended(({ planWriting }) => planWriting(this.#store, conversation));
     this.#store.threads.inherit(conversation, before);
@@ -361,8 +355,7 @@ export class List {
     if (event.mentions?.roles?.length) isKnown = false;
     // A ban does not say whether the user was a member.
     if (!isKnown || event.event === "banned") this.look(conversation);
-    else if (event.event !== "message")
-      this.#store.extended(({ followGroup }) => followGroup(this.#store, view, event));
+    else this.#store.extended(({ followEvent }) => followEvent(this.#store, view, event));
     if (isAside && event.event === "message") conversation.answered = seq;
     if (isAside) return this.update(conversation, { head: seq });
     const changes = event.event === "message" ? this.#message(conversation, event) : this.#member(view, event);

@@ -3,7 +3,7 @@
 import { changed } from "./message.js";
 import { stable } from "./stable.js";
 
-/** @import { Conversation, Target } from "../types.js" */
+/** @import { Conversation, Target, UnreadElsewhere } from "../types.js" */
 /** @import { Store } from "./store.js" */
 
 /** The store's views, with the changes that are listed as waiting. */
@@ -11,6 +11,8 @@ export class Overlay {
   #store;
   /** By the store's value. Apps redraw what is not the same object. @type {WeakMap<object, { requests: object, value: any }>} */
   #known = new WeakMap();
+  /** @type {{ version?: number, counts: UnreadElsewhere[] }} */
+  #elsewhere = { counts: [] };
 
   /** @param {Store} store */
   constructor(store) {
@@ -56,6 +58,21 @@ export class Overlay {
 
   getConversations() {
     return this.#list(this.#store.getConversations(), this.#conversation, this.#store.list.inOrder);
+  }
+
+  getUnreadElsewhere() {
+    const { list, version } = this.#store;
+    if (version === this.#elsewhere.version) return this.#elsewhere.counts;
+    const counts = [...list.elsewhere].flatMap(([id, { unread, mentions = 0, head = 0 }]) => {
+      const conversation = list.all.get(id);
+      // The sum of an older service has no id.
+      if (!id || !conversation || conversation.listed) return [];
+      const { mutedUntil, folders } = this.#conversation(conversation.view);
+      // Only the row would tell whether the events since it was archived are messages.
+      return { id, unread, mentions, mutedUntil, folders, shelf: list.shelfOf({ ...conversation, answered: head }) };
+    });
+    this.#elsewhere = { version, counts: stable(this.#elsewhere.counts, counts) };
+    return this.#elsewhere.counts;
   }
 
   /** @param {Target} target */

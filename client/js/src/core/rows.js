@@ -1,10 +1,14 @@
-// What the list needs only after its first paint: the rows that are not loaded, and what a group's events leave open.
+// What the list needs only after its first paint: the rows that are not loaded, and what events leave open.
 
-/** @import { Conversation, ListFilter } from "../types.js" */
+/** @import { Conversation, ListFilter, Target } from "../types.js" */
 /** @import { Entry } from "./list.js" */
 /** @import { Store } from "./store.js" */
 
 const PAGE = 500;
+/** The service cuts a list that grows beyond this, and does not say which rows have left. */
+const KEPT = 2_200;
+/** Between two requests for the profile of somebody who keeps writing. */
+const NAME_MS = 60_000;
 /** Between two requests for doubtful rows. */
 const LOOK_MS = 1_000;
 /** A row names the other members of a group of at most this size. */
@@ -19,6 +23,14 @@ export function askDoubtful(store) {
     list.ask(list.doubtful);
     list.doubtful.clear();
   });
+}
+
+/** As in the service, what is unread or pinned leaves last. @param {Store["list"]} list @param {Entry} newest */
+export function shorten(list, newest) {
+  if (list.order.length <= KEPT) return;
+  list.full = true;
+  const quiet = list.order.filter((one) => one !== newest && !one.view.unread && !one.view.pinned);
+  list.update(quiet.pop() ?? list.order[KEPT], {}, false);
 }
 
 /** An older service must count all again. @param {Store} store */
@@ -68,11 +80,21 @@ function checkRows(list, counts) {
   }
 }
 
+/** No event tells of a changed profile. These are the names that a row shows. @param {Store} store @param {Target} target */
+export function renewNames(store, target) {
+  const { peer, others = [] } = store.find(target).view;
+  store.people.want([peer, ...others], true);
+}
+
 /**
- * Asks for the row if the event may change who the others are, or whether the user can write.
+ * Asks for the row if the event may change who the others are, or whether the user can write. A private message renews its author's
+ * name. In a group, every member would ask for every author.
  * @param {Store} store @param {Conversation} before The row before the event. @param {any} event
  */
-export function followGroup({ list, limits, user }, before, event) {
+export function followEvent(store, before, event) {
+  const { list, limits, people, user } = store;
+  if (event.event === "message" && event.from === before.peer)
+    store.sparingly(`name ${event.from}`, NAME_MS, () => people.want([event.from], true));
   const [kind = event.event] = Object.keys(event.change ?? {});
   // A new owner takes the role from the old one.
   const isOwn = [undefined, user].includes(event.user) || event.role === "owner";

@@ -43,6 +43,8 @@ const ABSENCE_MS = 600_000;
 const ONCE = /^((call_)?signal|stream|typing|logout|refresh|change_factors|(start|answer)_call)$/;
 /** How the id of a thread begins. The id of its conversation follows. */
 const THREAD = /^t:(\d+):/;
+/** @type {import("../types.js").UnreadElsewhere[]} */
+const NO_COUNTS = [];
 
 export class Store {
   /** The shell sets it before each call, in milliseconds. */
@@ -318,6 +320,8 @@ export class Store {
   /** @param {Target} target @param {{ at?: number | "unread" }} [options] */
   open(target, { at } = {}) {
     this.timelines.open(this.place(target), at);
+    // What is opened before this code is here has its names from this connection.
+    this.lateCode?.renewNames(this, target);
   }
 
   /** The end of `open`. @param {Target} target */
@@ -374,6 +378,11 @@ export class Store {
 
   getUnread() {
     return this.list.unread();
+  }
+
+  /** The counts are asked for by the code that is loaded later, whose views have them. */
+  getUnreadElsewhere() {
+    return NO_COUNTS;
   }
 
   /** @param {Target} target */

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addLateCode } from "../../src/core/extras.js";
+import { Overlay } from "../../src/core/overlay.js";
 import { Service } from "./service.js";
 import { line, Talk } from "./talk.js";
 
@@ -231,4 +232,77 @@ test("a mute ends by the service's clock", () => {
     talk.later(1);
     assert.deepEqual([talk.store.getConversation(TEAM).readOnly, askedRows(talk)], [undefined, [TEAM]]);
   }
+});
+
+test("a conversation that is archived to stay does so, as the node spells it", () => {
+  const talk = new Talk();
+  talk.up([line(TEAM, 1)], KEYED);
+  const arrangement = { shelf: "archive", returns_after: null, folders: [] };
+  talk.say({ type: "items_changed", items: [{ item: "arrangement", conversation: TEAM, arrangement }] });
+  talk.say({ ...QUESTION, type: "event", conversation: TEAM, seq: 2, time_ms: 2 });
+  assert.equal(talk.store.getConversation(TEAM).shelf, "archive");
+});
+
+test("the counts of conversations that are not loaded come with their shelves, folders and mutes", () => {
+  const { service, talk, settle } = desk(8);
+  const overlay = new Overlay(talk.store);
+  const elsewhere = () => overlay.getUnreadElsewhere();
+  const archived = (number, arrangement) => ({
+    item: "arrangement",
+    conversation: customer(number),
+    arrangement: { shelf: "archive", ...arrangement },
+  });
+  const items = [
+    { item: "folder", id: "f", folder: { name: "Work" } },
+    archived(0, { returns_after: 1, folders: ["f"] }),
+    archived(1, { returns_after: 0 }),
+    { item: "marks", conversation: customer(2), marks: { muted_until_ms: 9 } },
+  ];
+  talk.say({ type: "items_changed", items });
+  service.answer({ type: "read", conversation: customer(3), seq: 1 });
+  service.happen(customer(4), QUESTION);
+  settle();
+  const usual = { unread: 1, mentions: 0, mutedUntil: 0, shelf: "main", folders: [] };
+  assert.deepEqual(
+    elsewhere().toSorted((a, b) => a.id.localeCompare(b.id)),
+    [
+      { ...usual, id: customer(0), shelf: "archive", folders: ["f"] },
+      { ...usual, id: customer(1) },
+      { ...usual, id: customer(2), mutedUntil: 9 },
+    ],
+  );
+  const before = elsewhere();
+  talk.say({ type: "presence", users: [] });
+  assert.equal(elsewhere(), before);
+});
+
+test("names are read again on opening, and with a private message at most once a minute", () => {
+  const talk = new Talk();
+  const [bob, crowd] = ["p:alice:bob", "g:crowd"];
+  talk.up([line(bob, 1), line(TEAM, 1, { others: ["eve"] }), line(crowd, 1, { members: 6 })], KEYED);
+  /** Returns whose profiles are asked for, and answers with this name. */
+  function renamed(name, pause = 100) {
+    talk.later(pause);
+    talk.later(100);
+    return talk.asked("profiles").flatMap((request) => {
+      talk.answer(request, { profiles: request.users.map((user) => ({ user, name })) });
+      return request.users;
+    });
+  }
+  function write(conversation, from) {
+    const seq = talk.store.getConversation(conversation).head + 1;
+    talk.say({ ...QUESTION, type: "event", conversation, seq, time_ms: seq, from });
+  }
+  talk.store.loadProfiles(["bob", "eve"]);
+  renamed("Old");
+  for (const id of [bob, TEAM, crowd]) talk.store.open(id);
+  assert.deepEqual(renamed("Opened"), ["bob", "eve"]);
+  write(TEAM, "eve");
+  write(bob, "alice");
+  assert.deepEqual(renamed("Nobody"), []);
+  write(bob, "bob");
+  assert.deepEqual(renamed("Written"), ["bob"]);
+  assert.deepEqual([talk.store.getConversation(bob).title, talk.store.getProfile("eve").name], ["Written", "Opened"]);
+  write(bob, "bob");
+  assert.deepEqual([renamed("Soon"), renamed("Later", 60_000), renamed("Never", 60_000)], [[], ["bob"], []]);
 });

@@ -90,14 +90,14 @@ impl Views {
                     place.row.pinned = item["marks"].flag("pinned");
                     place.row.marked_unread = item["marks"].flag("unread");
                     place.row.muted_until_ms = item["marks"].number("muted_until_ms");
-                    if place.row.pinned && !place.is_listed {
+                    if (place.row.pinned || place.row.marked_unread) && !place.is_listed {
                         missing.insert(place.id.clone());
                     }
                 }
                 _ => {}
             }
         }
-        // They belong on top, however long nothing has happened in them.
+        // Pinned ones belong on top and marked ones look unread, however long nothing has happened in them.
         self.ask_rows(missing);
     }
 }

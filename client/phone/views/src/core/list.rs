@@ -144,6 +144,7 @@ impl Views {
     pub(super) fn enlist(&mut self, slot: Slot) {
         let was_listed = std::mem::replace(&mut self.update(slot).is_listed, true);
         if !was_listed && self.listed_rows() > KEPT_ROWS {
+            self.list.is_full = true;
             // As in the service, what is unread or pinned leaves last.
             let order = self.order();
             let is_quiet = |row: &Row| row.unread == 0 && !row.marked_unread && !row.pinned;
@@ -462,6 +463,8 @@ impl Views {
         };
         if needs_service || is_outdated || seq != row.head + 1 {
             self.refresh_row(slot);
+        } else if kind == "message" {
+            self.renew_author(slot, event.text("from"));
         }
         self.update(slot).row.head = seq;
         if is_aside {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::Views;
-use super::place::{Row, Slot};
+use super::place::{Place, Row, Slot};
 use super::waiting::Timer;
 use crate::command::Target;
 use crate::json::{Fields, compact};
@@ -18,6 +18,8 @@ const PRESENCE_USERS: usize = 500;
 const PROFILES: usize = 5_000;
 /// Wishes within this time share a request.
 const GATHER_MS: u64 = 20;
+/// Between two requests for the profile of somebody who keeps writing.
+const NAME_PAUSE_MS: u64 = 60_000;
 /// The service is told of typing once in this time, and a sign of it is shown a little longer.
 const TYPING_PAUSE_MS: u64 = 3_000;
 const TYPING_SHOWN_MS: u64 = 5_000;
@@ -109,6 +111,20 @@ impl Views {
         users.extend(place.lines().iter().flat_map(Line::people));
         users.extend(place.quoted().flat_map(Message::people));
         self.want_profiles(users, false);
+    }
+
+    /// No event tells of a changed profile. These are the names that a row shows.
+    pub(super) fn renew_names(&mut self, slot: Slot) {
+        let Place { peer, row, .. } = self.parent(slot);
+        self.want_profiles(peer.iter().chain(&row.others).cloned().collect(), true);
+    }
+
+    /// Only in a private conversation: in a group, every member would ask for every author.
+    pub(super) fn renew_author(&mut self, slot: Slot, author: &str) {
+        if self.places[slot].peer.as_deref() == Some(author) {
+            let users = vec![author.to_owned()];
+            self.throttled_by(Timer::Name(slot), NAME_PAUSE_MS, |views| views.want_profiles(users, true));
+        }
     }
 
     fn load_profiles(&mut self) {

@@ -121,6 +121,7 @@ impl Views {
         self.messages_changed(slot);
         self.move_timeline(slot, goal);
         self.want_people_of(slot);
+        self.renew_names(slot);
     }
 
     pub(super) fn close(&mut self, slot: Slot) {

@@ -30,6 +30,7 @@ pub(super) enum Timer {
     RefreshThread(Slot),
     CountThreads,
     Profiles,
+    Name(Slot),
     Presence,
     Typing(Slot, String),
     OwnTyping(Slot),
@@ -166,10 +167,19 @@ impl Views {
 
     /// Acts now, and from then on at most once a second.
     pub(super) fn throttled(&mut self, timer: Timer, action: impl FnOnce(&mut Self) + Send + 'static) {
+        self.throttled_by(timer, 1_000, action);
+    }
+
+    pub(super) fn throttled_by(
+        &mut self,
+        timer: Timer,
+        pause_ms: u64,
+        action: impl FnOnce(&mut Self) + Send + 'static,
+    ) {
         if let Some(planned) = self.waiting.planned.iter_mut().find(|planned| planned.timer == timer) {
-            planned.action = Box::new(move |views| views.throttled(timer, action));
+            planned.action = Box::new(move |views| views.throttled_by(timer, pause_ms, action));
         } else {
-            self.after(timer, 1_000, |_| {});
+            self.after(timer, pause_ms, |_| {});
             action(self);
         }
     }

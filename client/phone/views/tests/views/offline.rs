@@ -117,7 +117,8 @@ fn a_flood_and_typing_cause_few_writes() {
     }
     phone.wait(2_000);
     phone.hear(json!({"type": "typing", "conversation": CHAT, "user": "bob"}));
-    phone.wait(10_000);
+    // Bob's name is asked for once more, a minute after the first message.
+    phone.wait(120_000);
     assert_eq!(phone.commits, before + 1);
     assert_eq!(phone.restart(1).shown("seq"), Vec::from_iter(470..500));
     assert!(phone.views.wake_at_ms().unwrap() > START_MS + 3_600_000, "an idle phone sleeps");

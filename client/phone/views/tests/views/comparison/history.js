@@ -103,6 +103,9 @@ function notice(conversation) {
   const thread = oneIn(3) && someThread(conversation);
   if (thread) service.follow(conversation, thread, oneIn(2));
   if (oneIn(3)) service.answer({ type: "mark", conversation, pinned: oneIn(2), muted_until_ms: draws });
+  // In a long list, this one may not be loaded.
+  const old = `p:alice:user${draws % 55}`;
+  if (service.conversations.has(old)) service.answer({ type: "mark", conversation: old, unread: true });
   service.isFull = oneIn(2);
   if (oneIn(25)) {
     service.erased.add(user);
