@@ -28,6 +28,7 @@ export async function startTeam(t, names) {
     dev,
     browser,
     clients,
+    tokenOf,
     pageOf: (user, context) => enter(browser, { url: dev.page, user, token: tokenOf(user), context }),
     command: (...words) => promisify(execFile)(process.env.CAMPANILE_BIN, [...words, "--config", dev.config]),
   };

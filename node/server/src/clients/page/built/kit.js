@@ -1,5 +1,5 @@
-import "./page/kit-NEH56RY2.js";
-import "./page/chunk-MB3TUWVM.js";
-import "./page/chunk-XBIP4WGC.js";
+import "./page/kit-VAMWLPL5.js";
+import "./page/chunk-EEK7GBBI.js";
+import "./page/chunk-ZMWTRHXG.js";
 import "./page/chunk-IMDCOXNH.js";
 import "./page/chunk-WOT6VMZA.js";
