@@ -1966,6 +1966,13 @@ fn grants() {
 }
 
 #[test]
+fn items_in_use() {
+    let mut in_use = chat::state::record::ItemsInUse::default();
+    in_use.version = 300;
+    state("items_in_use", in_use);
+}
+
+#[test]
 fn the_index_of_addresses() {
     use chat::state::record::{AddressHash, AddressHolder, AppAddressIndex};
 

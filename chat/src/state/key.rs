@@ -91,7 +91,7 @@ pub(crate) use thread::{
 pub(crate) use user::{
     all_expiring, all_mentioned, app_push, burning, deleted, expiring, hidden_read, hidden_reads, mentioned,
     mentions_by_message, message_mentions, pair, parse_expiring, push, pushes, user_change, user_changes, user_item,
-    user_items, user_items_head,
+    user_items, user_items_head, user_items_in_use,
 };
 pub(crate) use user::{all_pushes, arrangements, folders, parse_user_item, push_addresses, push_owner, push_owners};
 

@@ -92,8 +92,8 @@ pub use staff::{ClosedStaff, RetiredRoot, RootSecrets, StaffAccount, StaffLogout
 pub use team::{AppLogo, AppTeam, GroupGrant, HookMaker, IncomingHook, MemberGrants, WaitingNewcomer};
 pub use thread::{FollowedThread, FollowedThreads, ThreadAnswer, ThreadFollower, ThreadHead, ThreadRun};
 pub use user::{
-    Burning, Deleted, Expiring, ItemPlace, ItemsHead, MailedUser, Mentioned, MessageMentions, Pair, PushAddresses,
-    PushOwner, PushRegistration, StoredItem,
+    Burning, Deleted, Expiring, ItemPlace, ItemsHead, ItemsInUse, MailedUser, Mentioned, MessageMentions, Pair,
+    PushAddresses, PushOwner, PushRegistration, StoredItem,
 };
 
 /// A user of an app.

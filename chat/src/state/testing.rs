@@ -1,5 +1,8 @@
 //! Helpers for the state machine's tests.
 
+use std::cell::Cell;
+use std::convert::Infallible;
+
 use bytes::Bytes;
 use uuid::Uuid;
 
@@ -11,7 +14,7 @@ use crate::ids::{AppId, ClientMsgId, ConversationId, GroupId, UserId};
 use crate::sealed::SealedText;
 use crate::state::memory::MemoryState;
 use crate::state::query;
-use crate::state::view::Delta;
+use crate::state::view::{Delta, View};
 
 pub(crate) fn app() -> AppId {
     AppId::new("main").unwrap()
@@ -144,5 +147,20 @@ impl Shard {
             Some(query::Located::Inline(at, _, event)) if at == seq => event,
             other => panic!("no inline event at {seq}: {other:?}"),
         }
+    }
+}
+
+/// Counts the records that scans return.
+pub(crate) struct CountedView<'a>(pub(crate) &'a MemoryState, pub(crate) Cell<usize>);
+
+impl View for CountedView<'_> {
+    type Error = Infallible;
+
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Infallible> {
+        self.0.get(key)
+    }
+
+    fn scan(&self, prefix: &[u8], after: Option<&[u8]>, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Infallible> {
+        self.0.scan(prefix, after, limit).inspect(|pairs| self.1.set(self.1.get() + pairs.len()))
     }
 }

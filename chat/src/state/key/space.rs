@@ -207,6 +207,7 @@ pub(crate) enum Space {
     AddressHash = 68,
     AddressHolder = 69,
     AppAddressIndex = 77,
+    ItemsInUse = 78,
 }
 
 /// Passes the bytes of a key to `write`, in pieces. The pieces of `last` form one part.

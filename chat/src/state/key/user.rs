@@ -67,6 +67,10 @@ pub(crate) fn user_items_head(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::UserItemsHead, &[], user.as_str().as_bytes())
 }
 
+pub(crate) fn user_items_in_use(app: &AppId, user: &UserId) -> Bytes {
+    of_app(app, Space::ItemsInUse, &[], user.as_str().as_bytes())
+}
+
 pub(crate) fn user_items(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::UserItem, &[user.as_str().as_bytes()], &[])
 }

@@ -66,7 +66,6 @@ fn add_earlier<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId) -> ApplyResul
 #[cfg(test)]
 mod tests {
     use std::cell::Cell;
-    use std::convert::Infallible;
 
     use uuid::Uuid;
 
@@ -74,26 +73,10 @@ mod tests {
     use crate::command::{Command, ConversationCommand};
     use crate::ids::ClientMsgId;
     use crate::sealed::SealedText;
-    use crate::state::memory::MemoryState;
     use crate::state::query::StoredReview;
-    use crate::state::testing::{Shard, app, create, group, ok, private, send};
+    use crate::state::testing::{CountedView, Shard, app, create, group, ok, private, send};
 
     const PAGE: usize = 100;
-
-    /// Counts the records that scans return.
-    struct CountedView<'a>(&'a MemoryState, Cell<usize>);
-
-    impl View for CountedView<'_> {
-        type Error = Infallible;
-
-        fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Infallible> {
-            self.0.get(key)
-        }
-
-        fn scan(&self, prefix: &[u8], after: Option<&[u8]>, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Infallible> {
-            self.0.scan(prefix, after, limit).inspect(|pairs| self.1.set(self.1.get() + pairs.len()))
-        }
-    }
 
     fn held(id: u128) -> ConversationCommand {
         let ConversationCommand::Send { client_msg_id, digest, body, relations } = send(id, "hm") else { panic!() };

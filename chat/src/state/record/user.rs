@@ -66,6 +66,14 @@ pub struct ItemsHead {
     pub forgotten: u64,
 }
 
+/// Where the search for an item that can make room begins. Only a full account has it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ItemsInUse {
+    /// All items up to this version are in use.
+    pub version: u64,
+}
+
 /// An item of a user. It is identified by the key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredItem {
@@ -153,6 +161,7 @@ stored! {
     Burning in Burning: MESSAGE { originals: G3 } => MESSAGE_TRACES;
     Deleted in Deleted: MEMBERSHIP { ranges: G2 } => READING;
     ItemsHead in UserItemsHead: KEPT { version: G1, items: G1, forgotten: G1 } => USER_INDEX;
+    ItemsInUse in ItemsInUse: KEPT { version: G1 } => USER_INDEX;
     StoredItem in UserItem: KEPT { version: G1, stamp: G1, value: G4 } => USER_ITEMS.preserved();
     ItemPlace in UserChange: KEPT { key: G3 } => USER_ITEMS;
     Pair in Pair: PAIR { stamp: G1, asked_by: G3, asked_ms: G2, text: G4, since_ms: G2, blocked_by: G3 } => PAIRS;

@@ -11,14 +11,14 @@ use crate::ids::{AppId, ConversationId, UserId};
 use crate::sealed::SealedText;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::privacy::erasing;
-use crate::state::record::{ItemPlace, ItemsHead, ListEntry, Record, StoredItem, UserPicture};
+use crate::state::record::{ItemPlace, ItemsHead, ItemsInUse, ListEntry, Record, StoredItem, UserPicture};
 use crate::state::view::View;
 use crate::state::{key, pictures};
 use crate::user::{self, Contact, Item, ItemKey, ItemValue, Marks, Profile, UserSettings};
 use crate::{level, limits, picture};
 
 /// The number of changes to read at once while searching for a removed item.
-const FORGET_STEP: usize = 256;
+const FORGET_STEP: usize = 16;
 
 pub(crate) fn set_profile<V: View>(
     work: &mut Overlay<'_, V>,
@@ -202,6 +202,11 @@ fn store_item<V: View>(
     work.store(head_key, &head);
     work.store(key::user_change(app, user, version), &ItemPlace { key: key.clone() });
     work.store(record_key, &StoredItem { version, stamp, value: value.clone() });
+    if head.items as usize >= limits::USER_ITEMS && work.level >= level::ITEMS_MAKE_ROOM {
+        // A refusal stores nothing, so the search is done ahead of it.
+        let in_use = oldest_deleted(work, app, user)?.map_or(version, |(_, deleted)| deleted - 1);
+        work.store(key::user_items_in_use(app, user), &ItemsInUse { version: in_use });
+    }
     let item = Item { version, key, value };
     work.emit(Committed::ItemChanged { app: app.clone(), user: user.clone(), item: Box::new(item) });
     Ok(true)
@@ -231,32 +236,42 @@ pub(super) fn remove_if_spent<V: View>(
     Ok(())
 }
 
-/// Forgets the item that was removed first, or that was spent before feature level 9, to free space.
+/// Forgets the oldest removed item, to free space.
 fn remove_oldest_deleted<V: View>(
     work: &mut Overlay<'_, V>,
     app: &AppId,
     user: &UserId,
     head: &mut ItemsHead,
 ) -> ApplyResult<(), V> {
+    let (key, version) = oldest_deleted(work, app, user)?.ok_or(ApplyError::Rejected(ErrorCode::LimitReached))?;
+    work.remove(key::user_item(app, user, &key));
+    work.remove(key::user_change(app, user, version));
+    head.items -= 1;
+    head.forgotten = version;
+    Ok(())
+}
+
+/// The item that was removed first, or that was spent before feature level 9, with its version.
+fn oldest_deleted<V: View>(
+    work: &Overlay<'_, V>,
+    app: &AppId,
+    user: &UserId,
+) -> ApplyResult<Option<(ItemKey, u64)>, V> {
     let prefix = key::user_changes(app, user);
-    let mut after = None;
+    let in_use: Option<ItemsInUse> = work.load(&key::user_items_in_use(app, user))?;
+    let mut after = in_use.map(|in_use| key::user_change(app, user, in_use.version));
     loop {
         let changes = View::scan(work, &prefix, after.as_deref(), FORGET_STEP).map_err(ApplyError::View)?;
-        for (change, record_key) in &changes {
-            let ItemPlace { key } = Record::from_bytes(record_key);
-            let item_key = key::user_item(app, user, &key);
-            let Some(item) = work.load::<StoredItem>(&item_key)? else { continue };
+        for (_, place) in &changes {
+            let ItemPlace { key } = Record::from_bytes(place);
+            let Some(item) = work.load::<StoredItem>(&key::user_item(app, user, &key))? else { continue };
             if item.value.is_none() || is_spent(work, app, user, &key)? {
-                work.remove(item_key);
-                work.remove(change.clone());
-                head.items -= 1;
-                head.forgotten = item.version;
-                return Ok(());
+                return Ok(Some((key, item.version)));
             }
         }
         match changes.last() {
             Some((last, _)) if changes.len() == FORGET_STEP => after = Some(last.clone()),
-            _ => return Err(ApplyError::Rejected(ErrorCode::LimitReached)),
+            _ => return Ok(None),
         }
     }
 }

@@ -1,7 +1,7 @@
 use super::*;
-use crate::command::{Command, ListChange, UserCommand};
+use crate::command::{Command, EntryBatch, ListChange, UserCommand};
 use crate::state::query;
-use crate::state::testing::{Shard, app, duplicate, group, ok, rejected, user};
+use crate::state::testing::{CountedView, Shard, app, duplicate, group, ok, rejected, user};
 use crate::user::{ContactState, Strangers};
 
 fn alice(command: UserCommand) -> Command {
@@ -155,6 +155,21 @@ fn a_desk_archives_for_years_and_a_full_account_still_blocks() {
     shard.one(Command::Upgrade { level: level::ITEMS_MAKE_ROOM });
     assert_eq!(shard.one(news("pest", 1, None, Some(7))), ok(0));
     assert_eq!(shard.one(profile("A")), rejected(ErrorCode::LimitReached));
+}
+
+#[test]
+fn a_full_account_neither_refuses_nor_makes_room_by_reading_all_items() {
+    let mut shard = Shard::upgraded();
+    for n in 0..limits::USER_ITEMS {
+        shard.one(news(&format!("u{n}"), 1, Some(ContactState::Asking), None));
+    }
+    for outcome in [rejected(ErrorCode::LimitReached), ok(0)] {
+        let view = CountedView(&shard.state, 0.into());
+        let Ok(delta) = crate::state::apply(&view, 20_000, &EntryBatch { time_ms: 1, commands: vec![profile("A")] });
+        assert_eq!(delta.outcomes, [outcome]);
+        assert!(view.1.get() <= 2 * FORGET_STEP, "{} records", view.1.get());
+        shard.one(news("u700", 2, None, None));
+    }
 }
 
 /// An account at its limit, whose first pages all lie before a forgotten removal.

@@ -246,7 +246,8 @@ mod tests {
     #[test]
     fn from_level_9_a_list_is_marked_above_its_slack_and_until_it_is_cut() {
         let mut home = Shard::upgraded();
-        let (kept, longest) = (limits::USER_CONVERSATIONS as u128, limits::LIST_CUT_ABOVE as u128);
+        let kept = limits::USER_CONVERSATIONS as u128;
+        let longest = limits::LIST_CUT_ABOVE as u128;
         let mut is_marked_after = |numbers: std::ops::RangeInclusive<u128>, listed: bool| {
             home.entry(numbers.map(|n| change(&group(n), 1, listed)).collect());
             query::is_crowded(&home.state, &app(), &user("u")).unwrap()

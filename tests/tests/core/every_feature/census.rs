@@ -17,6 +17,7 @@ const OUT_OF_REACH: &[(&str, &str)] = &[
     ("Owed", "it lives for the milliseconds between two shards"),
     ("CrowdedList", "it takes a user with more than 2,000 conversations"),
     ("Unlisted", "it takes a user with more than 2,000 conversations"),
+    ("ItemsInUse", "it takes a user with 10,000 items, which the journey `full_limits` has"),
     ("Turn", "it lives while a node restarts by itself to compact a database that is mostly dead"),
     ("WaitingNewcomer", "it takes a first login while a welcome group is quarantined, and names no user"),
     ("FileFacts", "it lies beside each file of the fixture, and has no key in the state"),
