@@ -121,6 +121,14 @@ pub fn annotations<V: View>(
     (from_seq, through_seq): (u64, u64),
     limit: usize,
 ) -> Result<Vec<(u64, Annotation)>, V::Error> {
+    // Even a scan that finds nothing decrypts a bucket of neighbours (ADR 93), which costs more than this many keys.
+    const READ_BY_KEY: u64 = 16;
+    if through_seq.saturating_sub(from_seq) < READ_BY_KEY {
+        let read = |seq| Ok(annotation(view, app, conversation, seq)?.map(|found| (seq, found)));
+        // All are read before the first failure is returned, so that missing data is requested at once.
+        let all: Vec<_> = (from_seq..=through_seq).map(read).collect();
+        return all.into_iter().filter_map(Result::transpose).take(limit).collect();
+    }
     let prefix = key::annotations(app, conversation);
     let before = from_seq.checked_sub(1).map(|seq| key::annotation(app, conversation, seq));
     let records = view.scan(&prefix, before.as_deref(), limit)?;
