@@ -48,4 +48,6 @@ pub use users::{relist, reset_links};
 pub use view::{Delta, View};
 
 #[cfg(test)]
+mod limits_tests;
+#[cfg(test)]
 mod testing;

@@ -2,14 +2,18 @@
 
 use anyhow::{Context, Result, ensure};
 use campanile_client::Client;
+use chat::event::{Mentions, Relations};
 use chat::group::{GroupChange, GroupKind};
-use chat::ids::{ConversationId, GroupId};
-use chat::wire::{ReadAudience, RecentConversation, Target};
+use chat::ids::{ClientMsgId, ConversationId, GroupId};
+use chat::wire::{Body, ReadAudience, RecentConversation, Target};
 use serde_json::{Value, json};
 use tests::attachments::ask;
 use tests::http::HttpBackend;
-use tests::{TestStage, until, user};
+use tests::outside::HookReceiver;
+use tests::{TestStage, sized, until, user};
 use uuid::Uuid;
+
+use super::threads::{give_watches, notified};
 
 async fn row(client: &Client, conversation: impl Into<ConversationId>) -> Result<RecentConversation> {
     client.recent_conversations_of(vec![conversation.into()]).await?.items.pop().context("a row")
@@ -76,14 +80,15 @@ async fn rows_are_read_by_key_and_say_all_that_an_inbox_shows() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_last_member_of_a_large_group_is_found_and_no_stranger() -> Result<()> {
-    let stage = TestStage::start(1, 2).await?;
+async fn the_last_member_of_a_large_group_is_found_and_notified_and_no_stranger_is_found() -> Result<()> {
+    let service = HookReceiver::plain(0).await?;
+    let stage = TestStage::configured(1, 2, &service.settings()).await?;
     let office = HttpBackend::of(&stage, 1).await?;
     let (ann, _a) = stage.connect("ann", &[1]).await?;
     let group = GroupId(Uuid::now_v7());
     ann.create_group_of(GroupKind::Community, group, "All", Vec::new()).await?;
     // More than a search reads of a group, all before Zoe in the order of the ids.
-    let members: Vec<_> = (0..520).map(|number| user(&format!("member-{number}"))).collect();
+    let members: Vec<_> = (0..sized(520, 10_000)).map(|number| user(&format!("member-{number}"))).collect();
     for some in members.chunks(100) {
         let users: Vec<_> = some.iter().map(|id| json!({"user": id, "name": "Aaron Adler"})).collect();
         office.done("POST", "/v1/users/import", Some(json!({"users": users}))).await?;
@@ -109,5 +114,11 @@ async fn the_last_member_of_a_large_group_is_found_and_no_stranger() -> Result<(
     let mut stranger = stage.logged_in("z-2", "raw", 1).await?;
     let answer = ask(&mut stranger, 2, json!({"type": "find_people", "text": "zoe", "group": group})).await?;
     assert_eq!(answer["name"], "not_a_member");
-    Ok(())
+
+    give_watches(&stage, &service, &["z-1"]).await?;
+    let mentions = Mentions { users: vec![user("z-1")], ..Mentions::default() };
+    let body = Body::Text { text: "@Zoe Zimmer, please look".to_owned() };
+    let relations = Relations { mentions, ..Relations::default() };
+    let sent = ann.send_related(Target::Group(group), ClientMsgId(Uuid::now_v7()), body, relations).await?;
+    notified(&service, "z-1", sent.seq).await.map(drop)
 }

@@ -51,7 +51,7 @@ async fn learns(events: &mut Events, seq: u64) -> Result<()> {
 }
 
 /// The backend gets the notifications for a watch of each user.
-async fn give_watches(stage: &TestStage, service: &HookReceiver, names: &[&str]) -> Result<()> {
+pub(super) async fn give_watches(stage: &TestStage, service: &HookReceiver, names: &[&str]) -> Result<()> {
     let url = format!("http://127.0.0.1:{}/backend", service.port);
     let secret = format!("whsec_{}", STANDARD.encode([7; 32]));
     stage.cluster.admin(1)?.set_push(&app(), &PushCredentials::Backend { url, secret }).await?;
@@ -65,7 +65,7 @@ async fn give_watches(stage: &TestStage, service: &HookReceiver, names: &[&str])
 }
 
 /// Waits until this user was notified of the message. Returns the threads of all messages that they were notified of.
-async fn notified(service: &HookReceiver, name: &str, seq: u64) -> Result<BTreeSet<Option<u64>>> {
+pub(super) async fn notified(service: &HookReceiver, name: &str, seq: u64) -> Result<BTreeSet<Option<u64>>> {
     let contents = || -> Result<Vec<Value>> {
         let calls = service.calls().iter().map(|call| call.body()).collect::<Result<Vec<_>>>()?;
         let own = calls.into_iter().filter(|call| call["data"]["token"] == name);

@@ -336,6 +336,45 @@ fn every_limit_is_enforced_somewhere() {
     report("a limit that nothing enforces is a promise that nothing keeps", unused.collect());
 }
 
+/// `(limit, why)`: the state machine refuses at it, and no test fills it.
+const UNFILLED_LIMITS: &[(&str, &str)] = &[
+    ("APP_CHANGES", "it bounds one command"),
+    ("DIRECTORY_LOGIN_GROUPS", "it bounds one command"),
+    ("IMPORT_ITEMS", "it bounds one command"),
+    ("RECEIPT_GROUP_MEMBERS", "it bounds one command"),
+    ("CLOSED_STAFF", "only staff fill it"),
+    ("CONTAINMENTS", "only staff and playbooks fill it"),
+    ("DISCLOSED_COPIES", "only staff fill it"),
+    ("INCIDENT_DUTIES", "only staff and playbooks fill it"),
+    ("INCIDENT_LINES", "only staff and playbooks fill it"),
+    ("INCIDENT_RUNS", "only staff and playbooks fill it"),
+    ("PLAYBOOK_APPROVERS", "only staff fill it"),
+    ("UNLISTED", "a node asks before, and takes another conversation out of the list"),
+];
+
+#[test]
+fn every_limit_that_refuses_is_filled_by_a_test() {
+    let mut refusing = BTreeMap::new();
+    for source in sources().iter().filter(|source| source.path.starts_with("chat/src/state/")) {
+        for line in source.lines(|line, test| !test && line.contains("ErrorCode::LimitReached")) {
+            for rest in source.code[line - 1].split("limits::").skip(1) {
+                let name = rest.split(|c: char| !c.is_ascii_uppercase() && c != '_').next().unwrap_or_default();
+                refusing.insert(name, format!("{}:{line}: {name}", source.path));
+            }
+        }
+    }
+    assert!(refusing.len() > 20, "limits are enforced in another way than this test reads");
+    let is_filled = |name: &str| {
+        let mut naming = sources().iter().filter(|source| source.mentions(name));
+        naming.any(|source| {
+            source.lines(|line, test| test && names(&line.replace("limits::", " "), name)).next().is_some()
+        })
+    };
+    let is_listed = |name: &str| UNFILLED_LIMITS.iter().any(|(listed, _)| *listed == name);
+    refusing.retain(|name, _| is_filled(name) == is_listed(name));
+    report("give it a row in chat/src/state/limits_tests.rs, or list it; not both", refusing.into_values().collect());
+}
+
 /// Whether a page has a heading with this anchor, as GitHub makes them.
 fn has_section(page: &Path, anchor: &str) -> bool {
     let text = std::fs::read_to_string(page).unwrap_or_default();
