@@ -1,5 +1,5 @@
 //! A support desk: customers write to one account, and its agents answer and archive. A customer must cost as much after
-//! years as on the first day, and the one whom nobody has answered must stay in the list.
+//! years as on the first day, and an unanswered customer must stay in the list.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};

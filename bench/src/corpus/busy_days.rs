@@ -69,7 +69,8 @@ pub(super) fn signals() -> Vec<LabelledSignal> {
     push(3, HOUR_MS, Kind::GroupJoined, lead.clone());
     push(3, HOUR_MS + 60_000, Kind::MessageSent, SignalFacts { amount: 12, ..lead });
     for number in 0..60 {
-        let (object, tag) = (Some(format!("p:{number}").into()), Some("happy-new-year".into()));
+        let object = Some(format!("p:{number}").into());
+        let tag = Some("happy-new-year".into());
         push(
             4,
             number * 3_000,

@@ -313,13 +313,11 @@ pub fn member_grants<V: View>(
 ) -> Result<Vec<(UserId, super::record::MemberGrants)>, V::Error> {
     let prefix = key::all_in(app, group, key::Space::MemberGrants);
     let mut all = Vec::new();
-    let mut after = None;
     loop {
-        let page = view.scan(&prefix, after.as_deref(), limits::LIST_PAGE)?;
-        let user = |key: &[u8]| UserId::new(std::str::from_utf8(&key[prefix.len()..]).ok()?).ok();
-        all.extend(page.iter().filter_map(|(key, value)| Some((user(key)?, Record::from_bytes(value)))));
-        after = page.get(limits::LIST_PAGE - 1).map(|(key, _)| key.clone());
-        if after.is_none() {
+        let after = all.last().map(|(user, _)| key::member_grants(app, group, user));
+        let page = page_by_user(view, &prefix, after, limits::LIST_PAGE)?;
+        all.extend(page.items);
+        if !page.more {
             return Ok(all);
         }
     }

@@ -48,7 +48,8 @@ async fn step(inner: &ClusterInner, replica: &Replica) -> bool {
     done.await.unwrap_or_else(|error| {
         if !matches!(error, storage::StorageError::Closed) {
             round.fail(&error);
-tracing::warn!(event = "history_stays", shard = %replica.shard, %error, "cannot move old history into segments, will retry");
+            let shard = replica.shard;
+            tracing::warn!(event = "history_stays", %shard, %error, "cannot move old history into segments, will retry");
         }
         false
     })

@@ -188,7 +188,7 @@ fn alice() -> Identity {
 
 async fn login(log: &SecurityLog) -> Result<(), NotRecorded> {
     let identity = alice();
-    let outcome = LoginOutcome::Accepted { identity: &identity, session: "session" };
+    let outcome = LoginOutcome::Accepted { identity: &identity, session: "session", consented: None };
     log.login(&visitor(), Method::Password, outcome).await
 }
 

@@ -47,7 +47,7 @@ fn identity(name: &str) -> Identity {
 
 async fn login(log: &SecurityLog, name: &str) {
     let identity = identity(name);
-    let accepted = LoginOutcome::Accepted { identity: &identity, session: name };
+    let accepted = LoginOutcome::Accepted { identity: &identity, session: name, consented: None };
     log.login(&visitor(), Method::Token, accepted).await.unwrap();
 }
 

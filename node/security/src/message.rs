@@ -91,27 +91,12 @@ impl Visitor {
 /// The result of a login.
 #[derive(Debug)]
 pub enum LoginOutcome<'a> {
-    Accepted {
-        identity: &'a Identity,
-        session: &'a str,
-    },
-    /// The caller has read the user's consent during this login.
-    AcceptedWith {
-        identity: &'a Identity,
-        session: &'a str,
-        consented: Consented,
-    },
+    /// `consented` saves a read if the caller has read the user's consent during this login.
+    Accepted { identity: &'a Identity, session: &'a str, consented: Option<Consented> },
     /// A guest was accepted. The record has neither a user nor a device.
-    Guest {
-        app: &'a AppId,
-        session: &'a str,
-    },
+    Guest { app: &'a AppId, session: &'a str },
     /// `claimed` is the user that the credentials name, if any. The client does not get `reason`.
-    Refused {
-        claimed: Option<&'a Identity>,
-        code: ErrorCode,
-        reason: String,
-    },
+    Refused { claimed: Option<&'a Identity>, code: ErrorCode, reason: String },
 }
 
 impl<'a> LoginOutcome<'a> {
@@ -360,11 +345,8 @@ impl SecurityLog {
     /// the same way, so that no guess gets an answer without a trace.
     pub async fn login(&self, visitor: &Visitor, method: Method, outcome: LoginOutcome<'_>) -> Result<(), NotRecorded> {
         let (visit, result) = match outcome {
-            LoginOutcome::Accepted { identity, session } => {
-                let consented = self.consented(identity).await;
-                (self.visit(visitor, Some(identity), Some(session), consented), LoginResult::Accepted)
-            }
-            LoginOutcome::AcceptedWith { identity, session, consented } => {
+            LoginOutcome::Accepted { identity, session, consented } => {
+                let consented = if let Some(known) = consented { known } else { self.consented(identity).await };
                 (self.visit(visitor, Some(identity), Some(session), consented), LoginResult::Accepted)
             }
             LoginOutcome::Guest { app, session } => {

@@ -16,4 +16,4 @@ pub use archivist::{AuditReader, EvidenceQuery};
 pub use inquiry::Inquiries;
 pub use package::{PackageContent, PackagePieces, append, gzip};
 pub use package::{PackageError, PackageRequest, PackedEvidence, Packer, PackerParts, Period, PeriodRequest};
-pub use pivot::{Clue, Pivot, Suspicion, VisitResult};
+pub use pivot::{Clue, Pivot, RECENT_DEVICE_MS, Suspicion, VisitResult};

@@ -23,7 +23,7 @@ const NEAR_FAILURES: usize = 5;
 const NEAR_MS: u64 = 3_600_000;
 
 /// A device that came within this time before a login is not yet the user's own, in milliseconds.
-const RECENT_MS: u64 = 24 * 3_600_000;
+pub const RECENT_DEVICE_MS: u64 = 24 * 3_600_000;
 
 type UserDevice = (Option<UserId>, DeviceId);
 
@@ -116,7 +116,8 @@ impl Pivot {
         let ip = subscriber_prefix(ip);
         let mut users = AddressUsers::default();
         for (own @ (user, device), at_ms) in self.known_logins.get(&ip).into_iter().flatten() {
-            if !self.is_attackers(device) && self.first_logins.get(own).is_none_or(|ms| ms + RECENT_MS < *at_ms) {
+            if !self.is_attackers(device) && self.first_logins.get(own).is_none_or(|ms| ms + RECENT_DEVICE_MS < *at_ms)
+            {
                 users.note(ip, user, device, *at_ms);
             }
         }
@@ -291,9 +292,11 @@ mod tests {
     #[test]
     fn a_new_device_is_suspected_for_its_own_guesses_or_for_an_address_that_is_not_shared() {
         let office = "198.51.100.1";
-        for (colleagues, back_ms, of_laptop) in
-            [(2, 2 * RECENT_MS, Some(Suspicion::Address)), (3, 2, Some(Suspicion::Address)), (3, 2 * RECENT_MS, None)]
-        {
+        for (colleagues, back_ms, of_laptop) in [
+            (2, 2 * RECENT_DEVICE_MS, Some(Suspicion::Address)),
+            (3, 2, Some(Suspicion::Address)),
+            (3, 2 * RECENT_DEVICE_MS, None),
+        ] {
             let mut pivot = Pivot::new([ip(office)], false);
             for number in 1..=colleagues {
                 let name = format!("colleague{number}");

@@ -385,7 +385,8 @@ fn cleared_users<'r>(found: &'r StepResult, inputs: &PlanInputs) -> BTreeSet<&'r
 /// whose targets a search finds.
 pub fn automatic_steps<'p>(playbooks: &'p [Playbook], alert: &Alert) -> Vec<(&'p PlaybookStep, Vec<String>)> {
     let facts = KnownAlert::new(alert, alert.at_ms).facts;
-    let (values, numbers) = (facts.values.clone(), facts.numbers.clone());
+    let values = facts.values.clone();
+    let numbers = facts.numbers.clone();
     let shared = shared_networks(&facts).collect();
     let context = Context { level: Some(alert.level), values, numbers, shared, ..Context::default() };
     let answering = playbooks.iter().filter(|playbook| playbook.is_triggered_by(&alert.rule));

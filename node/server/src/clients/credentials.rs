@@ -24,6 +24,7 @@ use node_auth::{
 use node_base::clock::unix_ms;
 use node_base::fresh_read::read_fresh;
 use node_base::refusal_log;
+use security::evidence::RECENT_DEVICE_MS;
 use security::{LoginOutcome, Method, NotRecorded, Visitor};
 
 use crate::clients::services::Services;
@@ -32,7 +33,6 @@ use crate::people::containment::words::{NEW_DEVICES_LOCKED, held_back};
 /// The error that the client receives.
 pub(crate) type LoginRefusal = (ErrorCode, &'static str);
 
-const RECENT_DEVICE_MS: u64 = 24 * 3_600 * 1_000;
 const DIRECTORY_UNAVAILABLE: &str = "the organization's directory does not answer now";
 
 /// Reason why credentials are not checked.
@@ -284,22 +284,34 @@ pub(crate) async fn is_new_device(services: &Services, identity: &Identity, devi
     device_record.await.flatten().map(|device_record| !device_record.as_ref().is_some_and(devices::is_known))
 }
 
-/// True on the first day of a device that is not the account's first. It may be a stranger's.
-pub(crate) async fn is_recent_device(
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DeviceAge {
+    /// As for [`is_new_device`].
+    New,
+    /// On its first day, and not the account's first device. It may be a stranger's.
+    Recent,
+    Known,
+}
+
+/// `None` if it cannot be read.
+pub(crate) async fn device_age(
     services: &Services,
     Identity { app, user }: &Identity,
     device: &DeviceId,
-) -> bool {
+) -> Option<DeviceAge> {
     let read = |home: &ShardView| {
         if home.is_elsewhere() {
             // This requests all missing data together.
             let _ = query::devices(home, app, user);
         }
-        let came_ms = query::device(home, app, user, device).ok()??.first_seen_ms;
-        let has_older = || Some(query::devices(home, app, user).ok()?.iter().any(|(_, it)| it.first_seen_ms < came_ms));
-        Some(unix_ms() < came_ms + RECENT_DEVICE_MS && has_older()?)
+        let Some(known) = query::device(home, app, user, device).ok()?.filter(devices::is_known) else {
+            return Some(DeviceAge::New);
+        };
+        let is_recent = unix_ms() < known.first_seen_ms + RECENT_DEVICE_MS
+            && query::devices(home, app, user).ok()?.iter().any(|(_, it)| it.first_seen_ms < known.first_seen_ms);
+        Some(if is_recent { DeviceAge::Recent } else { DeviceAge::Known })
     };
-    Box::pin(services.cluster.reading(services.cluster.home_shard(app, user), read)).await.flatten() == Some(true)
+    Box::pin(services.cluster.reading(services.cluster.home_shard(app, user), read)).await.flatten()
 }
 
 /// Adds the name of a directory that does not answer to the message about it. The chat page looks for these words.

@@ -48,7 +48,11 @@ async fn cancel_erasure(services: &Services, request: &HttpRequest, body: KeepAc
     credentials::check_factor(services, &visitor, (&auth, &id), &login.identity, factor.as_ref())
         .await
         .map_err(factor_error)?;
-    let outcome = LoginOutcome::Accepted { identity: &login.identity, session: &Uuid::now_v7().simple().to_string() };
+    let outcome = LoginOutcome::Accepted {
+        identity: &login.identity,
+        session: &Uuid::now_v7().simple().to_string(),
+        consented: None,
+    };
     credentials::record_login(services, &visitor, &auth, outcome).await.map_err(login_error)?;
     let erasure = services.erasures.cancel(&login.identity).await;
     erasure.map(drop).map_err(|code| WireError::new(code, "the erasure cannot be cancelled", ""))

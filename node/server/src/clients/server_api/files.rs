@@ -118,7 +118,11 @@ pub(crate) async fn authenticate_upload(
     let login = credentials::authenticate(services, &mut visitor, (&auth, &device), LoginPurpose::NewSession)
         .await
         .map_err(error_response)?;
-    let outcome = LoginOutcome::Accepted { identity: &login.identity, session: &Uuid::now_v7().simple().to_string() };
+    let outcome = LoginOutcome::Accepted {
+        identity: &login.identity,
+        session: &Uuid::now_v7().simple().to_string(),
+        consented: None,
+    };
     credentials::record_login(services, &visitor, &auth, outcome).await.map_err(error_response)?;
     let token = login.token.as_ref().map(HolderToken::of);
     let holder = file_holders::of_login(services, &login.identity, &device, token).await;

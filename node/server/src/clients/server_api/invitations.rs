@@ -295,7 +295,8 @@ pub(super) async fn list_invitations(call: ApiCall) -> Result<web::Json<OpenInvi
     let cluster = &call.services().cluster;
     let makers =
         GrantMakers { cluster, meta: &cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?, app: &call.app };
-    let (mut invitations, mut ended) = (Vec::new(), Vec::new());
+    let mut invitations = Vec::new();
+    let mut ended = Vec::new();
     for (id, invitation) in stored {
         // In doubt it is listed, so that it can be revoked.
         let is_open = invitation.uses_left() > 0 && makers.invitation_works(&invitation).await.unwrap_or(true);

@@ -15,7 +15,7 @@ use chat::wire::{Credentials, Device, FactorProof, Limits, Token};
 use chat::{level, limits};
 use cluster::outcome::{code_of, propose_for};
 use cluster::{Cluster, ProposeError, Proposed, ShardView};
-use futures_util::future::join5;
+use futures_util::future::join4;
 use node_auth::factor::FactorRefusal;
 use node_auth::ticket::end_tickets;
 use node_auth::{
@@ -36,7 +36,7 @@ use uuid::Uuid;
 
 use super::passwords;
 use super::reads::SessionReader;
-use crate::clients::credentials::{self, LoginRefusal, is_new_device, refusal_message};
+use crate::clients::credentials::{self, DeviceAge, LoginRefusal, refusal_message};
 use crate::clients::newcomers;
 use crate::clients::services::Services;
 use crate::messaging::directory::{SessionInfo, UserSlot};
@@ -80,14 +80,14 @@ pub(super) async fn login(
     let platform = info.platform.clone();
     // Each of these may be a round trip to another node. The slot takes over the subscription.
     let _listening = services.cluster.listen_for_user(&identity.app, &identity.user);
-    let (new_device, is_recent_device, kind, consented, _) = Box::pin(join5(
-        is_new_device(&services, identity, &device),
-        credentials::is_recent_device(&services, identity, &device),
+    let (device_age, kind, consented, _) = Box::pin(join4(
+        credentials::device_age(&services, identity, &device),
         account_kind(&services, identity),
         load_consent(&services.cluster, identity),
         services.cluster.wait_subscribed(services.cluster.home_shard(&identity.app, &identity.user)),
     ))
     .await;
+    let new_device = device_age.map(|age| age == DeviceAge::New);
     visitor.new_device = new_device;
     info.token = login.token.clone();
     let joined = Box::pin(newcomers::join_first_groups(&services, identity, visitor.new_device != Some(false))).await;
@@ -115,7 +115,8 @@ pub(super) async fn login(
             return Err((code, words).into());
         }
     };
-    let outcome = LoginOutcome::AcceptedWith { identity, session: &session.simple().to_string(), consented };
+    let outcome =
+        LoginOutcome::Accepted { identity, session: &session.simple().to_string(), consented: Some(consented) };
     credentials::record_login(&services, &visitor, &auth, outcome).await?;
     if is_own_change {
         services.security.act(
@@ -130,7 +131,7 @@ pub(super) async fn login(
     let AppSettings { edit_window_ms, recall_window_ms, .. } = settings;
     let followed_threads = if services.cluster.level() >= level::THREADS { limits::FOLLOWED_THREADS } else { 0 };
     let limits = Limits { edit_window_ms, recall_window_ms, followed_threads, ..Limits::default() };
-    let device_flags = device_flags(new_device == Some(true), is_recent_device);
+    let device_flags = device_flags(new_device == Some(true), device_age == Some(DeviceAge::Recent));
     Ok(CompletedLogin { login, slot, limits, kind, device_flags, stay })
 }
 

@@ -142,7 +142,7 @@ async fn personal_records_need_a_reason_and_those_of_many_users_another_person()
         let security = &security;
         let visitor = &visitor;
         async move {
-            let accepted = LoginOutcome::Accepted { identity: &identity, session: "s" };
+            let accepted = LoginOutcome::Accepted { identity: &identity, session: "s", consented: None };
             security.login(visitor, Method::Token, accepted).await.unwrap();
         }
     });

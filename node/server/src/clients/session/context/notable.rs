@@ -82,7 +82,8 @@ fn is_colleague(cluster: &Cluster, author @ Identity { app, user }: &Identity, p
     let private = ConversationId::private(user.clone(), peer.clone());
     let pair = query::pair(&cluster.view(cluster.conversation_shard(app, &private))?, app, &private);
     let list = |of: &UserId| query::shown_list(&cluster.view(cluster.home_shard(app, of))?, app, of).ok();
-    let (own, others) = (list(user), list(peer));
+    let own = list(user);
+    let others = list(peer);
     if pair.ok()?.since_ms.is_some() {
         return Some(true);
     }
@@ -94,9 +95,11 @@ fn is_colleague(cluster: &Cluster, author @ Identity { app, user }: &Identity, p
 /// False for a group that the author could have joined, or made, in order to reach strangers. Blocks on storage.
 fn is_of_colleagues(cluster: &Cluster, Identity { app, user }: &Identity, group: &ConversationId) -> Option<bool> {
     let view = cluster.view(cluster.conversation_shard(app, group))?;
-    let (record, settings) = (query::conversation(&view, app, group), query::group_settings(&view, app, group));
+    let record = query::conversation(&view, app, group);
+    let settings = query::group_settings(&view, app, group);
     let is_findable = query::is_findable(&view, app, group).ok()?;
-    let (record, settings) = (record.ok()??, settings.ok()??);
+    let record = record.ok()??;
+    let settings = settings.ok()??;
     let welcome = team::settings(&cluster.view(ShardId::META)?, app).ok()?.welcome_groups;
     let is_public = settings.is_live() || is_findable && settings.join == JoinMode::Open;
     let is_just_made = record.created_by == *user && unix_ms() < record.created_ms + OWN_GROUP_AGE_MS;

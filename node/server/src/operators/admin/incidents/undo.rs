@@ -243,7 +243,8 @@ impl IncidentService {
             let is_address = source.parse::<std::net::IpAddr>().is_ok();
             for kind in subjects.kinds().filter(|it| if is_address { it.trusts_addresses() } else { it.trusts_users() })
             {
-                let (rule, owner) = (kind.name().to_owned(), caller.name().to_owned());
+                let rule = kind.name().to_owned();
+                let owner = caller.name().to_owned();
                 let mute = Mute { rule, value: Some(source.clone()), owner, reason: reason.to_owned(), until_ms: 0 };
                 let list = match self.mutes.mute(mute, TRUSTED_MS).await {
                     Ok(()) => &mut undone.trusted,
