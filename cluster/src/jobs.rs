@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
 
 use crate::outside::now_ms;
+use crate::{Cluster, ShardView};
 
 /// Failures that end sooner are no trouble: a change of leader causes them.
 const LASTING: Duration = Duration::from_secs(30);
@@ -46,7 +47,7 @@ impl Job {
     fn forgets_part_after(self) -> Duration {
         match self {
             // These come back to each of their parts, however slowly.
-            Self::FileSweep | Self::ReplicaComparison | Self::Webhooks => Duration::MAX,
+            Self::FileSweep | Self::ReplicaComparison => Duration::MAX,
             Self::AwayMail => Duration::from_secs(1_800),
             _ => Duration::from_secs(120),
         }
@@ -64,6 +65,7 @@ jobs! {
     Erasures = "erasures", 60;
     Expiry = "expiry", 60;
     FeatureLevel = "feature_level", 5;
+    FeedCleanup = "feed_cleanup", 60;
     FileSweep = "file_sweep", 360;
     Filters = "filters", 5;
     FormatUpgrade = "format_upgrade", 360;
@@ -268,6 +270,37 @@ impl QuietShards {
     pub fn clear(&mut self) {
         self.0.clear();
     }
+
+    /// Runs `read` unless the shard's log has not moved since it last succeeded.
+    pub fn read_if_moved<E>(
+        &mut self,
+        cluster: &Cluster,
+        shard: ShardId,
+        read: impl FnOnce() -> Result<(), E>,
+    ) -> Result<(), E> {
+        let applied = cluster.applied(shard);
+        if !self.contains(shard, applied, 0) {
+            read()?;
+            self.insert(shard, applied, u64::MAX);
+        }
+        Ok(())
+    }
+
+    /// The shards of users and conversations that this node leads, without the quiet ones.
+    pub fn changed_led_shards(&self, cluster: &Cluster, now_ms: u64) -> Vec<ChangedShard> {
+        let changed = |shard| {
+            let applied = cluster.applied(shard);
+            let is_changed = cluster.leader(shard) == Some(cluster.node()) && !self.contains(shard, applied, now_ms);
+            Some(ChangedShard { shard, applied, view: is_changed.then(|| cluster.view(shard))?? })
+        };
+        (1..=cluster.shards()).map(ShardId).filter_map(changed).collect()
+    }
+}
+
+pub struct ChangedShard {
+    pub shard: ShardId,
+    pub applied: Option<u64>,
+    pub view: ShardView,
 }
 
 #[cfg(test)]

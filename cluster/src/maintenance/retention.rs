@@ -16,7 +16,7 @@ use super::housekeeping::Housekeeping;
 use super::retention_plan::{AppPolicies, Planned, RetentionBatch, RetentionTimes};
 use super::retention_schedule::{RetentionSchedule, ScheduledConversation};
 use crate::context::ClusterInner;
-use crate::jobs::Job;
+use crate::jobs::{Job, QuietShards};
 use crate::replica::Replica;
 use crate::storage_work::{PAUSE, blocking};
 
@@ -28,11 +28,12 @@ const REPEATS_MAX: u32 = 64;
 pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
     let mut timer = inner.jobs.every(Job::Retention, housekeeping.sweep_every);
     let mut shards: BTreeMap<ShardId, ShardRetention> = BTreeMap::new();
+    let mut known = KnownPolicies::default();
     loop {
         let mut round = timer.next().await;
         let mut before = std::mem::take(&mut shards);
         for replica in &inner.replicas() {
-            let swept = match update(&inner, replica, before.remove(&replica.shard)).await {
+            let swept = match update(&inner, replica, &mut known, before.remove(&replica.shard)).await {
                 Ok(Some(shard)) => shards.entry(replica.shard).or_insert(shard).sweep(&inner, replica).await,
                 idle => {
                     replica.changed_conversations.stop();
@@ -44,6 +45,35 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
                 tracing::warn!(shard = %replica.shard, %error, "retention check of the shard failed, will retry");
             }
         }
+    }
+}
+
+/// The policies as they were last read.
+#[derive(Default)]
+struct KnownPolicies {
+    of_apps: Arc<AppPolicies>,
+    /// The metadata shard, and the shards in which no conversation has a policy of its own.
+    quiet: QuietShards,
+}
+
+impl KnownPolicies {
+    /// Returns `None` if the shard keeps everything for ever.
+    async fn read(&mut self, meta: &Replica, replica: &Replica) -> Result<Option<Arc<AppPolicies>>, StorageError> {
+        let applied = Some(meta.applied_index());
+        if !self.quiet.contains(meta.shard, applied, 0) {
+            let view = meta.view();
+            self.of_apps = Arc::new(blocking(move || AppPolicies::read(&view)).await?);
+            self.quiet.insert(meta.shard, applied, u64::MAX);
+        }
+        if self.of_apps.keep_for_ever() {
+            let applied = Some(replica.applied_index());
+            let view = replica.view();
+            if self.quiet.contains(replica.shard, applied, 0) || !blocking(move || walk::has_retention(&view)).await? {
+                self.quiet.insert(replica.shard, applied, u64::MAX);
+                return Ok(None);
+            }
+        }
+        Ok(Some(self.of_apps.clone()))
     }
 }
 
@@ -67,19 +97,15 @@ struct ScheduleBasis {
 async fn update(
     inner: &ClusterInner,
     replica: &Replica,
+    policies: &mut KnownPolicies,
     known: Option<ShardRetention>,
 ) -> Result<Option<ShardRetention>, StorageError> {
     if replica.leader() != Some(inner.node) {
         return Ok(None);
     }
-    let Some(meta) = inner.replica(ShardId::META).map(|meta| meta.view()) else { return Ok(None) };
-    let view = replica.view();
-    let (policies, has_own) = blocking(move || Ok((AppPolicies::read(&meta)?, walk::has_retention(&view)?))).await?;
-    if !has_own && policies.keep_for_ever() {
-        return Ok(None);
-    }
-    let basis =
-        ScheduleBasis { term: replica.term(), rebuilds: replica.health.rebuild_count(), policies: Arc::new(policies) };
+    let Some(meta) = inner.replica(ShardId::META) else { return Ok(None) };
+    let Some(policies) = policies.read(&meta, replica).await? else { return Ok(None) };
+    let basis = ScheduleBasis { term: replica.term(), rebuilds: replica.health.rebuild_count(), policies };
     // Keys are noted before they are written, so they are taken between two entries.
     let gate = replica.health.apply_lock.lock().await;
     let changed = replica.changed_conversations.take();

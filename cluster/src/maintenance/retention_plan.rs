@@ -87,7 +87,7 @@ fn due_ms(retention: Retention, now: RetentionTimes, time_ms: Option<u64>) -> Op
 }
 
 /// The policies of the apps. Default ones are left out, so that a new app changes nothing.
-#[derive(PartialEq)]
+#[derive(Default, PartialEq)]
 pub(super) struct AppPolicies(BTreeMap<AppId, AppPolicy>);
 
 /// The policy of one app.

@@ -120,14 +120,17 @@ fn requests(group: Uuid, size: usize) -> Result<Vec<Value>> {
     Ok(all)
 }
 
+pub(super) async fn records_read(stage: &TestStage) -> Result<u64> {
+    let page = stage.cluster.admin(1)?.metrics().await?;
+    let count = page.lines().find_map(|line| line.strip_prefix("campanile_records_read_total "));
+    Ok(count.context("the metric")?.parse()?)
+}
+
 /// Waits until the node reads nothing more.
-async fn records_read(stage: &TestStage) -> Result<u64> {
-    let admin = stage.cluster.admin(1)?;
+async fn records_read_when_idle(stage: &TestStage) -> Result<u64> {
     let mut counts = vec![0];
     until("the node is idle", async || {
-        let page = admin.metrics().await?;
-        let count = page.lines().find_map(|line| line.strip_prefix("campanile_records_read_total "));
-        counts.push(count.context("the metric")?.parse()?);
+        counts.push(records_read(stage).await?);
         Ok(counts.len() > 2 && counts[counts.len() - 1] - counts[counts.len() - 2] < SLACK / 8)
     })
     .await?;
@@ -160,10 +163,10 @@ async fn measure(size: usize) -> Result<Costs> {
     let mut costs = Costs::new();
     let mut bob = stage.logged_in("bob", "phone", 1).await?;
     ask(&mut bob, 2, json!({"type": "resume"})).await?;
-    let mut before = records_read(&stage).await?;
+    let mut before = records_read_when_idle(&stage).await?;
     let mut alice = stage.logged_in("alice", "phone", 1).await?;
     let mut note_reads = async |costs: &mut Costs, name: &str| {
-        let now = records_read(&stage).await?;
+        let now = records_read_when_idle(&stage).await?;
         note(costs, format!("{name} reads"), now - std::mem::replace(&mut before, now));
         anyhow::Ok(())
     };

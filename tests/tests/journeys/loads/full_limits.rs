@@ -195,8 +195,12 @@ async fn own_copy(stage: &TestStage, alice: &mut Raw) -> Result<String> {
     let answer =
         ask(alice, 2, json!({"type": "ask_right", "request": Uuid::now_v7(), "right": "access", "auth": auth})).await?;
     let path = answer["archive"].as_str().with_context(|| format!("a copy: {answer}"))?;
-    let (.., bytes) =
-        Box::pin(HttpBackend::of(stage, 1).await?.fetch_as("GET", path, &[("accept", "text/html")])).await?;
+    download_copy(&HttpBackend::of(stage, 1).await?, path).await
+}
+
+/// The JSON files of a user's copy, as one text.
+pub(super) async fn download_copy(node: &HttpBackend, path: &str) -> Result<String> {
+    let (.., bytes) = Box::pin(node.fetch_as("GET", path, &[("accept", "text/html")])).await?;
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes))?;
     let mut text = String::new();
     for index in 0..archive.len() {
@@ -240,11 +244,13 @@ async fn a_full_account_is_refused_clearly_and_loses_nothing() -> Result<()> {
     ensure!(wrong.is_empty(), "{wrong:#?}");
 
     stage.cluster.admin(1)?.set_app(&app(), vec![AppChange::CoolingOffMs(0)]).await?;
-    let config = stage.config_file(1);
-    done(&["user", "erase", "--config", &config, "alice", "--yes"]).await?;
+    erase(&stage.config_file(1), "alice").await
+}
+
+pub(super) async fn erase(config: &str, user: &str) -> Result<()> {
+    done(&["user", "erase", "--config", config, user, "--yes"]).await?;
     until("the erasure ends", async || {
-        let state: Value =
-            serde_json::from_str(&done(&["user", "erased", "--config", &config, "alice", "--json"]).await?)?;
+        let state: Value = serde_json::from_str(&done(&["user", "erased", "--config", config, user, "--json"]).await?)?;
         Ok(state["stage"] == "erased")
     })
     .await

@@ -3,9 +3,10 @@
 //! position.
 //!
 //! - `plan`: decides which events are delivered next, and when. `runner`: delivers them.
-//! - `backends`: positions of backends that poll.
+//! - `backends`: positions of backends that poll. `cleanup`: removes what is outdated.
 
 mod backends;
+mod cleanup;
 mod plan;
 mod runner;
 
@@ -17,6 +18,7 @@ use cluster::{Cluster, ProposeError};
 use futures_util::future::join_all;
 
 pub(crate) use backends::PollingBackends;
+pub(crate) use cleanup::clean_up_feeds;
 pub(crate) use plan::{JobFailure, JobResult};
 pub(crate) use runner::{Consumer, EventSink, FollowEnd};
 

@@ -8,12 +8,14 @@
 //! - `carriers`: sends notifications. `queue`: limits for each carrier. `encryption`: encrypts them for a device.
 //!   `apple`: connections to Apple. `notification`: the formats. `retries`: pauses after a failure.
 //! - `credentials`: an app's credentials for carriers. `owners`: who has registered an address.
-//! - `away`: mail to users who have been away for long. `away_limits`: how many, and what for. `service`: administration.
+//! - `away`: mail to users who have been away for long. `away_candidates`: who may have missed something.
+//!   `away_limits`: how many, and what for. `service`: administration.
 
 mod alarms;
 mod apple;
 mod audience;
 mod away;
+mod away_candidates;
 mod away_limits;
 mod calls;
 mod carriers;
@@ -41,6 +43,7 @@ use chat::push::AppPush;
 use chat::state::{apps, query};
 use chat::wire::{PushCarrier, PushTarget};
 use cluster::Cluster;
+use cluster::jobs::QuietShards;
 use futures_util::future::join_all;
 use node_base::clock::unix_ms;
 use node_base::net::outbound::Outbound;
@@ -183,16 +186,15 @@ impl PushNotifier {
         clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
         actix::spawn(self.clone().index_old_registrations());
         let mut running: HashMap<AppId, JoinHandle<()>> = HashMap::new();
-        let mut refreshed_at = None;
+        let mut quiet = QuietShards::default();
         let Some(mut erased) = self.0.erased_receiver.lock().take() else { return };
         loop {
             tokio::select! {
                 _ = clock.tick() => {
                     running.retain(|_, consumer| !consumer.is_finished());
-                    let applied = self.0.audience.cluster.applied(ShardId::META);
-                    if refreshed_at.is_none() || refreshed_at != applied {
-                        refreshed_at = applied.filter(|_| self.refresh_carriers());
-                    }
+                    // What cannot be read is read again at the next tick.
+                    let refresh = || self.refresh_carriers().then_some(()).ok_or(());
+                    let _ = quiet.read_if_moved(&self.0.audience.cluster, ShardId::META, refresh);
                     for app in self.0.apps.lock().keys() {
                         running.entry(app.clone()).or_insert_with(|| {
                             let sink = PushSink::new(self.clone(), app.clone());

@@ -77,14 +77,19 @@ impl PushNotifier {
 
     async fn change(&self, app: &AppId, command: PushCommand) -> Result<PushInfo, OperatorRefusal> {
         let cluster = &self.0.audience.cluster;
+        // Mail keeps the feed without moving the position, but a first carrier begins with the events from now on.
+        let before = self.show(app).await?;
+        if before.mail.is_some() && !has_carriers(&before) {
+            unfollow(cluster, app, &push_consumer()).await?;
+        }
         metadata::change_app(cluster, app, AppCommand::Push { command }).await?;
         let push = self.show(app).await?;
         self.refresh_carriers();
         // Follows the events before the response, so that users are notified of everything that happens after it.
-        if push.carriers.is_empty() && push.off.carriers.is_empty() {
-            unfollow(cluster, app, &push_consumer()).await?;
-        } else {
+        if has_carriers(&push) {
             follow(cluster, app, &push_consumer()).await?;
+        } else {
+            unfollow(cluster, app, &push_consumer()).await?;
         }
         Ok(push)
     }
@@ -121,4 +126,8 @@ impl PushNotifier {
         }
         Ok(tested)
     }
+}
+
+fn has_carriers(push: &PushInfo) -> bool {
+    !push.carriers.is_empty() || !push.off.carriers.is_empty()
 }

@@ -14,15 +14,13 @@ use std::time::Duration;
 
 use chat::app::AppCommand;
 use chat::command::{ClusterCommand, Command};
-use chat::feed::FeedCommand;
 use chat::ids::{AppId, KeyId, ShardId};
 use chat::limits;
 use chat::state::query;
-use chat::state::record::{FeedPage, Webhook};
+use chat::state::record::Webhook;
 use chat::webhook::{WebhookCommand, WebhookOff, WebhookOptions};
-use cluster::jobs::Job;
+use cluster::jobs::{Job, QuietShards};
 use cluster::{Cluster, ShardView};
-use node_base::clock::sure_ms;
 use node_base::config::host_in_url;
 use node_base::net::outbound::Outbound;
 use security::SecurityLog;
@@ -31,14 +29,12 @@ use storage::{StorageError, WordSealer};
 use tokio::task::JoinHandle;
 
 use crate::backends::app_events::{AppEvent, AppEvents, EventNotifier};
-use crate::backends::consumers::{Consumer, FollowEnd, backend_consumer};
-use crate::messaging::filters::waiting::ReviewSweep;
+use crate::backends::consumers::{Consumer, FollowEnd};
 use crate::people::notify::Notifier;
 use receiver::WebhookReceiver;
 
 /// Interval at which webhooks are reloaded.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-const CHECKS_PER_CLEANUP: u32 = 60;
 
 /// Parts of the node that webhooks use.
 pub(crate) struct WebhookParts {
@@ -75,38 +71,29 @@ impl WebhookService {
     pub(crate) async fn run(self) {
         let mut timer = self.0.cluster.jobs().every(Job::Webhooks, CHECK_INTERVAL);
         let mut running: HashMap<(AppId, KeyId), JoinHandle<()>> = HashMap::new();
-        let mut reviews = ReviewSweep::default();
-        // The log index of the metadata shard at which all webhooks were running.
-        let mut started_at = None;
-        for check in 0u32.. {
+        let mut quiet = QuietShards::default();
+        loop {
             let mut round = timer.next().await;
             self.0.event_notifier.check_shards(&self.0.cluster);
             let before = running.len();
             running.retain(|_, runner| !runner.is_finished());
-            let applied = self.0.cluster.applied(ShardId::META);
-            let is_current = running.len() == before && started_at.is_some() && started_at == applied;
-            started_at = applied.filter(|_| is_current);
-            match (!is_current && !self.0.cluster.is_closed()).then(|| self.all_webhooks()) {
-                None => {}
-                Some(Ok(all)) => {
-                    started_at = applied;
-                    for (app, id, webhook) in all.into_iter().filter(|(.., webhook)| webhook.off.is_none()) {
-                        running
-                            .entry((app.clone(), id.clone()))
-                            .or_insert_with(|| actix::spawn(self.clone().deliver(app, id, webhook)));
-                    }
-                }
-                Some(Err(error)) => {
-                    round.fail(&error);
-                    tracing::debug!(%error, "cannot read the webhooks, will retry");
-                }
+            if running.len() < before {
+                quiet.clear();
             }
-            if check.is_multiple_of(CHECKS_PER_CLEANUP) {
-                let mut round = self.0.cluster.jobs().round_of_part(Job::Webhooks, &"cleanup");
-                if let Err(error) = self.clean_up(&mut reviews).await {
-                    round.fail(&error);
-                    tracing::debug!(%error, "cleanup of event feeds failed, will retry");
+            let start_all = || {
+                for (app, id, webhook) in self.all_webhooks()?.into_iter().filter(|(.., webhook)| webhook.off.is_none())
+                {
+                    running
+                        .entry((app.clone(), id.clone()))
+                        .or_insert_with(|| actix::spawn(self.clone().deliver(app, id, webhook)));
                 }
+                Ok::<_, StorageError>(())
+            };
+            if !self.0.cluster.is_closed()
+                && let Err(error) = quiet.read_if_moved(&self.0.cluster, ShardId::META, start_all)
+            {
+                round.fail(&error);
+                tracing::debug!(%error, "cannot read the webhooks, will retry");
             }
         }
     }
@@ -151,36 +138,6 @@ impl WebhookService {
         self.meta().map_or(Ok(WebhookOptions::default()), |meta| query::webhook_options(&meta, app, id))
     }
 
-    /// Cleans up the shards that this node leads: removes outdated feed items, expired reviews, and a backend that has
-    /// stopped polling.
-    async fn clean_up(&self, reviews: &mut ReviewSweep) -> Result<(), StorageError> {
-        let (cluster, Some(meta)) = (&self.0.cluster, self.meta()) else { return Ok(()) };
-        let led = (1..=cluster.shards()).map(ShardId).filter(|shard| cluster.leader(*shard) == Some(cluster.node()));
-        let own = |shard| cluster.view(shard).filter(|view| !view.is_elsewhere());
-        let views: Vec<_> = led.filter_map(|shard| Some((shard, own(shard)?))).collect();
-        for (app, _) in query::apps(&meta, limits::APPS)? {
-            for (shard, view) in &views {
-                let feeds = cleanup_commands(view, &app)?
-                    .into_iter()
-                    .map(|command| Command::Feed { app: app.clone(), command });
-                let expired = match sure_ms() {
-                    Some(now_ms) => reviews.step(cluster, *shard, &app, now_ms).await?,
-                    None => Vec::new(),
-                };
-                let commands: Vec<Command> = feeds.chain(expired).collect();
-                if !commands.is_empty() && !cluster.may_delete().await {
-                    return Ok(());
-                }
-                for command in commands {
-                    if let Err(error) = cluster.propose(*shard, command).await {
-                        tracing::debug!(%shard, %error, "cleanup of an event feed failed, will retry");
-                    }
-                }
-            }
-        }
-        Ok(())
-    }
-
     /// Calls a webhook until it is switched off, changed or removed.
     async fn deliver(self, app: AppId, id: KeyId, webhook: Webhook) {
         let url = webhook.url.clone();
@@ -205,18 +162,4 @@ impl WebhookService {
             Err(error) => tracing::warn!(%app, webhook = %id, %error, "cannot disable the webhook, will retry"),
         }
     }
-}
-
-fn cleanup_commands(view: &ShardView, app: &AppId) -> Result<Vec<FeedCommand>, StorageError> {
-    let Some(head) = query::feed_head(view, app)? else { return Ok(Vec::new()) };
-    let mut commands = Vec::new();
-    if let Some(now_ms) = sure_ms() {
-        let below = query::feed_since(view, app, now_ms.saturating_sub(limits::FEED_KEPT_MS))?;
-        commands.extend((below >= head.oldest + FeedPage::ITEMS).then_some(FeedCommand::Forget { below }));
-    }
-    let backend = backend_consumer();
-    if query::consumer(view, app, &backend)?.is_some_and(|position| position.next < head.oldest) {
-        commands.push(FeedCommand::Unfollow { consumer: backend });
-    }
-    Ok(commands)
 }

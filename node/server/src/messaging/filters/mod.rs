@@ -31,7 +31,7 @@ use chat::limits;
 use chat::state::query;
 use chat::state::record::AppFilter;
 use chat::wire::Body;
-use cluster::jobs::{Job, Jobs};
+use cluster::jobs::{Job, Jobs, QuietShards};
 use node_base::net::outbound::Outbound;
 use node_base::net::outbound::signing::SigningKey;
 use node_base::started_cluster::StartedCluster;
@@ -186,12 +186,13 @@ impl MessageFilters {
     /// Runs as long as the node.
     pub(crate) async fn run(self, jobs: Jobs) {
         let mut timer = jobs.every(Job::Filters, CHECK_INTERVAL);
-        let mut read_at = None;
+        let mut quiet = QuietShards::default();
         loop {
             let mut round = timer.next().await;
-            let applied = self.0.cluster.get().and_then(|cluster| cluster.applied(ShardId::META));
-            if applied.is_none() || applied != read_at {
-                read_at = self.refresh().inspect_err(|error| round.fail(error)).ok().and(applied);
+            if let Some(cluster) = self.0.cluster.get()
+                && let Err(error) = quiet.read_if_moved(cluster, ShardId::META, || self.refresh())
+            {
+                round.fail(&error);
             }
         }
     }

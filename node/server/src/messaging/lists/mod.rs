@@ -19,7 +19,7 @@ use chat::limits;
 use chat::state::query::{self, Located};
 use chat::state::record::CrowdedList;
 use chat::user::{ItemKey, ItemValue};
-use cluster::jobs::{Job, JobRound, QuietShards};
+use cluster::jobs::{ChangedShard, Job, JobRound, QuietShards};
 use cluster::{Cluster, ProposeError, ReplicaReadError, ShardView};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use storage::StorageError;
@@ -52,12 +52,8 @@ pub(crate) async fn shorten_full_lists(cluster: Cluster) {
     let mut quiet = QuietShards::default();
     loop {
         let mut round = timer.next().await;
-        for shard in (1..=cluster.shards()).map(ShardId) {
-            let applied = cluster.applied(shard);
-            if cluster.leader(shard) != Some(cluster.node()) || quiet.contains(shard, applied, 0) {
-                continue;
-            }
-            match shorten_lists(&cluster, shard, &mut round).await {
+        for ChangedShard { shard, applied, view } in quiet.changed_led_shards(&cluster, 0) {
+            match shorten_lists(&cluster, shard, view, &mut round).await {
                 Ok(true) => quiet.insert(shard, applied, u64::MAX),
                 Ok(false) => {}
                 Err(error) => {
@@ -70,8 +66,12 @@ pub(crate) async fn shorten_full_lists(cluster: Cluster) {
 }
 
 /// Returns true if there was nothing to do.
-async fn shorten_lists(cluster: &Cluster, shard: ShardId, round: &mut JobRound) -> Result<bool, ListError> {
-    let home = cluster.view(shard).ok_or(ListError::Ending)?;
+async fn shorten_lists(
+    cluster: &Cluster,
+    shard: ShardId,
+    home: ShardView,
+    round: &mut JobRound,
+) -> Result<bool, ListError> {
     let full_lists = blocking(move || Ok(query::crowded_lists(&home, LISTS_PER_RUN)?)).await?;
     for list in &full_lists {
         // A failure does not stop the work on the other lists.

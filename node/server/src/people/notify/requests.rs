@@ -8,7 +8,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId};
 use chat::wire::privacy::RightItem;
 use cluster::Cluster;
-use cluster::jobs::Job;
+use cluster::jobs::{Job, QuietShards};
 use node_base::clock::{display_utc, unix_ms};
 use security::incident::Draft;
 use security::incident::template::Variable;
@@ -45,13 +45,14 @@ impl RequestStage {
 pub(crate) async fn remind(cluster: Cluster, service: PrivacyService, teller: Notifier) {
     let mut timer = cluster.jobs().every(Job::PrivacyRequests, CHECK_INTERVAL);
     let mut notified: HashMap<Uuid, RequestStage> = HashMap::new();
+    let mut quiet = QuietShards::default();
     loop {
         let mut round = timer.next().await;
         if cluster.leader(ShardId::META) != Some(cluster.node()) {
             notified.clear();
             continue;
         }
-        if let Err(code) = check_requests(&service, &teller, &mut notified).await {
+        if let Err(code) = check_requests(&service, &teller, &mut notified, &mut quiet).await {
             round.fail(&code.name());
             tracing::debug!(code = code.name(), "cannot read users' requests about their data, will retry");
         }
@@ -62,10 +63,11 @@ async fn check_requests(
     service: &PrivacyService,
     teller: &Notifier,
     notified: &mut HashMap<Uuid, RequestStage>,
+    quiet: &mut QuietShards,
 ) -> Result<(), ErrorCode> {
     let now_ms = unix_ms();
     let mut open = HashMap::new();
-    for app in service.apps().await? {
+    for app in service.apps_with_requests(quiet).await? {
         let due: Vec<(Uuid, RequestStage, u64)> = service
             .due(&app)
             .await?

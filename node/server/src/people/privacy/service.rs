@@ -1,5 +1,6 @@
 //! Consent and privacy requests, for users and the backends of their apps.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use aws_lc_rs::constant_time::verify_slices_are_equal;
@@ -16,6 +17,7 @@ use chat::state::record::{Policies, RequestDue, RightRequest};
 use chat::state::{apps, preview, query};
 use chat::wire::privacy::{ConsentState, RightItem};
 use chat::{level, limits};
+use cluster::jobs::QuietShards;
 use cluster::outcome::{code_of, propose, propose_for};
 use cluster::{Cluster, ShardView};
 use futures_util::future::join_all;
@@ -267,6 +269,26 @@ impl PrivacyService {
     pub(crate) async fn apps(&self) -> Result<Vec<AppId>, ErrorCode> {
         let apps = self.read(ShardId::META, |meta| query::apps(meta, limits::APPS)).await?;
         Ok(apps.into_iter().map(|(app, _)| app).collect())
+    }
+
+    /// The apps in which a request is pending. `quiet` remembers the shards without any.
+    pub(crate) async fn apps_with_requests(&self, quiet: &mut QuietShards) -> Result<BTreeSet<AppId>, ErrorCode> {
+        let apps = self.apps().await?;
+        let pending = |view: &ShardView| {
+            let first =
+                |app: &AppId| Ok::<_, StorageError>(query::requests_due(view, app, 1)?.pop().map(|_| app.clone()));
+            apps.iter().map(first).collect::<Vec<_>>().into_iter().filter_map(Result::transpose).collect()
+        };
+        let mut all = BTreeSet::new();
+        for shard in (1..=self.cluster.shards()).map(ShardId) {
+            let applied = self.cluster.applied(shard);
+            if !quiet.contains(shard, applied, 0) {
+                let found: Vec<AppId> = self.read(shard, pending).await?;
+                quiet.insert(shard, applied, if found.is_empty() { u64::MAX } else { 0 });
+                all.extend(found);
+            }
+        }
+        Ok(all)
     }
 
     /// Returns requests of the app's users that staff have to answer, the most urgent first. A copy that waits for its

@@ -148,6 +148,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     tokio::spawn(compaction::release_turn(cluster.clone()));
     tokio::spawn(cluster.jobs().clone().watch());
     let filters = replicas.filters.clone().run(cluster.jobs().clone());
+    let cleanup = crate::backends::consumers::clean_up_feeds(cluster.clone());
     let teller = parts.notifier.clone();
     let webhooks = parts.backends.webhooks.clone();
     let push = parts.backends.push.clone();
@@ -159,6 +160,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     Arbiter::new().spawn_fn(move || {
         actix::spawn(filters);
         actix::spawn(webhooks.run());
+        actix::spawn(cleanup);
         actix::spawn(later.clone().run_sweeps());
         actix::spawn(later.run());
         actix::spawn(broadcasts.run());

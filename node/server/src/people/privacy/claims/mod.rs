@@ -6,11 +6,12 @@ mod people;
 mod probe;
 mod sockets;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use chat::limits;
-use cluster::jobs::{Job, Jobs};
+use cluster::jobs::{Job, Jobs, QuietShards};
 use node_base::clock::unix_ms;
 use node_control::claims::{ClaimVerdict, shipped};
 use parking_lot::Mutex;
@@ -33,11 +34,18 @@ impl ClaimsService {
 
     /// Checks all promises now. Broken ones are recorded.
     pub async fn verify(&self) -> Vec<ClaimVerdict> {
+        self.verify_changed(&mut BTreeMap::new()).await
+    }
+
+    /// `quiet` has, for each promise, the shards in which it has held. They are skipped until they change.
+    async fn verify_changed(&self, quiet: &mut BTreeMap<String, QuietShards>) -> Vec<ClaimVerdict> {
         let test_login = self.probes.record_test_login().await;
         let newest = self.probes.newest_records().await;
         let mut verdicts = Vec::new();
         for claim in shipped() {
-            let Evidence { holds, words: evidence } = self.probes.run(claim.probe, &test_login, newest.as_ref()).await;
+            let quiet = quiet.entry(claim.id.clone()).or_default();
+            let Evidence { holds, words: evidence } =
+                self.probes.run(claim.probe, &test_login, newest.as_ref(), quiet).await;
             let id = claim.id.clone();
             let promise = claim.promise.clone();
             verdicts.push(ClaimVerdict { claim: id, promise, holds, evidence, at_ms: unix_ms() });
@@ -73,9 +81,10 @@ impl ClaimsService {
         let mut timer = jobs.every(Job::PrivacyClaims, Duration::from_millis(limits::CLAIMS_EVERY_MS));
         // The first check is left out, to keep the start of the node fast.
         drop(timer.next().await);
+        let mut quiet = BTreeMap::new();
         loop {
             let _round = timer.next().await;
-            self.verify().await;
+            self.verify_changed(&mut quiet).await;
         }
     }
 }

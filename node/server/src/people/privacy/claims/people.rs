@@ -9,7 +9,7 @@ use chat::limits;
 use chat::state::record::{App, Consent, Disclosure, Incident};
 use chat::state::{apps, disclosure, hold, query};
 use chat::wire::Device;
-use cluster::ShardView;
+use cluster::jobs::{ChangedShard, QuietShards};
 use node_base::apps::clients;
 use node_base::clock::unix_ms;
 use security::Visitor;
@@ -31,9 +31,8 @@ type ProbeResult = Result<Evidence, StorageError>;
 
 impl ProbeParts {
     /// Returns the shards that this node leads. Other nodes check the others.
-    fn led_shards(&self) -> impl Iterator<Item = ShardView> {
-        let led = |shard: &ShardId| self.cluster.leader(*shard) == Some(self.cluster.node());
-        (1..=self.cluster.shards()).map(ShardId).filter(led).filter_map(|shard| self.cluster.view(shard))
+    fn led_shards(&self, quiet: &QuietShards) -> Vec<ChangedShard> {
+        quiet.changed_led_shards(&self.cluster, unix_ms())
     }
 
     fn apps(&self) -> Result<Vec<(AppId, App)>, StorageError> {
@@ -42,15 +41,17 @@ impl ProbeParts {
     }
 
     /// No request of a user about personal data is overdue.
-    pub(super) fn requests(&self) -> ProbeResult {
+    pub(super) fn requests(&self, quiet: &mut QuietShards) -> ProbeResult {
         let now_ms = unix_ms();
         let mut open = 0;
         let apps = self.apps()?;
-        for view in self.led_shards() {
+        let shards = self.led_shards(quiet);
+        for ChangedShard { shard, applied, view } in &shards {
+            let mut next_ms = u64::MAX;
             for (app, _) in &apps {
-                for (due_ms, due) in query::requests_due(&view, app, limits::API_USERS)? {
+                for (due_ms, due) in query::requests_due(view, app, limits::API_USERS)? {
                     // A copy that is ready waits for its user.
-                    let request = query::request(&view, app, &due.user, due.id)?;
+                    let request = query::request(view, app, &due.user, due.id)?;
                     if request.is_some_and(|request| request.is_waiting_copy()) {
                         continue;
                     }
@@ -61,27 +62,15 @@ impl ProbeParts {
                         ));
                     }
                     open += 1;
+                    next_ms = next_ms.min(due_ms);
                 }
             }
+            quiet.insert(*shard, *applied, next_ms);
         }
-        if open == 0 && !self.has_requests(&apps)? {
+        if open == 0 && !has_requests(&shards, &apps)? {
             return Ok(nothing_yet("no user has requested anything about personal data yet"));
         }
         Ok(evidence(true, format!("{open} requests are open, none is overdue")))
-    }
-
-    /// True if a user in a sample of this node's users has ever requested something about personal data.
-    fn has_requests(&self, apps: &[(AppId, App)]) -> Result<bool, StorageError> {
-        for view in self.led_shards() {
-            for (app, _) in apps {
-                for (user, _) in apps::accounts(&view, app, None, SAMPLE)?.items {
-                    if !query::requests(&view, app, &user)?.is_empty() {
-                        return Ok(true);
-                    }
-                }
-            }
-        }
-        Ok(false)
     }
 
     /// Data that is sealed for one app cannot be opened for another one, even with the same user id.
@@ -103,14 +92,14 @@ impl ProbeParts {
     }
 
     /// No key is left of consent that was withdrawn.
-    pub(super) fn withdrawal(&self) -> ProbeResult {
+    pub(super) fn withdrawal(&self, quiet: &mut QuietShards) -> ProbeResult {
         let mut agreed = 0;
-        let mut policies = 0;
-        for (app, _) in self.apps()? {
-            policies += 1;
-            for view in self.led_shards() {
-                for (user, _) in apps::accounts(&view, &app, None, SAMPLE)?.items {
-                    let consent = query::consent(&view, &app, &user)?;
+        let apps = self.apps()?;
+        let policies = apps.len();
+        for ChangedShard { shard, applied, view } in self.led_shards(quiet) {
+            for (app, _) in &apps {
+                for (user, _) in apps::accounts(&view, app, None, SAMPLE)?.items {
+                    let consent = query::consent(&view, app, &user)?;
                     if let Some(group) = unconsented_key(&consent) {
                         return Ok(evidence(
                             false,
@@ -120,6 +109,7 @@ impl ProbeParts {
                     agreed += usize::from(!consent.keys.is_empty());
                 }
             }
+            quiet.insert(shard, applied, u64::MAX);
         }
         if agreed == 0 {
             return Ok(nothing_yet("no user in the sample has given consent that could be withdrawn"));
@@ -143,7 +133,7 @@ impl ProbeParts {
             self.apps()?.into_iter().map(|(app, record)| (app, record.settings.cooling_off_ms)).collect();
         let mut waiting = 0;
         let mut overdue = Vec::new();
-        for view in self.led_shards() {
+        for ChangedShard { view, .. } in self.led_shards(&QuietShards::default()) {
             for (_, due, erasure) in query::erasures(&view, None, SAMPLE)? {
                 let cooling_ms = times.get(&due.app).copied().unwrap_or(limits::COOLING_OFF_MS);
                 if erasure.gone.is_none() && now_ms > erasure.asked_ms.saturating_add(cooling_ms + DAY_MS) {
@@ -266,6 +256,20 @@ impl ProbeParts {
         }
         Ok(evidence(true, format!("{all} incidents with notices to users, and none is overdue")))
     }
+}
+
+/// True if a user in a sample of these shards' users has ever requested something about personal data.
+fn has_requests(shards: &[ChangedShard], apps: &[(AppId, App)]) -> Result<bool, StorageError> {
+    for ChangedShard { view, .. } in shards {
+        for (app, _) in apps {
+            for (user, _) in apps::accounts(view, app, None, SAMPLE)?.items {
+                if !query::requests(view, app, &user)?.is_empty() {
+                    return Ok(true);
+                }
+            }
+        }
+    }
+    Ok(false)
 }
 
 /// Returns a group that has a key, but no consent.

@@ -13,6 +13,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
 use chat::limits;
 use cluster::Cluster;
+use cluster::jobs::QuietShards;
 use node_auth::Identity;
 use node_base::clock::sure_ms;
 use node_control::claims::ClaimProbe;
@@ -131,6 +132,7 @@ impl ProbeParts {
         probe: ClaimProbe,
         test_login: &TestLogin,
         newest: Option<&NewestRecords>,
+        quiet: &mut QuietShards,
     ) -> Evidence {
         let in_newest = |check: fn(&NewestRecords) -> Evidence| {
             newest.map_or_else(|| evidence(false, "the newest records cannot be read"), check)
@@ -148,11 +150,11 @@ impl ProbeParts {
             ClaimProbe::Dictionary => in_newest(NewestRecords::dictionary),
             ClaimProbe::Consent => in_newest(NewestRecords::consent),
             ClaimProbe::Retention => self.retention(),
-            ClaimProbe::Requests => evidence_of(self.requests()),
+            ClaimProbe::Requests => evidence_of(self.requests(quiet)),
             ClaimProbe::DataMap => data_map(),
             ClaimProbe::Playbooks => playbooks(),
             ClaimProbe::Isolated => self.isolated(),
-            ClaimProbe::Withdrawal => evidence_of(self.withdrawal()),
+            ClaimProbe::Withdrawal => evidence_of(self.withdrawal(quiet)),
             ClaimProbe::Erasure => evidence_of(Box::pin(self.erasure()).await),
             ClaimProbe::AuthorisedApps => evidence_of(self.authorised_apps()),
             ClaimProbe::Disclosure => self.with_takeovers(evidence_of(self.disclosure())),
