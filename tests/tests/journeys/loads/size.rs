@@ -44,7 +44,8 @@ async fn mail_does_not_read_absent_users_who_have_missed_nothing() -> Result<()>
     let stage = TestStage::configured(1, 4, config).await?;
     import_with_addresses(&HttpBackend::of(&stage, 1).await?, 0..ABSENT).await?;
     let admin = stage.cluster.admin(1)?;
-    let link = format!("https://{}", stage.cluster.config(1)?.client.listen);
+    let link = "https://shop.example";
+    done(&["app", "client", "add", "--config", &stage.config_file(1), "main", link]).await?;
     admin.post::<Value>("/v1/apps/main/push/mail", &json!({"mail": {"after_ms": 1_000, "link": link}})).await?;
     let (alice, _events) = stage.connect("alice", &[1]).await?;
     let before = records_read(&stage).await?;
@@ -101,7 +102,8 @@ async fn idle_apps_cost_little() -> Result<()> {
         }
         stages.push(stage);
     }
-    tokio::time::sleep(Duration::from_secs(15)).await;
+    // Each job looks at the new apps once, which takes up to a minute.
+    tokio::time::sleep(Duration::from_secs(65)).await;
     let meters = [Meter::start(&stages[0])?, Meter::start(&stages[1])?];
     tokio::time::sleep(Duration::from_secs(60)).await;
     let percent = [meters[0].spent()?.core_percent(), meters[1].spent()?.core_percent()];
