@@ -20,6 +20,8 @@ use crate::{Cluster, ShardView};
 /// Failures that end sooner are no trouble: a change of leader causes them.
 const LASTING: Duration = Duration::from_secs(30);
 const FAILING_PARTS: usize = 1_000;
+/// A job may have overlooked something in a quiet shard, such as an app that this node did not know yet.
+const QUIET_AT_MOST: Duration = Duration::from_secs(3_600);
 const WATCH_INTERVAL: Duration = Duration::from_secs(5);
 
 macro_rules! jobs {
@@ -254,17 +256,25 @@ impl Drop for JobRound {
 
 /// The shards in which a job has nothing to do until their log moves, or until a time.
 #[derive(Default)]
-pub struct QuietShards(BTreeMap<ShardId, (u64, u64)>);
+pub struct QuietShards(BTreeMap<ShardId, QuietShard>);
+
+struct QuietShard {
+    applied: u64,
+    until_ms: u64,
+    since: Instant,
+}
 
 impl QuietShards {
     /// `applied` is the position of the local replica, if there is one.
     pub fn contains(&self, shard: ShardId, applied: Option<u64>, now_ms: u64) -> bool {
-        self.0.get(&shard).is_some_and(|(index, until_ms)| Some(*index) == applied && now_ms < *until_ms)
+        self.0.get(&shard).is_some_and(|quiet| {
+            Some(quiet.applied) == applied && now_ms < quiet.until_ms && quiet.since.elapsed() < QUIET_AT_MOST
+        })
     }
 
     /// `applied` must have been read before the shard was.
     pub fn insert(&mut self, shard: ShardId, applied: Option<u64>, until_ms: u64) {
-        self.0.extend(applied.map(|index| (shard, (index, until_ms))));
+        self.0.extend(applied.map(|applied| (shard, QuietShard { applied, until_ms, since: Instant::now() })));
     }
 
     pub fn clear(&mut self) {

@@ -81,7 +81,8 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
           close(null);
           field.answer(message);
         }),
-      field === compose &&
+      !readOnly &&
+        field === compose &&
         threads.canBeginAt(message) &&
         item("thread", t("Answer in a thread"), () => {
           close();

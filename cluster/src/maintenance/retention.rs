@@ -52,7 +52,9 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
 #[derive(Default)]
 struct KnownPolicies {
     of_apps: Arc<AppPolicies>,
-    /// The metadata shard, and the shards in which no conversation has a policy of its own.
+    /// The position in the metadata shard at which they were read.
+    read_at: Option<u64>,
+    /// The shards in which no conversation has a policy of its own.
     quiet: QuietShards,
 }
 
@@ -60,10 +62,10 @@ impl KnownPolicies {
     /// Returns `None` if the shard keeps everything for ever.
     async fn read(&mut self, meta: &Replica, replica: &Replica) -> Result<Option<Arc<AppPolicies>>, StorageError> {
         let applied = Some(meta.applied_index());
-        if !self.quiet.contains(meta.shard, applied, 0) {
+        if self.read_at != applied {
             let view = meta.view();
             self.of_apps = Arc::new(blocking(move || AppPolicies::read(&view)).await?);
-            self.quiet.insert(meta.shard, applied, u64::MAX);
+            self.read_at = applied;
         }
         if self.of_apps.keep_for_ever() {
             let applied = Some(replica.applied_index());

@@ -248,7 +248,7 @@ test("the reason why the user may not write replaces the field, and the draft re
   // Whether a message may be edited is for the service to say.
   await page.locator(".own").click({ button: "right" });
   await page.getByRole("menuitem", { name: "Edit" }).waitFor();
-  assert.equal(await page.getByRole("menuitem", { name: "Answer", exact: true }).count(), 0);
+  assert.equal(await page.getByRole("menuitem", { name: /^Answer/ }).count(), 0);
   await page.getByRole("menuitem", { name: "Edit" }).click();
   await field(page).press("Escape");
   await gone(field(page));

@@ -14,8 +14,10 @@ use chat::command::Command;
 use chat::feed::{FeedCommand, FeedPosition};
 use chat::ids::{AppId, KeyId, ShardId};
 use chat::state::query;
-use cluster::{Cluster, ProposeError};
-use futures_util::future::join_all;
+use cluster::{Cluster, ProposeError, ShardView};
+use futures_util::future::{join_all, try_join_all};
+use node_base::operator_error::OperatorRefusal;
+use storage::StorageError;
 
 pub(crate) use backends::PollingBackends;
 pub(crate) use cleanup::clean_up_feeds;
@@ -60,4 +62,31 @@ pub(crate) async fn unfollow(cluster: &Cluster, app: &AppId, consumer: &KeyId) -
         cluster.submit(shard, Command::Feed { app: app.clone(), command }).await?;
     }
     Ok(())
+}
+
+/// Changes a consumer's position in each shard, through the shard's leader.
+pub(crate) async fn move_positions(
+    cluster: &Cluster,
+    app: &AppId,
+    id: &KeyId,
+    change: impl Fn(&ShardView, &mut FeedPosition) -> Result<(), StorageError>,
+) -> Result<(), OperatorRefusal> {
+    let moved_position = |view: &ShardView| -> Result<Option<FeedPosition>, StorageError> {
+        let Some(current) = query::consumer(view, app, id)? else { return Ok(None) };
+        let mut position = current.clone();
+        change(view, &mut position)?;
+        position.moves += u32::from(position != current);
+        Ok((position != current).then_some(position))
+    };
+    let move_in = async |shard| {
+        cluster.read_barrier(shard).await?;
+        let read = cluster.reading(shard, &moved_position).await.unwrap_or(Ok(None));
+        if let Some(position) = read? {
+            let command = FeedCommand::Move { consumer: id.clone(), position };
+            let moved = cluster.submit(shard, Command::Feed { app: app.clone(), command }).await;
+            moved?;
+        }
+        Ok(())
+    };
+    try_join_all((1..=cluster.shards()).map(ShardId).map(move_in)).await.map(drop)
 }

@@ -19,7 +19,7 @@ use node_base::clock::{sure_ms, unix_ms};
 use storage::StorageError;
 
 use super::audience::devices_know_threads;
-use super::away_candidates::AwayCandidates;
+use super::away_candidates::{AwayCandidates, LIST_DELAY_MS};
 use super::{CHECK_INTERVAL, PushNotifier};
 use crate::backends::app_events::{AppEvents, read_each};
 use crate::messaging::history::HistoryError;
@@ -30,8 +30,6 @@ const PAGE: usize = 256;
 const MAILS_AT_ONCE: usize = 16;
 /// Limits for the interval of the check, which is a tenth of the absence.
 const CHECK_INTERVALS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(600));
-/// A new conversation reaches its members' lists after its first event, so they stay candidates for this long.
-const LIST_DELAY_MS: u64 = 60_000;
 
 /// The mail of one app.
 struct AppMail {

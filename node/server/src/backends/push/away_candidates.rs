@@ -15,6 +15,8 @@ use crate::messaging::history::HistoryError;
 
 /// Items of a feed, or members, in one read.
 const PAGE: usize = 1_024;
+/// A new conversation reaches its members' lists after its first event, so they stay candidates for this long.
+pub(super) const LIST_DELAY_MS: u64 = 60_000;
 /// Not everything is an event: a mute ends, or an absent user gets an address. At most a day passes between two checks
 /// of all users.
 const CHECKS_PER_FULL_CHECK: u32 = 144;
@@ -71,13 +73,20 @@ impl AwayCandidates {
         shard: ShardId,
         homes: &[ShardId],
     ) -> Result<(), HistoryError> {
-        let head = read(cluster, shard, |view| query::feed_head(view, app)).await?.unwrap_or_default();
-        let is_unbroken = |next: &&u64| head.is_followed && **next >= head.oldest.max(head.since);
+        let read_feed = |view: &ShardView| {
+            let head = query::feed_head(view, app);
+            Ok((query::consumer(view, app, &push_consumer())?.is_some(), head?.unwrap_or_default()))
+        };
+        // Another consumer may go at any time, and with it the feed.
+        let (is_followed, head) = read(cluster, shard, read_feed).await?;
+        let is_unbroken = |next: &&u64| is_followed && **next >= head.oldest.max(head.since);
         let Some(mut next) = self.positions.get(&shard).filter(is_unbroken).copied() else {
             self.complete.clear();
             self.positions.remove(&shard);
-            if head.is_followed {
-                self.positions.insert(shard, head.next);
+            if is_followed {
+                let since_ms = unix_ms().saturating_sub(LIST_DELAY_MS);
+                let recent = read(cluster, shard, |view| query::feed_since(view, app, since_ms)).await?;
+                self.positions.insert(shard, recent.max(head.oldest).max(head.since));
             } else if let Err(error) = follow(cluster, app, &push_consumer()).await {
                 tracing::debug!(%app, %error, "cannot follow the events for mail, will retry");
             }
@@ -89,11 +98,12 @@ impl AwayCandidates {
             next = items.last().map_or(head.next, |(number, _)| number + 1);
             conversations.extend(items.into_iter().map(|(_, item)| item.conversation));
         }
+        let mut result = Ok(());
         for conversation in conversations.iter().filter(|conversation| account_at(conversation).is_none()) {
-            self.add_members(cluster, app, conversation, homes).await?;
+            result = result.and(self.add_members(cluster, app, conversation, homes).await);
         }
-        self.positions.insert(shard, next);
-        Ok(())
+        self.positions.extend(result.is_ok().then_some((shard, next)));
+        result
     }
 
     async fn add_members(

@@ -14,7 +14,7 @@ use serde_json::json;
 use super::carriers::PushOutcome;
 use super::notification::{Notification, NotificationKind};
 use super::{PushNotifier, push_consumer, topic};
-use crate::backends::consumers::{follow, unfollow};
+use crate::backends::consumers::{follow, move_positions, unfollow};
 
 impl PushNotifier {
     async fn read_settings(&self, app: &AppId) -> Result<AppPush, OperatorRefusal> {
@@ -78,15 +78,18 @@ impl PushNotifier {
     async fn change(&self, app: &AppId, command: PushCommand) -> Result<PushInfo, OperatorRefusal> {
         let cluster = &self.0.audience.cluster;
         // Mail keeps the feed without moving the position, but a first carrier begins with the events from now on.
-        let before = self.show(app).await?;
-        if before.mail.is_some() && !has_carriers(&before) {
-            unfollow(cluster, app, &push_consumer()).await?;
+        if !has_carriers(&self.show(app).await?) {
+            move_positions(cluster, app, &push_consumer(), |view, position| {
+                position.next = query::feed_head(view, app)?.unwrap_or_default().next;
+                Ok(())
+            })
+            .await?;
         }
         metadata::change_app(cluster, app, AppCommand::Push { command }).await?;
         let push = self.show(app).await?;
         self.refresh_carriers();
         // Follows the events before the response, so that users are notified of everything that happens after it.
-        if has_carriers(&push) {
+        if has_carriers(&push) || push.mail.is_some() {
             follow(cluster, app, &push_consumer()).await?;
         } else {
             unfollow(cluster, app, &push_consumer()).await?;

@@ -2,10 +2,9 @@
 
 use bytes::Bytes;
 use chat::app::AppCommand;
-use chat::command::Command;
 use chat::errors::ErrorCode;
-use chat::feed::{FeedCommand, FeedItem, FeedPosition};
-use chat::ids::{AppId, KeyId, ShardId};
+use chat::feed::{FeedItem, FeedPosition};
+use chat::ids::{AppId, KeyId};
 use chat::level;
 use chat::state::query;
 use chat::state::record::{FeedHead, Webhook};
@@ -23,7 +22,6 @@ use node_control::webhooks::{
 };
 use serde::Serialize;
 use serde_json::json;
-use storage::StorageError;
 use uuid::Uuid;
 use zeroize::Zeroizing;
 
@@ -31,7 +29,7 @@ use super::selection::EventSelection;
 use super::{WebhookService, secrets};
 use crate::backends::app_events::kind::KindFilter;
 use crate::backends::app_events::{AppEvent, AppEvents, read_each};
-use crate::backends::consumers::{backend_consumer, follow, unfollow};
+use crate::backends::consumers::{backend_consumer, follow, move_positions, unfollow};
 use crate::backends::push::push_consumer;
 use crate::messaging::history::HistoryError;
 pub use chat::webhook::WebhookOff;
@@ -142,7 +140,7 @@ impl WebhookService {
             position.behind.iter_mut().for_each(|behind| behind.failing_since_ms = 0);
             Ok(())
         };
-        self.move_positions(app, id, restart).await
+        move_positions(&self.0.cluster, app, id, restart).await
     }
 
     pub async fn remove(&self, app: &AppId, id: &KeyId) -> Result<(), OperatorRefusal> {
@@ -211,7 +209,7 @@ impl WebhookService {
         let webhook = self.require_webhook(app, id).await?;
         match replay {
             Replay::SinceMs(since_ms) => {
-                self.move_positions(app, id, |view, position| {
+                move_positions(&self.0.cluster, app, id, |view, position| {
                     position.next = position.next.min(query::feed_since(view, app, since_ms)?);
                     Ok(())
                 })
@@ -233,34 +231,6 @@ impl WebhookService {
                 self.call(app, &webhook, &event.id, &event).await
             }
         }
-    }
-
-    /// Changes the webhook's position in each shard, through the shard's leader.
-    async fn move_positions(
-        &self,
-        app: &AppId,
-        id: &KeyId,
-        change: impl Fn(&ShardView, &mut FeedPosition) -> Result<(), StorageError>,
-    ) -> Result<(), OperatorRefusal> {
-        let cluster = &self.0.cluster;
-        let moved_position = |view: &ShardView| -> Result<Option<FeedPosition>, StorageError> {
-            let Some(current) = query::consumer(view, app, id)? else { return Ok(None) };
-            let mut position = current.clone();
-            change(view, &mut position)?;
-            position.moves += u32::from(position != current);
-            Ok((position != current).then_some(position))
-        };
-        let move_in = async |shard| {
-            cluster.read_barrier(shard).await?;
-            let read = cluster.reading(shard, &moved_position).await.unwrap_or(Ok(None));
-            if let Some(position) = read? {
-                let command = FeedCommand::Move { consumer: id.clone(), position };
-                let moved = cluster.submit(shard, Command::Feed { app: app.clone(), command }).await;
-                moved?;
-            }
-            Ok(())
-        };
-        try_join_all((1..=cluster.shards()).map(ShardId).map(move_in)).await.map(drop)
     }
 }
 
