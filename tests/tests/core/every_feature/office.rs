@@ -41,6 +41,9 @@ pub(super) async fn set_up_app(scene: &mut Scene) -> Result<()> {
     ] {
         scene.run(line).await;
     }
+    // A peer that has learnt of the renewal ends the old connection at its next request, which must not be a change.
+    scene.stage.equal_digests().await?;
+    scene.run("cluster status").await;
     let feed = scene.api("GET /v1/events", Value::Null).await?;
     text(&feed["cursor"])?.clone_into(&mut scene.first_cursor);
     publish(&scene.backend()?, 1, true).await
