@@ -256,9 +256,9 @@ impl Drop for JobRound {
 
 /// The shards in which a job has nothing to do until their log moves, or until a time.
 #[derive(Default)]
-pub struct QuietShards(BTreeMap<ShardId, QuietShard>);
+pub struct QuietShards(BTreeMap<ShardId, QuietPosition>);
 
-struct QuietShard {
+struct QuietPosition {
     applied: u64,
     until_ms: u64,
     since: Instant,
@@ -274,7 +274,7 @@ impl QuietShards {
 
     /// `applied` must have been read before the shard was.
     pub fn insert(&mut self, shard: ShardId, applied: Option<u64>, until_ms: u64) {
-        self.0.extend(applied.map(|applied| (shard, QuietShard { applied, until_ms, since: Instant::now() })));
+        self.0.extend(applied.map(|applied| (shard, QuietPosition { applied, until_ms, since: Instant::now() })));
     }
 
     pub fn clear(&mut self) {
