@@ -42,6 +42,12 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
                 return;
             }
             stored = Instant::now();
+            // After a crash, no leader tells such a replica that its last entries were committed.
+            for replica in inner.replicas().iter().filter(|replica| identity.is_kept_apart(replica.shard)) {
+                let state = replica.state.clone();
+                // A failure of the engine ends this task at the next store.
+                let _ = blocking(move || state.checkpoint()).await;
+            }
         }
     }
 }
