@@ -114,7 +114,7 @@ async fn idle_apps_cost_little() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_desk_goes_on_for_years() -> Result<()> {
     let cluster = Spawned::start(SpawnOptions { nodes: 1, shards: 16, tls: true }).await?;
-    let options = DeskOptions { customers: sized(3_000, 100_000), agents: sized(10, 2), parts: 10 };
+    let options = DeskOptions { customers: sized(3_000, 100_000), agents: sized(10, 2).max(2), parts: 10 };
     let parts = desk::run(&cluster, options, Progress::Silent).await?;
     ensure!(parts.iter().all(|part| part.is_unanswered_listed), "{parts:?}");
     for part in [&parts[0], &parts[parts.len() - 1]] {
