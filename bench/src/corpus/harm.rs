@@ -39,7 +39,7 @@ impl Harm {
         }
     }
 
-    /// A block or a lock affects every login from a new device, whoever has caused it.
+    /// A block or a lock affects every login from a new device, also that of an innocent user.
     pub(super) fn observe(&mut self, LabelledSignal { signal, attack }: &LabelledSignal) {
         let facts = &signal.facts;
         let Some(user) = facts.subject.as_deref().filter(|_| attack.is_none() && signal.kind == Kind::LoginSuccess)

@@ -56,7 +56,8 @@ export async function findNamed(client, group, text) {
 }
 
 /**
- * Searches a group for the names in a text that are none of `known`. Without any there is nothing to wait for. A failure finds nobody.
+ * Searches a group for the names in a text that are not in `known`. Returns undefined if no search is needed or possible.
+ * A search that fails or times out has an empty result.
  * @param {ChatClient} client @param {string | undefined} id @param {string} text @param {() => Person[]} known
  * @returns {Promise<Person[]> | undefined}
  */

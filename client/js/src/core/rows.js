@@ -1,4 +1,4 @@
-// What the list needs only after its first paint: the rows that are not loaded, and what events leave open.
+// The parts of the list that load after its first paint: they count unloaded rows, and fetch rows that events make outdated.
 
 /** @import { Conversation, ListFilter, Target } from "../types.js" */
 /** @import { Entry } from "./list.js" */
@@ -7,7 +7,7 @@
 const PAGE = 500;
 /** The service cuts a list that grows beyond this, and does not say which rows have left. */
 const KEPT = 2_200;
-/** Between two requests for the profile of somebody who keeps writing. */
+/** The minimum time between two requests for the profile of a message's author. */
 const NAME_MS = 60_000;
 /** Between two requests for doubtful rows. */
 const LOOK_MS = 1_000;

@@ -320,7 +320,7 @@ export class Store {
   /** @param {Target} target @param {{ at?: number | "unread" }} [options] */
   open(target, { at } = {}) {
     this.timelines.open(this.place(target), at);
-    // What is opened before this code is here has its names from this connection.
+    // A conversation that opens before the late code has loaded already has current names.
     this.lateCode?.renewNames(this, target);
   }
 

@@ -1,4 +1,4 @@
-// What the real page of an agent with a long list shows, and what it sends and receives for that.
+// Checks the page of an agent with a long list, and counts its frames and bytes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

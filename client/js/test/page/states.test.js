@@ -245,7 +245,7 @@ test("the reason why the user may not write replaces the field, and the draft re
   await see(bar, "You may not write here now.");
   assert.equal(await field(page).isVisible(), false);
   await look(page, "a muted group");
-  // Whether a message may be edited is for the service to say.
+  // The service decides whether a message may be edited.
   await page.locator(".own").click({ button: "right" });
   await page.getByRole("menuitem", { name: "Edit" }).waitFor();
   assert.equal(await page.getByRole("menuitem", { name: /^Answer/ }).count(), 0);

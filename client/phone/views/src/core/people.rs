@@ -18,7 +18,7 @@ const PRESENCE_USERS: usize = 500;
 const PROFILES: usize = 5_000;
 /// Wishes within this time share a request.
 const GATHER_MS: u64 = 20;
-/// Between two requests for the profile of somebody who keeps writing.
+/// The minimum time between two requests for the profile of a message's author.
 const NAME_PAUSE_MS: u64 = 60_000;
 /// The service is told of typing once in this time, and a sign of it is shown a little longer.
 const TYPING_PAUSE_MS: u64 = 3_000;
