@@ -8,6 +8,7 @@ use uuid::Uuid;
 /// The part of the list that a conversation is in.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ShelfForm))]
 #[serde(rename_all = "snake_case")]
 pub enum Shelf {
     #[default]

@@ -12,6 +12,7 @@ use crate::text;
 /// A member's role in a group. The order is the rank.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Rank))]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
     Member,
@@ -22,6 +23,7 @@ pub enum Role {
 /// The kind of a group. It sets the initial settings and the maximum size. The settings can be changed later.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Kind))]
 #[serde(rename_all = "snake_case")]
 pub enum GroupKind {
     /// Every user who knows the id can join and read everything.
@@ -40,6 +42,7 @@ pub enum GroupKind {
 /// The ways to join without being added by a member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Join))]
 #[serde(rename_all = "snake_case")]
 pub enum JoinMode {
     /// Every user can join.
@@ -54,6 +57,7 @@ pub enum JoinMode {
 /// The events that a member can read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Seen))]
 #[serde(rename_all = "snake_case")]
 pub enum Visibility {
     /// All stored events.
@@ -66,6 +70,7 @@ pub enum Visibility {
 /// The lowest roles for some actions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = May))]
 #[serde(deny_unknown_fields)]
 pub struct Rights {
     /// Sending messages.
@@ -79,33 +84,50 @@ pub struct Rights {
 /// A change of one setting of a group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Change))]
 #[serde(rename_all = "snake_case")]
 pub enum GroupChange {
+    #[cfg_attr(feature = "openapi", schema(title = "NameChange"))]
     Name(String),
     /// An empty text removes the announcement.
+    #[cfg_attr(feature = "openapi", schema(title = "AnnouncementChange"))]
     Announcement(String),
     /// Without a value, the attribute is removed. The app defines its meaning.
+    #[cfg_attr(feature = "openapi", schema(title = "AttributeChange"))]
     Attribute {
+        #[cfg_attr(feature = "openapi", schema(min_length = 1, max_length = 32))]
         key: String,
+        #[cfg_attr(feature = "openapi", schema(max_length = 512))]
         value: Option<String>,
     },
+    #[cfg_attr(feature = "openapi", schema(title = "JoinChange"))]
     Join(JoinMode),
+    #[cfg_attr(feature = "openapi", schema(title = "HistoryChange"))]
     History(Visibility),
     /// Only admins and the owner can send messages.
+    #[cfg_attr(feature = "openapi", schema(title = "MuteAllChange"))]
     MuteAll(bool),
     /// The minimum time between two messages of a member. 0 ends slow mode. It does not affect admins and the owner.
+    #[cfg_attr(feature = "openapi", schema(title = "SlowModeChange", value_type = u32))]
     SlowModeMs(u64),
+    #[cfg_attr(feature = "openapi", schema(title = "RightsChange"))]
     Rights(Rights),
     /// Only admins and the owner can send messages for this time.
+    #[cfg_attr(feature = "openapi", schema(title = "MuteAllForChange", value_type = u32))]
     MuteAllForMs(u64),
     /// Replaces a set of permissions and the members who have it. Without users or without permissions, the set is
     /// removed.
+    #[cfg_attr(feature = "openapi", schema(title = "PermissionsChange"))]
     Permissions {
+        #[cfg_attr(feature = "openapi", schema(min_length = 1, max_length = 32))]
         set: String,
+        #[cfg_attr(feature = "openapi", schema(value_type = Vec<Permission>))]
         may: BTreeSet<Permission>,
+        #[cfg_attr(feature = "openapi", schema(value_type = Vec<UserId>, max_items = 50))]
         users: BTreeSet<UserId>,
     },
     /// Feature level 6: users can find the group by its name. Members receive the event `findable_changed`.
+    #[cfg_attr(feature = "openapi", schema(title = "FindableChange"))]
     Findable(bool),
 }
 

@@ -28,6 +28,8 @@ pub mod limits;
 #[cfg(test)]
 #[path = "../../src/mangled.rs"]
 mod mangled;
+#[cfg(feature = "openapi")]
+mod openapi;
 pub mod packed;
 pub mod parse;
 pub mod permission;

@@ -11,6 +11,7 @@ pub const ADMINS: &str = "admin";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Allowed))]
 #[serde(rename_all = "snake_case")]
 pub enum Permission {
     /// Send messages in muted groups and channels, and without slow mode.
@@ -27,6 +28,7 @@ pub enum Permission {
 /// A set of permissions, and the users who have it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Permitted))]
 pub struct PermissionSet {
     pub may: BTreeSet<Permission>,
     pub users: BTreeSet<UserId>,

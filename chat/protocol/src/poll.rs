@@ -10,8 +10,11 @@ use crate::text::{self, TextError};
 /// A question with options to vote for. Clients receive it as a text, with the field `poll` beside the body.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(inline))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Poll {
+    #[cfg_attr(feature = "openapi", schema(min_length = 1, max_length = 1024))]
     pub question: String,
+    #[cfg_attr(feature = "openapi", schema(min_items = 2, max_items = 20))]
     pub options: Vec<String>,
     /// A voter can choose several options.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -24,6 +27,7 @@ pub struct Poll {
     pub vote_once: bool,
     /// The poll ends this long after it was sent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(minimum = 1000))]
     pub ends_in_ms: Option<u64>,
 }
 

@@ -8,6 +8,7 @@ use crate::text::Words;
 /// Groups of data that are collected about users besides their messages. Users can refuse the optional ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Groups))]
 pub enum FieldGroup {
     /// Account, address, time, session and result of logins. The operator is obliged to collect them.
     C0,
@@ -111,20 +112,27 @@ pub fn is_language(text: &str) -> bool {
 /// The kinds of data protection requests.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Right"))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Asks))]
 #[serde(rename_all = "snake_case")]
 pub enum Right<T = String> {
     /// A copy of all data, in a portable format.
+    #[cfg_attr(feature = "openapi", schema(title = "AccessRequest"))]
     Access,
     /// A correction that the user cannot make. The text describes it.
+    #[cfg_attr(feature = "openapi", schema(title = "CorrectionRequest", value_type = String))]
     Correction(T),
     /// The withdrawal of the consent to these groups.
+    #[cfg_attr(feature = "openapi", schema(title = "ScopeRequest"))]
     Scope(Vec<FieldGroup>),
     /// While this is on, no optional data is collected. Stored data stays.
+    #[cfg_attr(feature = "openapi", schema(title = "RestrictionRequest"))]
     Restriction(bool),
     /// The review of an automatic decision by a person. The text names the decision.
+    #[cfg_attr(feature = "openapi", schema(title = "ReviewRequest", value_type = String))]
     Review(T),
     /// The erasure of the account and all data of the user. Access ends at once, and the data is erased once the user
     /// can no longer cancel.
+    #[cfg_attr(feature = "openapi", schema(title = "DeletionRequest"))]
     Deletion,
 }
 
@@ -160,6 +168,7 @@ impl<T: Words> Right<T> {
 /// The state of a data protection request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Standing))]
 #[serde(rename_all = "snake_case")]
 pub enum RequestState {
     Received,

@@ -10,71 +10,94 @@ use crate::poll::Poll;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Content, description = "The content of a message: docs/build/message-kinds.md."))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum Body {
+    #[cfg_attr(feature = "openapi", schema(title = "TextContent"))]
     Text {
+        #[cfg_attr(feature = "openapi", schema(min_length = 1, max_length = 16384))]
         text: String,
     },
+    #[cfg_attr(feature = "openapi", schema(title = "ActionContent"))]
     Action {
+        #[cfg_attr(feature = "openapi", schema(min_length = 1, max_length = 16384))]
         text: String,
     },
     /// Any JSON value, which the app interprets. Bytes are a base64 string.
-    Custom {
-        data: Value,
-    },
+    #[cfg_attr(feature = "openapi", schema(title = "CustomContent"))]
+    Custom { data: Value },
+    #[cfg_attr(feature = "openapi", schema(title = "LocationContent"))]
     Location {
+        #[cfg_attr(feature = "openapi", schema(value_type = f64, minimum = -90, maximum = 90))]
         latitude: Degrees,
+        #[cfg_attr(feature = "openapi", schema(value_type = f64, minimum = -180, maximum = 180))]
         longitude: Degrees,
         #[serde(default)]
+        #[cfg_attr(feature = "openapi", schema(max_length = 128, required = true))]
         label: String,
     },
+    #[cfg_attr(feature = "openapi", schema(title = "ContactContent"))]
     Contact {
         user: UserId,
+        #[cfg_attr(feature = "openapi", schema(min_length = 1, max_length = 128))]
         name: String,
     },
     /// Messages of another conversation, as their sender quotes them.
-    Merged {
-        title: String,
-        items: Vec<MergedItem>,
-    },
+    #[cfg_attr(feature = "openapi", schema(title = "MergedContent"))]
+    Merged { title: String, items: Vec<MergedItem> },
     /// A text with buttons below it. A user who presses one sends [`Body::Pressed`] as a reply.
+    #[cfg_attr(feature = "openapi", schema(title = "ButtonsContent"))]
     Buttons {
+        #[cfg_attr(feature = "openapi", schema(min_length = 1, max_length = 16384))]
         text: String,
+        #[cfg_attr(feature = "openapi", schema(max_items = 24))]
         buttons: Vec<Button>,
     },
+    #[cfg_attr(feature = "openapi", schema(title = "PressedContent"))]
     Pressed {
         button: String,
         /// The text of the button.
         text: String,
     },
+    #[cfg_attr(feature = "openapi", schema(title = "ImageContent"))]
     Image(Box<Attachment>),
+    #[cfg_attr(feature = "openapi", schema(title = "AudioContent"))]
     Audio(Box<Attachment>),
+    #[cfg_attr(feature = "openapi", schema(title = "VideoContent"))]
     Video(Box<Attachment>),
+    #[cfg_attr(feature = "openapi", schema(title = "FileContent"))]
     File(Box<Attachment>),
     /// Clients send this kind and never receive it: the event has a text, and the field `poll`.
-    Poll(Box<Poll>),
+    #[cfg_attr(feature = "openapi", schema(title = "PollContent"))]
+    Poll(#[cfg_attr(feature = "openapi", schema(inline))] Box<Poll>),
 }
 
 /// A button below a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(inline))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ButtonForm))]
 pub struct Button {
     /// Data for the program that sent the message. Users do not see it.
+    #[cfg_attr(feature = "openapi", schema(min_length = 1, max_length = 256))]
     pub id: String,
+    #[cfg_attr(feature = "openapi", schema(min_length = 1, max_length = 128))]
     pub text: String,
 }
 
 /// A file in a message. `download` returns the address of its bytes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(inline))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = FileForm, description = "A file in a message. Backends get its address from `POST /uploads`."))]
 pub struct Attachment {
     /// In a message that a client sends, this is the address from `upload` or `download`. In a message that it
     /// receives, this is the file's id.
     pub file: String,
     /// The original name of the file.
+    #[cfg_attr(feature = "openapi", schema(min_length = 1, max_length = 255))]
     pub name: String,
     /// The media type, such as `image/jpeg`.
     #[serde(rename = "type")]
+    #[cfg_attr(feature = "openapi", schema(example = "image/jpeg"))]
     pub media_type: String,
     /// The size in bytes. The service sets it.
     #[serde(default)]
@@ -94,6 +117,7 @@ pub struct Attachment {
     pub thumbnail: Option<String>,
     /// The caption.
     #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, max_length = 16384))]
     pub text: String,
 }
 
@@ -121,9 +145,11 @@ impl Body {
 /// One of the messages of a [`Body::Merged`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MergedItem {
     pub from: UserId,
     pub time_ms: u64,
+    #[cfg_attr(feature = "openapi", schema(no_recursion))]
     pub body: Body,
 }
 
@@ -248,14 +274,18 @@ pub struct Life {
 /// The users that a message mentions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Mentioned))]
 pub struct Mentions {
     #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(max_items = 50, required = true))]
     pub users: Vec<UserId>,
     /// All members of the conversation.
     #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub all: bool,
     /// Members with a role: `admin`, which includes the owner, or the name of a set of permissions.
     #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(max_items = 4))]
     pub roles: Vec<String>,
 }
 

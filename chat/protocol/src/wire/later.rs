@@ -15,15 +15,18 @@ const BOOKMARK: &str = "🔖";
 /// An instant, or a local time in a zone. Responses always have `at_ms`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = When))]
 pub struct DueTime {
     /// Unix milliseconds. A request with `local` and `zone` needs none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_ms: Option<u64>,
     /// A date and time without an offset, such as `2027-03-28T03:00`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(example = "2027-03-28T03:00"))]
     pub local: Option<String>,
     /// The IANA name of a time zone, such as `Europe/Berlin`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(example = "Europe/Berlin"))]
     pub zone: Option<String>,
 }
 
@@ -40,6 +43,7 @@ impl DueTime {
 /// A message that is sent later. The fields are those of `send`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ScheduledMessageForm))]
 pub struct ScheduledMessage {
     pub to: Target,
     pub body: Body,
@@ -48,13 +52,17 @@ pub struct ScheduledMessage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub thread: Option<u64>,
     #[serde(default, skip_serializing_if = "Mentions::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<Mentions>))]
     pub mentions: Mentions,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub only_to: Vec<UserId>,
     /// Counted from the time when the message is sent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub expires_in_ms: Option<u64>,
     #[serde(default, skip_serializing_if = "is_default")]
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub burn: bool,
 }
 
@@ -116,19 +124,25 @@ pub enum LaterState {
 /// A scheduled message or a reminder. It has either `message` or `reminder`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ScheduledForm, description = "A scheduled message that is not sent."))]
 pub struct LaterItem {
+    #[cfg_attr(feature = "openapi", schema(value_type = uuid::Uuid))]
     pub later_id: ClientMsgId,
     pub when: DueTime,
+    #[cfg_attr(feature = "openapi", schema(value_type = String, pattern = "^(waiting|sending|failed)$"))]
     pub state: LaterState,
     /// The name of the error because of which the message was not sent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// The app's backend has scheduled the message in the user's name.
     #[serde(default, skip_serializing_if = "is_default")]
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub from_backend: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = ScheduledMessage, required = true))]
     pub message: Option<ScheduledMessage>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(ignore, value_type = Option<Object>))]
     pub reminder: Option<Reminder>,
 }
 

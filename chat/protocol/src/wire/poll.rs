@@ -8,17 +8,21 @@ use crate::poll::Poll;
 /// A poll with its counts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = PollForm))]
 pub struct ShownPoll {
     pub question: String,
     pub options: Vec<String>,
     /// A voter can choose several options.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<bool>))]
     pub multiple: bool,
     /// Members and backends see the counts, and not who voted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<bool>))]
     pub secret: bool,
     /// A vote cannot be changed or taken back.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<bool>))]
     pub vote_once: bool,
     /// The time when the poll ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -30,9 +34,11 @@ pub struct ShownPoll {
     pub version: u64,
     /// The poll takes no more votes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<bool>))]
     pub closed: bool,
     /// The options that the caller has chosen, counted from 0.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub mine: Vec<u8>,
 }
 
@@ -60,6 +66,7 @@ impl ShownPoll {
 /// A user's vote in a poll that is not secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = VoteForm))]
 pub struct PollVote {
     pub user: UserId,
     /// The chosen options, counted from 0.

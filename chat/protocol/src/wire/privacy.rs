@@ -8,10 +8,14 @@ use crate::privacy::{FieldGroup, RequestState, Right};
 /// A version of an app's privacy policy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = PolicyForm))]
 pub struct Policy {
+    #[cfg_attr(feature = "openapi", schema(minimum = 1))]
     pub version: u32,
     /// The hash of the text at `url`, in hexadecimal digits.
+    #[cfg_attr(feature = "openapi", schema(min_length = 64, max_length = 64))]
     pub sha256: String,
+    #[cfg_attr(feature = "openapi", schema(max_length = 512, example = "https://example.org/privacy/3"))]
     pub url: String,
     /// The policy covers more data than the previous one. Optional data is only collected after a new consent.
     pub material: bool,
@@ -22,6 +26,7 @@ pub struct Policy {
 /// A user's latest consent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = AgreedForm))]
 pub struct Agreed {
     pub version: u32,
     pub sha256: String,
@@ -34,6 +39,7 @@ pub struct Agreed {
 /// The state of a user's consent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Consents))]
 pub struct ConsentState {
     /// The newest policy. Missing if the app has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -44,11 +50,14 @@ pub struct ConsentState {
     pub collected: Vec<FieldGroup>,
     /// The newest policy needs a new consent. Until then, no optional data is collected.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<bool>))]
     pub parked: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<bool>))]
     pub child: bool,
     /// The user has paused the collection of optional data.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<bool>))]
     pub restricted: bool,
     /// A JWT with the content of `agreed`, signed by the service.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -73,6 +82,7 @@ impl ConsentState {
 /// A data protection request of a user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = RequestForm))]
 pub struct RightItem {
     /// The id, chosen by the client. A repetition with the same id creates no new request.
     pub request: Uuid,
@@ -83,8 +93,10 @@ pub struct RightItem {
     pub steps: Vec<Step>,
     /// In `rights`: the path of a copy of the user's data that is ready, on the same host, until `archive_until_ms`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub archive: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub archive_until_ms: Option<u64>,
     /// The user can cancel the deletion until this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -93,10 +105,12 @@ pub struct RightItem {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = StepForm))]
 pub struct Step {
     pub state: RequestState,
     pub time_ms: u64,
     #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>))]
     pub reason: String,
 }
 

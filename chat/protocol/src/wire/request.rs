@@ -670,9 +670,12 @@ impl ReadMode {
 /// The recipient of a message: `{"user": "bob"}` or `{"group": "0190…"}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = To))]
 #[serde(rename_all = "snake_case")]
 pub enum Target {
+    #[cfg_attr(feature = "openapi", schema(title = "ToUser"))]
     User(UserId),
+    #[cfg_attr(feature = "openapi", schema(title = "ToGroup", value_type = uuid::Uuid))]
     Group(GroupId),
 }
 

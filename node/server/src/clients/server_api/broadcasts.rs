@@ -13,7 +13,6 @@ use utoipa::{IntoParams, ToSchema};
 use uuid::Uuid;
 
 use super::call::ApiCall;
-use super::forms::Content;
 use super::input::{JsonBody, Parameters};
 use super::messages::tidied;
 use super::problem::{ApiProblem, Refusals};
@@ -25,7 +24,7 @@ pub(crate) struct NewBroadcast {
     /// The same request again sends nothing, however much later it comes. The same id with another body or filter is
     /// the error `id_conflict`.
     id: Uuid,
-    #[schema(value_type = Content, example = json!({"kind": "text", "text": "We have moved"}))]
+    #[schema(example = json!({"kind": "text", "text": "We have moved"}))]
     body: Body,
     /// Without a filter, all active users get the message.
     filter: Option<BroadcastFilter>,

@@ -13,7 +13,6 @@ use utoipa::ToSchema;
 
 use super::Done;
 use super::call::ApiCall;
-use super::forms::UserName;
 use super::input::JsonBody;
 use super::problem::{ApiProblem, Refusals};
 use super::users::existing_user;
@@ -23,7 +22,7 @@ use super::users::existing_user;
 #[serde(deny_unknown_fields)]
 pub(crate) struct RevokeLogins {
     /// Without a device, the sessions of all devices end.
-    #[schema(value_type = Option<UserName>)]
+    #[schema(value_type = Option<UserId>)]
     device: Option<DeviceId>,
     /// For a lost device: it cannot log in again until the user or `allow-device` allows it.
     #[serde(default)]
@@ -31,7 +30,7 @@ pub(crate) struct RevokeLogins {
 }
 
 /// Ends sessions of a user, and refuses tokens that were issued before.
-#[utoipa::path(tag = "logins", params(("user" = UserName, Path)), request_body = RevokeLogins, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["logins:write"])))]
+#[utoipa::path(tag = "logins", params(("user" = UserId, Path)), request_body = RevokeLogins, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["logins:write"])))]
 #[post("/users/{user}/revoke-logins")]
 pub(super) async fn revoke_logins(
     call: ApiCall,
@@ -55,12 +54,12 @@ pub(super) async fn revoke_logins(
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct AllowDevice {
-    #[schema(value_type = UserName)]
+    #[schema(value_type = UserId)]
     device: DeviceId,
 }
 
 /// Lets a device log in again that was logged out as lost.
-#[utoipa::path(tag = "logins", params(("user" = UserName, Path)), request_body = AllowDevice, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["logins:write"])))]
+#[utoipa::path(tag = "logins", params(("user" = UserId, Path)), request_body = AllowDevice, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["logins:write"])))]
 #[post("/users/{user}/allow-device")]
 pub(super) async fn allow_device(
     call: ApiCall,
@@ -98,7 +97,7 @@ pub(crate) struct Device {
 }
 
 /// Lists a user's devices.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path)), responses((status = 200, description = "The devices", body = Devices), Refusals), security(("api_key" = ["users:read"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), responses((status = 200, description = "The devices", body = Devices), Refusals), security(("api_key" = ["users:read"])))]
 #[get("/users/{user}/devices")]
 pub(super) async fn user_devices(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<Devices>, ApiProblem> {
     let user = existing_user(&call, user.into_inner()).await;

@@ -9,7 +9,6 @@ use utoipa::ToSchema;
 
 use super::Done;
 use super::call::ApiCall;
-use super::forms::UserName;
 use super::problem::{ApiProblem, Refusals};
 use super::users::existing_user;
 use crate::people::access::Takeover;
@@ -35,7 +34,7 @@ pub(crate) struct UserPasskey {
 }
 
 /// Lists a user's second factors, without their secrets.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path)), responses((status = 200, description = "The second factors", body = UserFactors), Refusals), security(("api_key" = ["users:read"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), responses((status = 200, description = "The second factors", body = UserFactors), Refusals), security(("api_key" = ["users:read"])))]
 #[get("/users/{user}/factors")]
 pub(super) async fn user_factors(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<UserFactors>, ApiProblem> {
     let user = existing_user(&call, user.into_inner()).await;
@@ -54,7 +53,7 @@ pub(super) async fn user_factors(call: ApiCall, user: web::Path<UserId>) -> Resu
 }
 
 /// Removes all second factors of a user who has lost them and the recovery codes. The user's sessions end, and the password alone logs in again.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path)), responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[delete("/users/{user}/factors")]
 pub(super) async fn reset_factors(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<Done>, ApiProblem> {
     let user = existing_user(&call, user.into_inner()).await;

@@ -6,7 +6,7 @@ use actix_web::http::header::USER_AGENT;
 use actix_web::{HttpRequest, HttpResponse, ResponseError, get, post, web};
 use chat::app::{Scope, system_user};
 use chat::errors::ErrorCode;
-use chat::ids::DeviceId;
+use chat::ids::{ConversationId, DeviceId};
 use chat::wire::{Credentials, WireError};
 use node_auth::{Identity, LoginPurpose};
 use node_base::net::http::bearer;
@@ -16,7 +16,6 @@ use utoipa::ToSchema;
 use uuid::Uuid;
 
 use super::call::{Api, ApiCall};
-use super::forms::ConversationName;
 use super::input::{ConversationParameter, JsonBody};
 use super::problem::{ApiProblem, Refusals, status_of};
 use crate::clients::credentials::{self, AttemptRefusal, LoginRefusal};
@@ -57,7 +56,7 @@ pub(super) async fn begin_upload(call: ApiCall, new: JsonBody<NewFile>) -> Resul
 }
 
 /// Returns an address from which a message's file can be downloaded for ten minutes.
-#[utoipa::path(tag = "files", params(("conversation" = ConversationName, Path), ("seq" = u64, Path), ("file" = Uuid, Path)), responses((status = 200, description = "The address for the download", body = FilePlace), Refusals), security(("api_key" = ["messages:read"])))]
+#[utoipa::path(tag = "files", params(("conversation" = ConversationId, Path), ("seq" = u64, Path), ("file" = Uuid, Path)), responses((status = 200, description = "The address for the download", body = FilePlace), Refusals), security(("api_key" = ["messages:read"])))]
 #[get("/conversations/{conversation}/messages/{seq}/files/{file}")]
 pub(super) async fn locate_file(
     call: ApiCall,

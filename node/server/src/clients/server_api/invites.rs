@@ -13,7 +13,6 @@ use utoipa::ToSchema;
 
 use super::Done;
 use super::call::ApiCall;
-use super::forms::UserName;
 use super::groups::run_as_app;
 use super::problem::{ApiProblem, Refusals};
 
@@ -26,10 +25,8 @@ pub(crate) struct GroupInvites {
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct InvitedMember {
-    #[schema(value_type = UserName)]
     user: UserId,
     /// The maker of the invite.
-    #[schema(value_type = UserName)]
     by: UserId,
     /// The id of the invite, unless it has ended.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -40,7 +37,6 @@ pub(crate) struct InvitedMember {
 pub(crate) struct GroupInvite {
     /// Its id, which lets nobody in.
     invite: String,
-    #[schema(value_type = UserName)]
     by: UserId,
     expires_ms: u64,
     /// The remaining number of uses.

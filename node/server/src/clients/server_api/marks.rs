@@ -11,7 +11,6 @@ use utoipa::ToSchema;
 
 use super::Done;
 use super::call::ApiCall;
-use super::forms::{ConversationName, UserName};
 use super::input::{ConversationParameter, JsonBody};
 use super::problem::{ApiProblem, Refusals};
 
@@ -29,7 +28,6 @@ async fn run(
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewReaction {
     /// A member of the conversation.
-    #[schema(value_type = UserName)]
     by: UserId,
     #[schema(example = "👍")]
     reaction: String,
@@ -38,7 +36,7 @@ pub(crate) struct NewReaction {
 }
 
 /// Sets or removes a member's reaction to a message.
-#[utoipa::path(tag = "messages", params(("conversation" = ConversationName, Path), ("seq" = u64, Path)), request_body = NewReaction, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
+#[utoipa::path(tag = "messages", params(("conversation" = ConversationId, Path), ("seq" = u64, Path)), request_body = NewReaction, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
 #[post("/conversations/{conversation}/messages/{seq}/react")]
 pub(super) async fn react_to_message(
     call: ApiCall,
@@ -57,14 +55,13 @@ pub(super) async fn react_to_message(
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewPin {
     /// A member who is allowed to pin. Missing for the app itself.
-    #[schema(value_type = Option<UserName>)]
     by: Option<UserId>,
     /// `false` unpins the message.
     on: Option<bool>,
 }
 
 /// Pins a message in its conversation, or unpins it.
-#[utoipa::path(tag = "messages", params(("conversation" = ConversationName, Path), ("seq" = u64, Path)), request_body = NewPin, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
+#[utoipa::path(tag = "messages", params(("conversation" = ConversationId, Path), ("seq" = u64, Path)), request_body = NewPin, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
 #[post("/conversations/{conversation}/messages/{seq}/pin")]
 pub(super) async fn pin_message(
     call: ApiCall,
@@ -81,12 +78,11 @@ pub(super) async fn pin_message(
 #[serde(deny_unknown_fields)]
 pub(crate) struct ReadBy {
     /// A member of the conversation.
-    #[schema(value_type = UserName)]
     by: UserId,
 }
 
 /// Marks everything up to this message as read by a member.
-#[utoipa::path(tag = "messages", params(("conversation" = ConversationName, Path), ("seq" = u64, Path)), request_body = ReadBy, responses((status = 200, description = "Done. `seq` is the member's position", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
+#[utoipa::path(tag = "messages", params(("conversation" = ConversationId, Path), ("seq" = u64, Path)), request_body = ReadBy, responses((status = 200, description = "Done. `seq` is the member's position", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
 #[post("/conversations/{conversation}/messages/{seq}/read")]
 pub(super) async fn mark_read(
     call: ApiCall,

@@ -14,7 +14,6 @@ use storage::StorageError;
 use utoipa::{IntoParams, ToSchema};
 
 use super::call::{ApiCall, read_all, view};
-use super::forms::{ConversationName, Rank, ShelfForm, UserName};
 use super::groups::{Group, GroupWindow};
 use super::input::{ConversationParameter, Parameters};
 use super::problem::{ApiProblem, Refusals};
@@ -25,7 +24,6 @@ pub(crate) struct UserGroup {
     #[serde(flatten)]
     group: Group,
     /// The user's role.
-    #[schema(value_type = Rank)]
     role: Role,
     /// The seq of the event that made the user a member.
     joined: u64,
@@ -39,7 +37,7 @@ pub(crate) struct UserGroups {
 }
 
 /// Lists the groups of a user in the order of their ids, dissolved ones included.
-#[utoipa::path(tag = "groups", params(("user" = UserName, Path), GroupWindow), responses((status = 200, description = "A page of groups", body = UserGroups), Refusals), security(("api_key" = ["groups:read"])))]
+#[utoipa::path(tag = "groups", params(("user" = UserId, Path), GroupWindow), responses((status = 200, description = "A page of groups", body = UserGroups), Refusals), security(("api_key" = ["groups:read"])))]
 #[get("/users/{user}/groups")]
 pub(super) async fn user_groups(
     call: ApiCall,
@@ -61,7 +59,6 @@ pub(super) async fn user_groups(
 /// A conversation of a user.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct UserConversation {
-    #[schema(value_type = ConversationName)]
     conversation: ConversationId,
     /// The name of the group.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -75,7 +72,6 @@ pub(crate) struct UserConversation {
     joined: u64,
     /// Where the conversation was put. Missing for the main list.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<ShelfForm>)]
     shelf: Option<Shelf>,
     /// The user sees it in the main list again once it has a message after this seq.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -93,7 +89,7 @@ pub(crate) struct UserConversations {
 #[into_params(parameter_in = Query)]
 pub(super) struct ConversationWindow {
     /// Conversations after this one, in the order of their ids.
-    #[param(value_type = Option<ConversationName>)]
+    #[param(value_type = Option<ConversationId>)]
     after: Option<ConversationParameter>,
     /// At most 100.
     #[param(minimum = 1)]
@@ -102,7 +98,7 @@ pub(super) struct ConversationWindow {
 
 /// Lists the conversations of a user, or of the app itself (`system`), in the order of their ids: first groups, then
 /// private ones.
-#[utoipa::path(tag = "messages", params(("user" = UserName, Path), ConversationWindow), responses((status = 200, description = "A page of conversations", body = UserConversations), Refusals), security(("api_key" = ["messages:read"])))]
+#[utoipa::path(tag = "messages", params(("user" = UserId, Path), ConversationWindow), responses((status = 200, description = "A page of conversations", body = UserConversations), Refusals), security(("api_key" = ["messages:read"])))]
 #[get("/users/{user}/conversations")]
 pub(super) async fn user_conversations(
     call: ApiCall,

@@ -16,7 +16,6 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::Done;
 use super::call::{ApiCall, blocking, storage_problem};
-use super::forms::{Content, ConversationName, Mentioned, To, UserName};
 use super::input::{ConversationParameter, JsonBody, Parameters, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use crate::messaging::files::Grant;
@@ -26,25 +25,24 @@ use crate::messaging::history::{EventSpan, HistoryError, PageBounds, ShownEvent,
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewMessage {
     /// A user, or `system` for the app itself, which can send to a group without being a member.
-    #[schema(value_type = UserName)]
     from: UserId,
-    #[schema(value_type = To, example = json!({"user": "bob"}))]
+    #[schema(example = json!({"user": "bob"}))]
     to: Target,
     /// The same request again has no further effect. The same id with other content is the error `id_conflict`.
     #[schema(value_type = uuid::Uuid)]
     client_msg_id: ClientMsgId,
-    #[schema(value_type = Content, example = json!({"kind": "text", "text": "hi"}))]
+    #[schema(example = json!({"kind": "text", "text": "hi"}))]
     body: Body,
     /// The number of the event that the message replies to.
     reply_to: Option<u64>,
     #[serde(default, deserialize_with = "null_as_default")]
-    #[schema(value_type = Mentioned, required = false)]
+    #[schema(required = false)]
     mentions: Mentions,
     /// Makes the message an answer in the thread of the message with this number.
     thread: Option<u64>,
     /// In a group, only these users and the author can read the message. Everyone can if the list is empty.
     #[serde(default, deserialize_with = "null_as_default")]
-    #[schema(value_type = Vec<UserName>, required = false)]
+    #[schema(required = false)]
     only_to: Vec<UserId>,
     /// The message expires after this time.
     expires_in_ms: Option<u64>,
@@ -56,7 +54,6 @@ pub(crate) struct NewMessage {
 /// A message that is committed on the durable disks of a majority.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Sent {
-    #[schema(value_type = ConversationName)]
     pub(super) conversation: ConversationId,
     pub(super) seq: u64,
     /// The message was sent before. `seq` is that of the first time.
@@ -184,7 +181,6 @@ impl HistoryRange {
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct History {
-    #[schema(value_type = ConversationName)]
     pub(super) conversation: ConversationId,
     /// As in docs/reference/events.md.
     #[schema(value_type = Vec<Object>)]
@@ -198,7 +194,7 @@ pub(crate) struct History {
 }
 
 /// Returns events of a conversation. Messages have their current content.
-#[utoipa::path(tag = "messages", params(("conversation" = ConversationName, Path), HistoryRange), responses((status = 200, description = "A page of events", body = History), Refusals), security(("api_key" = ["messages:read"])))]
+#[utoipa::path(tag = "messages", params(("conversation" = ConversationId, Path), HistoryRange), responses((status = 200, description = "A page of events", body = History), Refusals), security(("api_key" = ["messages:read"])))]
 #[get("/conversations/{conversation}/messages")]
 pub(super) async fn history(
     call: ApiCall,
@@ -252,21 +248,19 @@ pub(super) fn history_problem(error: HistoryError) -> ApiProblem {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Edit {
     /// The author of the message. Missing for a message of the app itself.
-    #[schema(value_type = Option<UserName>)]
     by: Option<UserId>,
     /// A new id for each edit. The same request again has no further effect. The same id with other content is the error `id_conflict`.
     #[schema(value_type = uuid::Uuid)]
     client_msg_id: ClientMsgId,
     /// The new content, of the same kind as before.
-    #[schema(value_type = Content, example = json!({"kind": "text", "text": "hi all"}))]
+    #[schema(example = json!({"kind": "text", "text": "hi all"}))]
     body: Body,
     /// Replaces the message's mentions. They stay if this is missing. Needs feature level 7.
-    #[schema(value_type = Option<Mentioned>)]
     mentions: Option<Mentions>,
 }
 
 /// Changes the content of a message, on behalf of its author. This is possible for a day, or for the time that the app allows.
-#[utoipa::path(tag = "messages", params(("conversation" = ConversationName, Path), ("seq" = u64, Path)), request_body = Edit, responses((status = 200, description = "The message is edited", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
+#[utoipa::path(tag = "messages", params(("conversation" = ConversationId, Path), ("seq" = u64, Path)), request_body = Edit, responses((status = 200, description = "The message is edited", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
 #[post("/conversations/{conversation}/messages/{seq}/edit")]
 pub(super) async fn edit_message(
     call: ApiCall,
@@ -315,12 +309,11 @@ pub(super) async fn edit_message(
 #[serde(deny_unknown_fields)]
 pub(crate) struct Recall {
     /// A user who is allowed to recall the message. Missing for the app itself, which can recall any message at any time.
-    #[schema(value_type = Option<UserName>)]
     by: Option<UserId>,
 }
 
 /// Recalls a message for all members.
-#[utoipa::path(tag = "messages", params(("conversation" = ConversationName, Path), ("seq" = u64, Path)), request_body = Recall, responses((status = 200, description = "The message is recalled", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
+#[utoipa::path(tag = "messages", params(("conversation" = ConversationId, Path), ("seq" = u64, Path)), request_body = Recall, responses((status = 200, description = "The message is recalled", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
 #[post("/conversations/{conversation}/messages/{seq}/recall")]
 pub(super) async fn recall_message(
     call: ApiCall,

@@ -8,7 +8,7 @@
 //! - `account`, `forgotten`, `first_factor`, `sign_up`: requests of users who cannot open a session. They have no key, name their
 //!   app, and share `sessionless`.
 //! - `scim`: SCIM under `/scim/v2`, and `incoming`: webhooks under `/hooks`. Both share the keys and their limits.
-//! - `input`: bodies and parameters of requests. `forms`: descriptions of types from `chat`.
+//! - `input`: bodies and parameters of requests.
 //!
 //! **Invariant:** a request reaches only the app that its key belongs to. The app is never part of an address or a
 //! body.
@@ -63,6 +63,7 @@ use chat::errors::ErrorCode;
 use chat::limits;
 use serde::Serialize;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
+use utoipa::openapi::{Object, RefOr, Schema};
 use utoipa::{Modify, OpenApi, ToSchema};
 
 use crate::messaging::conversation::ActionDone;
@@ -113,7 +114,7 @@ macro_rules! endpoints {
             info(title = "Campanile server API", description = "For the backends of apps. docs/build/backend-api.md begins with how to get a key. Every `maxLength` counts bytes of UTF-8, so fewer characters fit if they are not ASCII.", license(name = "Apache-2.0", identifier = "Apache-2.0")),
             servers((url = "/v1")),
             paths($($endpoint),*),
-            modifiers(&ApiKeys),
+            modifiers(&ApiKeys, &FlatContent),
         )]
         struct ApiDocument;
 
@@ -214,6 +215,39 @@ impl Modify for ApiKeys {
         let scheme = HttpBuilder::new().scheme(HttpAuthScheme::Bearer).description(Some("An app's API key")).build();
         let components = document.components.get_or_insert_default();
         components.add_security_scheme("api_key", SecurityScheme::Http(scheme));
+    }
+}
+
+/// Describes each kind of content as one object, unless it refers to another schema. An inlined variant would be an
+/// `allOf`, of which generated clients make other types than those that are released.
+struct FlatContent;
+
+impl Modify for FlatContent {
+    fn modify(&self, document: &mut utoipa::openapi::OpenApi) {
+        let schemas = &mut document.components.get_or_insert_default().schemas;
+        let Some(RefOr::T(Schema::OneOf(content))) = schemas.get_mut("Content") else { return };
+        for variant in &mut content.items {
+            if let Some(object) = as_one_object(variant) {
+                *variant = RefOr::T(Schema::Object(object));
+            }
+        }
+    }
+}
+
+fn as_one_object(schema: &RefOr<Schema>) -> Option<Object> {
+    match schema {
+        RefOr::T(Schema::Object(object)) => Some(object.clone()),
+        RefOr::T(Schema::AllOf(all)) => {
+            let mut whole = Object::new();
+            whole.title.clone_from(&all.title);
+            for part in &all.items {
+                let part = as_one_object(part)?;
+                whole.properties.extend(part.properties);
+                whole.required.extend(part.required);
+            }
+            Some(whole)
+        }
+        _ => None,
     }
 }
 

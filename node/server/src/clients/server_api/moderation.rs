@@ -12,7 +12,6 @@ use utoipa::ToSchema;
 
 use super::Done;
 use super::call::ApiCall;
-use super::forms::UserName;
 use super::groups::{MemberWindow, run_as_app};
 use super::input::{JsonBody, Parameters};
 use super::problem::{ApiProblem, Refusals};
@@ -26,10 +25,8 @@ pub(crate) struct Bans {
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct BannedUser {
-    #[schema(value_type = UserName)]
     user: UserId,
     /// The user who set the ban. `system` is the app itself.
-    #[schema(value_type = UserName)]
     by: UserId,
     /// Missing if it has no end.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -92,7 +89,7 @@ impl Sentence {
 }
 
 /// Bans a user. The user is removed from the group, and cannot join it during the ban.
-#[utoipa::path(tag = "groups", params(("group" = Uuid, Path), ("user" = UserName, Path)), request_body = Sentence, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["groups:write"])))]
+#[utoipa::path(tag = "groups", params(("group" = Uuid, Path), ("user" = UserId, Path)), request_body = Sentence, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["groups:write"])))]
 #[put("/groups/{group}/bans/{user}")]
 pub(super) async fn ban_user(
     call: ApiCall,
@@ -105,7 +102,7 @@ pub(super) async fn ban_user(
 }
 
 /// Ends a ban.
-#[utoipa::path(tag = "groups", params(("group" = Uuid, Path), ("user" = UserName, Path)), responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["groups:write"])))]
+#[utoipa::path(tag = "groups", params(("group" = Uuid, Path), ("user" = UserId, Path)), responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["groups:write"])))]
 #[delete("/groups/{group}/bans/{user}")]
 pub(super) async fn unban_user(call: ApiCall, at: web::Path<(GroupId, UserId)>) -> Result<web::Json<Done>, ApiProblem> {
     let (group, user) = at.into_inner();
@@ -113,7 +110,7 @@ pub(super) async fn unban_user(call: ApiCall, at: web::Path<(GroupId, UserId)>) 
 }
 
 /// Mutes a member, who can then only read.
-#[utoipa::path(tag = "groups", params(("group" = Uuid, Path), ("user" = UserName, Path)), request_body = Sentence, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["groups:write"])))]
+#[utoipa::path(tag = "groups", params(("group" = Uuid, Path), ("user" = UserId, Path)), request_body = Sentence, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["groups:write"])))]
 #[put("/groups/{group}/mutes/{user}")]
 pub(super) async fn mute_member(
     call: ApiCall,
@@ -127,7 +124,7 @@ pub(super) async fn mute_member(
 }
 
 /// Ends the mute of a member.
-#[utoipa::path(tag = "groups", params(("group" = Uuid, Path), ("user" = UserName, Path)), responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["groups:write"])))]
+#[utoipa::path(tag = "groups", params(("group" = Uuid, Path), ("user" = UserId, Path)), responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["groups:write"])))]
 #[delete("/groups/{group}/mutes/{user}")]
 pub(super) async fn unmute_member(
     call: ApiCall,

@@ -4,7 +4,7 @@ use actix_web::{get, post, web};
 use chat::app::system_user;
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
-use chat::ids::UserId;
+use chat::ids::{ConversationId, UserId};
 use chat::limits;
 use chat::poll::PollCommand;
 use chat::state::query;
@@ -15,48 +15,15 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::Done;
 use super::call::{ApiCall, blocking, storage_problem};
-use super::forms::{ConversationName, UserName};
 use super::input::{ConversationParameter, JsonBody, Parameters};
 use super::messages::history_problem;
 use super::problem::{ApiProblem, Refusals};
 use crate::messaging::history::{PollPage, PollQuery, Viewer};
 
-/// A poll with its counts.
-#[derive(Serialize, ToSchema)]
-#[allow(dead_code, reason = "only its description is used")]
-pub(super) struct PollForm {
-    question: String,
-    options: Vec<String>,
-    multiple: Option<bool>,
-    secret: Option<bool>,
-    vote_once: Option<bool>,
-    /// The time when the poll ends.
-    ends_ms: Option<u64>,
-    /// The number of votes for each option.
-    counts: Vec<u64>,
-    voters: u64,
-    /// Grows with each vote and each change of one.
-    version: u64,
-    /// The poll takes no more votes.
-    closed: Option<bool>,
-}
-
-/// A user's vote.
-#[derive(Serialize, ToSchema)]
-#[allow(dead_code, reason = "only its description is used")]
-pub(super) struct VoteForm {
-    user: UserName,
-    /// The chosen options, counted from 0.
-    choices: Vec<u32>,
-    time_ms: u64,
-}
-
 #[derive(Serialize, ToSchema)]
 pub(crate) struct PollResult {
-    #[schema(value_type = PollForm)]
     poll: ShownPoll,
     /// In byte order of the users' ids. Empty if the poll is secret.
-    #[schema(value_type = Vec<VoteForm>)]
     votes: Vec<PollVote>,
     /// There are more votes after the last one.
     more: bool,
@@ -66,7 +33,6 @@ pub(crate) struct PollResult {
 #[into_params(parameter_in = Query)]
 pub(super) struct VoteWindow {
     /// Votes after that of this user.
-    #[param(value_type = Option<UserName>)]
     after: Option<UserId>,
     /// At most 500.
     #[param(minimum = 1)]
@@ -74,7 +40,7 @@ pub(super) struct VoteWindow {
 }
 
 /// Returns a poll with its counts, and its votes unless it is secret.
-#[utoipa::path(tag = "messages", params(("conversation" = ConversationName, Path), ("seq" = u64, Path), VoteWindow), responses((status = 200, description = "The poll, and a page of its votes", body = PollResult), Refusals), security(("api_key" = ["messages:read"])))]
+#[utoipa::path(tag = "messages", params(("conversation" = ConversationId, Path), ("seq" = u64, Path), VoteWindow), responses((status = 200, description = "The poll, and a page of its votes", body = PollResult), Refusals), security(("api_key" = ["messages:read"])))]
 #[get("/conversations/{conversation}/messages/{seq}/poll")]
 pub(super) async fn get_poll(
     call: ApiCall,
@@ -104,12 +70,11 @@ pub(super) async fn get_poll(
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClosePoll {
     /// The author of the poll, or a moderator of the group. Missing for the app itself, which can close any poll.
-    #[schema(value_type = Option<UserName>)]
     by: Option<UserId>,
 }
 
 /// Ends a poll. The event `poll.closed` has its result.
-#[utoipa::path(tag = "messages", params(("conversation" = ConversationName, Path), ("seq" = u64, Path)), request_body = ClosePoll, responses((status = 200, description = "The poll is closed", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
+#[utoipa::path(tag = "messages", params(("conversation" = ConversationId, Path), ("seq" = u64, Path)), request_body = ClosePoll, responses((status = 200, description = "The poll is closed", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
 #[post("/conversations/{conversation}/messages/{seq}/poll/close")]
 pub(super) async fn close_poll(
     call: ApiCall,

@@ -16,7 +16,6 @@ use uuid::Uuid;
 
 use super::Done;
 use super::call::ApiCall;
-use super::forms::{Asks, Consents, Groups, PolicyForm, RequestForm, Standing, UserName};
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use crate::people::privacy::archive;
@@ -25,7 +24,6 @@ use crate::people::privacy::service::{ConsentInput, FiledRequest};
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Policies {
     /// The oldest version first. The last one is in force.
-    #[schema(value_type = Vec<PolicyForm>)]
     policies: Vec<Policy>,
 }
 
@@ -40,7 +38,7 @@ pub(super) async fn list_policies(call: ApiCall) -> Result<web::Json<Policies>, 
 
 /// Publishes a version of the app's privacy policy, with a higher number than all before. If it is `material`, nothing optional is
 /// collected until users agree to it. If the app is for `children`, nothing beyond C2 is collected.
-#[utoipa::path(tag = "privacy", request_body = PolicyForm, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["privacy:write"])))]
+#[utoipa::path(tag = "privacy", request_body = Policy, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["privacy:write"])))]
 #[post("/privacy/policies")]
 pub(super) async fn publish_policy(call: ApiCall, body: JsonBody<Policy>) -> Result<web::Json<Done>, ApiProblem> {
     let Policy { version, sha256, url, material, children } = body.into_inner();
@@ -58,7 +56,7 @@ fn invalid(message: &str) -> ApiProblem {
 }
 
 /// Returns a user's consent, and the data that is collected.
-#[utoipa::path(tag = "privacy", params(("user" = UserName, Path)), responses((status = 200, description = "The consent", body = Consents), Refusals), security(("api_key" = ["privacy:read"])))]
+#[utoipa::path(tag = "privacy", params(("user" = UserId, Path)), responses((status = 200, description = "The consent", body = ConsentState), Refusals), security(("api_key" = ["privacy:read"])))]
 #[get("/users/{user}/consent")]
 pub(super) async fn get_consent(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<ConsentState>, ApiProblem> {
     call.account(&user).await?;
@@ -74,14 +72,13 @@ pub(crate) struct Given {
     #[schema(min_length = 64, max_length = 64)]
     sha256: String,
     /// The optional groups of data to which the user agrees.
-    #[schema(value_type = Vec<Groups>)]
     groups: Vec<FieldGroup>,
     #[schema(min_length = 2, max_length = 16, example = "en")]
     language: String,
 }
 
 /// Records a user's consent. Groups that are not listed are refused.
-#[utoipa::path(tag = "privacy", params(("user" = UserName, Path)), request_body = Given, responses((status = 200, description = "The consent", body = Consents), Refusals), security(("api_key" = ["privacy:write"])))]
+#[utoipa::path(tag = "privacy", params(("user" = UserId, Path)), request_body = Given, responses((status = 200, description = "The consent", body = ConsentState), Refusals), security(("api_key" = ["privacy:write"])))]
 #[put("/users/{user}/consent")]
 pub(super) async fn give_consent(
     call: ApiCall,
@@ -103,12 +100,11 @@ pub(super) async fn give_consent(
 #[serde(deny_unknown_fields)]
 pub(crate) struct Withdrawn {
     #[serde(default, deserialize_with = "null_as_default")]
-    #[schema(value_type = Vec<Groups>)]
     groups: Vec<FieldGroup>,
 }
 
 /// Withdraws a user's consent at once on every node. The data that was collected becomes unreadable.
-#[utoipa::path(tag = "privacy", params(("user" = UserName, Path)), request_body = Withdrawn, responses((status = 200, description = "The consent", body = Consents), Refusals), security(("api_key" = ["privacy:write"])))]
+#[utoipa::path(tag = "privacy", params(("user" = UserId, Path)), request_body = Withdrawn, responses((status = 200, description = "The consent", body = ConsentState), Refusals), security(("api_key" = ["privacy:write"])))]
 #[post("/users/{user}/consent/withdraw")]
 pub(super) async fn withdraw_consent(
     call: ApiCall,
@@ -128,7 +124,7 @@ pub(crate) struct Age {
 }
 
 /// Sets whether a user is a child.
-#[utoipa::path(tag = "privacy", params(("user" = UserName, Path)), request_body = Age, responses((status = 200, description = "The consent", body = Consents), Refusals), security(("api_key" = ["privacy:write"])))]
+#[utoipa::path(tag = "privacy", params(("user" = UserId, Path)), request_body = Age, responses((status = 200, description = "The consent", body = ConsentState), Refusals), security(("api_key" = ["privacy:write"])))]
 #[put("/users/{user}/child")]
 pub(super) async fn set_child(
     call: ApiCall,
@@ -141,7 +137,6 @@ pub(super) async fn set_child(
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Due {
-    #[schema(value_type = UserName)]
     user: UserId,
     request: Uuid,
     /// The time by which the request must be answered.
@@ -165,12 +160,11 @@ pub(super) async fn requests_due(call: ApiCall) -> Result<web::Json<AllDue>, Api
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Requests {
-    #[schema(value_type = Vec<RequestForm>)]
     requests: Vec<RightItem>,
 }
 
 /// Lists a user's data protection requests, the oldest first.
-#[utoipa::path(tag = "privacy", params(("user" = UserName, Path)), responses((status = 200, description = "The requests", body = Requests), Refusals), security(("api_key" = ["privacy:read"])))]
+#[utoipa::path(tag = "privacy", params(("user" = UserId, Path)), responses((status = 200, description = "The requests", body = Requests), Refusals), security(("api_key" = ["privacy:read"])))]
 #[get("/users/{user}/requests")]
 pub(super) async fn list_requests(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<Requests>, ApiProblem> {
     call.account(&user).await?;
@@ -183,14 +177,12 @@ pub(super) async fn list_requests(call: ApiCall, user: web::Path<UserId>) -> Res
 pub(crate) struct Filed {
     /// An id of your choice. The same id again makes no second request.
     request: Uuid,
-    #[schema(value_type = Asks)]
     right: Right,
 }
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Answer {
     #[serde(flatten)]
-    #[schema(value_type = RequestForm)]
     item: RightItem,
     /// The address from which the user downloads the archive, on any node's client listener.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -207,7 +199,7 @@ impl From<FiledRequest> for Answer {
 }
 
 /// Files a request for a user who asked the app. Its state is `received` until you have verified the user.
-#[utoipa::path(tag = "privacy", params(("user" = UserName, Path)), request_body = Filed, responses((status = 200, description = "The request", body = Answer), Refusals), security(("api_key" = ["privacy:write"])))]
+#[utoipa::path(tag = "privacy", params(("user" = UserId, Path)), request_body = Filed, responses((status = 200, description = "The request", body = Answer), Refusals), security(("api_key" = ["privacy:write"])))]
 #[post("/users/{user}/requests")]
 pub(super) async fn file_request(
     call: ApiCall,
@@ -223,7 +215,6 @@ pub(super) async fn file_request(
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Next {
-    #[schema(value_type = Standing)]
     state: RequestState,
     /// The reason, for the user. A refusal needs one.
     #[serde(default, deserialize_with = "null_as_default")]
@@ -233,7 +224,7 @@ pub(crate) struct Next {
 
 /// Sets the state of a request: `verified` when the user is identified, then `running`, `delivered`, `refused` or `closed`. Requests that
 /// need no person are carried out with `verified`. A copy of the data is `delivered` when the user downloads it.
-#[utoipa::path(tag = "privacy", params(("user" = UserName, Path), ("request" = Uuid, Path)), request_body = Next, responses((status = 200, description = "The request", body = Answer), Refusals), security(("api_key" = ["privacy:write"])))]
+#[utoipa::path(tag = "privacy", params(("user" = UserId, Path), ("request" = Uuid, Path)), request_body = Next, responses((status = 200, description = "The request", body = Answer), Refusals), security(("api_key" = ["privacy:write"])))]
 #[put("/users/{user}/requests/{request}")]
 pub(super) async fn move_request(
     call: ApiCall,
@@ -256,14 +247,14 @@ pub(super) async fn move_request(
 }
 
 /// Returns the state of a user's erasure, and its certificate when it is complete. A request for `deletion` starts an erasure.
-#[utoipa::path(tag = "privacy", params(("user" = UserName, Path)), responses((status = 200, description = "The state of the erasure", body = ErasureInfo), Refusals), security(("api_key" = ["privacy:read"])))]
+#[utoipa::path(tag = "privacy", params(("user" = UserId, Path)), responses((status = 200, description = "The state of the erasure", body = ErasureInfo), Refusals), security(("api_key" = ["privacy:read"])))]
 #[get("/users/{user}/erasure")]
 pub(super) async fn get_erasure(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<ErasureInfo>, ApiProblem> {
     Ok(web::Json(call.services().erasures.state(&call.app.user(user.into_inner())).await?))
 }
 
 /// Cancels the erasure of a user, if it has not begun.
-#[utoipa::path(tag = "privacy", params(("user" = UserName, Path)), responses((status = 200, description = "The state of the erasure", body = ErasureInfo), Refusals), security(("api_key" = ["privacy:write"])))]
+#[utoipa::path(tag = "privacy", params(("user" = UserId, Path)), responses((status = 200, description = "The state of the erasure", body = ErasureInfo), Refusals), security(("api_key" = ["privacy:write"])))]
 #[delete("/users/{user}/erasure")]
 pub(super) async fn keep_user(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<ErasureInfo>, ApiProblem> {
     call.write_audit_record("api.user.keep", &format!("user={user}")).await?;

@@ -19,7 +19,6 @@ use utoipa::ToSchema;
 
 use super::Done;
 use super::call::ApiCall;
-use super::forms::UserName;
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use crate::people::access::Takeover;
@@ -78,7 +77,7 @@ pub(crate) struct UserProfile {
 }
 
 /// Returns a user's name and picture.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path)), responses((status = 200, description = "The profile", body = UserProfile), Refusals), security(("api_key" = ["users:read"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), responses((status = 200, description = "The profile", body = UserProfile), Refusals), security(("api_key" = ["users:read"])))]
 #[get("/users/{user}/profile")]
 pub(super) async fn get_profile(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<UserProfile>, ApiProblem> {
     call.account(&user).await?;
@@ -115,7 +114,7 @@ pub(crate) struct NewProfile {
 }
 
 /// Replaces a user's name and picture. With `campanile app set --profiles-by app`, users cannot change them.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path)), request_body = NewProfile, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), request_body = NewProfile, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[put("/users/{user}/profile")]
 pub(super) async fn set_profile(
     call: ApiCall,
@@ -151,7 +150,7 @@ pub(super) fn check_kind(kind: AccountKind) -> Result<AccountKind, ApiProblem> {
 /// Sets the kind of an account. Messages of staff and bots do not count as spam. They reach users who accept no strangers, and these
 /// accounts can have more connections. A limited account reaches only them and the members of its groups. Its sessions
 /// end when it becomes or stops being one.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path)), request_body = NewKind, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), request_body = NewKind, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[put("/users/{user}/kind")]
 pub(super) async fn set_kind(
     call: ApiCall,
@@ -174,7 +173,7 @@ pub(crate) struct NewMailAddress {
 
 /// Sets a user's mail address. The service sends notices about the safety of the account, and reminders of missed messages if the app uses them. The address is stored sealed.
 /// An address that several accounts have logs in to none of them. So confirm an address that a user has typed.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path)), request_body = NewMailAddress, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), request_body = NewMailAddress, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[put("/users/{user}/mail-address")]
 pub(super) async fn set_mail_address(
     call: ApiCall,

@@ -13,7 +13,6 @@ use uuid::Uuid;
 
 use super::Done;
 use super::call::ApiCall;
-use super::forms::{Content, Mentioned, ScheduledForm, To, UserName, When};
 use super::input::{JsonBody, Parameters, null_as_default};
 use super::messages::tidied;
 use super::problem::{ApiProblem, Refusals};
@@ -23,18 +22,17 @@ use crate::people::later::{self, LaterDraft, LaterTask};
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewScheduled {
-    #[schema(value_type = When)]
     when: DueTime,
-    #[schema(value_type = To, example = json!({"user": "bob"}))]
+    #[schema(example = json!({"user": "bob"}))]
     to: Target,
-    #[schema(value_type = Content, example = json!({"kind": "text", "text": "Happy birthday!"}))]
+    #[schema(example = json!({"kind": "text", "text": "Happy birthday!"}))]
     body: Body,
     /// The number of the event that the message replies to.
     reply_to: Option<u64>,
     /// Makes the message an answer in the thread of the message with this number.
     thread: Option<u64>,
     #[serde(default, deserialize_with = "null_as_default")]
-    #[schema(value_type = Mentioned, required = false)]
+    #[schema(required = false)]
     mentions: Mentions,
     /// Changes the message with this id, if it still waits. Otherwise a known id with another message or time is an `id_conflict`.
     replace: Option<bool>,
@@ -45,7 +43,7 @@ fn problem(code: ErrorCode) -> ApiProblem {
 }
 
 /// Sends a message at a later time, as a user or as the app itself (`system`). `later_id` becomes its `client_msg_id`.
-#[utoipa::path(tag = "messages", params(("user" = UserName, Path), ("later_id" = Uuid, Path)), request_body = NewScheduled, responses((status = 200, description = "The message is scheduled", body = ScheduledForm), Refusals), security(("api_key" = ["messages:send"])))]
+#[utoipa::path(tag = "messages", params(("user" = UserId, Path), ("later_id" = Uuid, Path)), request_body = NewScheduled, responses((status = 200, description = "The message is scheduled", body = LaterItem), Refusals), security(("api_key" = ["messages:send"])))]
 #[put("/users/{user}/scheduled/{later_id}")]
 pub(super) async fn schedule_message(
     call: ApiCall,
@@ -72,7 +70,7 @@ pub(super) async fn schedule_message(
 }
 
 /// Removes a message that a backend has scheduled. The error is `too_late` if it is being sent or is not there.
-#[utoipa::path(tag = "messages", params(("user" = UserName, Path), ("later_id" = Uuid, Path)), responses((status = 200, description = "The message will not be sent", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
+#[utoipa::path(tag = "messages", params(("user" = UserId, Path), ("later_id" = Uuid, Path)), responses((status = 200, description = "The message will not be sent", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
 #[delete("/users/{user}/scheduled/{later_id}")]
 pub(super) async fn withdraw_scheduled(
     call: ApiCall,
@@ -95,14 +93,13 @@ pub(super) struct ScheduledWindow {
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct ScheduledPage {
-    #[schema(value_type = Vec<ScheduledForm>)]
     items: Vec<LaterItem>,
     /// There are more messages after the last one.
     more: bool,
 }
 
 /// Lists the messages that backends have scheduled for a user and that are not sent, in the order of their ids.
-#[utoipa::path(tag = "messages", params(("user" = UserName, Path), ScheduledWindow), responses((status = 200, description = "A page of messages", body = ScheduledPage), Refusals), security(("api_key" = ["messages:send"])))]
+#[utoipa::path(tag = "messages", params(("user" = UserId, Path), ScheduledWindow), responses((status = 200, description = "A page of messages", body = ScheduledPage), Refusals), security(("api_key" = ["messages:send"])))]
 #[get("/users/{user}/scheduled")]
 pub(super) async fn list_scheduled(
     call: ApiCall,

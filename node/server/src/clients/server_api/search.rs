@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use actix_web::{post, web};
 use chat::app::is_system;
 use chat::errors::ErrorCode;
-use chat::ids::UserId;
+use chat::ids::{ConversationId, UserId};
 use chat::wire::{MessageQuery, SearchHit, WireEvent};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::call::ApiCall;
-use super::forms::{ConversationName, UserName};
 use super::input::{ConversationParameter, JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use crate::messaging::search::{FoundMessages, MessageSearcher, WantedHits};
@@ -21,17 +20,15 @@ use crate::messaging::search::{FoundMessages, MessageSearcher, WantedHits};
 #[serde(deny_unknown_fields)]
 pub(crate) struct SearchRequest {
     /// Searches the messages that this user can read. Without it, all messages of `conversation` are searched.
-    #[schema(value_type = Option<UserName>)]
     user: Option<UserId>,
     /// Only messages of this conversation.
-    #[schema(value_type = Option<ConversationName>)]
+    #[schema(value_type = Option<ConversationId>)]
     conversation: Option<ConversationParameter>,
     /// Beginnings of words, and phrases in quotation marks. It can be missing if there is another condition.
     #[serde(default, deserialize_with = "null_as_default")]
     #[schema(required = false, max_length = 256, example = "price list")]
     text: String,
     /// Only messages of this author.
-    #[schema(value_type = Option<UserName>)]
     from: Option<UserId>,
     /// Only messages that were sent at this time or later, in Unix milliseconds.
     since_ms: Option<u64>,

@@ -4,28 +4,26 @@ use actix_web::{put, web};
 use chat::arrangement::{ArrangeCommand, ArrangementChange, Shelf, is_valid_move};
 use chat::command::UserCommand;
 use chat::errors::ErrorCode;
-use chat::ids::UserId;
+use chat::ids::{ConversationId, UserId};
 use chat::state::query;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
 use super::Done;
 use super::call::ApiCall;
-use super::forms::{ConversationName, ShelfForm, UserName};
 use super::input::{ConversationParameter, JsonBody};
 use super::problem::{ApiProblem, Refusals};
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SetShelf {
-    #[schema(value_type = ShelfForm)]
     shelf: Shelf,
     /// The conversation returns to the main list with the first message after this seq. Without it, it stays.
     returns_after: Option<u64>,
 }
 
 /// Archives or hides a conversation on all devices of a user, or brings it back.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path), ("conversation" = ConversationName, Path)), request_body = SetShelf, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path), ("conversation" = ConversationId, Path)), request_body = SetShelf, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[put("/users/{user}/conversations/{conversation}/shelf")]
 pub(super) async fn set_shelf(
     call: ApiCall,

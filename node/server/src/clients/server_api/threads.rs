@@ -13,7 +13,6 @@ use utoipa::ToSchema;
 
 use super::Done;
 use super::call::{ApiCall, view};
-use super::forms::{ConversationName, UserName};
 use super::input::{ConversationParameter, Parameters};
 use super::messages::{History, HistoryRange, history_problem};
 use super::problem::{ApiProblem, Refusals};
@@ -59,7 +58,7 @@ async fn read_conversation<T: Send + 'static>(
 }
 
 /// Returns events of a conversation, without the answers in threads and without the changes of those.
-#[utoipa::path(tag = "messages", params(("conversation" = ConversationName, Path), HistoryRange), responses((status = 200, description = "A page of events", body = History), Refusals), security(("api_key" = ["messages:read"])))]
+#[utoipa::path(tag = "messages", params(("conversation" = ConversationId, Path), HistoryRange), responses((status = 200, description = "A page of events", body = History), Refusals), security(("api_key" = ["messages:read"])))]
 #[get("/conversations/{conversation}/main-messages")]
 pub(super) async fn main_history(
     call: ApiCall,
@@ -82,7 +81,6 @@ pub(super) async fn main_history(
 /// A thread with a page of its answers.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct ThreadHistory {
-    #[schema(value_type = ConversationName)]
     conversation: ConversationId,
     /// The number of the thread's first message.
     thread: u64,
@@ -100,7 +98,7 @@ pub(crate) struct ThreadHistory {
 }
 
 /// Returns the answers to a message, with their current content.
-#[utoipa::path(tag = "messages", params(("conversation" = ConversationName, Path), ("thread" = u64, Path), HistoryRange), responses((status = 200, description = "A page of answers", body = ThreadHistory), Refusals), security(("api_key" = ["messages:read"])))]
+#[utoipa::path(tag = "messages", params(("conversation" = ConversationId, Path), ("thread" = u64, Path), HistoryRange), responses((status = 200, description = "A page of answers", body = ThreadHistory), Refusals), security(("api_key" = ["messages:read"])))]
 #[get("/conversations/{conversation}/threads/{thread}")]
 pub(super) async fn thread_history(
     call: ApiCall,
@@ -124,7 +122,7 @@ pub(super) async fn thread_history(
 }
 
 /// Makes a member follow a thread.
-#[utoipa::path(tag = "messages", params(("conversation" = ConversationName, Path), ("thread" = u64, Path), ("user" = UserName, Path)), responses((status = 200, description = "The user follows the thread", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
+#[utoipa::path(tag = "messages", params(("conversation" = ConversationId, Path), ("thread" = u64, Path), ("user" = UserId, Path)), responses((status = 200, description = "The user follows the thread", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
 #[put("/conversations/{conversation}/threads/{thread}/followers/{user}")]
 pub(super) async fn follow_thread(
     call: ApiCall,
@@ -134,7 +132,7 @@ pub(super) async fn follow_thread(
 }
 
 /// Makes a member leave a thread.
-#[utoipa::path(tag = "messages", params(("conversation" = ConversationName, Path), ("thread" = u64, Path), ("user" = UserName, Path)), responses((status = 200, description = "The user does not follow the thread", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
+#[utoipa::path(tag = "messages", params(("conversation" = ConversationId, Path), ("thread" = u64, Path), ("user" = UserId, Path)), responses((status = 200, description = "The user does not follow the thread", body = Done), Refusals), security(("api_key" = ["messages:send"])))]
 #[delete("/conversations/{conversation}/threads/{thread}/followers/{user}")]
 pub(super) async fn leave_thread(
     call: ApiCall,
