@@ -51,9 +51,9 @@ impl SlackText<'_> {
                 self.source.lose_parts("preview of a link", 1);
                 continue;
             }
-            let mut shown = DraftContent::of(markup::bold(card["author_name"].text()));
-            cards::lines(card, self.source).iter().for_each(|line| shown.append(self.convert(line)));
-            shown.append(self.blocks(&card["blocks"]));
+            cards::count_losses(card, self.source);
+            let blocks = self.blocks(&card["blocks"]);
+            let mut shown = cards::content(card, blocks, |text| self.convert(text));
             shown.add_line(address.filter(|address| card["title_link"] != *address).unwrap_or_default());
             if is_share {
                 shown.text = markup::quote(&shown.text);
@@ -77,7 +77,11 @@ impl SlackText<'_> {
                 block["elements"].list().iter().for_each(|part| self.rich_part(part));
                 return self.take();
             }
-            "mrkdwn" => return self.convert(block["text"].text()),
+            "mrkdwn" => {
+                let outer = std::mem::replace(&mut self.finds_calls, self.is_posted && !block["verbatim"].is_true());
+                content = self.convert(block["text"].text());
+                self.finds_calls = outer;
+            }
             "markdown" => content.add_line(block["text"].text()),
             "plain_text" | "raw_text" => content.add_line(&markup::escape(&emoji::replace(block["text"].text()))),
             "header" => {
@@ -86,13 +90,30 @@ impl SlackText<'_> {
             }
             "table" => return self.table(block["rows"].list()),
             _ => {
-                PARTS.iter().for_each(|part| content.append(self.blocks(&block[*part])));
+                for part in PARTS {
+                    match &block[part] {
+                        Value::Array(fields) if part == "fields" => {
+                            fields.iter().for_each(|field| content.append(self.field(field)));
+                        }
+                        other => content.append(self.blocks(other)),
+                    }
+                }
                 let address = ["url", "title_url", "image_url"].iter().find_map(|field| block[*field].filled());
                 content.add_line(&markup::link(block["alt_text"].text(), address.unwrap_or_default()));
                 if !matches!(kind, "" | "section" | "context" | "actions" | "divider") {
                     self.source.lose_parts(&format!("block {kind}, except for its texts"), 1);
                 }
             }
+        }
+        content
+    }
+
+    /// The fields of a section have no names. Tools write a bold line above the value instead.
+    fn field(&mut self, field: &Value) -> DraftContent {
+        let mut content = self.blocks(field);
+        let is_name = |line: &str| line.starts_with("**") && line.ends_with("**");
+        if let Some((name, value)) = content.text.split_once('\n').filter(|(line, _)| is_name(line)) {
+            content.text = cards::named_value(name, value);
         }
         content
     }

@@ -1,7 +1,7 @@
 //! Turns the texts of other services into the markup of Campanile, for the converters and for incoming webhooks.
 //!
-//! - `mrkdwn`, `blocks`, `cards`: the parts of Slack's messages. `markup`, `spans`, `emoji`: what all sources share.
-//! - `loose`: their JSON.
+//! - `mrkdwn`, `tokens`, `blocks`, `cards`: the parts of Slack's messages.
+//! - `markup`, `spans`, `emoji`: what all sources share. `loose`: their JSON.
 
 mod blocks;
 pub mod cards;
@@ -10,6 +10,7 @@ mod loose;
 pub mod markup;
 pub mod mrkdwn;
 pub mod spans;
+mod tokens;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -2,6 +2,7 @@
 //! change what is shown is dropped and counted, and the words stay.
 
 use super::markup::{self, FENCE, escape, shown_text};
+use super::tokens::is_address;
 use super::{DraftContent, TextSource};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -29,6 +30,7 @@ pub struct SpanWriter {
     content: DraftContent,
     line: Vec<TextSpan>,
     is_after_name: bool,
+    is_after_address: bool,
     is_after_block: bool,
     lost_formats: u64,
 }
@@ -41,6 +43,7 @@ impl SpanWriter {
         if std::mem::take(&mut self.is_after_name) && text.starts_with(char::is_alphanumeric) {
             self.text(" ");
         }
+        self.end_address(text);
         let text =
             if std::mem::take(&mut self.is_after_block) { text.strip_prefix('\n').unwrap_or(text) } else { text };
         for (number, text) in text.split('\n').enumerate() {
@@ -57,11 +60,22 @@ impl SpanWriter {
 
     pub fn link(&mut self, label: &str, address: &str) {
         if label.contains('\n') || markup::named_link(label, address).is_none() {
-            return self.text(&markup::plain_link(label, address));
+            self.text(&markup::plain_link(label, address));
+            self.is_after_address = is_address(address) && !markup::repeats(label, address);
+            return;
         }
+        self.end_address("[");
         self.line.push(TextSpan { text: label.to_owned(), style: self.style, address: Some(address.to_owned()) });
         self.is_after_name = false;
         self.is_after_block = false;
+    }
+
+    /// Only the punctuation of a sentence can follow an address without becoming a part of it.
+    fn end_address(&mut self, next: &str) {
+        let rest = next.trim_start_matches(['.', ',', ';', ':', '!', '?', '\'', ')']);
+        if !rest.is_empty() && std::mem::take(&mut self.is_after_address) && !rest.starts_with(char::is_whitespace) {
+            self.text(" ");
+        }
     }
 
     pub fn mention(&mut self, source_id: &str, source: &dyn TextSource) {
@@ -94,6 +108,11 @@ impl SpanWriter {
         self.end_block();
     }
 
+    /// The row of dashes that makes a table of the lines around it.
+    pub(super) fn table_rule(&mut self, rule: &str) {
+        self.content.text.extend([rule, "\n"]);
+    }
+
     /// What follows begins on a line of its own.
     pub fn end_block(&mut self) {
         if !self.line.is_empty() {
@@ -113,11 +132,15 @@ impl SpanWriter {
         let spans = std::mem::take(&mut self.line);
         let line = checked(&spans).unwrap_or_else(|| {
             self.lost_formats += 1;
-            checked(&simplified(&spans)).unwrap_or_else(|| plain_line(&spans))
+            let unstyled = |span: &TextSpan| TextSpan { style: SpanStyle::default(), ..span.clone() };
+            checked(&simplified(&spans))
+                .or_else(|| checked(&spans.iter().map(unstyled).collect::<Vec<_>>()))
+                .unwrap_or_else(|| plain_line(&spans))
         });
         let line = if self.is_quote { markup::quote(&line) } else { line };
         self.content.text.extend([&line, "\n"]);
         self.is_after_name = false;
+        self.is_after_address = false;
     }
 }
 
@@ -127,8 +150,15 @@ fn escaped_behind(separator: char, text: &str) -> String {
 }
 
 fn plain_line(spans: &[TextSpan]) -> String {
-    let plain = |span: &TextSpan| markup::plain_link(&span.text, span.address.as_deref().unwrap_or_default());
-    escaped_behind('\n', &spans.iter().map(plain).collect::<String>())
+    let mut line = String::new();
+    for (at, TextSpan { text, address, .. }) in spans.iter().enumerate() {
+        // What follows an address directly would become a part of it.
+        if spans[..at].last().is_some_and(|last| last.address.is_some()) && !text.starts_with(char::is_whitespace) {
+            line.push(' ');
+        }
+        line += &markup::plain_link(text, address.as_deref().unwrap_or_default());
+    }
+    escaped_behind('\n', &line)
 }
 
 /// The line with as few escapes as show exactly its words.
@@ -166,6 +196,7 @@ fn marked(spans: &[TextSpan], escapes: bool) -> String {
     let mut line = String::new();
     let mut spaces = String::new();
     let mut open: Vec<&str> = Vec::new();
+    let has_link = spans.iter().any(|span| span.address.is_some());
     for TextSpan { text, style, address } in spans {
         let words = text.trim();
         spaces.push_str(&text[..text.len() - text.trim_start().len()]);
@@ -186,6 +217,7 @@ fn marked(spans: &[TextSpan], escapes: bool) -> String {
             Some(address) => markup::link(words, address),
             None if style.code && words.contains('`') => format!("``{words}``"),
             None if style.code => format!("`{words}`"),
+            None if escapes && has_link => markup::escape_beside_link(words),
             None if escapes => escaped_behind(' ', words),
             None => words.to_owned(),
         });

@@ -27,15 +27,16 @@ impl TextSource for OwnIds {
 pub(super) fn read(body: &[u8]) -> Result<(String, Mentions), &'static str> {
     let mut record = parse(body).ok_or("expected a JSON object, or a form that has one in its field payload")?;
     record["text"] = record["text"].id().unwrap_or_default().into();
-    if let Some(cards) = record["attachments"].as_array_mut() {
-        cards.iter_mut().filter(|card| card.is_object()).for_each(emphasize);
-    }
+    uncolour(&mut record);
     let plain = (record["mrkdwn"] == false).then(|| record["text"].take());
-    let mut content = SlackText::new(record["text"].text(), &HashMap::new(), &mut OwnIds).message(&record);
+    // Slack's tools ask for this with `link_names`. Those of Mattermost get it there without asking.
+    let finds_calls = record["link_names"] != false && record["link_names"].number() != Some(0);
+    let mut content =
+        SlackText::new(record["text"].text(), &HashMap::new(), &mut OwnIds).posted(finds_calls).message(&record);
     if let Some(plain) = plain {
         content.text = format!("{}\n{}", markup::escape(plain.text()), content.text);
     }
-    let text = fit(&content.text);
+    let text = fit(content.text);
     text::check_message(&text).map_err(|_| "there is no text: give text, blocks or attachments")?;
     let mut users: Vec<UserId> = content.mentions.iter().filter_map(|id| UserId::new(id).ok()).collect();
     users.sort_unstable();
@@ -57,41 +58,35 @@ fn parse(body: &[u8]) -> Option<Value> {
     object(body).or_else(|| object(body.strip_prefix(b"payload=")?)).or_else(|| object(field()?.1.as_bytes()))
 }
 
-/// Slack shows the titles of a card in bold, and the first one as a link.
-fn emphasize(card: &mut Value) {
-    let bold = |title: String| Value::from(format!("*{}*", title.trim().replace('\n', " ")));
-    if let Some(title) = card["title"].id() {
-        card["title"] = bold(match card["title_link"].take().filled() {
-            Some(link) => {
-                let encoded =
-                    |sign: char| if "<|> ".contains(sign) { format!("%{:02X}", u32::from(sign)) } else { sign.into() };
-                let link: String = link.chars().map(encoded).collect();
-                format!("<{link}|{}>", title.trim().replace('<', "&lt;").replace('>', "&gt;"))
-            }
-            None => title,
-        });
-    }
-    for field in card["fields"].as_array_mut().into_iter().flatten() {
-        if let Some(title) = field["title"].id() {
-            field["title"] = bold(title);
+/// Leaves out the colours of terminals. The parser's limit of nesting bounds the recursion.
+fn uncolour(value: &mut Value) {
+    match value {
+        Value::Array(parts) => parts.iter_mut().for_each(uncolour),
+        Value::Object(fields) => fields.values_mut().for_each(uncolour),
+        Value::String(text) => {
+            let mut pieces = text.split("\u{1b}[");
+            let first = pieces.next().unwrap_or_default();
+            let is_parameter = |sign: char| sign.is_ascii_digit() || sign == ';';
+            let rest = pieces.map(|piece| piece.trim_start_matches(is_parameter).strip_prefix('m').unwrap_or(piece));
+            *text = [first].into_iter().chain(rest).collect();
         }
+        _ => {}
     }
 }
 
-/// Leaves out the colours and controls of terminals, and cuts a long text visibly.
-fn fit(converted: &str) -> String {
-    let mut pieces = converted.split("\u{1b}[");
-    let first = pieces.next().unwrap_or_default();
-    let uncoloured = pieces.map(|piece| {
-        piece.trim_start_matches(|sign: char| sign.is_ascii_digit() || sign == ';').strip_prefix('m').unwrap_or(piece)
-    });
-    let mut text: String = [first].into_iter().chain(uncoloured).collect();
+/// Leaves out control characters, and cuts a long text visibly.
+fn fit(mut text: String) -> String {
     text::tidy(&mut text);
     text.retain(|sign| text::check_long(sign.encode_utf8(&mut [0; 4]), 4).is_ok());
     let mut text = text.trim().to_owned();
     if text.len() > limits::TEXT_BYTES {
         let closing = format!("\n{}", markup::FENCE);
         text.truncate(text.floor_char_boundary(limits::TEXT_BYTES - CUT.len() - closing.len()));
+        // A part of an address would lead to another page.
+        let word = text.trim_end_matches(|sign: char| !sign.is_whitespace()).len();
+        if text[word..].contains("://") {
+            text.truncate(word);
+        }
         if !text.matches(markup::FENCE).count().is_multiple_of(2) {
             text += &closing;
         }
@@ -137,7 +132,7 @@ mod tests {
         let card =
             json!({ "title": "[FIRING:1] a > b", "title_link": "http://am.example/#/alerts?r=a", "fields": fields });
         let text = text_of(json!({ "attachments": [card] }).to_string());
-        assert_eq!(markup::shown_text(&text), "[FIRING:1] a > b (am.example)\nload\n9.5");
+        assert_eq!(markup::shown_text(&text), "[FIRING:1] a > b (am.example)\nload: 9.5");
         assert!(text.contains("(http://am.example/#/alerts?r=a)"), "{text}");
         let (text, mentions) = read(br#"{"text": "<!channel> <@anna>"}"#).unwrap();
         assert!(text == "@all @anna" && mentions.all && mentions.users.len() == 1);
@@ -145,15 +140,168 @@ mod tests {
     }
 
     #[test]
+    fn the_alerts_of_common_tools_are_read_at_a_glance() {
+        let alertmanager = |title: &str, color: &str| {
+            json!({ "username": "Alertmanager", "attachments": [{ "title": title, "color": color, "text": "",
+                "title_link": "http://am.example/#/alerts?receiver=chat", "fallback": "x", "callback_id": "",
+                "footer": "", "mrkdwn_in": ["fallback", "pretext", "text"] }] })
+        };
+        let grafana = json!({ "attachments": [{ "color": "#D63232", "pretext": "<!here|here>", "ts": 1,
+            "title": ":fire: Load", "title_link": "https://g.example/alerting/list", "footer": "Grafana v11",
+            "text": "**Firing**\n\nLabels:\n - team = db\nSilence: https://g.example/new?matcher=__rule_uid__%3Da" }] });
+        let pipeline = json!({ "text": "", "attachments": [{ "color": "warning", "author_name": "Ann (ann)",
+            "title": "Pipeline #7 has passed with warnings", "title_link": "https://git.example/p/7", "footer": "shop",
+            "fields": [{ "title": "Commit", "value": "<https://git.example/c/1|Use `Vec<u8>`>", "short": true },
+                { "title": "Errors:", "value": "one\ntwo" }, { "title": "Log", "value": "```make```" }] }] });
+        let push = json!({ "text": "ann pushed to <https://git.example/b|main>",
+            "attachments": [{ "color": "#345", "text": "<https://git.example/c/1|1a2b>: Mend it - Ann" }] });
+        let fields = json!([{ "type": "mrkdwn", "text": "*Host:*\ndb1" }]);
+        let blocks =
+            json!({ "attachments": [{ "color": "36a64f", "blocks": [{ "type": "section", "fields": fields }] }] });
+        for (body, text) in [
+            (
+                alertmanager("[FIRING:1] Disk", "danger"),
+                "🔴 **[[FIRING:1] Disk](http://am.example/#/alerts?receiver=chat)**",
+            ),
+            (
+                alertmanager("[RESOLVED] `db`", "good"),
+                "🟢 **[[RESOLVED] db](http://am.example/#/alerts?receiver=chat)**",
+            ),
+            (
+                grafana,
+                "@all\n🔴 **[🔥 Load](https://g.example/alerting/list)**\n**Firing**\n\nLabels:\n - team = db\n\
+                 Silence: https://g.example/new?matcher=__rule_uid__%3Da\nGrafana v11",
+            ),
+            (
+                pipeline,
+                "**Ann (ann)**\n🟡 **[Pipeline #7 has passed with warnings](https://git.example/p/7)**\n\
+                 **Commit**: [Use Vec<u8>](https://git.example/c/1)\n**Errors:**\none\ntwo\n**Log**:\n```\nmake\n```\nshop",
+            ),
+            (push, "ann pushed to [main](https://git.example/b)\n[1a2b](https://git.example/c/1): Mend it - Ann"),
+            (blocks, "🟢 **Host:** db1"),
+            (json!({ "attachments": [{ "color": "#439FE0", "text": "> note" }] }), "🔵\n> note"),
+            (json!({ "attachments": [{ "color": "#ffa500", "fallback": "late" }] }), "🟠 late"),
+        ] {
+            assert_eq!(text_of(body.to_string()), text);
+        }
+    }
+
+    #[test]
+    fn markdown_is_read_beside_the_marks_of_slack() {
+        let table = "| Job | State |\n|:--|:-:|\n| [unit](https://ci.example/a_(1)) | **ok** |";
+        for (posted, text) in [
+            ("**a**, *b*, ~~c~~ **_d_**", "**a**, **b**, ~~c~~ **_d_**"),
+            ("#### Build **7**\n# of errors", "**Build 7**\n\\# of errors"),
+            ("![**graph** :x:](https://g.example/1.png)", "[graph ❌](https://g.example/1.png)"),
+            ("2**8 and **/src/** `[a](https://b.example)`", "2**8 and **/src/** `[a](https://b.example)`"),
+            ("Commit <https://git.example/c/abc|`abc`> failed", "Commit [abc](https://git.example/c/abc) failed"),
+            ("`at <https://git.example/c|abc>`", "`at` [abc](https://git.example/c)"),
+            (
+                "<https://ci.example/7|ci.example/7>: <https://ci.example/8>x",
+                "https://ci.example/7: https://ci.example/8 x",
+            ),
+            (table, table),
+        ] {
+            assert_eq!(text_of(json!({ "text": posted }).to_string()), text);
+        }
+    }
+
+    #[test]
+    fn a_call_to_all_is_a_mention_unless_the_tool_declines() {
+        let block = |text: Value| json!({ "link_names": false, "blocks": [{ "type": "section", "text": text }] });
+        for call in ["@channel", "@here", "@all", "@Everyone"] {
+            let text = format!("*{call}*: db is down");
+            let quoted = format!("`{call}` ann{call} {call}.example {call}s https://a.example/?to={call}");
+            for (body, mentions_all) in [
+                (json!({ "text": text }), true),
+                (json!({ "text": text, "link_names": 1 }), true),
+                (json!({ "attachments": [{ "fields": [{ "title": "To", "value": call }] }] }), true),
+                (block(json!({ "type": "mrkdwn", "text": text })), true),
+                (block(json!({ "type": "mrkdwn", "text": text, "verbatim": true })), false),
+                (block(json!({ "type": "plain_text", "text": text })), false),
+                (json!({ "text": text, "link_names": 0 }), false),
+                (json!({ "text": text, "link_names": false }), false),
+                (json!({ "text": text, "mrkdwn": false }), false),
+                (json!({ "text": quoted }), false),
+            ] {
+                assert_eq!(read(body.to_string().as_bytes()).unwrap().1.all, mentions_all, "{body}");
+            }
+        }
+    }
+
+    /// The addresses that a reader can follow, without their percent encoding.
+    fn addresses(text: &str) -> Vec<String> {
+        let shown = markup::shown_text(text);
+        let bare = shown.split_whitespace().filter_map(|word| Some(&word[word.find("https://")?..]));
+        let bare = bare.flat_map(|word| (word.trim_end_matches(['.', ')']).len()..=word.len()).map(|end| &word[..end]));
+        let named = text.match_indices("](https://").flat_map(|(at, _)| {
+            let rest = &text[at + 2..];
+            let mut ends = rest.match_indices(')').map(|(end, _)| &rest[..end]);
+            ends.find(|address| address.matches('(').count() == address.matches(')').count())
+        });
+        // The address of a named link is hidden only if the link is read as one.
+        let named = named.filter(|_| shown.contains(" (a.example)"));
+        let decoded = |address: &str| form_urlencoded::parse(address.as_bytes()).map(|(name, _)| name).collect();
+        bare.chain(named).map(decoded).collect()
+    }
+
+    #[test]
+    fn the_address_of_a_link_arrives_whole() {
+        let of_text =
+            ["`", "`a`", "*", "**", "_", "~", "[", "]", "(", ")", "\\", " ", " ", "b", "é", ":x:", ". ", "# "];
+        let of_address = ["_", "*", "~", "(", ")", "(c)", "[", "]", "`", ":x:", "/", "d", "@all", ".", "**", "/_e_/"];
+        let mut seed = 1_u64;
+        let mut pick = |pieces: &[&str]| {
+            let mut below = |end: usize| {
+                seed = seed * 48_271 % 2_147_483_647;
+                seed as usize % end
+            };
+            (0..below(6)).map(|_| pieces[below(pieces.len())]).collect::<String>()
+        };
+        for _ in 0..1_000 {
+            let [before, label, after] = [(); 3].map(|()| pick(&of_text));
+            let address = format!("https://a.example/{}", pick(&of_address));
+            let link = format!("{before}<{address}|{label}>{after}");
+            let mut bodies = vec![
+                json!({ "text": link }),
+                json!({ "attachments": [{ "color": "good", "title": label, "title_link": address }] }),
+                json!({ "attachments": [{ "color": "good", "title": link }] }),
+                json!({ "attachments": [{ "fields": [{ "title": before, "value": link }] }] }),
+                json!({ "attachments": [{ "actions": [{ "text": label, "url": address }] }] }),
+            ];
+            // Without angle brackets, these signs end a link or make code of it.
+            if !address.contains(['(', ')', '`']) && !before.contains('`') && !label.contains(['[', ']']) {
+                bodies.push(json!({ "text": format!("{before}[{label}]({address}) {after}") }));
+                bodies.push(json!({ "text": format!("{before} {address}z {after}") }));
+            }
+            for body in bodies {
+                let text = text_of(body.to_string());
+                let is_whole = |found: &String| found.trim_end_matches('z') == address;
+                assert!(addresses(&text).iter().any(is_whole), "{body} gives {text}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_time_for_brackets_and_addresses_grows_in_a_line() {
+        for part in ["<http://a|<>", "<http://a|", "[a](http://", "**a ", "http://a ", "@all"] {
+            let body = |bytes: usize| json!({ "text": part.repeat(bytes / part.len()) }).to_string();
+            crate::growth::assert_linear(part, 16 * 1_024, body, |body| drop(read(body.as_bytes())));
+        }
+    }
+
+    #[test]
     fn a_long_text_is_cut_visibly() {
         let text = text_of(json!({ "text": format!("```{}```", "ü log\n".repeat(9_000)) }).to_string());
         assert!(text.len() <= limits::TEXT_BYTES && text.ends_with(&format!("```{CUT}")));
+        let text = format!("See https://a.example/{}", "1".repeat(limits::TEXT_BYTES));
+        assert_eq!(text_of(json!({ "text": text }).to_string()), format!("See {CUT}"), "no address is cut");
     }
 
     #[test]
     fn a_mangled_payload_is_refused_or_fits_into_a_message() {
         let bodies = [
-            r#"{"text": "\u001b[1mGrüße &amp; *a* `b` <http://a.example|c> <@anna> <!channel> :bell:"}"#,
+            r#"{"text": "\u001b[1mGrüße &amp; *a* `b` <http://a.example|c> <@anna> <!channel> :bell: **d** [e](http://f) @here"}"#,
             r#"{"blocks": [{"type": "section", "text": {"type": "mrkdwn", "text": "> _ü_\n```d```"}}]}"#,
             r#"{"attachments": [{"title": "ü", "title_link": "http://a.example", "fields": [{"value": 9.5}]}]}"#,
             "x=1&payload=%7B%22text%22%3A%22Gr%C3%BC%C3%9Fe%22%7D",
