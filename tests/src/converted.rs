@@ -49,7 +49,9 @@ pub async fn convert_matrix(server: &str, token: &str, dir: &Path) -> Result<()>
         all.iter().find(|line| line[field] == value).with_context(|| format!("{value}: {all:?}"))
     };
     ensure!(line("user", "anna")?["email"] == "anna@example.org" && line("user", "dora")?["deactivated"] == true);
-    ensure!(line("name", "General")?["findable"] == true && line("name", "Board")?["kind"] == "work");
+    // Everybody can join the room, but the directory does not have it.
+    let general = line("name", "General")?;
+    ensure!(general["kind"].is_null() && general["findable"].is_null() && line("name", "Board")?["kind"] == "work");
     let question = line("text", "Where is the stopcock?")?;
     ensure!(question["pinned"] == true && question["edited"].is_string());
     let picture = line("text", "Here")?;

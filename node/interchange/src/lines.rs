@@ -87,6 +87,9 @@ pub struct GroupLine {
     /// Members can still read the group, like an archived channel.
     #[serde(default, skip_serializing_if = "is_default")]
     pub dissolved: bool,
+    /// No member becomes the owner, unless a membership has that role.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub ownerless: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub join: Option<JoinMode>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

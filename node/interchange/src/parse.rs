@@ -12,8 +12,8 @@ pub(crate) const FIELDS: [(&str, &str); 6] = [
     ("user", "id user name email avatar fields deactivated kind"),
     (
         "group",
-        "id name kind created created_by picture_by announcement attributes findable dissolved join history rights mute_all \
-         slow_mode_ms permissions",
+        "id name kind created created_by picture_by announcement attributes findable dissolved ownerless join history \
+         rights mute_all slow_mode_ms permissions",
     ),
     ("membership", "group user role nickname muted_until banned_until"),
     ("file", "id path name media_type width height"),

@@ -22,6 +22,7 @@ pub(super) fn full_lines() -> Vec<Value> {
         json!({ "type": "group", "id": "C1", "name": "general", "kind": "work", "created": TIME, "created_by": "U1",
             "picture_by": "U1",
             "announcement": "Hello", "attributes": { "topic": "all" }, "findable": true, "dissolved": true,
+            "ownerless": true,
             "join": "approval", "history": "since_join", "mute_all": true, "slow_mode_ms": 5,
             "rights": { "send": "member", "invite": "admin", "change_info": "owner" },
             "permissions": { "mods": { "may": ["pin"], "users": ["bob"] } } }),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::app::DELETED_USER;
+use chat::app::{DELETED_USER, deleted_user};
 use chat::group::{GroupChange, GroupSettings, Role};
 use chat::ids::{GroupId, UserId};
 use chat::limits;
@@ -44,7 +44,7 @@ impl LineChecker {
             created_ms: line.created.map(|time| time.0.min(self.now_ms)),
             created_by: line.created_by.as_deref().and_then(|id| self.optional_user(id)),
             picture_by: picture_by.flatten(),
-            default_owner: None,
+            default_owner: line.ownerless.then(deleted_user),
             findable: line.findable,
             settings: self.settings(&line),
         };

@@ -1,7 +1,7 @@
 //! Reads the exports that are files, and gives their records to the cores.
 
 use std::collections::HashSet;
-use std::io::{self, Read};
+use std::io;
 use std::path::Path;
 
 use super::args::{
@@ -20,14 +20,11 @@ use super::core::names;
 use super::core::omissions::Omitted;
 use super::core::slack::{self, SlackExport, SlackFile};
 use super::core::telegram::{self, MEDIA, TelegramExport, TimeZoneNeeded};
-use super::core::whatsapp::{DateProblem, WhatsappChat, report_namesakes};
+use super::core::whatsapp::{DateProblem, WhatsappChat, read_chat, report_namesakes};
 use super::export_files::ExportFiles;
 use super::report::ConversionReport;
 use super::source_client::SourceClient;
 use crate::{Code, CommandFailure, Exit};
-
-/// A chat of WhatsApp is read at once.
-const CHAT_BYTES: u64 = 256 << 20;
 
 pub(super) async fn convert_slack(args: &ConvertSlackArgs) -> Result<ConversionReport, CommandFailure> {
     let mut export = open(&args.export, &[], &args.output)?;
@@ -64,6 +61,7 @@ pub(super) async fn convert_slack(args: &ConvertSlackArgs) -> Result<ConversionR
             }
             Ok(())
         })?;
+        reader.finish_file(&mut conversion.draft);
     }
     let draft = &mut conversion.draft;
     let silent = draft.chats.keys().filter(|chat| !with_messages.contains(*chat));
@@ -159,8 +157,8 @@ pub(super) async fn convert_whatsapp(args: &ConvertWhatsappArgs) -> Result<Conve
             continue;
         }
         let mut bytes = Vec::new();
-        let read = export.read(path).and_then(|(input, _)| as_utf_8(input)?.take(CHAT_BYTES).read_to_end(&mut bytes));
-        if read.is_err() || bytes.len() as u64 == CHAT_BYTES {
+        let skipped = || conversion.draft.omit(Omitted::UnreadableRecord, &format!("a line of over 16 MiB in {path}"));
+        if export.read(path).and_then(|(input, _)| read_chat(as_utf_8(input)?, &mut bytes, skipped)).is_err() {
             conversion.draft.omit(Omitted::DamagedFile, path);
         }
         let title = match names::split(path) {

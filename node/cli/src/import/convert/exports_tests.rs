@@ -104,9 +104,9 @@ C1 "büro" Public
   U1 role=Owner
   U2
 C2 "old" Public dissolved
-  U1 role=Owner
+  U1
 G1 "Group of 3 since 2023-11-14" Work
-  U1 role=Owner
+  U1
   U2
   U3
 C1 1700000100.000100 U1: "**Grüße** @jorg" mentions=U2 pinned
@@ -116,7 +116,7 @@ file plan.txt
 file F2 missing
 file far.txt missing
 C1 1700000200.000000 U2: "" thread=1700000100.000100
-C1 1700000300.000000 bot-B1: "Build 7\npassed"
+C1 1700000300.000000 bot-B1: "**Build 7**\npassed"
 C1 1700000400.000000 W9: "second" edited
 G1 1700000600.000000 U3: "bye" edited
 U1+U2 1700000700.000000 U1: Action { text: "waves" }"#;
@@ -128,8 +128,7 @@ async fn a_slack_export_is_the_same_however_it_is_packed() {
     let report = slack(unpacked(dir.path().join("export"), &slack_files()), &to).await.unwrap();
     assert_eq!(shown(&to), SLACK);
     let omissions = "UnlistedFolder 1, MissingFolder 1, DeletedMessage 1, SystemMessage 1, DownloadsOff 1, MissingFile 1, \
-                     UnlistedUser 1, Guest 1, AnonymousReaction 1, CustomEmoji 1, LostPart 1, OtherReaders 1, \
-                     AppointedOwner 2";
+                     UnlistedUser 1, AnonymousReaction 1, CustomEmoji 1, LostPart 1, OtherReaders 1";
     assert_eq!(left_out(&report), omissions);
     let names = fs::read_to_string(to.join("left-out.txt")).unwrap();
     assert!(names.contains("\n  far.txt in büro\n") && !names.contains("xoxe"), "{names}");
@@ -204,7 +203,7 @@ builds "Builds" deactivated
 mattermost-gone "gone" deactivated
 acme/town-square "Town Square" Public
   anna role=Owner
-acme/town-square 1700000100000 builds: "Build 7"
+acme/town-square 1700000100000 builds: "**Build 7**"
 acme/town-square 1700000100000-2 gone: "at the same time"
 acme/town-square 1700000200000 ben: "Ask @anna. Not `@ben` or a@ben 🎉" mentions=anna edited pinned
   👍🏿 anna
@@ -240,7 +239,7 @@ tg2 "Bén"
 tg3 "Carl"
 tg4 "Deleted account" deactivated
 channel5 "Choir" Work
-  user1 role=Owner
+  user1
   user2
 channel5 1 user2: "Dates"
 channel5 2 user3: "When?\n- Friday (2)" thread=1 pinned
@@ -251,7 +250,7 @@ user1+user2 2 user2: "Look **here** [now](https://example.org/)"
   👍 user1"#;
     assert_eq!(shown(&to), expected);
     let omissions = "UnsupportedChat 1, UnsupportedMessage 1, SystemMessage 1, Simplified 1, MissingFile 1, \
-         AnonymousReaction 1, LostPart 1, OtherReaders 1, AppointedOwner 1";
+         AnonymousReaction 1, LostPart 1, OtherReaders 1, NoOwner 1";
     assert_eq!(left_out(&report), omissions);
 }
 
@@ -317,8 +316,7 @@ async fn what_slack_showed_is_kept_or_counted_and_has_readers() {
             "\n  message.mood\n",
             "\n  format that cannot",
             "\n  fair/other.json\n",
-            "\n  fair: jorg\n",
-            "whom the export does not list\n  here: jorg\n",
+            "whom the export does not list\n  here: jorg (guest)\n",
         ],
     );
 }
@@ -337,7 +335,7 @@ async fn a_webhook_of_mattermost_is_not_its_maker() {
     );
     let to = dir.path().join("history");
     Box::pin(convert_mattermost(&ConvertMattermostArgs { export, output: output(&to) })).await.unwrap();
-    assert_has(&to, &["webhook~jenkins \"Jenkins\" deactivated", r#" 5 webhook Jenkins: "Tests\n7\nUndo""#]);
+    assert_has(&to, &["webhook~jenkins \"Jenkins\" deactivated", r#" 5 webhook Jenkins: "**Tests**: 7\nUndo""#]);
 }
 
 #[tokio::test]
@@ -439,10 +437,10 @@ async fn a_private_thread_of_discord_stays_out_of_its_channel() {
     let to = dir.path().join("history");
     Box::pin(convert_discord(&ConvertDiscordArgs { export, output: output(&to) })).await.unwrap();
     let expected = r#"10 "general" Work
-  1 role=Owner
+  1
   2
 11 "Dates" Work
-  2 role=Owner
+  2
 file notes.txt
 10 101 1: "Ask @ben." mentions=2 pinned
   👍 2

@@ -1,6 +1,6 @@
 //! Reads all accounts and rooms of a running Synapse by its admin API.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use reqwest::Url;
 use serde_json::Value;
@@ -35,13 +35,13 @@ pub(super) async fn convert(args: &ConvertMatrixArgs) -> Result<ConversionReport
     let versions = api.client.json(&address(&args.server, &["_matrix", "client", "versions"])).await;
     let mut server = MatrixServer::new(&args.server, &versions.map_err(|error| api.failure("the versions", &error))?);
     let all_accounts = [("deactivated", "true"), ("locked", "true"), ("guests", "false")];
-    for user in api.list(["v2", "users"], &all_accounts, "name", "next_token").await? {
+    for user in api.list(["v2", "users"], &all_accounts, "name", "next_token").await?.into_keys() {
         // Only the single account has its mail address.
         let account = api.admin(&["v2", "users", &user], &[]).await.map_err(|error| api.failure(&user, &error))?;
         server.add_user(&account, &mut conversion.draft);
     }
-    for room in api.list(["v1", "rooms"], &[], "room_id", "next_batch").await? {
-        api.read_room(&room, &server, &mut conversion).await?;
+    for (room, entry) in api.list(["v1", "rooms"], &[], "room_id", "next_batch").await? {
+        api.read_room(&room, entry["public"].is_true(), &server, &mut conversion).await?;
     }
     let client = Some(&api.client).filter(|_| !args.downloads.no_downloads);
     conversion.finish(FileSources { export: None, client }).await
@@ -56,24 +56,24 @@ impl SynapseApi {
         self.client.json(&url).await
     }
 
-    /// The ids of all pages of a list. `next` is the field with the position of the next page.
+    /// The entries of all pages of a list, by their ids. `next` is the field with the position of the next page.
     async fn list(
         &self,
         path: [&str; 2],
         filter: &[(&str, &str)],
         id: &str,
         next: &str,
-    ) -> Result<BTreeSet<String>, CommandFailure> {
-        let mut ids = BTreeSet::new();
+    ) -> Result<BTreeMap<String, Value>, CommandFailure> {
+        let mut entries = BTreeMap::new();
         let mut from = "0".to_owned();
         loop {
             let query = [filter, &[("limit", PAGE), ("from", from.as_str())]].concat();
             let page =
                 self.admin(&path, &query).await.map_err(|error| self.failure(&format!("the {}", path[1]), &error))?;
-            ids.extend(page[path[1]].list().iter().filter_map(|entry| entry[id].id()));
+            entries.extend(page[path[1]].list().iter().filter_map(|entry| Some((entry[id].id()?, entry.clone()))));
             match page[next].id() {
                 Some(position) if position != from => from = position,
-                _ => return Ok(ids),
+                _ => return Ok(entries),
             }
         }
     }
@@ -81,6 +81,7 @@ impl SynapseApi {
     async fn read_room(
         &self,
         id: &str,
+        is_listed: bool,
         server: &MatrixServer,
         conversion: &mut Conversion,
     ) -> Result<(), CommandFailure> {
@@ -93,7 +94,9 @@ impl SynapseApi {
             }
             Err(error) => return Err(self.failure(id, &error)),
         };
-        let Some(room) = server.add_room(id, state["state"].list(), &mut conversion.draft) else { return Ok(()) };
+        let Some(room) = server.add_room(id, is_listed, state["state"].list(), &mut conversion.draft) else {
+            return Ok(());
+        };
         let mut from: Option<String> = None;
         loop {
             let mut query = vec![("dir", "f"), ("limit", PAGE)];

@@ -78,6 +78,7 @@ impl PartCollector {
         }
     }
 
+    /// Notes an account that can become an owner: it is active, and neither a guest nor a webhook.
     pub(super) fn add_active(&mut self, account: UserId) {
         self.active.insert(account);
     }
@@ -187,7 +188,7 @@ impl PartCollector {
         for id in ids {
             self.begin_group(id, None);
             let Some(HeldGroup { mut group, mut memberships, .. }) = self.groups.remove(&id) else { continue };
-            group.default_owner = Some(self.default_owner(group.created_by.as_ref(), &memberships));
+            group.default_owner.get_or_insert_with(|| self.default_owner(group.created_by.as_ref(), &memberships));
             // The number of admins is limited, and the owner must be among them.
             memberships.sort_by_key(|membership| Reverse(membership.role));
             for membership in memberships {

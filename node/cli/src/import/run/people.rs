@@ -70,7 +70,7 @@ impl PeopleImport {
             if let Some(list) = self.list.as_mut().filter(|_| !person.deactivated) {
                 list.add(&account, &person).map_err(|error| CommandFailure::unwritable(&list.path, &error))?;
             }
-            if !person.deactivated {
+            if !person.deactivated && !person.kind.is_outsider() {
                 collector.add_active(account.clone());
             }
             collector.rename(person.user, account);

@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicU64;
 
 use chat::ids::{ConversationId, UserId};
 use chat::limits;
+use chat::user::AccountKind;
 use chat::wire::{Body, Mentions};
 use node_control::imports::{HistoryPart, ImportPeople, PartLine, PersonFate, ReadersDifference, SourceReaders};
 use node_interchange::{
@@ -31,6 +32,7 @@ if this is a second server, convert it with --source NAME; in an export of Campa
 const READERS_NEXT: &str = "\
 if this is a second server, convert it with --source NAME
   otherwise have these groups changed, and run campanile user deactivate for those who have left
+  for a guest, run campanile user kind USER limited
   or confirm all of it with --accept-readers";
 
 struct FolderGroup {
@@ -54,6 +56,8 @@ struct FolderSurvey<'a> {
     fates: BTreeMap<UserId, PersonFate>,
     /// Active accounts of people who are deactivated at the source.
     leavers: Vec<UserId>,
+    /// Full accounts of people who are guests at the source.
+    guests: Vec<UserId>,
 }
 
 /// Returns the accounts of the people who have another id in the folder, by that id.
@@ -80,7 +84,7 @@ pub(super) async fn check(
             format!("--keep-apart: the folder has no user {unknown}"),
         ));
     }
-    let mut survey = FolderSurvey { target, fates: BTreeMap::new(), leavers: Vec::new() };
+    let mut survey = FolderSurvey { target, fates: BTreeMap::new(), leavers: Vec::new(), guests: Vec::new() };
     Box::pin(survey.check_people(&users, rules)).await?;
     // The ids of the other services are unique among all servers.
     let has_names_for_ids = matches!(rules.source.split(':').next(), Some("mattermost" | "whatsapp"));
@@ -94,7 +98,9 @@ pub(super) async fn check(
     if !args.accept_readers {
         let groups = doubts.values().map(|doubt| format!("{}: {}", doubt.name, doubt.reasons.join("; ")));
         let leavers = survey.leavers.iter().map(|user| format!("{user} is deactivated at the source, and active here"));
-        stop_for(groups.chain(leavers).collect(), "messages would get more readers than at the source", READERS_NEXT)?;
+        let guests = survey.guests.iter().map(|user| format!("{user} is a guest at the source, and not limited here"));
+        let all = groups.chain(leavers).chain(guests).collect();
+        stop_for(all, "messages would get more readers than at the source", READERS_NEXT)?;
     }
     for (id, doubt) in doubts {
         survey.difference(&id, &SourceReaders { is_accepted: true, ..doubt.readers }).await?;
@@ -168,6 +174,10 @@ impl FolderSurvey<'_> {
                     }
                     PersonFate::Exists(account) => {
                         self.leavers.extend(forecast.stays_active.then(|| account.clone()));
+                        if person.kind == AccountKind::Limited && !person.deactivated {
+                            let here = Box::pin(target.send(target.admin.user(&target.app, account))).await?;
+                            self.guests.extend((here["kind"] != "limited").then(|| account.clone()));
+                        }
                         let other = holders.insert(account.clone(), (&person.user, forecast.joins));
                         if let Some((other, _)) = other.filter(|(_, joins)| *joins || forecast.joins) {
                             doubts.push(format!("{who}: the account {account} would also be that of {other}"));

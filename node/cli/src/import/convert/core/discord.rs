@@ -5,11 +5,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::group::GroupKind;
+use chat::group::{GroupKind, Role};
 use node_interchange::{GroupLine, LineTime, UserLine};
 use serde_json::{Value, json};
 
-use super::draft::{Draft, DraftContent, DraftFile, DraftMessage, DraftReaction};
+use super::draft::{Draft, DraftContent, DraftFile, DraftMessage, DraftReaction, rights};
 use super::json::{JsonPiece, LooseValue};
 use super::markup::{self, MarkupPart};
 use super::names;
@@ -142,7 +142,9 @@ impl DiscordExport {
 
 fn add_group(id: &str, name: &str, topic: &str, draft: &mut Draft) {
     let [id, name, announcement] = [id, name, topic].map(str::to_owned);
-    let line = GroupLine { id: id.clone(), name, announcement, kind: GroupKind::Work, ..GroupLine::default() };
+    let mut line = GroupLine { id: id.clone(), name, announcement, kind: GroupKind::Work, ..GroupLine::default() };
+    // Roles decide who sees a channel, and its members cannot give them.
+    rights(&mut line).invite = Role::Admin;
     draft.add_group(&id, line, BTreeMap::new());
     draft.audience(&id).is_unlisted = true;
 }

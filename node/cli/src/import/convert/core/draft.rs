@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::group::Role;
+use chat::group::{GroupSettings, Rights, Role};
 pub(crate) use node_interchange::texts::DraftContent;
 use node_interchange::texts::{TextSource, emoji};
 use node_interchange::{GroupLine, UserLine};
@@ -27,6 +27,8 @@ pub(crate) struct Draft {
     /// By the keys of chats.
     pub(super) audiences: BTreeMap<String, ChatAudience>,
     pub(super) unlisted_users: BTreeSet<String>,
+    /// The users who can manage every channel of the source.
+    pub(super) admins: BTreeSet<String>,
 }
 
 /// What the records of a chat show of its readers.
@@ -44,7 +46,7 @@ pub(super) struct ChatAudience {
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum DraftChat {
-    Group { line: Box<GroupLine>, members: BTreeMap<String, Role>, banned: Vec<String> },
+    Group { line: Box<GroupLine>, members: BTreeMap<String, Role>, banned: Vec<String>, muted: Vec<String> },
     Private([String; 2]),
 }
 
@@ -181,13 +183,14 @@ impl Draft {
         }
     }
 
-    /// Gives a user whom the source does not list a deactivated account, so that their messages are kept. Its id is not
-    /// made of the name: that could be the name of another person here.
+    /// Gives a user whom the source does not list a deactivated account, so that their messages are kept. It is limited,
+    /// in case it is activated. Its id is not made of the name: that could be the name of another person here.
     pub(crate) fn add_unlisted_user(&mut self, id: &str, name: &str) {
         if self.people.user_id(id).is_none() {
             let name = if name.is_empty() { id } else { name };
             let line = UserLine { id: id.to_owned(), name: name.to_owned(), deactivated: true, ..UserLine::default() };
             self.people.add(line, &format!("{}-{}", self.source, id.to_lowercase()));
+            self.people.limit(id);
             self.unlisted_users.insert(id.to_owned());
         } else if !name.is_empty() && self.unlisted_users.contains(id) {
             self.people.rename(id, name);
@@ -198,7 +201,7 @@ impl Draft {
         members.keys().for_each(|user| self.add_unlisted_user(user, ""));
         let created_by = line.created_by.clone().filter(|user| self.people.user_id(user).is_some());
         let line = Box::new(GroupLine { created_by, ..line });
-        self.chats.insert(key.to_owned(), DraftChat::Group { line, members, banned: Vec::new() });
+        self.chats.insert(key.to_owned(), DraftChat::Group { line, members, banned: Vec::new(), muted: Vec::new() });
     }
 
     pub(crate) fn add_private_chat(&mut self, key: &str, users: [&str; 2]) {
@@ -242,6 +245,11 @@ impl Draft {
             None => key.to_owned(),
         }
     }
+}
+
+/// The rights of a group, which can be narrowed from those of its kind.
+pub(super) fn rights(line: &mut GroupLine) -> &mut Rights {
+    line.rights.get_or_insert(GroupSettings::new(line.kind).rights)
 }
 
 /// `None` if the field itself is not known.

@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::user::import::decode;
 
 /// The largest record. Mattermost has the same limit for a post with its replies.
-const RECORD_BYTES: usize = 16 << 20;
+pub(super) const RECORD_BYTES: usize = 16 << 20;
 
 /// The reason why the rest of a text cannot be read.
 #[derive(Debug, thiserror::Error)]

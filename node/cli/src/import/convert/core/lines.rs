@@ -58,7 +58,7 @@ pub(crate) fn of_users_and_groups(draft: &Draft) -> impl Iterator<Item = FormatL
 
 /// The group and its memberships. A private chat has no lines of its own.
 fn of_chat(chat: &DraftChat) -> Vec<FormatLine> {
-    let DraftChat::Group { line, members, banned } = chat else { return Vec::new() };
+    let DraftChat::Group { line, members, banned, muted } = chat else { return Vec::new() };
     let mut group = (**line).clone();
     group.id = short_id(&line.id);
     let membership = |(user, role): (&String, &Role)| {
@@ -67,6 +67,7 @@ fn of_chat(chat: &DraftChat) -> Vec<FormatLine> {
             group: group.id.clone(),
             user: user.clone(),
             role,
+            muted_until: muted.contains(user).then_some(LineTime::FOREVER),
             ..MembershipLine::default()
         })
     };

@@ -9,13 +9,13 @@ use node_interchange::{GroupLine, LineTime, UserLine};
 use reqwest::Url;
 use serde_json::Value;
 
-use super::draft::{Draft, DraftChange, DraftChat, DraftContent, DraftFile, DraftMessage, DraftReaction};
+use super::draft::{Draft, DraftChange, DraftChat, DraftContent, DraftFile, DraftMessage, DraftReaction, rights};
 use super::json::LooseValue;
 use super::markup;
 use super::omissions::Omitted;
 
 /// The power level of moderators.
-const ADMIN_LEVEL: u64 = 50;
+const ADMIN_LEVEL: i64 = 50;
 const POLL: &str = "org.matrix.msc3381.poll.start";
 const POLL_TEXT: &str = "org.matrix.msc1767.text";
 const CONTENT_FIELDS: &str = "msgtype body format formatted_body m.relates_to{rel_type event_id is_falling_back \
@@ -80,10 +80,14 @@ impl MatrixServer {
             draft.omit(Omitted::LostPart, "user.avatar_url");
         }
         draft.people.add(line, id.trim_start_matches('@').split(':').next().unwrap_or_default());
+        if has("is_guest") {
+            draft.people.limit(id);
+        }
     }
 
     /// Adds a room by its state events. Returns none for a space, which has rooms instead of messages.
-    pub(crate) fn add_room(&self, id: &str, state: &[Value], draft: &mut Draft) -> Option<MatrixRoom> {
+    /// It `is_listed` if the directory of the server has it.
+    pub(crate) fn add_room(&self, id: &str, is_listed: bool, state: &[Value], draft: &mut Draft) -> Option<MatrixRoom> {
         let members: Vec<&Value> = state.iter().filter(|event| event["type"] == "m.room.member").collect();
         let named =
             |event: &&Value| (event["state_key"].text().to_owned(), event["content"]["displayname"].text().to_owned());
@@ -105,7 +109,7 @@ impl MatrixServer {
                 users.into_iter().for_each(|user| room.add_remote_user(user, draft));
                 draft.add_private_chat(id, users);
             }
-            _ => add_group(&room, state, &members, draft),
+            _ => add_group(&room, is_listed, state, &members, draft),
         }
         room.name = draft.chat_name(id);
         for pin in setting(state, "m.room.pinned_events")["pinned"].list().iter().filter_map(LooseValue::filled) {
@@ -194,12 +198,13 @@ impl MatrixServer {
 }
 
 impl MatrixRoom {
-    /// A user of another homeserver gets a deactivated account. No local name has the `~` of its id.
+    /// A guest, or a user of another homeserver, gets a deactivated and limited account. No local name has the `~` of its id.
     fn add_remote_user(&self, id: &str, draft: &mut Draft) {
         if draft.people.get(id).is_none() {
             let name = self.names.get(id).map(String::as_str).filter(|name| !name.is_empty()).unwrap_or(id);
             let line = UserLine { id: id.to_owned(), name: name.to_owned(), deactivated: true, ..UserLine::default() };
             draft.people.add(line, &id.trim_start_matches('@').replacen(':', "~", 1));
+            draft.people.limit(id);
             draft.omit(Omitted::UnlistedUser, id);
         }
     }
@@ -214,49 +219,71 @@ fn setting<'a>(state: &'a [Value], kind: &str) -> &'a Value {
     &state_event(state, kind)["content"]
 }
 
+/// Old rooms may have a level in quotes.
+fn power(level: &Value) -> Option<i64> {
+    level.id()?.trim().parse().ok()
+}
+
 fn is_public(state: &[Value]) -> bool {
     setting(state, "m.room.join_rules")["join_rule"] == "public"
 }
 
 /// Only accounts of the homeserver become members.
-fn add_group(room: &MatrixRoom, state: &[Value], members: &[&Value], draft: &mut Draft) {
+fn add_group(room: &MatrixRoom, is_listed: bool, state: &[Value], members: &[&Value], draft: &mut Draft) {
     let create = state_event(state, "m.room.create");
     let levels = setting(state, "m.room.power_levels");
     let with = |membership: &str| -> Vec<String> {
         let users = members.iter().filter(|event| event["content"]["membership"] == membership);
         users.map(|event| event["state_key"].text().to_owned()).filter(|user| draft.people.is_active(user)).collect()
     };
-    let role = |user: &str| match levels["users"][user].number() {
-        // Since room version 12 the creator has no level, because it is above all.
-        level if create["sender"] == user && level.is_none_or(|level| level >= ADMIN_LEVEL) => Role::Owner,
-        Some(ADMIN_LEVEL..) => Role::Admin,
+    // Since room version 12 the creator has no level, because it is above all.
+    let is_above_all = levels.is_null() || create["content"]["room_version"].number() >= Some(12);
+    let level = |user: &str| match power(&levels["users"][user]) {
+        None if is_above_all && create["sender"] == user => i64::MAX,
+        own => own.or(power(&levels["users_default"])).unwrap_or(0),
+    };
+    let role = |user: &str| match level(user) {
+        ADMIN_LEVEL.. if create["sender"] == user => Role::Owner,
+        ADMIN_LEVEL.. => Role::Admin,
         _ => Role::Member,
     };
     let joined: BTreeMap<String, Role> = with("join").into_iter().map(|user| (user.clone(), role(&user))).collect();
     let banned_users = with("ban");
-    let kind = match levels["events_default"].number() {
-        Some(ADMIN_LEVEL..) => GroupKind::Channel,
+    let to_write = power(&levels["events"]["m.room.message"]).or(power(&levels["events_default"])).unwrap_or(0);
+    let kind = match to_write {
+        ADMIN_LEVEL.. => GroupKind::Channel,
         _ if is_public(state) => GroupKind::Public,
         _ => GroupKind::Work,
     };
     let visibility = setting(state, "m.room.history_visibility")["history_visibility"].text();
-    let line = GroupLine {
+    let mut line = GroupLine {
         id: room.id.clone(),
         name: room.name.clone(),
         kind,
         created: create["origin_server_ts"].number().map(LineTime),
         created_by: create["sender"].id(),
         announcement: markup::escape(setting(state, "m.room.topic")["topic"].text()).into_owned(),
-        findable: is_public(state),
+        findable: is_public(state) && is_listed,
         // A room that was upgraded goes on as another one.
         dissolved: setting(state, "m.room.tombstone")["replacement_room"].is_string(),
         join: (kind == GroupKind::Channel && !is_public(state)).then_some(JoinMode::Invite),
         history: matches!(visibility, "joined" | "invited").then_some(Visibility::SinceJoin),
         ..GroupLine::default()
     };
+    let usual = power(&levels["users_default"]).unwrap_or(0);
+    if usual < power(&levels["invite"]).unwrap_or(0) {
+        rights(&mut line).invite = Role::Admin;
+    }
+    let only_admins_write = usual < to_write;
+    if only_admins_write {
+        rights(&mut line).send = Role::Admin;
+    }
+    let is_muted = |user: &&String| level(user) < to_write && !(only_admins_write && role(user) == Role::Member);
+    let muted_users = joined.keys().filter(is_muted).cloned().collect();
     let all_joined = members.iter().filter(|event| event["content"]["membership"] == "join").count();
     draft.audience(&room.id).at_source = match setting(state, "m.room.join_rules")["join_rule"].text() {
         _ if visibility == "world_readable" => Some("everybody, also without an account"),
+        "public" if !is_listed => Some("every user who knows its address"),
         "restricted" | "knock_restricted" => Some("its members, and those of its space"),
         _ if all_joined > joined.len() => Some("its members, also those of other servers and bots"),
         _ => None,
@@ -267,20 +294,12 @@ fn add_group(room: &MatrixRoom, state: &[Value], members: &[&Value], draft: &mut
     if hides_history {
         draft.omit(Omitted::EarlierHistory, &name);
     }
-    if kind == GroupKind::Work && levels["invite"].number() > Some(0) {
-        draft.omit(Omitted::ChangedRight, &format!("{name}: every member can invite"));
-    }
-    let needed = levels["events_default"].as_i64().unwrap_or(0);
-    let is_muted = |level: &Value| level.as_i64().is_some_and(|level| level < needed);
-    let of_users = levels["users"].as_object().into_iter().flat_map(|users| users.values());
-    if kind != GroupKind::Channel && of_users.chain([&levels["users_default"]]).any(is_muted) {
-        draft.omit(Omitted::ChangedRight, &format!("{name}: every member can write"));
-    }
     for event in members.iter().filter(|event| event["content"]["membership"] == "invite") {
         draft.omit(Omitted::ChangedRight, &format!("{name}: {} is not invited", event["state_key"].text()));
     }
-    if let Some(DraftChat::Group { banned, .. }) = draft.chats.get_mut(&room.id) {
+    if let Some(DraftChat::Group { banned, muted, .. }) = draft.chats.get_mut(&room.id) {
         *banned = banned_users;
+        *muted = muted_users;
     }
 }
 

@@ -10,7 +10,7 @@ use chat::group::{GroupKind, Role};
 use node_interchange::{GroupLine, UserLine};
 use serde_json::Value;
 
-use super::draft::{Draft, DraftChat, DraftContent, DraftFile, DraftMessage, DraftReaction};
+use super::draft::{Draft, DraftChat, DraftContent, DraftFile, DraftMessage, DraftReaction, rights};
 use super::json::LooseValue;
 use super::markup::{self, MarkupPart};
 use super::omissions::Omitted;
@@ -34,6 +34,8 @@ pub(crate) struct MattermostExport {
     /// The folder that has the file with the lines.
     folder: String,
     teams: BTreeMap<String, MattermostTeam>,
+    /// What each scheme permits the ordinary members of a channel.
+    schemes: HashMap<String, Vec<Value>>,
     /// Hashes of the channel and id of each post, and of its author and text.
     posts: HashMap<u64, u64>,
 }
@@ -42,6 +44,7 @@ pub(crate) struct MattermostExport {
 struct MattermostTeam {
     name: String,
     is_open: bool,
+    scheme: Option<String>,
 }
 
 impl MattermostExport {
@@ -57,13 +60,13 @@ impl MattermostExport {
         match kind {
             "team" => {
                 let key = record["name"].filled()?;
-                draft.lose_other_fields(kind, record, "name display_name type allow_open_invite");
+                draft.lose_other_fields(kind, record, "name display_name type allow_open_invite scheme");
                 let name = record["display_name"].filled().unwrap_or(key).to_owned();
-                self.teams
-                    .insert(key.to_owned(), MattermostTeam { name, is_open: record["allow_open_invite"].is_true() });
+                let is_open = record["allow_open_invite"].is_true();
+                self.teams.insert(key.to_owned(), MattermostTeam { name, is_open, scheme: record["scheme"].id() });
             }
             "channel" => self.add_channel(record, draft)?,
-            "user" | "bot" => add_user(record, kind == "bot", draft)?,
+            "user" | "bot" => add_user(record, kind == "bot", kind == "user" && self.is_guest(record), draft)?,
             "direct_channel" => {
                 draft.lose_other_fields(kind, record, DIRECT_FIELDS);
                 let participants = record["participants"].list().iter().map(|member| &member["username"]);
@@ -79,10 +82,21 @@ impl MattermostExport {
             }
             "version" => {}
             "emoji" => draft.omit(Omitted::LostPart, "picture of a custom emoji"),
-            "role" | "scheme" => draft.omit(Omitted::ChangedRight, &format!("each {kind} of the server is left out")),
+            "role" => draft.omit(Omitted::ChangedRight, "each role of the server is left out"),
+            "scheme" => {
+                let permissions = record["default_channel_user_role"]["permissions"].list();
+                self.schemes.insert(record["name"].id()?, permissions.to_vec());
+                draft.omit(Omitted::ChangedRight, "of each scheme, only who may write and add members is kept");
+            }
             _ => draft.omit(Omitted::UnreadableRecord, &format!("lines of the type {kind}")),
         }
         Some(())
+    }
+
+    /// The public channels of the only team stay public, so a user who cannot get into that team is limited, too.
+    fn is_guest(&self, user: &Value) -> bool {
+        let is_shut_out = self.teams.len() == 1 && self.teams.values().all(|team| !team.is_open);
+        user["roles"].text().contains("system_guest") || is_shut_out && user["teams"].list().is_empty()
     }
 
     fn add_channel(&self, record: &Value, draft: &mut Draft) -> Option<()> {
@@ -98,12 +112,9 @@ impl MattermostExport {
         if record["type"] == "O" && self.teams.get(record["team"].text()).is_some_and(|team| !team.is_open) {
             draft.audience(&id).at_source = Some("every member of its team");
         }
-        if record["scheme"].filled().is_some() {
-            draft.omit(Omitted::ChangedRight, &format!("{name}: it loses its scheme, and every member can write"));
-        }
         let mut announcement = DraftContent::of(record["purpose"].text());
         announcement.add_line(record["header"].text());
-        let line = GroupLine {
+        let mut line = GroupLine {
             id: id.clone(),
             name,
             kind: if is_public { GroupKind::Public } else { GroupKind::Work },
@@ -112,6 +123,18 @@ impl MattermostExport {
             dissolved: record["deleted_at"].number().is_some_and(|time| time > 0),
             ..GroupLine::default()
         };
+        let of_team = || self.teams.get(record["team"].text())?.scheme.as_deref();
+        if let Some(scheme) = record["scheme"].filled().or_else(of_team) {
+            // A scheme that the export does not have permits nothing.
+            let lacks = |wanted: &str| !self.schemes.get(scheme).is_some_and(|all| all.contains(&wanted.into()));
+            if lacks("create_post") {
+                rights(&mut line).send = Role::Admin;
+                draft.omit(Omitted::ChangedRight, &format!("{}: only admins write", line.name));
+            }
+            if lacks("manage_private_channel_members") {
+                rights(&mut line).invite = Role::Admin;
+            }
+        }
         draft.add_group(&id, line, BTreeMap::new());
         Some(())
     }
@@ -234,7 +257,7 @@ fn add_unlisted_channel(key: &str, draft: &mut Draft) {
     draft.omit(Omitted::DamagedFile, &format!("the line of the channel {key}"));
 }
 
-fn add_user(record: &Value, is_bot: bool, draft: &mut Draft) -> Option<()> {
+fn add_user(record: &Value, is_bot: bool, is_guest: bool, draft: &mut Draft) -> Option<()> {
     let id = record["username"].filled()?;
     let full_name = format!("{} {}", record["first_name"].text(), record["last_name"].text());
     let names = [full_name.trim(), record["display_name"].text(), record["nickname"].text()];
@@ -246,14 +269,15 @@ fn add_user(record: &Value, is_bot: bool, draft: &mut Draft) -> Option<()> {
         deactivated: is_bot || record["delete_at"].number().is_some_and(|time| time > 0),
         ..UserLine::default()
     };
-    if !line.deactivated && record["roles"].text().contains("system_guest") {
-        draft.omit(Omitted::Guest, &line.name);
-    }
+    draft.admins.extend(record["roles"].text().contains("system_admin").then(|| id.to_owned()));
     if [record].into_iter().chain(record["teams"].list()).any(|of| of["roles"].text().contains("_admin")) {
         draft.lose_admin(&line);
     }
     draft.lose_other_fields("user", record, USER_FIELDS);
     draft.people.add(line, id);
+    if is_guest {
+        draft.people.limit(id);
+    }
     for team in record["teams"].list() {
         for channel in team["channels"].list() {
             let Some(key) = channel_key(&team["name"], &channel["name"]) else { continue };
@@ -278,11 +302,10 @@ fn direct_channel<'a>(members: impl Iterator<Item = &'a Value>, draft: &mut Draf
         _ => {
             let members: BTreeMap<String, Role> =
                 members.iter().map(|user| ((*user).to_owned(), Role::Member)).collect();
-            draft.add_group(
-                &key,
-                GroupLine { id: key.clone(), kind: GroupKind::Work, ..GroupLine::default() },
-                members,
-            );
+            let mut line = GroupLine { id: key.clone(), kind: GroupKind::Work, ..GroupLine::default() };
+            // Nobody can be added to a direct message.
+            rights(&mut line).invite = Role::Admin;
+            draft.add_group(&key, line, members);
         }
     }
     Some(key)
@@ -296,8 +319,9 @@ fn content(post: &Value, draft: &mut Draft) -> DraftContent {
     let text = post["message"].text();
     let mut whole = DraftContent::of(if is_action { text.trim_matches('*') } else { text });
     for card in post["props"]["attachments"].list() {
-        whole.add_line(&markup::bold(card["author_name"].text()));
-        cards::lines(card, draft).iter().filter(|line| *line != text).for_each(|line| whole.add_line(line));
+        cards::count_losses(card, draft);
+        let unless_repeated = |part: &str| DraftContent::of(if part == text { "" } else { part });
+        whole.append(cards::content(card, DraftContent::default(), unless_repeated));
     }
     let mut content = DraftContent { is_action, ..DraftContent::default() };
     for part in markup::parts(&whole.text) {

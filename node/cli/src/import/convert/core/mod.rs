@@ -8,6 +8,8 @@
 //! - `json`, `encoding`, `names`: damaged and foreign texts. [`node_interchange::texts`] converts those of messages.
 //! - `hosts`: the servers that may be called.
 
+#[cfg(test)]
+mod access_tests;
 pub(super) mod discord;
 pub(super) mod draft;
 pub(super) mod encoding;

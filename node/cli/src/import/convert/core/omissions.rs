@@ -16,6 +16,7 @@ pub(crate) enum Omitted {
     TypedLine,
     DisorderedLine,
     DoubtfulNotice,
+    UnknownNotice,
     Namesakes,
     SharedName,
     UnknownYou,
@@ -41,7 +42,6 @@ pub(crate) enum Omitted {
     MissingFile,
     LargeFile,
     UnlistedUser,
-    Guest,
     EarlierHistory,
     AnonymousReaction,
     CustomEmoji,
@@ -52,6 +52,7 @@ pub(crate) enum Omitted {
     OtherReaders,
     DeactivatedReaders,
     AppointedOwner,
+    NoOwner,
     ChangedRight,
 }
 
@@ -63,6 +64,7 @@ impl Omitted {
             Self::TypedLine => "Lines that look like messages, and stay in the one above. If they are: --trust-lines",
             Self::DisorderedLine => "Messages that go back in time. If one was pasted, put a blank before its line",
             Self::DoubtfulNotice => "Texts that are left out as the app's own. If people wrote them: --trust-lines",
+            Self::UnknownNotice => "Notices about two people that are not understood. Check the members of the group",
             Self::Namesakes => "People with one name, who stay apart. If they are one: --same-person",
             Self::SharedName => "Names that may be those of several people, who become one. Rename them in the file",
             Self::UnknownYou => "Notices about the phone's user, whose name is not known. Give it with --me",
@@ -92,7 +94,6 @@ impl Omitted {
             Self::UnlistedUser => {
                 "Users that the export does not list. Their messages are kept, with deactivated accounts"
             }
-            Self::Guest => "Guests, who become ordinary users and can join every public group",
             Self::EarlierHistory => {
                 "Groups whose members can read the messages from before they joined after the import"
             }
@@ -104,7 +105,8 @@ impl Omitted {
             Self::ReplyWithoutMessage => "Replies to messages that are not converted. They stand alone",
             Self::OtherReaders => "Groups whose readers may differ from those at the source. readers.txt has both",
             Self::DeactivatedReaders => "Conversations whose members are all deactivated",
-            Self::AppointedOwner => "Members who become owners, because the export has no active owner of the group",
+            Self::AppointedOwner => "Admins who become owners, because the export has no active owner of the group",
+            Self::NoOwner => "Groups without an owner, because no member manages them. campanile group role names one",
             Self::ChangedRight => "Other rights that change",
         }
     }

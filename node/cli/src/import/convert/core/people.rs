@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use chat::ids::UserId;
+use chat::user::AccountKind;
 use node_interchange::{UserLine, user_id_from};
 
 use super::omissions::one_line;
@@ -79,6 +80,18 @@ impl SourcePeople {
         if let Some(line) = self.users.get_mut(source_id) {
             name.clone_into(&mut line.name);
         }
+    }
+
+    pub(super) fn limit(&mut self, source_id: &str) {
+        self.users.entry(source_id.to_owned()).and_modify(|line| line.kind = AccountKind::Limited);
+    }
+
+    pub(super) fn deactivate(&mut self, source_id: &str) {
+        self.users.entry(source_id.to_owned()).and_modify(|line| line.deactivated = true);
+    }
+
+    pub(super) fn is_guest(&self, source_id: &str) -> bool {
+        self.get(source_id).is_some_and(|line| line.kind == AccountKind::Limited)
     }
 
     pub(crate) fn get(&self, source_id: &str) -> Option<&UserLine> {

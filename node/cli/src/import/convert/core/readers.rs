@@ -1,6 +1,6 @@
 //! Decides who reads and who owns each conversation once all records are read, and compares that with the source.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chat::group::{GroupSettings, JoinMode, Role};
 use node_base::clock::rfc3339;
@@ -14,14 +14,14 @@ use crate::import::readable::GroupReach;
 /// Returns a paragraph for each conversation. The user `reader` joins the groups that nobody could read.
 pub(crate) fn settle(draft: &mut Draft, reader: Option<&str>) -> String {
     let names: Vec<String> = draft.chats.keys().map(|key| draft.chat_name(key)).collect();
-    let Draft { chats, audiences, people, omissions, unlisted_users, .. } = draft;
+    let Draft { chats, audiences, people, omissions, unlisted_users, admins, .. } = draft;
     unlisted_users.iter().for_each(|user| omissions.add(Omitted::UnlistedUser, people.name(user), 1));
     let mut text = String::new();
     for ((key, chat), name) in chats.iter_mut().zip(&names) {
         let audience = audiences.remove(key).unwrap_or_default();
-        let mut settling = ChatSettling { name, audience, people, omissions };
+        let mut settling = ChatSettling { name, audience, people, admins, omissions };
         let [source, here] = match chat {
-            DraftChat::Group { line, members, banned } => {
+            DraftChat::Group { line, members, banned, .. } => {
                 settling.audience.seen.retain(|user, _| !banned.contains(user));
                 settling.group(line, members, reader)
             }
@@ -36,6 +36,7 @@ struct ChatSettling<'a> {
     name: &'a str,
     audience: ChatAudience,
     people: &'a SourcePeople,
+    admins: &'a BTreeSet<String>,
     omissions: &'a mut Omissions,
 }
 
@@ -89,29 +90,37 @@ impl ChatSettling<'_> {
             }
             _ => {}
         }
+        self.settle_roles(line, members);
         if line.name.is_empty() {
             // No erasure changes the name of a group, so it must not have those of people.
             let since = self.audience.first_ms.map(|first_ms| format!(" since {:.10}", rfc3339(first_ms)));
             line.name = format!("Group of {}{}", members.len(), since.unwrap_or_default());
         }
-        self.appoint_owner(line, members);
         let others = if reach.is_open { "every user who joins; members: " } else { "" };
         [source, format!("{others}{}", self.listed(members.keys()))]
     }
 
-    /// The import would choose in the same order, but would not report it.
-    fn appoint_owner(&mut self, line: &GroupLine, members: &mut BTreeMap<String, Role>) {
+    /// A guest manages no group. Only somebody who could manage a group at the source becomes its owner.
+    fn settle_roles(&mut self, line: &mut GroupLine, members: &mut BTreeMap<String, Role>) {
+        let people = self.people;
+        members.iter_mut().filter(|(user, _)| people.is_guest(user)).for_each(|(_, role)| *role = Role::Member);
         if members.values().any(|role| *role == Role::Owner) {
             return;
         }
-        let people = self.people;
-        let active = members.iter_mut().filter(|(user, _)| people.is_active(user));
-        let first = active.min_by_key(|(user, role)| {
-            (line.created_by.as_ref() != Some(*user), **role == Role::Member, people.user_id(user))
-        });
-        if let Some((user, role)) = first {
-            *role = Role::Owner;
-            self.report(Omitted::AppointedOwner, &self.shown(user));
+        // A group without a name is a chat among equals.
+        let is_channel = !line.name.is_empty();
+        let manages = |user: &str, role: Role| role == Role::Admin || is_channel && self.admins.contains(user);
+        let active = members.iter_mut().filter(|(user, _)| people.is_active(user) && !people.is_guest(user));
+        let managers = active.filter(|(user, role)| manages(user, **role));
+        match managers.min_by_key(|(user, role)| (**role == Role::Member, people.user_id(user))) {
+            Some((user, role)) => {
+                *role = Role::Owner;
+                self.report(Omitted::AppointedOwner, &self.shown(user));
+            }
+            None => {
+                line.ownerless = true;
+                self.omissions.add(Omitted::NoOwner, self.name, u64::from(is_channel && !line.dissolved));
+            }
         }
     }
 
@@ -120,7 +129,11 @@ impl ChatSettling<'_> {
     }
 
     fn shown(&self, user: &str) -> String {
-        let state = if self.people.is_active(user) { "" } else { " (deactivated)" };
+        let state = match self.people.is_active(user) {
+            false => " (deactivated)",
+            true if self.people.is_guest(user) => " (guest)",
+            true => "",
+        };
         format!("{}{state}", self.people.user_id(user).unwrap_or_default())
     }
 

@@ -6,7 +6,7 @@ use chat::group::{GroupKind, Role};
 use node_interchange::{GroupLine, LineTime, UserLine};
 use serde_json::Value;
 
-use super::draft::{Draft, DraftChange, DraftContent, DraftFile, DraftMessage, DraftReaction};
+use super::draft::{Draft, DraftChange, DraftChat, DraftContent, DraftFile, DraftMessage, DraftReaction, rights};
 use super::json::LooseValue;
 use super::mrkdwn::SlackText;
 use super::omissions::Omitted;
@@ -36,7 +36,7 @@ const CHANNEL_FIELDS: &str = "id name name_normalized created creator members pu
     topic{value creator last_set} pins{id type created user owner} is_archived is_private is_general is_channel \
     is_group is_im is_mpim is_member is_open num_members last_read user context_team_id";
 const USER_FIELDS: &str = "id team_id name real_name profile{*} deleted color updated is_bot is_app_user is_admin \
-    is_owner is_primary_owner is_restricted is_ultra_restricted is_email_confirmed tz_label tz_offset";
+    is_owner is_primary_owner is_restricted is_ultra_restricted is_stranger is_email_confirmed tz_label tz_offset";
 const PROFILE_FIELDS: &str = "real_name real_name_normalized display_name_normalized first_name last_name email title \
     team avatar_hash is_custom_image image_24 image_32 image_48 image_72 image_192 image_512 image_1024 bot_id api_app_id";
 const FILE_FIELDS: &str = "id created timestamp updated name title mimetype filetype pretty_type user user_team \
@@ -44,6 +44,8 @@ const FILE_FIELDS: &str = "id created timestamp updated name title mimetype file
     url_private* thumb_* original_* permalink* edit_link preview* lines* has_rich_preview file_access \
     media_display_type image_exif_rotation channels groups ims shares{*} converted_pdf mp4* hls* aac duration_ms \
     audio_wave_samples";
+/// Only the export of an organization with several workspaces has this list.
+const ORGANIZATION_USERS: &str = "org_users.json";
 const SLACKBOT: &str = "USLACKBOT";
 
 /// The kinds of files, in the order in which they must be read.
@@ -64,7 +66,7 @@ impl SlackFile {
         let is_date = |date: &[u8]| date.iter().zip("0000-00-00".bytes()).all(|(a, b)| *a == b || a.is_ascii_digit());
         match name {
             _ if path.split('/').any(|part| part == UPLOADS) => None,
-            "users.json" | "org_users.json" => Some(Self::Users),
+            "users.json" | ORGANIZATION_USERS => Some(Self::Users),
             "channels.json" => Some(Self::PublicChannels),
             "groups.json" => Some(Self::PrivateChannels),
             "mpims.json" => Some(Self::GroupChats),
@@ -86,6 +88,15 @@ pub(crate) struct SlackExport {
     folders: HashMap<String, String>,
     /// The paths of files by their ids.
     uploads: HashMap<String, String>,
+    has_workspaces: bool,
+    /// The users of the list that is being read, by their organizations.
+    organizations: BTreeMap<String, SlackOrganization>,
+}
+
+#[derive(Debug, Default)]
+struct SlackOrganization {
+    has_primary_owner: bool,
+    users: Vec<String>,
 }
 
 impl SlackExport {
@@ -105,7 +116,7 @@ impl SlackExport {
     /// Adds a record of the file at `path`.
     pub(crate) fn add(&mut self, kind: SlackFile, path: &str, record: &Value, draft: &mut Draft) {
         let added = match kind {
-            SlackFile::Users => add_user(record, draft),
+            SlackFile::Users => self.add_user(path, record, draft),
             SlackFile::Day => self.conversation_of(path).and_then(|chat| self.add_message(chat, record, draft)),
             list => self.add_conversation(list, names::split(path).0, record, draft),
         };
@@ -115,6 +126,28 @@ impl SlackExport {
         if added.is_none() {
             draft.omit(Omitted::UnreadableRecord, path);
         }
+    }
+
+    fn add_user(&mut self, path: &str, record: &Value, draft: &mut Draft) -> Option<()> {
+        let id = record["id"].filled()?;
+        let organization = record["enterprise_user"]["enterprise_id"].filled().or_else(|| record["team_id"].filled());
+        if names::split(path).1 == ORGANIZATION_USERS {
+            self.has_workspaces = true;
+        } else if let Some(organization) = organization.filter(|_| draft.people.get(id).is_none()) {
+            let organization = self.organizations.entry(organization.to_owned()).or_default();
+            organization.has_primary_owner |= record["is_primary_owner"].is_true();
+            organization.users.push(id.to_owned());
+        }
+        add_account(id, record, draft);
+        Some(())
+    }
+
+    /// A list of users may have those of other organizations, who only share some channels. It does not name its own.
+    pub(crate) fn finish_file(&mut self, draft: &mut Draft) {
+        let mut organizations: Vec<_> = std::mem::take(&mut self.organizations).into_values().collect();
+        organizations.sort_by_key(|organization| (organization.has_primary_owner, organization.users.len()));
+        organizations.pop();
+        organizations.iter().flat_map(|other| &other.users).for_each(|user| draft.people.limit(user));
     }
 
     fn add_conversation(&mut self, list: SlackFile, folder: &str, record: &Value, draft: &mut Draft) -> Option<()> {
@@ -140,13 +173,19 @@ impl SlackExport {
     fn add_group(&self, list: SlackFile, record: &Value, members: &[&str], draft: &mut Draft) {
         let id = record["id"].text();
         let creator = record["creator"].text();
-        let role =
-            |user: &str| if user == creator && draft.people.is_active(user) { Role::Owner } else { Role::Member };
+        let is_chat = matches!(list, SlackFile::GroupChats | SlackFile::PrivateChats);
+        let is_managed = !is_chat && draft.people.is_active(creator);
+        let role = |user: &str| if user == creator && is_managed { Role::Owner } else { Role::Member };
         let members: BTreeMap<String, Role> = members.iter().map(|user| ((*user).to_owned(), role(user))).collect();
-        let is_public = list == SlackFile::PublicChannels && !record["is_private"].is_true();
+        let mut is_public = list == SlackFile::PublicChannels && !record["is_private"].is_true();
+        // An app has no workspaces, and the users of one must not get into the channels of another.
+        if is_public && self.has_workspaces {
+            is_public = false;
+            draft.audience(id).at_source = Some("every member of its workspace");
+        }
         let mut name = record["name"].filled().unwrap_or(id).to_owned();
         let mut announcement = DraftContent::default();
-        if matches!(list, SlackFile::GroupChats | SlackFile::PrivateChats) && !members.is_empty() {
+        if is_chat && !members.is_empty() {
             name.clear();
         } else {
             for field in ["purpose", "topic"] {
@@ -253,27 +292,27 @@ impl SlackExport {
     }
 }
 
-fn add_user(record: &Value, draft: &mut Draft) -> Option<()> {
+fn add_account(id: &str, record: &Value, draft: &mut Draft) {
     let profile = &record["profile"];
     let names = [&profile["real_name"], &record["real_name"], &profile["display_name"], &record["name"]];
     let line = UserLine {
-        id: record["id"].filled()?.to_owned(),
+        id: id.to_owned(),
         name: names.into_iter().find_map(LooseValue::filled).unwrap_or_default().to_owned(),
         email: profile["email"].text().to_owned(),
         fields: profile["title"].filled().map(|title| ("title".to_owned(), title.to_owned())).into_iter().collect(),
         deactivated: record["deleted"].is_true() || record["is_bot"].is_true(),
         ..UserLine::default()
     };
-    if !line.deactivated && (record["is_restricted"].is_true() || record["is_ultra_restricted"].is_true()) {
-        draft.omit(Omitted::Guest, &line.name);
-    }
     if record["is_admin"].is_true() || record["is_owner"].is_true() {
         draft.lose_admin(&line);
+        draft.admins.insert(id.to_owned());
     }
     draft.lose_other_fields("user", record, USER_FIELDS);
     draft.lose_other_fields("profile", profile, PROFILE_FIELDS);
     draft.people.add(line, record["name"].text());
-    Some(())
+    if ["is_restricted", "is_ultra_restricted", "is_stranger"].iter().any(|flag| record[*flag].is_true()) {
+        draft.people.limit(id);
+    }
 }
 
 /// Users of other organizations and integrations are not in the list of users.
@@ -296,9 +335,13 @@ fn add_notice(chat: &str, record: &Value, time_ms: u64, draft: &mut Draft) {
     match subtype.strip_prefix("channel_").or_else(|| subtype.strip_prefix("group_")) {
         Some(step @ ("join" | "leave")) => draft.saw(chat, record["user"].text(), time_ms, step == "join"),
         Some("archive") => record["members"].list().iter().for_each(|user| draft.saw(chat, user.text(), time_ms, true)),
-        Some("posting_permissions") => draft
-            .omissions
-            .add_once(Omitted::ChangedRight, &format!("{}: every member can write", draft.chat_name(chat))),
+        // The notice does not say who may write.
+        Some("posting_permissions") => {
+            if let Some(DraftChat::Group { line, .. }) = draft.chats.get_mut(chat) {
+                rights(line).send = Role::Admin;
+            }
+            draft.omissions.add_once(Omitted::ChangedRight, &format!("{}: only admins write", draft.chat_name(chat)));
+        }
         _ => {}
     }
     draft.omit(Omitted::SystemMessage, subtype);

@@ -11,7 +11,7 @@ use jiff::tz::TimeZone;
 use node_interchange::{GroupLine, LineTime, UserLine};
 use serde_json::{Value, json};
 
-use super::draft::{Draft, DraftChange, DraftContent, DraftFile, DraftMessage, DraftReaction};
+use super::draft::{Draft, DraftChange, DraftContent, DraftFile, DraftMessage, DraftReaction, rights};
 use super::json::{JsonPiece, LooseValue, texts_below};
 use super::omissions::Omitted;
 use super::spans::{SpanStyle, SpanWriter};
@@ -68,6 +68,7 @@ struct TelegramChat {
     name: String,
     kind: String,
     has_left: bool,
+    creator: Option<String>,
     messages: u64,
     has_old_ids: bool,
     members: BTreeSet<String>,
@@ -212,7 +213,8 @@ impl TelegramExport {
             }
             _ => {
                 if action.starts_with("join_group") || action == "create_group" {
-                    self.chat.add_member(&record["actor_id"], &record["actor"], draft);
+                    let actor = self.chat.add_member(&record["actor_id"], &record["actor"], draft);
+                    self.chat.creator = self.chat.creator.take().or(actor.filter(|_| action == "create_group"));
                 } else if action == "remove_members" {
                     // The export has only their names.
                     let removed: BTreeSet<&str> = record["members"].list().iter().map(LooseValue::text).collect();
@@ -316,6 +318,9 @@ fn add_private_chat(key: &str, chat: &TelegramChat, draft: &mut Draft) -> bool {
     if users.len() < 2 && !is_saved {
         users.extend(add_user(&Value::from(chat.id.as_str()), &Value::from(chat.name.as_str()), draft));
     }
+    if chat.kind == "bot_chat" {
+        draft.people.deactivate(&format!("user{}", chat.id));
+    }
     match users.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         [one] if is_saved => draft.add_private_chat(key, [one, one]),
         [one, other] if !is_saved => draft.add_private_chat(key, [one, other]),
@@ -331,7 +336,7 @@ fn add_group(key: &str, chat: &TelegramChat, draft: &mut Draft) {
         true => GroupKind::Public,
         false => GroupKind::Work,
     };
-    let line = GroupLine {
+    let mut line = GroupLine {
         // Small groups have numbers of their own.
         id: format!("{}{}", if chat.kind == "private_group" { "chat" } else { "channel" }, chat.id),
         name: if chat.name.trim().is_empty() { chat.id.clone() } else { chat.name.clone() },
@@ -340,8 +345,13 @@ fn add_group(key: &str, chat: &TelegramChat, draft: &mut Draft) {
         findable: is_public,
         ..GroupLine::default()
     };
+    if kind == GroupKind::Work {
+        // The export does not say whether members could add others.
+        rights(&mut line).invite = Role::Admin;
+    }
+    let role = |user: &String| if chat.creator.as_ref() == Some(user) { Role::Owner } else { Role::Member };
     let users = chat.members.iter().filter(|user| draft.people.is_active(user));
-    let members: BTreeMap<String, Role> = users.map(|user| (user.clone(), Role::Member)).collect();
+    let members: BTreeMap<String, Role> = users.map(|user| (user.clone(), role(user))).collect();
     draft.audience(key).at_source = (!is_public).then_some("its members, whom the export does not list");
     draft.add_group(key, line, members);
 }

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::group::{GroupKind, Role};
+use chat::group::{GroupKind, Role, Visibility};
 use node_interchange::{GroupLine, UserLine};
 
 use super::WhatsappChoices;
-use super::notices::{GroupNotice, NoticeAct, YOU};
+use super::notices::{GroupNotice, NoticeAct, YOU, names_two};
 use super::phrases::{is_call, is_same_name, spelled, tidy};
-use crate::import::convert::core::draft::Draft;
+use crate::import::convert::core::draft::{Draft, rights};
 use crate::import::convert::core::lines::short_id;
 use crate::import::convert::core::omissions::Omitted;
 
@@ -31,6 +31,8 @@ pub(super) struct ChatMembers<'a> {
     /// The authors, and those whom the notices so far have named.
     known: BTreeSet<String>,
     signs: BTreeMap<String, LastSign>,
+    /// For each new number under which a person has never written, the name of that person.
+    new_numbers: BTreeMap<String, String>,
     creator: Option<String>,
     has_message: bool,
 }
@@ -40,11 +42,22 @@ impl<'a> ChatMembers<'a> {
         let author = |me: &str| authors.iter().find(|author| is_same_name(author, me)).cloned();
         let me = choices.me.as_deref().map(|me| author(me).unwrap_or_else(|| spelled(me)));
         let known = authors.clone();
-        Self { chat, choices, me, authors, known, signs: BTreeMap::new(), creator: None, has_message: false }
+        Self {
+            chat,
+            choices,
+            me,
+            authors,
+            known,
+            signs: BTreeMap::new(),
+            new_numbers: BTreeMap::new(),
+            creator: None,
+            has_message: false,
+        }
     }
 
     /// One name for all spellings that the operator has joined.
     fn joined(&self, name: &str) -> String {
+        let name = self.new_numbers.get(name).map_or(name, String::as_str);
         if self.choices.same_person.iter().any(|same| is_same_name(same, name)) { tidy(name) } else { name.to_owned() }
     }
 
@@ -80,12 +93,37 @@ impl<'a> ChatMembers<'a> {
         self.has_message && self.authors.contains(name) && !is_call(text) && !spelled(text).contains(&tidy(name))
     }
 
+    /// True for a notice that was not understood, and may be about members.
+    pub(super) fn is_doubtful(&self, notice: &str) -> bool {
+        names_two(notice, &self.known)
+    }
+
+    /// Each number under which a person has written has an account. Only that of the newest one stays a member.
+    fn change_number(&mut self, old: &str, new: &str) {
+        let old = self.joined(old);
+        self.known.insert(new.to_owned());
+        if !self.authors.contains(new) {
+            self.new_numbers.insert(new.to_owned(), old);
+            return;
+        }
+        let new = self.joined(new);
+        let sign = self.signs.insert(old.clone(), LastSign::Left);
+        self.signs.insert(new.clone(), sign.unwrap_or(LastSign::TookPart));
+        if self.creator.as_ref() == Some(&old) {
+            self.creator = Some(new);
+        }
+    }
+
     /// Returns false if the notice is not about members.
     pub(super) fn take_notice(&mut self, text: &str, draft: &mut Draft) -> bool {
         let Some(GroupNotice { act, by, people }) = GroupNotice::read(text, &self.known) else { return false };
         let chat = self.chat;
         let text = tidy(text);
         draft.omit(Omitted::SystemMessage, &format!("{chat}: {text}"));
+        if let (NoticeAct::ChangesNumber, Some(old)) = (act, &by) {
+            people.iter().for_each(|new| self.change_number(old, new));
+            return true;
+        }
         let me = self.me.clone();
         let named = |name: String| if name == YOU { me.clone() } else { Some(name) };
         if let Some(by) = by.and_then(named) {
@@ -141,7 +179,10 @@ impl<'a> ChatMembers<'a> {
         }
         // No erasure changes the name of a group, so it must not be that of a person.
         let name = if authors.iter().any(|name| tidy(name) == chat) { String::new() } else { chat.to_owned() };
-        let line = GroupLine { id: chat.to_owned(), name, kind: GroupKind::Work, ..GroupLine::default() };
+        // New members see no earlier messages in WhatsApp, and the export does not say who could add them.
+        let history = Some(Visibility::SinceJoin);
+        let mut line = GroupLine { id: chat.to_owned(), name, kind: GroupKind::Work, history, ..GroupLine::default() };
+        rights(&mut line).invite = Role::Admin;
         draft.add_group(chat, line, members);
         draft.audience(chat).at_source = Some("its members, whom the export does not list");
         draft.omit(Omitted::EarlierHistory, chat);

@@ -20,13 +20,14 @@ use jiff::{SignedDuration, Timestamp};
 
 use self::members::ChatMembers;
 pub(crate) use self::members::report_namesakes;
-use self::notices::GroupNotice;
+use self::notices::{GroupNotice, NoticeAct};
 use self::phrases::{
     APP_MARK, ATTACHED, EDITED, NO_MEDIA, TITLES, is_among, is_deleted, is_same_name, is_timer_notice, tidy,
 };
-pub(crate) use self::records::DateProblem;
 use self::records::{ChatTranscript, PASTED_LINES, WhatsappRecord};
+pub(crate) use self::records::{DateProblem, read_chat};
 use super::draft::{Draft, DraftFile, DraftMessage};
+use super::json::RECORD_BYTES;
 use super::lines::short_id;
 use super::omissions::Omitted;
 use super::stamps::{DateOrder, is_direction};
@@ -87,6 +88,7 @@ impl WhatsappChat<'_> {
             draft.omit(Omitted::UnsupportedChat, &format!("{}: {why}", self.path));
             return Ok(Vec::new());
         }
+        transcript.find_titles(&name);
         let is_trusted = self.choices.trust_lines.iter().any(|chat| is_same_name(chat, &name));
         if !is_trusted {
             transcript.sift_by_form();
@@ -96,6 +98,8 @@ impl WhatsappChat<'_> {
         // Sifting needs these names, and changes who is known. So `ChatMembers` reads the remaining notices again.
         let notices =
             transcript.records.iter().filter_map(|record| GroupNotice::read(record.written().err()?, &authors));
+        // A private chat has the notice of a new number, too.
+        let notices = notices.filter(|notice| notice.act != NoticeAct::ChangesNumber);
         let named: BTreeSet<String> = notices.flat_map(|notice| notice.people.into_iter().chain(notice.by)).collect();
         let is_group = !named.is_empty();
         if !is_trusted {
@@ -124,6 +128,10 @@ impl WhatsappChat<'_> {
         let mut last = Timestamp::UNIX_EPOCH;
         let mut recent = VecDeque::new();
         for record in records {
+            if record.text.len() > RECORD_BYTES {
+                draft.omit(Omitted::UnreadableRecord, &format!("a message of over 16 MiB in {chat}"));
+                continue;
+            }
             let Some([time, later]) = record.times(order, self.time_zone) else {
                 draft.omit(Omitted::UnreadableRecord, &format!("dates in {chat}"));
                 continue;
@@ -135,7 +143,11 @@ impl WhatsappChat<'_> {
                 Err(notice) => match record.named().filter(|(name, text)| members.may_have_typed(name, text)) {
                     Some(written) if is_trusted => written,
                     typed => {
-                        let why = if typed.is_some() { Omitted::DoubtfulNotice } else { Omitted::SystemMessage };
+                        let why = match typed {
+                            Some(_) => Omitted::DoubtfulNotice,
+                            None if members.is_doubtful(notice) => Omitted::UnknownNotice,
+                            None => Omitted::SystemMessage,
+                        };
                         draft.omit(why, &format!("{chat}: {}", tidy(notice)));
                         continue;
                     }

@@ -11,7 +11,8 @@ use super::phrases::{QUOTES, spelled};
 pub(super) const YOU: &str = "";
 /// `@` is the one who acts, `#` are those whom it concerns, and `*` is anything. Without `#` it concerns [`YOU`].
 const SLOTS: [char; 3] = ['@', '#', '*'];
-const SENTENCES: [(NoticeAct, &str); 5] = [
+const SENTENCES: [(NoticeAct, &str); 6] = [
+    (NoticeAct::ChangesNumber, "@ changed to #|@ hat zu # gewechselt"),
     (
         NoticeAct::Creates,
         "# created group *|# created this group|# created the group *|Du hast die Gruppe * erstellt|\
@@ -52,6 +53,8 @@ pub(super) enum NoticeAct {
     Creates,
     Joins,
     Leaves,
+    /// The one who acts goes on under the other number.
+    ChangesNumber,
 }
 
 pub(super) struct GroupNotice {
@@ -78,6 +81,19 @@ impl GroupNotice {
         // Later verbs are parts of names.
         readings.min_by_key(|(first_verb, _)| *first_verb).map(|(_, notice)| notice)
     }
+}
+
+/// True if a notice names two of the `known` people. The subjects that it quotes do not count.
+pub(super) fn names_two(text: &str, known: &BTreeSet<String>) -> bool {
+    let text = spelled(&text[..text.floor_char_boundary(4 * limits::NAME_BYTES)]);
+    let mut rest = text.split(QUOTES).next().unwrap_or_default();
+    let mut named = BTreeSet::new();
+    while !rest.is_empty() {
+        let name = known_start(rest, known, |after| !after.starts_with(char::is_alphanumeric));
+        named.extend(name.map(|end| &rest[..end]));
+        rest = rest[name.unwrap_or(0)..].split_once(' ').map_or("", |(_, after)| after);
+    }
+    named.len() > 1
 }
 
 /// The length of the longest known name with which the text begins.

@@ -2,17 +2,41 @@
 //! shows that by itself, so the whole file is read first.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, BufRead, Read};
 
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
 use super::phrases::{APP_MARK, QUOTES, is_deleted, is_encryption_notice, is_same_name, spelled};
+use crate::import::convert::core::json::RECORD_BYTES;
 use crate::import::convert::core::stamps::{DateOrder, PhoneStamp};
 
+/// A chat is read at once.
+const CHAT_BYTES: usize = 256 << 20;
+/// No name of a chat is longer.
+const TITLE_BYTES: usize = 512;
 /// Late deliveries put a message a little before the one above it.
 const USUAL_DISORDER: SignedDuration = SignedDuration::from_mins(5);
 /// Where more lines in a row go back in time, it is the line before them that is wrong.
 pub(super) const PASTED_LINES: usize = 50;
+
+/// Reads a chat into `bytes`, without the lines that are too large for a record. An error leaves what was read.
+pub(crate) fn read_chat(mut input: impl BufRead, bytes: &mut Vec<u8>, mut skipped: impl FnMut()) -> io::Result<()> {
+    while bytes.len() < CHAT_BYTES {
+        let start = bytes.len();
+        match input.by_ref().take(RECORD_BYTES as u64).read_until(b'\n', bytes)? {
+            0 => return Ok(()),
+            // Some files end their lines with CR alone.
+            RECORD_BYTES if !bytes.ends_with(b"\n") && !bytes[start..].contains(&b'\r') => {
+                bytes.truncate(start);
+                skipped();
+                input.skip_until(b'\n')?;
+            }
+            _ => {}
+        }
+    }
+    Err(io::ErrorKind::FileTooLarge.into())
+}
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum DateProblem {
@@ -28,6 +52,8 @@ pub(super) struct WhatsappRecord<'t> {
     pub(super) start: &'t str,
     pub(super) text: String,
     follows_crlf: bool,
+    /// The length of the name of the chat, if the text begins with it.
+    title_bytes: Option<usize>,
 }
 
 /// The records of a file, and the lines about which it leaves a doubt.
@@ -47,6 +73,9 @@ impl WhatsappRecord<'_> {
 
     /// The name before the text, and the text.
     pub(super) fn named(&self) -> Option<(String, &str)> {
+        if let Some(end) = self.title_bytes {
+            return Some((spelled(&self.text[..end]), self.text[end + 2..].trim_end()));
+        }
         // A notice may quote the name of a group that has a colon, or name a community behind one.
         let is_name = |name: &str| {
             !name.contains('\n') && name.matches(QUOTES).count().is_multiple_of(2) && !name.ends_with(" the community")
@@ -93,7 +122,13 @@ impl<'t> ChatTranscript<'t> {
             match (read, records.last_mut()) {
                 (Some((stamp, rest)), _) => {
                     let start = &line[..line.len() - rest.len()];
-                    records.push(WhatsappRecord { stamp, start, text: rest.to_owned(), follows_crlf });
+                    records.push(WhatsappRecord {
+                        stamp,
+                        start,
+                        text: rest.to_owned(),
+                        follows_crlf,
+                        title_bytes: None,
+                    });
                 }
                 (None, Some(last)) => {
                     has_text_after_crlf |= follows_crlf;
@@ -107,6 +142,24 @@ impl<'t> ChatTranscript<'t> {
         let after_crlf = records.iter().filter(|record| record.stamp.is_of_iphone && record.follows_crlf).count();
         let is_certain = has_both_ends && !has_text_after_crlf && after_crlf > 0 && 2 * after_crlf + 1 >= records.len();
         Self { records, typed: Vec::new(), is_certain }
+    }
+
+    /// An iPhone writes the name of the chat before each notice, and that name may have colons. The `title` of the file
+    /// has lost the signs that file systems refuse. The notice about encryption shows the name if the file was renamed.
+    pub(super) fn find_titles(&mut self, title: &str) {
+        let is_lost = |c: char| c.is_whitespace() || "/\\:*?\"<>|_-.".contains(c);
+        let key = |name: &str| spelled(name).replace(is_lost, "");
+        let mut titles = BTreeSet::from([key(title)]);
+        for (number, record) in self.records.iter_mut().enumerate().filter(|(_, it)| it.stamp.is_of_iphone) {
+            let text = &record.text;
+            let start = text[..text.floor_char_boundary(TITLE_BYTES)].lines().next().unwrap_or_default();
+            record.title_bytes = start.match_indices(": ").map(|(end, _)| end).find(|end| {
+                let words = &text[end + 2..];
+                let is_first_notice = number == 0 && is_encryption_notice(words.trim_start_matches(APP_MARK));
+                titles.extend(is_first_notice.then(|| key(&text[..*end])));
+                is_first_notice || words.starts_with(APP_MARK) && titles.contains(&key(&text[..*end]))
+            });
+        }
     }
 
     /// Puts the records that were typed back into their messages. The first one is never typed.

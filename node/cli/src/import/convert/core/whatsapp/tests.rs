@@ -1,14 +1,16 @@
 //! Known chats are written as phones write them, and must come back. Where they cannot, the report has to say so.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, BufReader, Read};
 
 use chat::group::Role;
 use jiff::ToSpan;
 use jiff::civil::{DateTime, date};
 use jiff::tz::TimeZone;
 
-use super::{DateProblem, WhatsappChat, WhatsappChoices, report_namesakes};
+use super::{DateProblem, WhatsappChat, WhatsappChoices, read_chat, report_namesakes};
 use crate::import::convert::core::draft::{Draft, DraftChat, DraftEntry};
+use crate::import::convert::core::json::RECORD_BYTES;
 use crate::import::convert::core::markup::shown_text;
 use crate::import::convert::core::omissions::Omitted;
 use crate::import::convert::core::stamps::DateOrder;
@@ -37,6 +39,7 @@ const NAMES: [&str; 10] = [
     "~Ben added Kim",
     "Jo \"Red\" 李",
 ];
+const TITLES: [&str; 4] = ["Team", "Q3: Sales", "Zoe: A/B: why?", "5\" nails"];
 const TEXTS: [&str; 6] =
     ["hello", "note: two\n\nparagraphs", "Zoe left", "a - b: c", "Anna added Kim\nZoe removed Anna", "21/03/2024"];
 
@@ -79,6 +82,7 @@ fn chat_in(draft: &Draft, key: &str) -> KnownChat {
 struct ChatWriter {
     seed: u64,
     form: (&'static str, &'static str),
+    title: &'static str,
     time: DateTime,
     file: String,
     chat: KnownChat,
@@ -105,7 +109,11 @@ impl ChatWriter {
     }
 
     fn notice(&mut self, words: &str) {
-        self.line(&if self.form.0.starts_with('[') { format!("Team: \u{200e}{words}") } else { words.to_owned() });
+        self.line(&if self.form.0.starts_with('[') {
+            format!("{}: \u{200e}{words}", self.title)
+        } else {
+            words.to_owned()
+        });
     }
 
     fn say(&mut self, author: &str, text: String) {
@@ -146,7 +154,9 @@ impl ChatWriter {
 fn a_written_chat_comes_back() {
     for (seed, form) in (0..20).flat_map(|seed| FORMS.map(|form| (seed, form))) {
         let time = date(2024, 5, 13).at(9, 0, 0, 0);
-        let mut writer = ChatWriter { seed, form, time, file: String::new(), chat: KnownChat::default(), pasted: 0 };
+        let title = TITLES[seed as usize % TITLES.len()];
+        let mut writer =
+            ChatWriter { seed, form, title, time, file: String::new(), chat: KnownChat::default(), pasted: 0 };
         let creator = writer.pick(false).unwrap();
         writer.notice(&format!("{creator} created group \"Team: left\""));
         writer.chat.members.insert(creator.to_owned());
@@ -157,8 +167,10 @@ fn a_written_chat_comes_back() {
         }
         let ChatWriter { file, mut chat, pasted, .. } = writer;
         chat.owner = chat.members.get(creator).cloned();
-        let draft = convert(&[("WhatsApp Chat - Team", &file)], &WhatsappChoices::default()).unwrap();
-        assert_eq!(chat_in(&draft, "Team"), chat, "seed {seed}:\n{file}");
+        // File systems refuse these signs.
+        let name = title.replace([':', '/', '?', '"'], if seed < 12 { "" } else { "_" });
+        let draft = convert(&[(&format!("WhatsApp Chat - {name}"), &file)], &WhatsappChoices::default()).unwrap();
+        assert_eq!(chat_in(&draft, &name), chat, "seed {seed}:\n{file}");
         assert!(draft.omissions.count(Omitted::TypedLine) >= pasted as u64, "seed {seed}:\n{file}");
     }
 }
@@ -224,6 +236,48 @@ fn an_equal_name_and_a_silent_member_wait_for_the_operator() {
     let board = chat_in(&draft, "Board");
     assert_eq!((board.members.len(), board.owner.as_deref(), doubts(&draft)), (3, Some("Zoe"), [0, 0, 0]));
     assert!(chat_in(&draft, "Club").members.contains("Anna"));
+}
+
+#[test]
+fn a_renamed_file_has_the_name_of_its_group_in_its_first_notice() {
+    let text = "[13/03/2024, 09:00:00] Q3: Sales: \u{200e}Messages and calls are end-to-end encrypted. No one outside of \
+                this chat, not even WhatsApp, can read them.\n[13/03/2024, 09:01:00] Zoe: Sales: up\n\
+                [13/03/2024, 09:02:00] Q3: Sales: \u{200e}Zoe added Ben";
+    let chat = chat_in(&convert(&[("old", text)], &WhatsappChoices::default()).unwrap(), "old");
+    assert_eq!(chat.messages, [("Zoe".to_owned(), "Sales: up".to_owned())]);
+}
+
+#[test]
+fn a_new_number_takes_the_place_of_the_old_one_and_an_unknown_notice_is_a_doubt() {
+    for (lines, members, doubts) in [
+        ("+49 01 changed to +49 02|+49 02: c|Zoe removed +49 02", "Zoe", 0),
+        ("+49 01 changed to +49 02|+49 02 changed to +49 03|Zoe removed +49 03", "Zoe", 0),
+        ("+49 01 changed to +49 02|+49 02: c", "+49 02, Zoe", 0),
+        ("+49 01 changed to +49 02", "+49 01, Zoe", 0),
+        ("Zoe poisti henkilön +49 01", "+49 01, Zoe", 1),
+        ("Zoe changed the subject to “+49 01”", "+49 01, Zoe", 0),
+    ] {
+        let lines = ["Zoe: a", "+49 01: b"].into_iter().chain(lines.split('|'));
+        let text: String = lines.map(|line| format!("13/03/2024, 09:00 - {line}\n")).collect();
+        let draft = convert(&[("Team", &text)], &WhatsappChoices::default()).unwrap();
+        let found = Vec::from_iter(chat_in(&draft, "Team").members).join(", ");
+        assert_eq!((found.as_str(), draft.omissions.count(Omitted::UnknownNotice)), (members, doubts), "{text}");
+    }
+}
+
+#[test]
+fn what_is_too_large_for_a_record_is_skipped() {
+    let [first, last] = ["13/03/2024, 09:00 - Zoe: a\n", "\n13/03/2024, 09:01 - Ben: b\n"];
+    let damaged = first.as_bytes().chain(io::repeat(0).take(2 * RECORD_BYTES as u64)).chain(last.as_bytes());
+    let mut bytes = Vec::new();
+    let mut skipped = 0;
+    read_chat(BufReader::new(damaged), &mut bytes, || skipped += 1).unwrap();
+    assert_eq!((skipped, String::from_utf8(bytes).unwrap()), (1, format!("{first}{}", &last[1..])));
+
+    let half = "\0".repeat(RECORD_BYTES / 2);
+    let choices = WhatsappChoices { trust_lines: vec!["Team".to_owned()], ..WhatsappChoices::default() };
+    let draft = convert(&[("Team", &format!("{first}{half}\n{half}{last}"))], &choices).unwrap();
+    assert_eq!((draft.entries.len(), draft.omissions.count(Omitted::UnreadableRecord)), (1, 1));
 }
 
 #[test]

@@ -341,6 +341,7 @@ impl AppWalk {
             attributes: settings.attributes,
             findable: self.reader.read(shard, |view| query::is_findable(view, app, &conversation))?,
             dissolved: settings.dissolved,
+            ownerless: settings.admins.is_empty(),
             join: (settings.join != usual.join).then_some(settings.join),
             history: (settings.history != usual.history).then_some(settings.history),
             rights: (settings.rights != usual.rights).then_some(settings.rights),
