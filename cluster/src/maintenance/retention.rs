@@ -52,8 +52,8 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
 #[derive(Default)]
 struct KnownPolicies {
     of_apps: Arc<AppPolicies>,
-    /// The position in the metadata shard at which they were read.
-    read_at: Option<u64>,
+    /// The position at which they were read.
+    meta: QuietShards,
     /// The shards in which no conversation has a policy of its own.
     quiet: QuietShards,
 }
@@ -62,15 +62,18 @@ impl KnownPolicies {
     /// Returns `None` if the shard keeps everything for ever.
     async fn read(&mut self, meta: &Replica, replica: &Replica) -> Result<Option<Arc<AppPolicies>>, StorageError> {
         let applied = Some(meta.applied_index());
-        if self.read_at != applied {
+        if !self.meta.contains(ShardId::META, applied, 0) {
             let view = meta.view();
             self.of_apps = Arc::new(blocking(move || AppPolicies::read(&view)).await?);
-            self.read_at = applied;
+            self.meta.insert(ShardId::META, applied, u64::MAX);
         }
         if self.of_apps.keep_for_ever() {
             let applied = Some(replica.applied_index());
+            if self.quiet.contains(replica.shard, applied, 0) {
+                return Ok(None);
+            }
             let view = replica.view();
-            if self.quiet.contains(replica.shard, applied, 0) || !blocking(move || walk::has_retention(&view)).await? {
+            if !blocking(move || walk::has_retention(&view)).await? {
                 self.quiet.insert(replica.shard, applied, u64::MAX);
                 return Ok(None);
             }
