@@ -676,9 +676,8 @@ pub const READ_PEOPLE_WAITING: usize = 65_536;
 pub const READ_PEOPLE_REMEMBERED: usize = 131_072;
 /// Fields of a client's device description. Further ones are dropped.
 pub const DEVICE_FEATURES: usize = 64;
-/// Syslog export: records in one batch, the time limit for sending it, how long the connection must stay open
-/// afterwards for the batch to count as received, and the shortest and longest pause between attempts to connect. In
-/// milliseconds.
+/// Syslog export: records in one batch, the time limit for sending it, the pause after it, and the shortest and longest
+/// pause between attempts to connect. In milliseconds.
 pub const SYSLOG_BATCH: usize = 256;
 pub const SYSLOG_DEADLINE_MS: u64 = 10_000;
 pub const SYSLOG_SETTLE_MS: u64 = 500;

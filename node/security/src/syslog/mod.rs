@@ -1,8 +1,9 @@
 //! Sends all signed records to a collector, without their sealed part: RFC 5424 over TLS (RFC 5425).
 //!
-//! A file stores how far the logs are sent. Syslog has no acknowledgements: records count as delivered once the
-//! connection has lasted for a while after them. If it breaks before, they are sent again. So the collector misses no
-//! record, but it may get the newest ones twice, with the same sequences.
+//! A file stores how far the logs are delivered. Syslog has no acknowledgements, and the kernel of a collector that hangs
+//! still takes data. But a collector closes its side of a connection only after it has read all that came before the
+//! end. So the node ends each connection after a while, and its records count as delivered once the collector has closed
+//! it too. After any other end they are sent again, with the same sequences.
 
 mod frame;
 
@@ -33,6 +34,9 @@ use super::text_files::read_pem;
 pub type LogSizes = [u64; LogName::ALL.len()];
 
 const DEADLINE: Duration = Duration::from_millis(limits::SYSLOG_DEADLINE_MS);
+/// A connection ends this long after its first record, or after this many records. No more are sent twice.
+const CONFIRM_AFTER: Duration = Duration::from_secs(10);
+const CONFIRM_AFTER_RECORDS: u64 = 10_000;
 
 /// A collector that accepts RFC 5424 over TLS (RFC 5425).
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -115,7 +119,11 @@ impl Sink {
         loop {
             let began = Instant::now();
             let why = match sink.clone().session(&mut signed).await {
-                Ok(()) => return,
+                Ok(()) if signed.has_changed().is_err() => return,
+                Ok(()) => {
+                    wait_ms = limits::SYSLOG_RETRY_MS;
+                    continue;
+                }
                 Err(why) => why,
             };
             if began.elapsed() >= Duration::from_millis(limits::SYSLOG_RETRY_MAX_MS) {
@@ -133,38 +141,33 @@ impl Sink {
         }
     }
 
-    /// Sends over one connection. Returns `Ok` only when the node stops.
+    /// Sends over one connection. Returns `Ok` when its records are delivered.
     async fn session(self: Arc<Self>, signed: &mut watch::Receiver<LogSizes>) -> Result<(), String> {
         let (mut read, mut write) = self.connect().await?;
-        let mut sent = self.load_cursor();
+        let delivered = self.load_cursor();
+        let mut sent = delivered;
         let mut positions: [Option<SyslogPosition>; LogName::ALL.len()] = [const { None }; LogName::ALL.len()];
-        let mut byte = [0; 1];
+        let mut first_sent: Option<Instant> = None;
+        let mut records_left = CONFIRM_AFTER_RECORDS;
         loop {
+            let is_stopping = signed.has_changed().is_err();
             let until = *signed.borrow_and_update();
-            let before = sent;
             for log in LogName::ALL {
-                self.send(log, until[log as usize], &mut sent[log as usize], &mut positions, &mut write).await?;
+                let next = &mut sent[log as usize];
+                self.send(log, until[log as usize], next, &mut records_left, &mut positions, &mut write).await?;
             }
-            timeout(DEADLINE, write.flush())
-                .await
-                .map_err(|_| "sending timed out")?
-                .map_err(|error| error.to_string())?;
-            // Records of this round count as delivered once the connection has lasted through the next pause.
-            let settled = Duration::from_millis(limits::SYSLOG_SETTLE_MS);
-            tokio::select! {
-                read = read.read(&mut byte) => match read {
-                    Ok(0) => return Err("the collector closed the connection".to_owned()),
-                    Ok(_) => {}
-                    Err(error) => return Err(error.to_string()),
-                },
-                () = tokio::time::sleep(settled) => {
-                    if before != sent {
-                        self.save_cursor(&sent).map_err(|error| error.to_string())?;
-                    }
-                    if signed.has_changed().is_err() {
-                        return Ok(());
-                    }
-                }
+            within_deadline(write.flush()).await?;
+            first_sent = first_sent.or((sent != delivered).then(Instant::now));
+            // A collector that has closed by itself has not read the last records.
+            if let Ok(end) = timeout(Duration::from_millis(limits::SYSLOG_SETTLE_MS), closed(&mut read)).await {
+                return Err(
+                    end.map_or_else(|error| error.to_string(), |()| "the collector closed the connection".into())
+                );
+            }
+            if is_stopping || records_left == 0 || first_sent.is_some_and(|at| at.elapsed() >= CONFIRM_AFTER) {
+                within_deadline(write.shutdown()).await?;
+                within_deadline(closed(&mut read)).await?;
+                return self.save_cursor(&sent).map_err(|error| error.to_string());
             }
         }
     }
@@ -180,16 +183,17 @@ impl Sink {
         stream.map(tokio::io::split).map_err(|error| error.to_string())
     }
 
-    /// Sends the records of a log from `next` up to `until`.
+    /// Sends the records of a log from `next` up to `until`, as long as the connection has records left.
     async fn send(
         self: &Arc<Self>,
         log: LogName,
         until: u64,
         next: &mut u64,
+        records_left: &mut u64,
         positions: &mut [Option<SyslogPosition>; LogName::ALL.len()],
         write: &mut WriteHalf<TlsStream<TcpStream>>,
     ) -> Result<(), String> {
-        while *next < until {
+        while *next < until && *records_left > 0 {
             let sink = self.clone();
             let position = positions[log as usize].take();
             let from = *next;
@@ -205,9 +209,8 @@ impl Sink {
                 .iter()
                 .map(|record| frame::frame(&self.name, self.node, &ocsf::event(log, origin, record)))
                 .collect();
-            let written =
-                timeout(DEADLINE, write.write_all(frames.as_bytes())).await.map_err(|_| "sending timed out")?;
-            written.map_err(|error| error.to_string())?;
+            within_deadline(write.write_all(frames.as_bytes())).await?;
+            *records_left = records_left.saturating_sub(records.len() as u64);
             *next = last + 1;
         }
         Ok(())
@@ -270,6 +273,23 @@ impl Sink {
         fs::write(&next, lines)?;
         fs::File::open(&next)?.sync_all()?;
         fs::rename(next, self.cursor_path())
+    }
+}
+
+async fn within_deadline(step: impl Future<Output = io::Result<()>>) -> Result<(), String> {
+    timeout(DEADLINE, step).await.map_err(|_| "the collector does not read")?.map_err(|error| error.to_string())
+}
+
+/// Waits until the collector closes its side. One that dies with unread data resets the connection, which is an error.
+async fn closed(read: &mut ReadHalf<TlsStream<TcpStream>>) -> io::Result<()> {
+    loop {
+        match read.read(&mut [0; 64]).await {
+            Ok(0) => return Ok(()),
+            Ok(_) => {}
+            // Many collectors close the socket without ending TLS first.
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(()),
+            Err(error) => return Err(error),
+        }
     }
 }
 
