@@ -74,7 +74,7 @@ impl EventSource {
             None => dev::connection(args.dir.as_deref())?,
         };
         let server = events_url(args.server.as_ref().unwrap_or(&url)).map_err(failed)?;
-        let mut client = Client::builder().timeout(REQUEST_TIMEOUT);
+        let mut client = Client::builder().user_agent(node_base::net::outbound::PROGRAM).timeout(REQUEST_TIMEOUT);
         if is_local {
             client = client.no_proxy();
         }
@@ -196,6 +196,7 @@ impl Forward {
         let key =
             SigningKey::read(&secret).map_err(|_| failed("--secret: whsec_ and the base64 of 24 bytes or more"))?;
         let client = Client::builder()
+            .user_agent(node_base::net::outbound::PROGRAM)
             .timeout(REQUEST_TIMEOUT)
             .no_proxy()
             .build()

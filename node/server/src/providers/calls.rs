@@ -18,7 +18,7 @@ use node_base::net::outbound::{CallResponse, Outbound};
 use node_base::public_key::{VerifyingKey, needs_other_key, read_header, verify_signature};
 use parking_lot::Mutex;
 use reqwest::Method;
-use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderValue, USER_AGENT};
+use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderValue};
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -55,7 +55,6 @@ impl ProviderCalls {
         let host = host_in_url(url);
         let mut headers = HeaderMap::new();
         headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
-        headers.insert(USER_AGENT, HeaderValue::from_static("Campanile"));
         if let Some(authorization) = authorization {
             let value =
                 HeaderValue::try_from(authorization).map_err(|_| format!("{host} has issued an invalid token"))?;

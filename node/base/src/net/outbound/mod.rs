@@ -24,7 +24,7 @@ use hyper::body::Incoming;
 use hyper::{Method, Request, Response};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
-use reqwest::header::{ACCEPT, HeaderMap, HeaderValue, RETRY_AFTER};
+use reqwest::header::{ACCEPT, HeaderMap, HeaderValue, RETRY_AFTER, USER_AGENT};
 use reqwest::{StatusCode, Url};
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject;
@@ -38,6 +38,8 @@ use guard::Guard;
 pub use guard::is_public_address;
 pub use proxy::OutboundProxy;
 
+/// The `User-Agent` of calls. It has no version, which would tell every receiver what to attack.
+pub const PROGRAM: &str = "Campanile";
 const TIMEOUT: Duration = Duration::from_millis(limits::WEBHOOK_DEADLINE_MS);
 /// Receivers close connections that are idle for longer.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
@@ -228,6 +230,8 @@ impl Outbound {
         let mut request = request.map_err(|error| CallFailure::permanent(format!("{to}: {error}")))?;
         *request.headers_mut() = headers;
         request.headers_mut().entry(ACCEPT).or_insert(HeaderValue::from_static("*/*"));
+        // Common firewalls refuse requests without this header.
+        request.headers_mut().entry(USER_AGENT).or_insert(HeaderValue::from_static(PROGRAM));
         let answered = timeout(TIMEOUT, async {
             let (head, body) = self.client.request(request).await?.into_parts();
             // A connection can be reused if the response was read to its end.

@@ -69,6 +69,7 @@ impl Bucket {
         let access_key = read_secret_text(&section.access_key_file)?;
         let secret_key = read_secret_text(&section.secret_key_file)?;
         let mut client = ClientOptions::new()
+            .with_user_agent(reqwest::header::HeaderValue::from_static(node_base::net::outbound::PROGRAM))
             .with_allow_http(address.is_loopback)
             .with_connect_timeout(CONNECT_TIMEOUT)
             .with_read_timeout(read_timeout)

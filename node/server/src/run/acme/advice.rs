@@ -3,7 +3,7 @@
 //! The library's own call needs an account, which a node that took its certificate from another one does not have.
 
 use bytes::Bytes;
-use hyper::header::{HeaderValue, RETRY_AFTER, USER_AGENT};
+use hyper::header::RETRY_AFTER;
 use hyper::{HeaderMap, Method, Response};
 use instant_acme::{CertificateIdentifier, RenewalInfo};
 use node_base::net::outbound::Outbound;
@@ -36,9 +36,7 @@ pub(super) async fn ask(directory: &str, files: &AcmeFiles, outbound: &Outbound)
 }
 
 async fn get(outbound: &Outbound, url: &str) -> Option<Response<Bytes>> {
-    let mut headers = HeaderMap::new();
-    headers.insert(USER_AGENT, HeaderValue::from_static("campanile"));
-    Box::pin(outbound.exchange(Method::GET, url, headers, Bytes::new())).await.ok()
+    Box::pin(outbound.exchange(Method::GET, url, HeaderMap::new(), Bytes::new())).await.ok()
 }
 
 fn read(id: &str, response: &Response<Bytes>) -> Option<RenewalAdvice> {
