@@ -392,7 +392,7 @@ async fn who_is_away_gets_one_mail_of_what_they_missed() -> Result<()> {
     let path =
         &link[link.find("/mail/").filter(|_| link.starts_with("https://")).context("a page of the service")?..];
     let ended = backend.send("POST", path, "List-Unsubscribe=One-Click".to_owned()).await?;
-    ensure!(ended.status == 200 && ended.body.to_string().contains("no more mails"), "{ended:?}");
+    ensure!(ended.status == 200 && ended.body.to_string().contains("no more emails"), "{ended:?}");
     ensure!(backend.fetch("/mail/x").await?.0 == 404);
     drop(town.stage.logged_in("bob", "phone", 2).await?);
     // Leaders move in a new cluster. A subscriber lets the next one know that carol was there.

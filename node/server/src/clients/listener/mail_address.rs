@@ -61,19 +61,19 @@ fn page(request: &HttpRequest, step: AddressPage) -> HttpResponse {
     use AddressPage::{Ask, Done, Ended, Later, Taken};
     let words = match (step, is_chinese(request)) {
         (Ask(Confirm), false) => {
-            ["Your mail address", "Shall notices about the account go to this address?", "Confirm"]
+            ["Confirm your email address", "Should notifications about the account go to this address?", "Confirm"]
         }
-        (Done(Confirm), false) => ["Confirmed", "Notices about your account go to this address now.", ""],
+        (Done(Confirm), false) => ["Confirmed", "Notifications about your account now go to this address.", ""],
         (Ask(Undo), false) => [
-            "Was it not you?",
-            "The button gives the account this mailbox's address back, logs all devices out, and ends the password.",
+            "Not you?",
+            "Undoing the change restores this email address, logs out all devices, and disables the password.",
             "Undo the change",
         ],
-        (Done(Undo), false) => ["Undone", "Everybody is logged out. A mail tells you how to get in again.", ""],
+        (Done(Undo), false) => ["Undone", "All devices are logged out. We have emailed you how to log in again.", ""],
         (Ended, false) => {
             ["This link does not work", "It is incomplete or too old, or the account has changed since.", ""]
         }
-        (Taken, false) => ["Not done", "Another account has this address. Ask the people who run this chat.", ""],
+        (Taken, false) => ["Not done", "Another account has this address. Contact your administrator.", ""],
         (Later, false) => ["Not done", "This does not work at the moment.", "Try again"],
         (Ask(Confirm), true) => ["您的邮箱地址", "是否将账号通知发送到此邮箱?", "确认"],
         (Done(Confirm), true) => ["已确认", "账号通知现在会发送到此邮箱。", ""],

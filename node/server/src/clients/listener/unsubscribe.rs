@@ -58,14 +58,16 @@ enum UnsubscribePage {
 fn page(request: &HttpRequest, step: UnsubscribePage) -> HttpResponse {
     let words = match (step, is_chinese(request)) {
         (UnsubscribePage::Ask, false) => {
-            ["Mail about missed messages", "Do you want no more of these mails?", "No more mails"]
+            ["Emails about missed messages", "Do you want to stop these emails?", "Unsubscribe"]
         }
         (UnsubscribePage::Off, false) => {
-            ["No more mails", "You get no more mails about missed messages.", "Send them again"]
+            ["Unsubscribed", "You will get no more emails about missed messages.", "Subscribe again"]
         }
-        (UnsubscribePage::On, false) => ["Mail about missed messages", "You get these mails again.", "No more mails"],
+        (UnsubscribePage::On, false) => {
+            ["Emails about missed messages", "You will get these emails again.", "Unsubscribe"]
+        }
         (UnsubscribePage::Unknown, false) => {
-            ["Unknown link", "This link is not complete. Copy it from the mail again.", ""]
+            ["Unknown link", "This link is not complete. Copy it from the email again.", ""]
         }
         (UnsubscribePage::Later, false) => ["Not done", "This does not work at the moment.", "Try again"],
         (UnsubscribePage::Ask, true) => ["未读消息邮件", "不想再收到此类邮件?", "不再接收"],
