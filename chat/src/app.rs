@@ -275,7 +275,7 @@ impl AppChange {
             Self::Directory(_) | Self::ReadReceipts(_) | Self::OwnMailAddress(_) | Self::CaseSensitiveIds(_) => 6,
             Self::PasswordReset(_) | Self::RequireFactor(_) => 7,
             #[cfg(feature = "latest")]
-            Self::Team(_) => 8,
+            Self::Team(change) => change.required_level(),
         }
     }
 

@@ -511,6 +511,12 @@ impl Command {
                 | ConversationCommand::SetPicture { picture: text }
                 | ConversationCommand::Report { text, .. } => text.len(),
                 ConversationCommand::ChangeGroup { change } => change.text_bytes(),
+                #[cfg(feature = "latest")]
+                ConversationCommand::CreateGroupWith { name, members, settings, .. } => {
+                    name.len() + users(members) + settings.iter().map(|one| one.text_bytes() + 16).sum::<usize>()
+                }
+                #[cfg(feature = "latest")]
+                ConversationCommand::ReportWith { text, message, .. } => text.len() + message.body.bytes.len() + IDS,
                 ConversationCommand::SetNickname { nickname } => nickname.as_ref().map_or(0, SealedText::len),
                 ConversationCommand::Invite { users: invited } => users(invited),
                 _ => 0,

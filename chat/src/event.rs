@@ -28,6 +28,22 @@ pub struct SealedBody {
     pub bytes: Bytes,
 }
 
+/// A message as it was when a user reported it. The conversation, the reporting user and the seq are in the key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ReportedMessage {
+    pub author: UserId,
+    /// The id for which the body is sealed: that of the message, or of its last edit.
+    pub id: ClientMsgId,
+    pub body: SealedBody,
+}
+
+impl ReportedMessage {
+    pub fn new(author: UserId, id: ClientMsgId, body: SealedBody) -> Self {
+        Self { author, id, body }
+    }
+}
+
 /// One event of a conversation's sequence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {

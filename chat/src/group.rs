@@ -8,10 +8,10 @@ use crate::ids::UserId;
 use crate::permission::{ADMINS, Permission, PermissionSet};
 
 pub use protocol::group::{
-    ChangeError, CodeError, GroupChange, GroupKind, JoinMode, Rights, Role, Visibility, check_code,
+    ChangeError, CodeError, GroupChange, GroupKind, JoinMode, PINS_ATTRIBUTE, Rights, Role, Visibility, check_code,
 };
 
-/// The attribute that shows members the rate of a live room. Users cannot set it, because their keys have no `@`.
+/// The attribute that shows members the rate of a live room. Users cannot set it: no change may have this key.
 pub const LIVE_ATTRIBUTE: &str = "@live";
 
 /// A group's settings.
@@ -64,6 +64,10 @@ impl GroupSettings {
     /// Returns true if the group can have so many members. The writers of a live room must not keep its staff out.
     pub(crate) fn holds(&self, members: u64) -> bool {
         members <= self.kind.members_max() || self.is_live()
+    }
+
+    pub(crate) fn lets_members_pin(&self) -> bool {
+        self.attributes.get(PINS_ATTRIBUTE).is_some_and(|role| role == "member")
     }
 
     pub fn is_muted(&self, now_ms: u64) -> bool {

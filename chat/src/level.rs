@@ -9,7 +9,7 @@ use crate::app_client::AppClientKind;
 use crate::command::{ClusterCommand, Command, ConversationAction, ConversationCommand, RetentionCommand, UserCommand};
 use crate::directory::DirectoryCommand;
 use crate::event::BodyKind;
-use crate::group::GroupChange;
+use crate::group::{GroupChange, PINS_ATTRIBUTE};
 use crate::provider::ProviderCommand;
 use crate::staff::StaffCommand;
 use crate::webhook::WebhookCommand;
@@ -140,6 +140,15 @@ pub const GRANTS: u16 = 9;
 /// From this level on, an archived conversation that leaves its list loses its item, and a full account still blocks.
 pub const ITEMS_MAKE_ROOM: u16 = 9;
 
+/// From this level on, a group is created with its settings and needs no owner, and its members can be allowed to pin.
+pub const GROUP_SETUP: u16 = 9;
+
+/// From this level on, a report keeps the message that was reported.
+pub const REPORTED_MESSAGES: u16 = 9;
+
+/// From this level on, apps choose who adds guests and who sees mail addresses, and staff list users by name.
+pub const COLLEAGUES: u16 = 9;
+
 /// From this level on, a full list grows to [`crate::limits::LIST_CUT_ABOVE`] before it is cut.
 pub const LISTS_HAVE_SLACK: u16 = 9;
 
@@ -254,13 +263,18 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  groups know who let a member in, so that what an intruder granted is taken back; \
                  only a colleague inherits the group of an erased owner; newcomers wait for a quarantined group; \
                  an account archives any number of conversations until their next message, and can always block; \
-                 a full list grows by 200 before it is cut; accounts are indexed by their mail addresses",
+                 a full list grows by 200 before it is cut; accounts are indexed by their mail addresses; \
+                 a report keeps the message; a group is created with its settings, also without an owner; \
+                 members can be allowed to pin; apps choose who adds guests and who sees mail addresses; \
+                 a logout also ends the push registration of the app's earlier installation",
     },
 ];
 
 /// Levels from which older commands are applied by new rules. A shard's log has the position of the change
 /// ([`Command::Upgrade`]). Commands before it are applied by the old rules on every replica.
 pub(crate) mod since {
+    /// A logout also ends the push registrations of the installations that the device has replaced.
+    pub(crate) const REINSTALLED_APPS: u16 = 9;
     /// Sending a message only marks messages as read that its author has certainly seen.
     pub(crate) const READ_IS_SEEN: u16 = 5;
     /// A full list does not remove entries on its own. Conversations without recent activity leave it.
@@ -339,6 +353,13 @@ pub fn required_to_forward(action: &ConversationAction) -> u16 {
         ConversationAction::Send { body, .. } if body.kind.is_call() => CALLS,
         ConversationAction::Call { .. } => CALLS,
         ConversationAction::SetLive { .. } => LIVE_ROOMS,
+        ConversationAction::ChangeGroup { change: GroupChange::Attribute { key, .. } } if key == PINS_ATTRIBUTE => {
+            GROUP_SETUP
+        }
+        #[cfg(feature = "latest")]
+        ConversationAction::CreateGroupWith { .. } => GROUP_SETUP,
+        #[cfg(feature = "latest")]
+        ConversationAction::ReportWith { .. } => REPORTED_MESSAGES,
         ConversationAction::EditWithMentions { .. } => ADDRESSEES,
         ConversationAction::SetPicture { .. } => PICTURES,
         ConversationAction::ChangeGroup { change: GroupChange::Findable(_) } => FINDABLE_GROUPS,
@@ -508,6 +529,13 @@ fn required_level_in_conversation(command: &ConversationCommand) -> u16 {
         ConversationCommand::SetPicture { .. } => PICTURES,
         ConversationCommand::Call { .. } => CALLS,
         ConversationCommand::SetLive { .. } => LIVE_ROOMS,
+        ConversationCommand::ChangeGroup { change: GroupChange::Attribute { key, .. } } if key == PINS_ATTRIBUTE => {
+            GROUP_SETUP
+        }
+        #[cfg(feature = "latest")]
+        ConversationCommand::CreateGroupWith { .. } => GROUP_SETUP,
+        #[cfg(feature = "latest")]
+        ConversationCommand::ReportWith { .. } => REPORTED_MESSAGES,
         ConversationCommand::Send { body, .. }
         | ConversationCommand::Edit { body, .. }
         | ConversationCommand::Hold { body, .. }

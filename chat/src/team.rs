@@ -36,6 +36,10 @@ pub enum TeamChange {
     SignUpDomains(Vec<String>),
     /// People join these groups at their first login.
     WelcomeGroups(Vec<GroupId>),
+    /// Feature level 9: users who are no guests see the mail addresses of the people whom they find.
+    ShowEmails(bool),
+    /// Feature level 9: whoever may add members to a group may add guests. Otherwise only its admins may.
+    MembersAddGuests(bool),
 }
 
 impl TeamChange {
@@ -50,7 +54,7 @@ impl TeamChange {
                 let is_valid = url.is_empty() || is_plain && url.starts_with("https://") && url.contains(ROOM);
                 unless(is_valid, format!("meeting_url: it is an address such as https://meet.example.org/{ROOM}"))
             }
-            Self::DirectCalls(_) => None,
+            Self::DirectCalls(_) | Self::ShowEmails(_) | Self::MembersAddGuests(_) => None,
             Self::SignUpDomains(domains) => unless(
                 domains.len() <= SIGN_UP_DOMAINS && domains.iter().all(|domain| domain.len() <= limits::ADDRESS_BYTES),
                 format!("sign_up_domains: at most {SIGN_UP_DOMAINS} domains"),
@@ -62,10 +66,18 @@ impl TeamChange {
     }
 
     #[cfg(feature = "latest")]
+    pub(crate) fn required_level(&self) -> u16 {
+        match self {
+            Self::ShowEmails(_) | Self::MembersAddGuests(_) => crate::level::COLLEAGUES,
+            _ => crate::level::TEAMS,
+        }
+    }
+
+    #[cfg(feature = "latest")]
     pub(crate) fn size_bound(&self) -> usize {
         match self {
             Self::Title(text) | Self::Logo(text) | Self::MeetingUrl(text) => text.len(),
-            Self::DirectCalls(_) => 0,
+            Self::DirectCalls(_) | Self::ShowEmails(_) | Self::MembersAddGuests(_) => 0,
             Self::SignUpDomains(domains) => domains.iter().map(|domain| domain.len() + 4).sum(),
             Self::WelcomeGroups(groups) => groups.len() * 20,
         }

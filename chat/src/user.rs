@@ -11,8 +11,8 @@ use crate::ids::{ConversationId, UserId};
 use crate::wire::Audience;
 
 pub use protocol::user::{
-    Contact, ContactState, Marks, Profile, Strangers, UserSettings, check_contact_text, check_draft, check_profile,
-    check_remark,
+    Contact, ContactState, Marks, Profile, SILENT_UNTIL_MS, Strangers, UserSettings, check_contact_text, check_draft,
+    check_profile, check_remark,
 };
 
 /// The kind of an account, as the app's backend set it. Accounts of staff and bots are exempt from spam detection and

@@ -1990,3 +1990,31 @@ fn the_index_of_addresses() {
     ];
     golden(Kind::Entry, "entry_address_index", &EntryBatch { time_ms: TIME_MS, commands });
 }
+
+#[test]
+fn teams_and_marketplaces() {
+    use chat::app::AppChange;
+    use chat::event::ReportedMessage;
+    use chat::team::TeamChange;
+
+    state("app_people", chat::state::record::AppPeople::default());
+    let ann = UserId::new("ann").unwrap();
+    let message = ReportedMessage::new(ann.clone(), ClientMsgId(Uuid::from_u128(5)), body());
+    state("reported_message", message.clone());
+    let settings = vec![GroupChange::Findable(true)];
+    let of_group = [
+        ConversationCommand::CreateGroupWith { name: "Bike".into(), members: vec![], kind: GroupKind::Work, settings },
+        ConversationCommand::ReportWith {
+            seq: 300,
+            text: chat::sealed::SealedText::new("why"),
+            message: message.into(),
+        },
+    ];
+    let conversation = ConversationId::from(GroupId(Uuid::from_u128(7)));
+    let in_group =
+        |command| Command::Conversation { app: app(), conversation: conversation.clone(), actor: ann.clone(), command };
+    let mut commands = of_group.map(in_group).to_vec();
+    let changes = [TeamChange::ShowEmails(true), TeamChange::MembersAddGuests(false)].map(AppChange::Team).to_vec();
+    commands.push(Command::Cluster(ClusterCommand::App { app: app(), command: AppCommand::Change { changes } }));
+    golden(Kind::Entry, "entry_group_setup", &EntryBatch { time_ms: TIME_MS, commands });
+}

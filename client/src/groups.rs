@@ -12,7 +12,13 @@ use crate::error::RequestError;
 impl Client {
     /// Reads the group's settings.
     pub async fn group(&self, group: GroupId) -> Result<GroupInfo, RequestError> {
-        match *self.ask(&Request::Group { group, read: ReadMode::default() }).await? {
+        let request = Request::Group {
+            group,
+            read: ReadMode::default(),
+            #[cfg(feature = "latest")]
+            outsiders: false,
+        };
+        match *self.ask(&request).await? {
             ServerFrame::Group { info, .. } => Ok(info),
             _ => Err(RequestError::UnexpectedAnswer),
         }

@@ -141,6 +141,9 @@ impl GroupKind {
     }
 }
 
+/// With the value `member`, this attribute lets every member pin messages. It needs feature level 9.
+pub const PINS_ATTRIBUTE: &str = "@pins";
+
 /// Checks a key of an attribute or the name of a set of permissions.
 fn is_key(key: &str) -> bool {
     let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_' | '.');
@@ -188,7 +191,7 @@ impl GroupChange {
             Self::Announcement(words) if words.is_empty() => Ok(()),
             Self::Announcement(words) => Ok(text::check_long(words, limits::ANNOUNCEMENT_BYTES)?),
             Self::Attribute { key, value } => {
-                if !is_key(key) {
+                if !is_key(key) && key != PINS_ATTRIBUTE {
                     return Err(ChangeError::Key);
                 }
                 Ok(value.iter().try_for_each(|value| text::check_long(value, limits::ATTRIBUTE_VALUE_BYTES))?)

@@ -248,6 +248,21 @@ pub enum ConversationCommand<F: Form = SealedForm> {
     SetLive {
         rate: Option<u32>,
     },
+    /// Feature level 9: creates a group with these settings. If the actor is the app itself, the group has no owner.
+    #[cfg(feature = "latest")]
+    CreateGroupWith {
+        name: String,
+        members: Vec<UserId>,
+        kind: GroupKind,
+        settings: Vec<GroupChange>,
+    },
+    /// Feature level 9: a report with the message as the conversation's leader has read it.
+    #[cfg(feature = "latest")]
+    ReportWith {
+        seq: u64,
+        text: F::Text,
+        message: Box<crate::event::ReportedMessage>,
+    },
 }
 
 /// A change of a member's part in a thread.
@@ -262,39 +277,58 @@ pub enum ThreadChange {
 }
 
 impl<F: Form> ConversationCommand<F> {
+    /// The members besides the actor, if the command creates a group.
+    pub fn first_members(&self) -> Option<&[UserId]> {
+        match self {
+            Self::CreateGroup { members, .. } => Some(members),
+            #[cfg(feature = "latest")]
+            Self::CreateGroupWith { members, .. } => Some(members),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn is_report(&self) -> bool {
+        match self {
+            Self::Report { .. } => true,
+            #[cfg(feature = "latest")]
+            Self::ReportWith { .. } => true,
+            _ => false,
+        }
+    }
+
     /// Returns true if repeating the command after an unknown outcome changes nothing and has the same result.
     pub fn repeatable(&self) -> bool {
-        matches!(
-            self,
-            Self::Send { .. }
-                | Self::CreateGroup { .. }
-                | Self::MarkRead { .. }
-                | Self::ChangeGroup { .. }
-                | Self::SetPicture { .. }
-                | Self::Poll { .. }
-                | Self::Call { .. }
-                | Self::SetLive { .. }
-                | Self::Unban { .. }
-                | Self::Unmute { .. }
-                | Self::SetNickname { .. }
-                | Self::RevokeInvite { .. }
-                | Self::Edit { .. }
-                | Self::EditWithMentions { .. }
-                | Self::Recall { .. }
-                | Self::AskContact { .. }
-                | Self::RemoveContact
-                | Self::Block { .. }
-                | Self::MarkDelivered { .. }
-                | Self::DeleteForMe { .. }
-                | Self::ForgetMember
-                | Self::Unlist { .. }
-                | Self::Hold { .. }
-                | Self::Report { .. }
-                | Self::EndHold { .. }
-                | Self::EndReport { .. }
-                | Self::MarkReadFor { .. }
-                | Self::Thread { .. }
-        )
+        self.first_members().is_some()
+            || self.is_report()
+            || matches!(
+                self,
+                Self::Send { .. }
+                    | Self::MarkRead { .. }
+                    | Self::ChangeGroup { .. }
+                    | Self::SetPicture { .. }
+                    | Self::Poll { .. }
+                    | Self::Call { .. }
+                    | Self::SetLive { .. }
+                    | Self::Unban { .. }
+                    | Self::Unmute { .. }
+                    | Self::SetNickname { .. }
+                    | Self::RevokeInvite { .. }
+                    | Self::Edit { .. }
+                    | Self::EditWithMentions { .. }
+                    | Self::Recall { .. }
+                    | Self::AskContact { .. }
+                    | Self::RemoveContact
+                    | Self::Block { .. }
+                    | Self::MarkDelivered { .. }
+                    | Self::DeleteForMe { .. }
+                    | Self::ForgetMember
+                    | Self::Unlist { .. }
+                    | Self::Hold { .. }
+                    | Self::EndHold { .. }
+                    | Self::EndReport { .. }
+                    | Self::MarkReadFor { .. }
+                    | Self::Thread { .. }
+            )
     }
 
     /// Returns true if other users see something new from the actor.
@@ -319,24 +353,24 @@ impl<F: Form> ConversationCommand<F> {
 
     /// Returns true if the command may change the members or their roles.
     pub fn changes_members(&self) -> bool {
-        matches!(
-            self,
-            Self::CreateGroup { .. }
-                | Self::Join { .. }
-                | Self::Leave
-                | Self::Invite { .. }
-                | Self::Kick { .. }
-                | Self::Ban { .. }
-                | Self::AnswerJoin { .. }
-                | Self::SetRole { .. }
-                | Self::ChangeGroup { change: GroupChange::Join(_) }
-                | Self::ForgetMember
-        )
+        self.first_members().is_some()
+            || matches!(
+                self,
+                Self::Join { .. }
+                    | Self::Leave
+                    | Self::Invite { .. }
+                    | Self::Kick { .. }
+                    | Self::Ban { .. }
+                    | Self::AnswerJoin { .. }
+                    | Self::SetRole { .. }
+                    | Self::ChangeGroup { change: GroupChange::Join(_) }
+                    | Self::ForgetMember
+            )
     }
 
     /// Returns true if a live room accepts the command from a user who is no member, and makes the user one.
     pub fn admits_to_live_room(&self) -> bool {
-        matches!(self, Self::Send { .. } | Self::Hold { .. } | Self::Report { .. })
+        matches!(self, Self::Send { .. } | Self::Hold { .. }) || self.is_report()
     }
 
     /// Returns true for commands about the relation of two users. Their private conversation may not exist yet.
@@ -358,10 +392,9 @@ impl<F: Form> ConversationCommand<F> {
     /// Users whose accounts must exist before the command is proposed.
     pub fn required_users(&self) -> &[UserId] {
         match self {
-            Self::CreateGroup { members, .. } => members,
             Self::Invite { users } => users,
             Self::Ban { user, .. } => std::slice::from_ref(user),
-            _ => &[],
+            other => other.first_members().unwrap_or_default(),
         }
     }
 }
@@ -483,6 +516,14 @@ impl ConversationAction {
                 C::Hold { client_msg_id, digest, body, relations, filter }
             }
             Self::Report { seq, text } => C::Report { seq, text: sealer.seal_request(&text)? },
+            #[cfg(feature = "latest")]
+            Self::ReportWith { seq, text, message } => {
+                C::ReportWith { seq, text: sealer.seal_request(&text)?, message }
+            }
+            #[cfg(feature = "latest")]
+            Self::CreateGroupWith { name, members, kind, settings } => {
+                C::CreateGroupWith { name, members, kind, settings }
+            }
             Self::ForgetMember | Self::Unlist { .. } | Self::EndHold { .. } | Self::EndReport { .. } => return None,
         })
     }

@@ -94,6 +94,10 @@ impl<F: Form> ConversationCommand<F> {
             | Self::SetPicture { .. }
             | Self::Call { command: CallCommand::Answer { .. } | CallCommand::Renew { .. } }
             | Self::SetLive { rate: Some(_) } => Reach::Shows,
+            #[cfg(feature = "latest")]
+            Self::CreateGroupWith { .. } => Reach::Shows,
+            #[cfg(feature = "latest")]
+            Self::ReportWith { .. } => Reach::Protects,
         }
     }
 
@@ -102,7 +106,7 @@ impl<F: Form> ConversationCommand<F> {
         if let Self::SetRole { user, role: Role::Admin | Role::Owner } = self {
             return std::slice::from_ref(user);
         }
-        if let Self::CreateGroup { members: users, .. } | Self::Invite { users } = self { users } else { &[] }
+        if let Self::Invite { users } = self { users } else { self.first_members().unwrap_or_default() }
     }
 }
 
@@ -158,6 +162,9 @@ impl ConversationAction {
             | Self::SetPicture { .. }
             | Self::Call { .. }
             | Self::SetLive { .. } => None,
+            // Only the app's backend creates such a group, and its names are the app's own.
+            #[cfg(feature = "latest")]
+            Self::CreateGroupWith { .. } | Self::ReportWith { .. } => None,
         }
     }
 }

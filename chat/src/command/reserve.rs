@@ -126,6 +126,8 @@ fn of_conversation(command: &ConversationCommand) -> bool {
         | ConversationCommand::RemoveContact
         | ConversationCommand::ForgetMember => true,
         ConversationCommand::Block { on } => *on,
+        #[cfg(feature = "latest")]
+        ConversationCommand::CreateGroupWith { .. } | ConversationCommand::ReportWith { .. } => false,
         ConversationCommand::SetLive { rate } => rate.is_none(),
         // Open calls go on and end. A renewal only replaces records.
         ConversationCommand::Call { command } => !matches!(command, CallCommand::Answer { .. }),

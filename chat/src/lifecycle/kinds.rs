@@ -162,6 +162,8 @@ pub const REVIEWS: Lifecycle = Lifecycle {
     ..BOOKKEEPING
 };
 pub const REPORTS: Lifecycle = Lifecycle { copy: Part("messages"), ..REVIEWS };
+/// Sealed with the author's key, and removed with the report.
+pub const REPORTED_MESSAGES: Lifecycle = REVIEWS.erased(Unreadable).preserved();
 
 /// The key of a private conversation has both users.
 pub const MESSAGE_INDEX: Lifecycle = Lifecycle { remains: UserId, hold: Kept, ..BOOKKEEPING };

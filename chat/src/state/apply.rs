@@ -93,8 +93,7 @@ fn apply_to_conversation<V: View>(
     moderation::require_not_muted(overlay, scope, command)?;
     match dispatch(overlay, scope, command) {
         Err(ApplyError::Rejected(ErrorCode::NotAMember)) if command.admits_to_live_room() => {
-            let is_report = matches!(command, ConversationCommand::Report { .. });
-            live::admit(overlay, scope, is_report, |overlay| dispatch(overlay, scope, command))
+            live::admit(overlay, scope, command.is_report(), |overlay| dispatch(overlay, scope, command))
         }
         result => result,
     }
@@ -111,7 +110,13 @@ fn dispatch<V: View>(
         ConversationCommand::Send { client_msg_id, digest, body, relations } => {
             message::send(overlay, scope, *client_msg_id, *digest, body, relations.as_deref())
         }
-        ConversationCommand::CreateGroup { name, members, kind } => group::create(overlay, scope, name, members, *kind),
+        ConversationCommand::CreateGroup { name, members, kind } => {
+            group::create(overlay, scope, name, members, *kind, &[])
+        }
+        #[cfg(feature = "latest")]
+        ConversationCommand::CreateGroupWith { name, members, kind, settings } => {
+            group::create(overlay, scope, name, members, *kind, settings)
+        }
         ConversationCommand::Join { invite, text } => joining::join(overlay, scope, invite.as_ref(), text),
         ConversationCommand::Leave => membership::leave(overlay, scope),
         ConversationCommand::Invite { users } => membership::invite(overlay, scope, users),
@@ -169,7 +174,11 @@ fn dispatch<V: View>(
             let content = HeldContent { digest: *digest, body, relations: relations.as_deref(), filter };
             review::hold(overlay, scope, *client_msg_id, &content)
         }
-        ConversationCommand::Report { seq, text } => review::report(overlay, scope, *seq, text),
+        ConversationCommand::Report { seq, text } => review::report(overlay, scope, *seq, text, None),
+        #[cfg(feature = "latest")]
+        ConversationCommand::ReportWith { seq, text, message } => {
+            review::report(overlay, scope, *seq, text, Some(message))
+        }
         ConversationCommand::EndHold { client_msg_id } => review::end_hold(overlay, scope, *client_msg_id),
         ConversationCommand::EndReport { seq } => review::end_report(overlay, scope, *seq),
     }

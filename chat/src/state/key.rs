@@ -42,8 +42,9 @@ pub(crate) use space::{Space, in_declared_space};
 use space::{of_app, of_cluster};
 
 pub(crate) use app::{
-    account_kind, accounts, api_key, api_keys, app_counts, app_files, app_inbox, app_logo, app_team, deactivated,
-    hook_maker, incoming_hook, invitation, invitations, profiles, reads_all, waiting_newcomer,
+    account_kind, accounts, api_key, api_keys, app_counts, app_files, app_inbox, app_logo, app_people, app_team,
+    deactivated, default_people, hook_maker, incoming_hook, invitation, invitations, profiles, reads_all,
+    waiting_newcomer,
 };
 pub(crate) use call::{call, call_due, calls, calls_due, calls_due_at, open_call, open_calls, parse_call};
 pub(crate) use disclosure::{disclosure, disclosure_head, disclosures, parse_disclosure};
@@ -77,8 +78,8 @@ pub(crate) use privacy::{
 pub(crate) use reaction::{further_reactions, reactor_page, reactor_pages};
 pub(crate) use review::{
     all_held, all_reports, filter, filters, held, held_from_backend, held_from_backend_of, held_of, open_report,
-    open_reports, open_reports_in, parse_held, parse_report, parse_review_order, report, reports_of, review_indexing,
-    review_order, review_orders,
+    open_reports, open_reports_in, parse_held, parse_report, parse_review_order, report, reported_message,
+    reported_messages, reports_of, review_indexing, review_order, review_orders,
 };
 pub(crate) use space::{ConversationPart, StackKey, conversation_of};
 pub(crate) use staff::{

@@ -81,8 +81,8 @@ pub use poll::{ballot, open_ballots, poll, polls, polls_due};
 pub use privacy::{consent, consent_lines, known_conversations, policies, request, requests, requests_due};
 pub use reaction::{reactions, reactors};
 pub use review::{
-    ReviewPosition, ScannedReviews, StoredReview, filters, held_message, is_held_from_backend, reports_of, reviews,
-    scan_reviews,
+    ReviewPosition, ScannedReviews, StoredReview, filters, held_message, is_held_from_backend, reported_message,
+    reports_of, reviews, scan_reviews,
 };
 pub use standing::{member_since_ms, refused_until_ms};
 pub use thread::{

@@ -89,7 +89,7 @@ pub use reaction::{FurtherReactions, ReactorPage};
 pub use receipt::HiddenRead;
 pub use review::{AppFilter, HeldFromBackend, HeldMessage, MessageReport, OpenReport, ReviewIndexing, ReviewOrder};
 pub use staff::{ClosedStaff, RetiredRoot, RootSecrets, StaffAccount, StaffLogouts};
-pub use team::{AppLogo, AppTeam, GroupGrant, HookMaker, IncomingHook, MemberGrants, WaitingNewcomer};
+pub use team::{AppLogo, AppPeople, AppTeam, GroupGrant, HookMaker, IncomingHook, MemberGrants, WaitingNewcomer};
 pub use thread::{FollowedThread, FollowedThreads, ThreadAnswer, ThreadFollower, ThreadHead, ThreadRun};
 pub use user::{
     Burning, Deleted, Expiring, ItemPlace, ItemsHead, ItemsInUse, MailedUser, Mentioned, MessageMentions, Pair,

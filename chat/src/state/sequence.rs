@@ -61,6 +61,8 @@ pub(crate) fn require_allowed_for_app<E>(
     let is_group = matches!(scope.conversation, ConversationId::Group(_));
     let is_allowed = match command {
         ConversationCommand::Recall { .. } => true,
+        #[cfg(feature = "latest")]
+        ConversationCommand::CreateGroupWith { .. } => is_group,
         ConversationCommand::Poll { command } => !matches!(command, PollCommand::Vote { .. }),
         ConversationCommand::Call { command } => matches!(command, CallCommand::End { .. } | CallCommand::Due { .. }),
         ConversationCommand::Send { .. }

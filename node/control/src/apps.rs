@@ -3,7 +3,7 @@
 use chat::app::{AppChange, FileLimits, GroupMessages, LoginPolicy, ProfilesBy, Registration, Scope};
 use chat::app_client::AppClient;
 use chat::ids::{AppId, GroupId, KeyId};
-use chat::state::record::AppTeam;
+use chat::state::record::{AppPeople, AppTeam};
 use chat::user::Strangers;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -125,7 +125,15 @@ pub struct AppSettingsInfo {
     #[serde(default)]
     pub require_factor: bool,
     #[serde(default)]
-    pub team: AppTeam,
+    pub team: TeamSettings,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TeamSettings {
+    #[serde(flatten)]
+    pub chosen: AppTeam,
+    #[serde(flatten)]
+    pub people: AppPeople,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -191,7 +199,7 @@ impl From<chat::app::AppSettings> for AppSettingsInfo {
             case_sensitive_ids: false,
             password_reset: false,
             require_factor: false,
-            team: AppTeam::default(),
+            team: TeamSettings::default(),
         }
     }
 }

@@ -122,6 +122,14 @@ server_frames! {
         re: u64,
         #[serde(flatten)]
         info: group::GroupInfo,
+        /// With `outsiders`: the members who have limited accounts.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "is_default")]
+        guests: u64,
+        /// With `outsiders`: the members who are bots or incoming webhooks.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "is_default")]
+        apps: u64,
     },
     /// The response to `join_requests`.
     JoinRequests { re: u64, group: GroupId, requests: Vec<group::JoinRequest>, more: bool },
@@ -202,6 +210,14 @@ server_frames! {
         #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         limited: Vec<UserId>,
+        /// Those who are bots or incoming webhooks.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        apps: Vec<UserId>,
+        /// Their mail addresses, if the app shows them to colleagues.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "is_default")]
+        addresses: std::collections::BTreeMap<UserId, String>,
     },
     /// The response to `readers`: the number of members who have read and received the message, and a page of these
     /// members.
@@ -312,6 +328,18 @@ server_frames! {
         #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "is_default")]
         more: bool,
+        /// Those who have limited accounts.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        limited: Vec<UserId>,
+        /// Those who are bots or incoming webhooks.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        apps: Vec<UserId>,
+        /// Their mail addresses, if the app shows them to colleagues.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "is_default")]
+        addresses: std::collections::BTreeMap<UserId, String>,
     },
     /// The response to `schedule` and `remind`.
     LaterItem { re: u64, item: Box<LaterItem> },

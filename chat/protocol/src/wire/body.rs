@@ -174,6 +174,12 @@ impl Degrees {
     }
 }
 
+impl std::fmt::Display for Degrees {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        (f64::from(self.0) / Self::PER_DEGREE).fmt(f)
+    }
+}
+
 impl Serialize for Degrees {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_f64(f64::from(self.0) / Self::PER_DEGREE)

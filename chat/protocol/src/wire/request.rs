@@ -151,11 +151,13 @@ requests! {
     Ping = "ping" -> "pong", Session,
     /// Ends the session. The device gets no more notifications.
     Logout = "logout", Session,
-    /// Returns the name, settings and roles of a group.
+    /// Returns the name, settings and roles of a group. `outsiders` counts guests and apps among its first 2,000 members.
     Group = "group" -> "group", Groups {
         group: GroupId,
         #[serde(default, skip_serializing_if = "ReadMode::is_linearizable")]
         read: ReadMode,
+        #[serde(default, skip_serializing_if = "is_default")]
+        outsiders if "latest": bool,
     },
     /// Changes one setting of a group.
     ChangeGroup = "change_group" -> "ack", Groups { group: GroupId, change: GroupChange },

@@ -10,7 +10,7 @@ use crate::state::incidents::{incident, muting, notice};
 use crate::state::key;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::privacy::disclosure;
-use crate::state::record::ClusterSettings;
+use crate::state::record::{AppPeople, ClusterSettings};
 use crate::state::view::View;
 
 pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterCommand) -> ApplyResult<Outcome, V> {
@@ -99,6 +99,10 @@ fn establish<V: View>(
     overlay.store(key::cluster_settings(), &settings);
     if level > OLDEST {
         level::set_shard_level(overlay, level);
+    }
+    // A new restriction is on only for new clusters.
+    if level >= crate::level::COLLEAGUES {
+        overlay.store(key::default_people(), &AppPeople { members_add_guests: false, ..AppPeople::default() });
     }
     Ok(done(false))
 }

@@ -8,7 +8,7 @@ use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::ids::{AppId, GroupId, KeyId};
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
-use crate::state::record::{AppLogo, AppTeam, HookMaker, IncomingHook, Record, WaitingNewcomer};
+use crate::state::record::{AppLogo, AppPeople, AppTeam, HookMaker, IncomingHook, Record, WaitingNewcomer};
 use crate::state::view::View;
 use crate::state::{apps, key, query};
 use crate::team::{
@@ -35,9 +35,25 @@ pub(super) fn change<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, change:
             team.sign_up_domains = domains;
         }
         TeamChange::WelcomeGroups(groups) => team.welcome_groups = groups,
+        TeamChange::ShowEmails(on) => return change_people(overlay, app, |people| people.show_emails = on),
+        TeamChange::MembersAddGuests(on) => {
+            return change_people(overlay, app, |people| people.members_add_guests = on);
+        }
     }
     overlay.store(key::app_team(app), &team);
     Ok(team == before)
+}
+
+fn change_people<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    app: &AppId,
+    change: impl FnOnce(&mut AppPeople),
+) -> ApplyResult<bool, V> {
+    let before = people(&*overlay, app).map_err(ApplyError::View)?;
+    let mut after = before;
+    change(&mut after);
+    overlay.store(key::app_people(app), &after);
+    Ok(after == before)
 }
 
 #[cfg_attr(not(feature = "latest"), allow(dead_code, reason = "only that feature has the command"))]
@@ -184,6 +200,13 @@ fn load<V: View, T: Record>(meta: &V, key: &[u8]) -> Result<Option<T>, V::Error>
 
 pub fn settings<V: View>(meta: &V, app: &AppId) -> Result<AppTeam, V::Error> {
     Ok(load(meta, &key::app_team(app))?.unwrap_or_default())
+}
+
+pub fn people<V: View>(meta: &V, app: &AppId) -> Result<AppPeople, V::Error> {
+    match load(meta, &key::app_people(app))? {
+        Some(own) => Ok(own),
+        None => Ok(load(meta, &key::default_people())?.unwrap_or_default()),
+    }
 }
 
 /// A `data:` URL, or an empty text.

@@ -57,6 +57,7 @@ pub(crate) fn create<V: View>(
     name: &str,
     members: &[UserId],
     kind: GroupKind,
+    changes: &[GroupChange],
 ) -> ApplyResult<Outcome, V> {
     require_group(scope)?;
     require(text::check_name(name).is_ok(), ErrorCode::InvalidField)?;
@@ -70,26 +71,43 @@ pub(crate) fn create<V: View>(
     }
     let members = other_users(scope, members);
     counts::count(overlay, scope.app, |counts| counts.groups += 1)?;
-    sequence::store_member(overlay, scope, scope.actor, &Member::new(Role::Owner, 1, 1));
-    outbox::push_list_change(overlay, scope, scope.actor, 1, true)?;
+    let mut settings = first_settings(kind, changes, overlay.time_ms)?;
+    let has_owner = !sequence::is_app_outside(scope, scope.actor);
+    if has_owner {
+        sequence::store_member(overlay, scope, scope.actor, &Member::new(Role::Owner, 1, 1));
+        outbox::push_list_change(overlay, scope, scope.actor, 1, true)?;
+        settings.admins.insert(scope.actor.clone());
+    }
     for user in &members {
         sequence::store_member(overlay, scope, user, &Member::new(Role::Member, 1, 0));
         outbox::push_list_change(overlay, scope, user, 1, true)?;
     }
-    let mut settings = GroupSettings::new(kind);
-    settings.admins.insert(scope.actor.clone());
     store_settings(overlay, scope, &settings);
     let conversation = Conversation {
         name: Some(name.to_owned()),
         created_by: scope.actor.clone(),
         created_ms: overlay.time_ms,
         head: 0,
-        members: members.len() as u64 + 1,
+        members: members.len() as u64 + u64::from(has_owner),
         digest: [0; 32],
         guarded: settings.restricts_messages(),
     };
+    if changes.contains(&GroupChange::Findable(true)) {
+        findable::set(overlay, scope, &conversation, &settings, true)?;
+    }
     let event = Event::GroupCreated { by: scope.actor.clone(), name: name.to_owned(), members };
     sequence::append(overlay, scope, conversation, event).map(made)
+}
+
+fn first_settings<E>(kind: GroupKind, changes: &[GroupChange], now_ms: u64) -> Result<GroupSettings, ApplyError<E>> {
+    let mut settings = GroupSettings::new(kind);
+    for change in changes {
+        // Only members can have permissions, and that is checked when they are granted.
+        require(change.check().is_ok() && !matches!(change, GroupChange::Permissions { .. }), ErrorCode::InvalidField)?;
+        settings.change(change, now_ms);
+    }
+    require(settings.attributes.len() <= limits::ATTRIBUTES, ErrorCode::LimitReached)?;
+    Ok(settings)
 }
 
 /// Makes the previous owner an admin.

@@ -3,6 +3,7 @@
 use uuid::Uuid;
 
 use crate::directory::DirectoryPerson;
+use crate::event::ReportedMessage;
 use crate::factor::StoredFactors;
 use crate::ids::{ClientMsgId, DeviceId, UserId};
 use crate::privacy::Right;
@@ -32,6 +33,10 @@ pub(super) fn of(key: &[u8], value: &[u8]) -> Option<Preserved> {
                 author,
                 PreservedContent::Report { seq, text: MessageReport::from_bytes(value).text },
             )
+        }
+        PreservedKind::Reported => {
+            let ReportedMessage { author, id, body } = ReportedMessage::from_bytes(value);
+            in_conversation(first, author.as_str().as_bytes(), PreservedContent::Reviewed { id, body })
         }
         PreservedKind::JoinRequest => {
             in_conversation(first, last, PreservedContent::JoinRequest(JoinRequest::from_bytes(value).text))

@@ -73,3 +73,13 @@ pub(crate) fn account_kind(app: &AppId, user: &UserId) -> Bytes {
 pub(crate) fn deactivated(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::Deactivated, &[], user.as_str().as_bytes())
 }
+
+/// Metadata shard.
+pub(crate) fn app_people(app: &AppId) -> Bytes {
+    of_app(app, Space::AppPeople, &[], b"")
+}
+
+/// Metadata shard. It applies to the apps that have no such record.
+pub(crate) fn default_people() -> Bytes {
+    of_cluster(Space::AppPeople, b"")
+}

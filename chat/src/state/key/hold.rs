@@ -21,6 +21,7 @@ pub(crate) fn preserved(app: &AppId, author: &UserId, digest: &[u8]) -> Bytes {
 pub(crate) enum PreservedKind {
     Reviewed,
     Report,
+    Reported,
     JoinRequest,
     Nickname,
     Item,
@@ -41,6 +42,7 @@ static KINDS: [Option<PreservedKind>; 256] = {
     let mut kinds = [None; 256];
     kinds[Space::HeldMessage as usize] = Some(PreservedKind::Reviewed);
     kinds[Space::MessageReport as usize] = Some(PreservedKind::Report);
+    kinds[Space::ReportedMessage as usize] = Some(PreservedKind::Reported);
     kinds[Space::JoinRequest as usize] = Some(PreservedKind::JoinRequest);
     kinds[Space::Nickname as usize] = Some(PreservedKind::Nickname);
     kinds[Space::UserItem as usize] = Some(PreservedKind::Item);

@@ -54,6 +54,15 @@ pub(crate) fn report(app: &AppId, conversation: &ConversationId, by: &UserId, se
     of_app(app, Space::MessageReport, &parts(&ConversationPart::new(conversation), by), &seq.to_be_bytes())
 }
 
+/// The messages that one user has reported in one conversation.
+pub(crate) fn reported_messages(app: &AppId, conversation: &ConversationId, by: &UserId) -> Bytes {
+    of_app(app, Space::ReportedMessage, &parts(&ConversationPart::new(conversation), by), b"")
+}
+
+pub(crate) fn reported_message(app: &AppId, conversation: &ConversationId, by: &UserId, seq: u64) -> Bytes {
+    of_app(app, Space::ReportedMessage, &parts(&ConversationPart::new(conversation), by), &seq.to_be_bytes())
+}
+
 /// The open reports of one user in all conversations of this shard.
 pub(crate) fn open_reports(app: &AppId, by: &UserId) -> Bytes {
     of_app(app, Space::OpenReport, &[by.as_str().as_bytes()], b"")

@@ -208,6 +208,8 @@ pub(crate) enum Space {
     AddressHolder = 69,
     AppAddressIndex = 77,
     ItemsInUse = 78,
+    ReportedMessage = 79,
+    AppPeople = 86,
 }
 
 /// Passes the bytes of a key to `write`, in pieces. The pieces of `last` form one part.

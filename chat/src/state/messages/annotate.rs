@@ -174,7 +174,7 @@ pub(crate) fn react<V: View>(
     append_event(overlay, scope, conversation, member, event).map(made)
 }
 
-/// Both users can pin in a private conversation. In a group it needs a permission.
+/// Both users can pin in a private conversation. In a group it needs a permission, unless the group lets all members pin.
 pub(crate) fn pin<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
@@ -184,7 +184,10 @@ pub(crate) fn pin<V: View>(
     let (conversation, member) = sequence::require_member(overlay, scope)?;
     moderation::require_may_annotate(overlay, scope, &conversation, &member)?;
     let private = matches!(scope.conversation, ConversationId::Private(..));
-    require(private || has_group_permission(overlay, scope, &member, Permission::Pin)?, ErrorCode::Forbidden)?;
+    let may_pin = private
+        || has_group_permission(overlay, scope, &member, Permission::Pin)?
+        || overlay.level >= crate::level::GROUP_SETUP && group::settings(overlay, scope)?.lets_members_pin();
+    require(may_pin, ErrorCode::Forbidden)?;
     // A pin can always be removed, because it takes one of few places.
     if on {
         sequence::require_visible(overlay, scope, &member, target)?;

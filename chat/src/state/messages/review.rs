@@ -4,7 +4,7 @@ use super::ids::first_use;
 use super::review_index;
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
-use crate::event::{Relations, SealedBody};
+use crate::event::{Relations, ReportedMessage, SealedBody};
 use crate::ids::{ClientMsgId, ConversationId, UserId};
 use crate::level::since;
 use crate::limits;
@@ -80,6 +80,7 @@ pub(crate) fn report<V: View>(
     scope: &CommandScope<'_>,
     seq: u64,
     text: &SealedText,
+    message: Option<&ReportedMessage>,
 ) -> ApplyResult<Outcome, V> {
     let CommandScope { app, conversation, actor } = scope;
     let (_, member) = sequence::require_member(overlay, scope)?;
@@ -98,6 +99,9 @@ pub(crate) fn report<V: View>(
         overlay.store(key::open_report(app, conversation, actor, seq), &OpenReport { time_ms: overlay.time_ms });
     }
     overlay.store(key.clone(), &MessageReport { time_ms: overlay.time_ms, text: text.clone() });
+    if let Some(message) = message {
+        overlay.store(key::reported_message(app, conversation, actor, seq), message);
+    }
     review_index::add(overlay, app, &key)?;
     Ok(done(false))
 }
@@ -131,6 +135,10 @@ pub(crate) fn end_report<V: View>(
     if overlay.load::<OpenReport>(&counted)?.is_some() {
         overlay.remove(counted);
     }
+    let message = key::reported_message(scope.app, scope.conversation, scope.actor, seq);
+    if overlay.load::<ReportedMessage>(&message)?.is_some() {
+        overlay.remove(message);
+    }
     Ok(done(ended.is_none()))
 }
 
@@ -150,7 +158,7 @@ pub(crate) fn remove_all_of<V: View>(
     let mut removed = !reviews.is_empty();
     let marks = key::held_from_backend_of(app, conversation, user);
     let counted = key::open_reports_in(app, conversation, user);
-    for prefix in [marks, counted] {
+    for prefix in [marks, counted, key::reported_messages(app, conversation, user)] {
         for (key, _) in overlay.scan(&prefix, limits::REVIEWS_OF_USER)? {
             overlay.remove(key);
             removed = true;

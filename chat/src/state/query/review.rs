@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 
 use super::load::load;
+use crate::event::ReportedMessage;
 use crate::ids::{AppId, ClientMsgId, ConversationId, KeyId, UserId};
 use crate::limits;
 use crate::state::key;
@@ -75,6 +76,17 @@ pub fn held_message<V: View>(
     id: ClientMsgId,
 ) -> Result<Option<HeldMessage>, V::Error> {
     load(view, &key::held(app, conversation, author, id))
+}
+
+/// The message as it was when the user reported it. Reports from before feature level 9 have none.
+pub fn reported_message<V: View>(
+    view: &V,
+    app: &AppId,
+    conversation: &ConversationId,
+    by: &UserId,
+    seq: u64,
+) -> Result<Option<ReportedMessage>, V::Error> {
+    load(view, &key::reported_message(app, conversation, by, seq))
 }
 
 /// A user's open reports in a conversation, with the seqs of the messages.

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::event::{Relations, SealedBody};
+use crate::event::{Relations, ReportedMessage, SealedBody};
 use crate::filter::{FilterAction, FilterRule};
 use crate::sealed::SealedText;
 use crate::state::key::Space;
@@ -68,6 +68,7 @@ stored! {
     } => REVIEWS.preserved();
     HeldFromBackend in HeldFromBackend: REVIEW { time_ms: G2 } => REVIEWS;
     MessageReport in MessageReport: REVIEW { time_ms: G2, text: G4 } => REPORTS.preserved();
+    ReportedMessage in ReportedMessage: REVIEW { author: G2, id: G2, body: G4 } => REPORTED_MESSAGES;
     OpenReport in OpenReport: REVIEW { time_ms: G2 } => REVIEWS;
     ReviewOrder in ReviewOrder: REVIEW { time_ms: G2 } => REVIEWS;
     ReviewIndexing in ReviewIndexing: REVIEW [ Through: G3, Complete: G1 ] => IN_TRANSIT;

@@ -22,6 +22,22 @@ pub struct AppTeam {
     pub has_had_sign_up: bool,
 }
 
+/// What an app's users see of each other, and may do with guests. An app without a record has that of the cluster, which
+/// exists if it was founded at feature level 9 or later.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct AppPeople {
+    pub show_emails: bool,
+    pub members_add_guests: bool,
+}
+
+impl Default for AppPeople {
+    fn default() -> Self {
+        Self { show_emails: false, members_add_guests: true }
+    }
+}
+
 /// It has a record of its own, so that logins do not read it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -94,6 +110,7 @@ stored! {
         title: G1, logo_version: G1, meeting_url: G1, direct_calls: G1, sign_up_domains: G1, welcome_groups: G1,
         has_had_sign_up: G1,
     } => APP_SETTINGS;
+    AppPeople in AppPeople: APP { show_emails: G1, members_add_guests: G1 } => APP_SETTINGS;
     AppLogo in AppLogo: APP { url: G1 } => APP_SETTINGS;
     Invitation in Invitation: APP {
         name: G1, hash: G1, by: G1, is_limited: G1, groups: G1, address: G1, expires_ms: G1, uses: G1, taken: G1,

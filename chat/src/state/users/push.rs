@@ -5,12 +5,13 @@ use bytes::Bytes;
 use crate::command::{Outcome, Revoked};
 use crate::errors::ErrorCode;
 use crate::ids::{AppId, DeviceId, UserId};
+use crate::level::since;
 use crate::limits;
 use crate::push::{AppPush, PushCarrier, PushCommand};
 use crate::sealed::SealedText;
 use crate::state::key;
 use crate::state::overlay::{ApplyResult, Overlay, done, require};
-use crate::state::record::{Account, MailedUser, PushAddresses, PushRegistration, Record};
+use crate::state::record::{Account, Device, MailedUser, PushAddresses, PushRegistration, Record};
 use crate::state::view::View;
 
 pub(crate) fn register<V: View>(
@@ -106,10 +107,43 @@ pub(crate) fn remove_revoked<V: View>(
     which: &Revoked,
 ) -> ApplyResult<(), V> {
     let prefix = key::pushes(app, user);
-    for (key, _) in work.scan(&prefix, limits::USER_DEVICES)? {
+    let mut staying = Vec::new();
+    let mut ended = Vec::new();
+    for (key, value) in work.scan(&prefix, limits::USER_DEVICES)? {
         let device = key.get(prefix.len()..).and_then(|id| DeviceId::new(std::str::from_utf8(id).ok()?).ok());
-        if device.is_none_or(|device| which.ends(&device)) {
-            remove(work, app, user, key)?;
+        match device {
+            Some(device) if !which.ends(&device) => {
+                staying.push((device, PushRegistration::from_bytes(&value).since_ms))
+            }
+            device => ended.push((key, device)),
+        }
+    }
+    for (key, device) in ended {
+        if let Some(device) = device.filter(|_| work.level >= since::REINSTALLED_APPS) {
+            remove_replaced(work, app, user, &device, &staying)?;
+        }
+        remove(work, app, user, key)?;
+    }
+    Ok(())
+}
+
+/// Removes the registrations of earlier installations of the device's app: they have the same addresses, and were not
+/// used since the device first appeared. `others` has the devices with the times of their registrations.
+fn remove_replaced<V: View>(
+    work: &mut Overlay<'_, V>,
+    app: &AppId,
+    user: &UserId,
+    device: &DeviceId,
+    others: &[(DeviceId, u64)],
+) -> ApplyResult<(), V> {
+    let addresses_key = |device: &DeviceId| key::push_addresses(app, user, device.as_str().as_bytes());
+    let Some(addresses) = work.load::<PushAddresses>(&addresses_key(device))? else { return Ok(()) };
+    let Some(Device { first_seen_ms, .. }) = work.load(&key::device(app, user, device))? else { return Ok(()) };
+    for (other, registered_ms) in others {
+        let login_ms = work.load::<Device>(&key::device(app, user, other))?.map_or(0, |known| known.last_login_ms);
+        let is_same = work.load::<PushAddresses>(&addresses_key(other))?.as_ref() == Some(&addresses);
+        if is_same && login_ms.max(*registered_ms) <= first_seen_ms {
+            remove(work, app, user, key::push(app, user, other))?;
         }
     }
     Ok(())

@@ -17,6 +17,7 @@ pub mod html;
 pub(crate) mod language;
 pub(crate) mod later;
 pub mod notify;
+pub(crate) mod outsiders;
 pub mod privacy;
 pub mod search;
 pub(crate) mod spellings;

@@ -36,6 +36,13 @@ pub(crate) fn address_of_user(target: &Value) -> Option<[u8; 16]> {
     address_hash(target, "token").filter(|_| target["carrier"] == "backend")
 }
 
+/// Devices that share a backend's token are told apart by this: only one of the same platform can be the app's earlier
+/// installation, whose registration a logout ends too.
+pub(crate) fn address_on_platform(target: &Value, platform: &str) -> Option<[u8; 16]> {
+    let address = [&address_of_user(target)?, platform.as_bytes()].concat();
+    blake3::derive_key("campanile push address on a platform", &address).first_chunk().copied()
+}
+
 impl PushNotifier {
     /// Indexes the registrations from before feature level 8, once for each shard that this node comes to lead.
     pub(super) async fn index_old_registrations(self) {

@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 
 use actix_web::{delete, get, patch, post, put, web};
-use chat::app::system_user;
+use chat::app::{is_system, system_user};
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::event::Role;
-use chat::group::{GroupChange, GroupKind, JoinMode, Rights, Visibility};
+use chat::group::{GroupChange, GroupKind, GroupSettings, JoinMode, Rights, Visibility};
 use chat::ids::{AppId, ConversationId, GroupId, UserId};
-use chat::limits;
 use chat::permission::PermissionSet;
 use chat::state::{apps, query};
+use chat::user::AccountKind;
 use chat::wire::group::GroupInfo;
+use chat::{level, limits};
 use cluster::{Cluster, ShardView};
 use futures_util::future::try_join_all;
 use node_base::apps::group_info::group_info;
@@ -25,11 +26,11 @@ use uuid::Uuid;
 
 use super::Done;
 use super::call::{ApiCall, read_all, view};
-use super::forms::{Change, ConversationName, Join, Kind, May, Permitted, Rank, Seen, UserName};
 use super::input::{JsonBody, Parameters, null_as_default};
 use super::problem::{ApiProblem, Refusals};
-use super::users::existing_accounts;
+use super::users::{User, existing_accounts};
 use crate::messaging::history::{ErasedUsers, nickname};
+use crate::people::outsiders;
 
 /// Number of groups that a search reads at once.
 const GROUPS_READ: usize = 500;
@@ -42,50 +43,101 @@ pub(crate) struct NewGroup {
     /// A UUIDv7 of your choice. The same request again creates no second group. Without an id, the service chooses one.
     #[schema(value_type = Option<Uuid>)]
     group: Option<GroupId>,
-    #[schema(value_type = UserName)]
-    owner: UserId,
+    /// Without an owner, only the backend manages the group. It is then of the kind `work`, and its members only write.
+    owner: Option<UserId>,
     #[schema(min_length = 1, max_length = 128)]
     name: String,
     #[serde(default, deserialize_with = "null_as_default")]
-    #[schema(value_type = Vec<UserName>, max_items = 500, required = false)]
+    #[schema(max_items = 500, required = false)]
     members: Vec<UserId>,
     #[serde(default, deserialize_with = "null_as_default")]
-    #[schema(value_type = Kind, required = false)]
+    #[schema(value_type = GroupKind, required = false)]
     kind: Option<GroupKind>,
+    join: Option<JoinMode>,
+    history: Option<Visibility>,
+    rights: Option<Rights>,
+    /// Users can find the group by its name.
+    findable: Option<bool>,
+    #[serde(default, deserialize_with = "null_as_default")]
+    #[schema(required = false)]
+    attributes: BTreeMap<String, String>,
+}
+
+impl NewGroup {
+    /// The settings that differ from those of the kind.
+    fn settings(&self) -> Result<Vec<GroupChange>, ApiProblem> {
+        let invalid = |message: String| ApiProblem::new(ErrorCode::InvalidField, message);
+        if self.attributes.len() > limits::ATTRIBUTES {
+            return Err(invalid(format!("attributes: at most {}", limits::ATTRIBUTES)));
+        }
+        let is_findable = self.findable == Some(true);
+        if is_findable && self.owner.is_none() && self.members.is_empty() {
+            return Err(invalid("findable: the group needs an owner or a member".to_owned()));
+        }
+        let send = GroupSettings::new(self.kind.unwrap_or_default()).rights.send;
+        let of_backend = self.owner.is_none().then_some(Rights { send, invite: Role::Owner, change_info: Role::Owner });
+        let chosen = [
+            self.join.map(GroupChange::Join),
+            self.history.map(GroupChange::History),
+            self.rights.or(of_backend).map(GroupChange::Rights),
+            is_findable.then_some(GroupChange::Findable(true)),
+        ];
+        let mut settings: Vec<GroupChange> = chosen.into_iter().flatten().collect();
+        for (key, value) in &self.attributes {
+            let attribute = GroupChange::Attribute { key: key.clone(), value: Some(value.clone()) };
+            attribute.check().map_err(|error| invalid(format!("attributes: {error}")))?;
+            settings.push(attribute);
+        }
+        Ok(settings)
+    }
 }
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct CreatedGroup {
     #[schema(value_type = Uuid)]
     group: GroupId,
-    #[schema(value_type = ConversationName)]
     conversation: ConversationId,
     /// The group existed already.
     duplicate: bool,
 }
 
-/// Creates a group on behalf of its owner.
+/// Creates a group, with its settings. Without an owner, or with settings other than `kind`, it needs feature level 9.
 #[utoipa::path(tag = "groups", request_body = NewGroup, responses((status = 200, description = "The group exists", body = CreatedGroup), Refusals), security(("api_key" = ["groups:write"])))]
 #[post("/groups")]
 pub(super) async fn create_group(
     call: ApiCall,
     body: JsonBody<NewGroup>,
 ) -> Result<web::Json<CreatedGroup>, ApiProblem> {
-    let NewGroup { group, owner, name, members, kind } = body.into_inner();
+    let new = body.into_inner();
+    let settings = new.settings()?;
+    let NewGroup { group, owner, name, members, kind, .. } = new;
     let invalid = |message: String| ApiProblem::new(ErrorCode::InvalidField, message);
     let name = display_name(&name, NamedBy::App).map_err(|error| invalid(format!("name: {error}")))?;
     check_user_count(&members)?;
-    let (_, active) = call.account(&owner).await.map_err(|problem| problem.about_user(&owner))?;
-    if !active {
-        return Err(ErrorCode::UserDeactivated.into());
+    if !settings.is_empty() && call.services().cluster.level() < level::GROUP_SETUP {
+        let message = "a group with settings or without an owner needs feature level 9: run campanile cluster upgrade";
+        return Err(ApiProblem::new(ErrorCode::NotSwitchedOn, message));
+    }
+    if let Some(owner) = &owner {
+        if is_system(owner) {
+            return Err(ApiProblem::new(ErrorCode::UserNotFound, "owner: leave it out for a group of the backend"));
+        }
+        let (_, active) = call.account(owner).await.map_err(|problem| problem.about_user(owner))?;
+        if !active {
+            return Err(ErrorCode::UserDeactivated.into());
+        }
     }
     let group = group.unwrap_or_else(|| GroupId(Uuid::now_v7()));
     let conversation = ConversationId::from(group);
-    // Backends rely on the protocol's default, which is open to all.
-    let kind = kind.unwrap_or(if call.staff.is_some() { GroupKind::Work } else { GroupKind::Public });
-    record_new_members(&call, group, &[std::slice::from_ref(&owner), members.as_slice()].concat()).await?;
-    let action = ConversationAction::CreateGroup { name, members: members.clone(), kind };
-    let done = call.run_action(conversation.clone(), owner, action).await;
+    // Backends of earlier releases rely on the protocol's default, which is open to all.
+    let is_open = call.staff.is_none() && owner.is_some();
+    let kind = kind.unwrap_or(if is_open { GroupKind::Public } else { GroupKind::Work });
+    record_new_members(&call, group, &[owner.as_slice(), members.as_slice()].concat()).await?;
+    let action = match settings.is_empty() {
+        true => ConversationAction::CreateGroup { name, members: members.clone(), kind },
+        false => ConversationAction::CreateGroupWith { name, members: members.clone(), kind, settings },
+    };
+    let done = call.run_action(conversation.clone(), owner.unwrap_or_else(system_user), action).await;
     let done = name_unknown_users(&call, members, done).await?;
     Ok(web::Json(CreatedGroup { group, conversation, duplicate: done.duplicate }))
 }
@@ -134,37 +186,33 @@ pub(crate) struct Group {
     #[schema(value_type = Uuid)]
     group: GroupId,
     name: String,
-    #[schema(value_type = Kind)]
     kind: GroupKind,
     members: u64,
     members_max: u64,
-    /// Missing if all members have left.
+    /// Missing if the backend manages the group, or if all members have left.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<UserName>)]
     owner: Option<UserId>,
     /// The name in the owner's profile. Only in lists of all groups, for the console.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(ignore)]
     owner_name: Option<String>,
-    #[schema(value_type = UserName)]
+    /// The members who are bots or incoming webhooks. Only for one group, for the console.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(ignore)]
+    apps: Option<u64>,
     created_by: UserId,
     created_ms: u64,
     /// The owner and the admins.
-    #[schema(value_type = Vec<UserName>)]
     admins: Vec<UserId>,
-    #[schema(value_type = Join)]
     join: JoinMode,
-    #[schema(value_type = Seen)]
     history: Visibility,
     /// The lowest role that may `send`, `invite`, `change_info`.
-    #[schema(value_type = May)]
     rights: Rights,
     mute_all: bool,
     /// The time when `mute_all` ends.
     #[serde(skip_serializing_if = "Option::is_none")]
     mute_all_until_ms: Option<u64>,
     /// The sets of permissions that members have beyond their role, by name.
-    #[schema(value_type = BTreeMap<String, Permitted>)]
     permissions: BTreeMap<String, PermissionSet>,
     slow_mode_ms: u64,
     announcement: String,
@@ -195,6 +243,7 @@ impl Group {
         Self {
             owner,
             owner_name: None,
+            apps: None,
             group: info.group,
             name: info.name,
             kind: info.kind,
@@ -225,8 +274,15 @@ impl Group {
 pub(super) async fn get_group(call: ApiCall, group: web::Path<GroupId>) -> Result<web::Json<Group>, ApiProblem> {
     let group = group.into_inner();
     call.await_shards([call.services().cluster.conversation_shard(&call.app, &group.into())]).await?;
-    let group = call.gather(move |call, cluster| Group::read(call, cluster, group)).await?;
-    Ok(web::Json(group.ok_or(ErrorCode::NotAMember)?))
+    let group = call.gather(move |call, cluster| {
+        let mut found = Group::read(call, cluster, group)?;
+        if let Some(found) = found.as_mut().filter(|_| call.staff.is_some()) {
+            let view = view(cluster, cluster.conversation_shard(&call.app, &group.into()))?;
+            found.apps = Some(outsiders::count(cluster, &view, &call.app, &group.into())?.apps);
+        }
+        Ok::<_, StorageError>(found)
+    });
+    Ok(web::Json(group.await?.ok_or(ErrorCode::NotAMember)?))
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -348,7 +404,7 @@ pub(super) async fn run_as_app(
 #[serde(deny_unknown_fields)]
 pub(crate) struct ChangeGroup {
     /// One change, as in docs/build/groups.md: `{"name": "New"}`, `{"mute_all": true}`, `{"join": "approval"}`.
-    #[schema(value_type = Change, example = json!({"name": "New"}))]
+    #[schema(example = json!({"name": "New"}))]
     change: GroupChange,
 }
 
@@ -380,7 +436,6 @@ pub(super) async fn dissolve_group(call: ApiCall, group: web::Path<GroupId>) -> 
 #[into_params(parameter_in = Query)]
 pub(super) struct MemberWindow {
     /// Members after this user, in byte order.
-    #[param(value_type = Option<UserName>)]
     pub(super) after: Option<UserId>,
     /// At most 500.
     #[param(minimum = 1)]
@@ -396,9 +451,7 @@ pub(crate) struct Members {
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Member {
-    #[schema(value_type = UserName)]
     user: UserId,
-    #[schema(value_type = Rank)]
     role: Role,
     /// The seq of the event that made the user a member.
     joined: u64,
@@ -409,6 +462,16 @@ pub(crate) struct Member {
     nickname: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     muted_until_ms: Option<u64>,
+    /// For the console, like the next two.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(ignore, value_type = Option<String>)]
+    kind: Option<AccountKind>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(ignore)]
+    active: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(ignore)]
+    mail_address: Option<String>,
 }
 
 /// Lists members in byte order of their ids.
@@ -435,9 +498,19 @@ pub(super) async fn list_members(
         let members = read_all(page.items, |(user, member)| {
             let nickname = nickname(&call.services().texts, &view, (app, &conversation, &user))?;
             let muted_until_ms = (member.muted_until_ms > now_ms).then_some(member.muted_until_ms);
-            let name = profile_name(call, cluster, &user)?;
-            let joined = member.joined;
-            Ok::<_, StorageError>(Member { user, role: member.role, joined, name, nickname, muted_until_ms })
+            let name = profile_name(call, cluster, &user);
+            let account = if call.staff.is_some() { User::find(call, cluster, &user)? } else { None };
+            Ok::<_, StorageError>(Member {
+                user,
+                role: member.role,
+                joined: member.joined,
+                name: name?,
+                nickname,
+                muted_until_ms,
+                kind: account.as_ref().map(|account| account.kind),
+                active: account.as_ref().map(|account| account.active),
+                mail_address: account.and_then(|account| account.mail_address),
+            })
         })?;
         Ok(Some(Members { members, more: page.more }))
     });
@@ -455,7 +528,7 @@ fn profile_name(call: &ApiCall, cluster: &Cluster, user: &UserId) -> Result<Opti
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewMembers {
-    #[schema(value_type = Vec<UserName>, min_items = 1, max_items = 500)]
+    #[schema(min_items = 1, max_items = 500)]
     users: Vec<UserId>,
 }
 
@@ -475,7 +548,7 @@ pub(super) async fn add_members(
 }
 
 /// Removes a member, who gets no later events. The owner cannot be removed.
-#[utoipa::path(tag = "groups", params(("group" = Uuid, Path), ("user" = UserName, Path)), responses((status = 200, description = "The user is not a member", body = Done), Refusals), security(("api_key" = ["groups:write"])))]
+#[utoipa::path(tag = "groups", params(("group" = Uuid, Path), ("user" = UserId, Path)), responses((status = 200, description = "The user is not a member", body = Done), Refusals), security(("api_key" = ["groups:write"])))]
 #[delete("/groups/{group}/members/{user}")]
 pub(super) async fn remove_member(
     call: ApiCall,
@@ -490,12 +563,11 @@ pub(super) async fn remove_member(
 #[serde(deny_unknown_fields)]
 pub(crate) struct SetRole {
     /// With `owner`, the previous owner becomes an admin.
-    #[schema(value_type = Rank)]
     role: Role,
 }
 
 /// Gives a member a role.
-#[utoipa::path(tag = "groups", params(("group" = Uuid, Path), ("user" = UserName, Path)), request_body = SetRole, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["groups:write"])))]
+#[utoipa::path(tag = "groups", params(("group" = Uuid, Path), ("user" = UserId, Path)), request_body = SetRole, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["groups:write"])))]
 #[put("/groups/{group}/members/{user}/role")]
 pub(super) async fn set_role(
     call: ApiCall,

@@ -6,6 +6,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use chat::app::system_user;
 use chat::command::{Command, ConversationCommand, Outcome};
 use chat::errors::ErrorCode;
+use chat::event::ReportedMessage;
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::query::{self, ReviewPosition, StoredReview};
@@ -19,12 +20,11 @@ use storage::StorageError;
 use utoipa::{IntoParams, ToSchema};
 
 use super::Done;
-use super::call::{ApiCall, blocking, storage_problem};
-use super::forms::{Content, ConversationName, UserName};
+use super::call::{ApiCall, blocking, storage_problem, view};
 use super::input::Parameters;
 use super::messages::{Sent, history_problem};
 use super::problem::{ApiProblem, Refusals};
-use crate::messaging::history::{HistoryReader, Viewer};
+use crate::messaging::history::{HistoryReader, ShownEvent, Viewer};
 
 /// Identifies a review. Encoded, this is the review's id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,16 +63,24 @@ pub(crate) struct Review {
     kind: ReviewKind,
     /// The time since which it waits, Unix milliseconds.
     time_ms: u64,
-    #[schema(value_type = ConversationName)]
     conversation: ConversationId,
     /// The author of the message. Missing if the message is deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<UserName>)]
     author: Option<UserId>,
     /// Missing if the message was recalled.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<Content>)]
     body: Option<Body>,
+    /// The message as it was when it was reported. Only if it has been changed or removed since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reported_body: Option<Body>,
+    /// The author has edited the reported message, before or after the report.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    edited: bool,
+    /// The reported message was recalled, or has expired.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    recalled: bool,
     /// The filter that holds the message.
     #[serde(skip_serializing_if = "Option::is_none")]
     filter: Option<String>,
@@ -81,7 +89,6 @@ pub(crate) struct Review {
     seq: Option<u64>,
     /// The user who reported the message.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<UserName>)]
     by: Option<UserId>,
     /// The text of the report.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -199,6 +206,9 @@ fn to_review(
                 author,
                 body,
                 filter,
+                reported_body: None,
+                edited: false,
+                recalled: false,
                 seq: None,
                 by: None,
                 text: None,
@@ -209,11 +219,17 @@ fn to_review(
             let reader = system_user();
             let now_ms = unix_ms();
             let event = span.events.first().filter(|event| event.seq() == seq);
+            let annotation = event.and_then(ShownEvent::annotation);
+            let edited = annotation.is_some_and(|annotation| !annotation.edits.is_empty());
+            let recalled = event.is_none() || annotation.is_some_and(|annotation| annotation.recalled.is_some());
             let event = event.map(|event| history.encoder().show(event, &Viewer::backend(&reader, now_ms)));
             let (author, body) = match event.transpose().map_err(history_problem)?.map(|event| event.content) {
                 Some(EventContent::Message { from, body, .. }) => (Some(from), body),
                 _ => (None, None),
             };
+            let (reported_author, reported_body) = reported_message(history, app, &conversation, &by, seq)?.unzip();
+            let reported_body = reported_body.filter(|reported| Some(reported) != body.as_ref());
+            let author = author.or(reported_author);
             let text = history.encoder().join_text(app, &conversation, &by, &report.text);
             let key = ReviewKey::Reported(conversation.clone(), by.clone(), seq);
             let kind = ReviewKind::Reported;
@@ -228,12 +244,31 @@ fn to_review(
                 author,
                 body,
                 filter,
+                reported_body,
+                edited,
+                recalled,
                 seq: Some(seq),
                 by: Some(by),
                 text,
             }
         }
     })
+}
+
+/// The author and the body that a report has kept. `None` once the author is erased. Blocks on storage.
+fn reported_message(
+    history: &HistoryReader,
+    app: &AppId,
+    conversation: &ConversationId,
+    by: &UserId,
+    seq: u64,
+) -> Result<Option<(UserId, Body)>, ApiProblem> {
+    let cluster = history.cluster();
+    let view = view(cluster, cluster.conversation_shard(app, conversation)).map_err(storage_problem)?;
+    let kept = query::reported_message(&view, app, conversation, by, seq).map_err(storage_problem)?;
+    let Some(ReportedMessage { author, id, body, .. }) = kept else { return Ok(None) };
+    let body = history.encoder().held_body(app, conversation, (&author, id), &body).map_err(history_problem)?;
+    Ok(body.map(|body| (author, body)))
 }
 
 /// Sends a held message on behalf of its author.

@@ -7,12 +7,12 @@ use chat::app::{is_forbidden_for_new, is_reserved};
 use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, IdError, UserId};
-use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::Account;
 use chat::state::{apps, query};
 use chat::team::AccountDetails;
 use chat::user::{AccountKind, ItemKey, Profile};
+use chat::{level, limits};
 use cluster::{Cluster, ShardView};
 use futures_util::future::join_all;
 use node_auth::registration::{self, RegistrationError};
@@ -20,17 +20,19 @@ use node_auth::{AccountStatus, account_status, foreign};
 use node_base::apps::quota;
 use node_control::users::shared_address_warning;
 use serde::{Deserialize, Serialize};
-use storage::{StorageError, TextKind, Texts};
+use storage::{StorageError, TextKind};
 use utoipa::{IntoParams, ToSchema};
 
 use super::Done;
 use super::call::{ApiCall, read_all, storage_problem, view};
-use super::forms::UserName;
 use super::input::{JsonBody, Parameters};
 use super::passwords::seal_password;
 use super::problem::{ApiProblem, ProblemBody, Refusals};
 use super::profiles::{check_kind, seal_address, seal_profile};
 use crate::people::search::{AddressWish, FoundUser, FoundUsers, Match, SearchQuery, SearchScope};
+
+/// Nodes send each other all users up to the end of a page.
+const SKIPPED_USERS: usize = 5_000;
 
 /// Users to create. Some may exist already.
 #[derive(Deserialize, ToSchema)]
@@ -44,7 +46,7 @@ pub(crate) struct Import {
 #[serde(deny_unknown_fields)]
 pub(crate) struct ImportedUser {
     // Read as text, so that an id that is not valid concerns this user alone.
-    #[schema(value_type = UserName)]
+    #[schema(value_type = UserId)]
     pub(super) user: String,
     /// 8 to 256 bytes of UTF-8. Without a password, the user logs in with the app's tokens only.
     #[schema(min_length = 2, max_length = 256)]
@@ -71,7 +73,7 @@ pub(crate) struct Imported {
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct ImportResult {
-    #[schema(value_type = UserName)]
+    #[schema(value_type = UserId)]
     user: String,
     /// False if the account existed already, or was not created.
     created: bool,
@@ -285,20 +287,23 @@ pub(super) fn check_not_erased(call: &ApiCall, user: &UserId) -> Result<(), ApiP
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct User {
-    #[schema(value_type = UserName)]
     user: UserId,
     /// The name in the user's profile.
     #[serde(skip_serializing_if = "Option::is_none")]
     name: Option<String>,
     created_ms: u64,
     /// The user can log in.
-    active: bool,
+    pub(super) active: bool,
     has_password: bool,
     /// `person`, `staff`, `bot`, `limited`, or `webhook` for the author of an incoming webhook.
     #[schema(value_type = String)]
-    kind: AccountKind,
+    pub(super) kind: AccountKind,
     /// The address itself is not returned.
     has_mail_address: bool,
+    /// Only for staff.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(ignore)]
+    pub(super) mail_address: Option<String>,
     /// The approximate end of the user's last session.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_seen_ms: Option<u64>,
@@ -313,20 +318,26 @@ pub(crate) struct User {
 }
 
 impl User {
+    /// Returns `None` for a user without an account.
+    pub(super) fn find(call: &ApiCall, cluster: &Cluster, user: &UserId) -> Result<Option<Self>, StorageError> {
+        let home = view(cluster, cluster.home_shard(&call.app, user))?;
+        let account = query::account(&home, &call.app, user)?;
+        account.map(|account| Self::read(call, &home, user.clone(), &account)).transpose()
+    }
+
     /// Reads the rest of the account in the user's home shard.
-    fn read(
-        home: &ShardView,
-        texts: &Texts,
-        app: &AppId,
-        user: UserId,
-        account: &Account,
-    ) -> Result<Self, StorageError> {
+    fn read(call: &ApiCall, home: &ShardView, user: UserId, account: &Account) -> Result<Self, StorageError> {
+        let app: &AppId = &call.app;
+        let texts = &call.services().texts;
         let name = texts.profile_name(home, app, &user);
         let status = account_status(home, app, &user);
         let kind = query::account_kind(home, app, &user);
         let mail_address = query::mail_address(home, app, &user);
         let last_seen_ms = query::last_seen(home, app, &user);
         let link = query::linked_account(home, app, &user);
+        let mail_address = mail_address?;
+        let shown_address = mail_address.as_ref().filter(|_| call.staff.is_some());
+        let shown_address = shown_address.map(|sealed| texts.open(app, &user, TextKind::MailAddress, sealed));
         Ok(Self {
             name: name?,
             user,
@@ -334,7 +345,8 @@ impl User {
             active: status? == AccountStatus::Active,
             has_password: account.password.is_some(),
             kind: kind?,
-            has_mail_address: mail_address?.is_some(),
+            has_mail_address: mail_address.is_some(),
+            mail_address: shown_address.filter(|address| !address.is_empty()),
             last_seen_ms: last_seen_ms?,
             directory: link?.map(|link| link.directory.to_string()),
             whole: false,
@@ -343,12 +355,12 @@ impl User {
 }
 
 /// Shows a user.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path)), responses((status = 200, description = "The user", body = User), Refusals), security(("api_key" = ["users:read"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), responses((status = 200, description = "The user", body = User), Refusals), security(("api_key" = ["users:read"])))]
 #[get("/users/{user}")]
 pub(super) async fn get_user(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<User>, ApiProblem> {
     let read = |home: &ShardView| {
         let account = query::account(home, &call.app, &user)?;
-        account.map(|account| User::read(home, &call.services().texts, &call.app, user.clone(), &account)).transpose()
+        account.map(|account| User::read(&call, home, user.clone(), &account)).transpose()
     };
     Ok(web::Json(call.read_home(&user, read).await?.ok_or(ErrorCode::UserNotFound)?))
 }
@@ -357,13 +369,17 @@ pub(super) async fn get_user(call: ApiCall, user: web::Path<UserId>) -> Result<w
 #[into_params(parameter_in = Query)]
 pub(super) struct UserWindow {
     /// Users after this one, in byte order.
-    #[param(value_type = Option<UserName>)]
     after: Option<UserId>,
     /// At most 100.
     #[param(minimum = 1)]
     limit: Option<usize>,
     /// Users whose name, id or mail address fits this text, the best match first. `after` has no effect then.
     search: Option<String>,
+    /// `name` lists users by their names, with `skip` instead of `after`. Apps with over a million users are listed by id.
+    #[param(pattern = "^(id|name)$")]
+    order: Option<String>,
+    /// With `order=name`: the number of users on the pages before.
+    skip: Option<usize>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -380,10 +396,23 @@ pub(super) async fn list_users(
     call: ApiCall,
     window: Parameters<UserWindow>,
 ) -> Result<web::Json<UserPage>, ApiProblem> {
-    let UserWindow { after, limit, search } = window.into_inner();
+    let UserWindow { after, limit, search, order, skip } = window.into_inner();
     let limit = super::page_limit(limit, limits::API_USERS)?;
+    let is_by_name = match order.as_deref() {
+        None | Some("id") => false,
+        Some("name") => call.services().cluster.level() >= level::COLLEAGUES,
+        Some(_) => return Err(ApiProblem::new(ErrorCode::InvalidField, "order: id or name")),
+    };
+    if skip.is_some_and(|skip| skip > SKIPPED_USERS) {
+        let message = format!("skip: at most {SKIPPED_USERS}: search, or list by id");
+        return Err(ApiProblem::new(ErrorCode::InvalidField, message));
+    }
     let page = match search.filter(|text| !text.trim().is_empty()) {
-        Some(text) => find_users(&call, text, limit).await?,
+        Some(text) => find_users(&call, text, 0, limit).await?,
+        None if is_by_name => match find_users(&call, String::new(), skip.unwrap_or(0), limit).await {
+            Err(problem) if problem.is(ErrorCode::LimitReached) => read_page(&call, after, limit).await?,
+            found => found?,
+        },
         None => read_page(&call, after, limit).await?,
     };
     call.count_rows(page.users.len());
@@ -404,7 +433,7 @@ async fn read_page(call: &ApiCall, after: Option<UserId>, limit: usize) -> Resul
         accounts.truncate(limit);
         let users = read_all(accounts, |(user, account)| {
             let home = view(cluster, cluster.home_shard(&call.app, &user))?;
-            User::read(&home, &call.services().texts, &call.app, user, &account)
+            User::read(call, &home, user, &account)
         })?;
         Ok(UserPage { users, more })
     });
@@ -412,16 +441,13 @@ async fn read_page(call: &ApiCall, after: Option<UserId>, limit: usize) -> Resul
 }
 
 /// Finds users by name, id or mail address.
-async fn find_users(call: &ApiCall, text: String, limit: usize) -> Result<UserPage, ApiProblem> {
-    let query = SearchQuery { text, scope: SearchScope::Staff, limit };
+async fn find_users(call: &ApiCall, text: String, skip: usize, limit: usize) -> Result<UserPage, ApiProblem> {
+    let query = SearchQuery { text, scope: SearchScope::Staff, limit: skip + limit };
     let FoundUsers { users, more } = call.services().user_search.find(&call.app, query).await?;
     let page = call.gather(move |call, cluster| {
-        let found = read_all(&users, |FoundUser { user, fit, .. }| {
-            let home = view(cluster, cluster.home_shard(&call.app, user))?;
-            let account = query::account(&home, &call.app, user)?;
-            let Some(account) = account else { return Ok(None) };
-            let found = User::read(&home, &call.services().texts, &call.app, user.clone(), &account)?;
-            Ok::<_, StorageError>(Some(User { whole: *fit == Match::Whole, ..found }))
+        let found = read_all(users.iter().skip(skip), |FoundUser { user, fit, .. }| {
+            let found = User::find(call, cluster, user)?;
+            Ok::<_, StorageError>(found.map(|found| User { whole: *fit == Match::Whole, ..found }))
         })?;
         Ok(UserPage { users: found.into_iter().flatten().collect(), more })
     });
@@ -429,14 +455,14 @@ async fn find_users(call: &ApiCall, text: String, limit: usize) -> Result<UserPa
 }
 
 /// Refuses a user's logins, and ends the user's sessions. Messages and groups stay as they are.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path)), responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[post("/users/{user}/deactivate")]
 pub(super) async fn deactivate_user(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<Done>, ApiProblem> {
     set_active(call, user.into_inner(), false).await
 }
 
 /// Lets a deactivated user log in again.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path)), responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[post("/users/{user}/activate")]
 pub(super) async fn activate_user(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<Done>, ApiProblem> {
     set_active(call, user.into_inner(), true).await

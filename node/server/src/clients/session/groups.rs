@@ -23,6 +23,7 @@ use storage::{StorageError, TextKind};
 use super::reads::{SessionReader, internal};
 use super::work::{Checked, PageRead, RequestRefusal, page_limit};
 use crate::messaging::history::{ErasedUsers, nickname};
+use crate::people::outsiders::{self, OutsiderCounts};
 
 /// Applies the rule for names. `chat::parse` has refused empty ones.
 fn clean_name(field: &str, name: &str) -> Checked<String> {
@@ -44,7 +45,7 @@ pub(super) fn set_nickname(nickname: Option<String>) -> Checked<ConversationActi
     Ok(ConversationAction::SetNickname { nickname: nickname.map(|name| clean_name("nickname", &name)).transpose()? })
 }
 
-pub(super) fn info(group: GroupId, read: ReadMode) -> PageRead {
+pub(super) fn info(group: GroupId, read: ReadMode, counts_outsiders: bool) -> PageRead {
     PageRead::of_conversation(group.into(), read, move |reader, re, conversation| {
         let view = reader.view(reader.shard(conversation))?;
         let Identity { app, user } = &*reader.caller;
@@ -55,7 +56,9 @@ pub(super) fn info(group: GroupId, read: ReadMode) -> PageRead {
         let stored_info = stored_info.map(|info| erased.hide_in_group(info));
         let muted_until_ms = (member.muted_until_ms > now_ms).then_some(member.muted_until_ms);
         let info = GroupInfo { muted_until_ms, ..stored_info.ok_or(ErrorCode::NotAMember)? };
-        Ok(encode(&ServerFrame::Group { re, info }))
+        let counts = counts_outsiders.then(|| outsiders::count(&reader.cluster, &view, app, conversation));
+        let OutsiderCounts { guests, apps } = counts.transpose().map_err(internal)?.unwrap_or_default();
+        Ok(encode(&ServerFrame::Group { re, info, guests, apps }))
     })
 }
 

@@ -45,6 +45,7 @@ mod rows;
 mod search;
 mod seats;
 mod shelves;
+mod standings;
 mod strangers;
 mod threads;
 mod unread;

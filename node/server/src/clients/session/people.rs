@@ -12,6 +12,7 @@ use node_auth::{AccountStatus, Identity, account_status};
 use node_base::net::frames::encode;
 
 use super::reads::{SessionReader, await_barriers, internal, read_all};
+use super::standings::UserStandings;
 use super::work::{Checked, PageRead, page_limit};
 use crate::people::search::{FoundUser, FoundUsers, Match, SearchQuery, SearchScope};
 
@@ -33,12 +34,19 @@ pub(super) fn find(text: String, group: Option<GroupId>, limit: Option<usize>) -
     let limit = page_limit(limit, limits::FIND_PEOPLE)?;
     Ok(PageRead::new(async move |reader, re| {
         let (found, more) = match group {
-            Some(group) => reader.find_members(group.into(), text, limit).await?,
-            None => reader.find_people(text, limit).await?,
+            Some(group) => reader.find_members(group.into(), text.clone(), limit).await?,
+            None => reader.find_people(text.clone(), limit).await?,
         };
-        let read = move |reader: &SessionReader| read_all(&found, |user| reader.person(user));
-        let people = reader.gather(read).await?.into_iter().flatten().collect();
-        Ok(encode(&ServerFrame::People { re, people, more }))
+        let read = move |reader: &SessionReader| {
+            let people: Vec<Person> = read_all(&found, |user| reader.person(user))?.into_iter().flatten().collect();
+            let users: Vec<UserId> = people.iter().map(|person| person.user.clone()).collect();
+            // Everybody is found by a complete id, also a stranger.
+            let by_id: Vec<UserId> =
+                users.iter().filter(|user| user.as_str().eq_ignore_ascii_case(text.trim())).cloned().collect();
+            let UserStandings { limited, apps, addresses } = reader.standings(&users, &reader.strangers(&by_id)?)?;
+            Ok(encode(&ServerFrame::People { re, people, more, limited, apps, addresses }))
+        };
+        reader.gather(read).await
     }))
 }
 

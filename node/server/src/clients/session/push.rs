@@ -90,8 +90,16 @@ async fn take_over(reader: &SessionReader, target: &Value) -> Result<Option<Vec<
     let Identity { app, user } = &*reader.caller;
     let cluster = &reader.cluster;
     let addresses = owners::address_hashes(target);
-    let own = |home: &ShardView| query::push_addresses(home, app, user, &reader.device);
-    let is_repeated = read_fresh(cluster, cluster.home_shard(app, user), own).await? == addresses;
+    let own = |home: &ShardView| {
+        let device = query::device(home, app, user, &reader.device);
+        Ok((query::push_addresses(home, app, user, &reader.device)?, device?))
+    };
+    let (known, device) = read_fresh(cluster, cluster.home_shard(app, user), own).await?;
+    let platform =
+        device.map(|it| reader.services.texts.open(app, user, TextKind::Platform(&reader.device), &it.platform));
+    let mut indexed = addresses.clone();
+    indexed.extend(owners::address_on_platform(target, &platform.unwrap_or_default()));
+    let is_repeated = known == indexed;
     let owners = |view: &ShardView| {
         addresses.iter().map(|address| query::push_owners(view, app, address)).collect::<Result<Vec<_>, _>>()
     };
@@ -111,5 +119,5 @@ async fn take_over(reader: &SessionReader, target: &Value) -> Result<Option<Vec<
             }
         }
     }
-    Ok((!is_repeated).then_some(addresses))
+    Ok((!is_repeated).then_some(indexed))
 }

@@ -204,7 +204,7 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
         R::Unban { group, user } => act(group, A::Unban { user }),
         R::Mute { group, user, duration_ms } => act(group, A::Mute { user, duration_ms }),
         R::Unmute { group, user } => act(group, A::Unmute { user }),
-        R::Group { group, read } => Page(groups::info(group, read)),
+        R::Group { group, read, outsiders } => Page(groups::info(group, read, outsiders)),
         R::Members { group, after, limit, read } => Page(groups::members(group, after, limit, read)?),
         R::JoinRequests { group, after, limit } => Page(groups::join_requests(group, after, limit)?),
         R::Bans { group, after, limit } => Page(groups::bans(group, after, limit)?),

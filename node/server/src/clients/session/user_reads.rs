@@ -9,7 +9,7 @@ use chat::event::{Event, SequencedEvent};
 use chat::ids::{ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::{apps, query};
-use chat::user::{AccountKind, Contact, ContactState, ItemKey, ItemValue, Profile};
+use chat::user::{Contact, ContactState, ItemKey, ItemValue, Profile};
 use chat::wire::{ReadMode, Reader as Receipts, ServerFrame, UserProfile};
 use node_auth::Identity;
 use node_base::net::frames::encode;
@@ -17,6 +17,7 @@ use security::detect::{Kind, Signal, SignalFacts};
 use storage::TextKind;
 
 use super::reads::{SessionReader, await_barriers, internal, read_all};
+use super::standings::UserStandings;
 use super::strangers::strangers;
 use super::work::{Checked, PageRead, page_limit};
 
@@ -68,22 +69,17 @@ impl SessionReader {
             let profiles = read_all(&users, |user| reader.profile(user));
             let states = read_all(&users, |user| {
                 let app = &reader.caller.app;
-                let is_deactivated =
-                    apps::is_deactivated(&reader.view(reader.cluster.home_shard(app, user))?, app, user);
-                Ok((reader.kind_of(user)?, is_deactivated.map_err(internal)?))
+                apps::is_deactivated(&reader.view(reader.cluster.home_shard(app, user))?, app, user).map_err(internal)
             });
             // Detection ignores strangers that cannot be determined.
-            let strangers = reader.strangers(&users).unwrap_or_default();
-            let mut deactivated = Vec::new();
-            let mut limited = Vec::new();
-            for (user, (kind, is_deactivated)) in
-                users.iter().zip(states?).filter(|(user, _)| !strangers.contains(user))
-            {
-                deactivated.extend(is_deactivated.then(|| user.clone()));
-                limited.extend((kind == AccountKind::Limited).then(|| user.clone()));
-            }
+            let strangers = reader.strangers(&users);
+            let standings = reader.standings(&users, strangers.as_deref().unwrap_or(&users));
+            let strangers = strangers.unwrap_or_default();
+            let deactivated = users.iter().zip(states?).filter(|(user, is_so)| *is_so && !strangers.contains(user));
+            let deactivated = deactivated.map(|(user, _)| user.clone()).collect();
             let profiles = profiles?.into_iter().flatten().collect();
-            Ok((ServerFrame::Profiles { re, profiles, deactivated, limited }, strangers))
+            let UserStandings { limited, apps, addresses } = standings?;
+            Ok((ServerFrame::Profiles { re, profiles, deactivated, limited, apps, addresses }, strangers))
         };
         let (frame, strangers) = self.gather(read).await?;
         strangers.iter().for_each(|stranger| self.report_stranger(stranger));

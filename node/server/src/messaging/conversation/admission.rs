@@ -1,4 +1,4 @@
-//! The parts of an admission to a group that other shards know: blocks, the rule for strangers, and locked accounts.
+//! The parts of an admission to a group that other shards know: blocks, the rules for strangers and guests, and locked accounts.
 
 use std::collections::HashSet;
 
@@ -9,7 +9,8 @@ use chat::errors::ErrorCode;
 use chat::event::Role;
 use chat::group::JoinMode;
 use chat::ids::{ConversationId, ShardId, UserId};
-use chat::state::{containment, query};
+use chat::state::{containment, query, team};
+use chat::user::AccountKind;
 use cluster::{Cluster, ShardView};
 use futures_util::future::{join_all, try_join_all};
 use node_auth::{AccountStatus, account_status};
@@ -40,9 +41,43 @@ pub(super) async fn check(
     if let ConversationAction::Join { invite: Some(code), .. } = action {
         return check_invite(cluster, key, code).await;
     }
+    if let ConversationAction::Invite { users } = action {
+        check_guests(cluster, key, actor, users).await?;
+    }
     let makes_owner = matches!(action, ConversationAction::SetRole { role: Role::Owner, .. });
     let addition = Addition { cluster, group: key, actor, guards_users, groups_of_actor: OnceCell::new() };
     try_join_all(action.added_users().iter().map(|user| addition.check_accepts(user, makes_owner))).await.map(drop)
+}
+
+/// A guest reads what the members wrote for colleagues, so only an admin lets one in, unless the app allows more.
+async fn check_guests(
+    cluster: &Cluster,
+    ConversationKey { app, conversation }: &ConversationKey,
+    actor: &UserId,
+    users: &[UserId],
+) -> Result<(), ActionFailure> {
+    let meta = cluster.view(ShardId::META).ok_or(ActionFailure::Internal)?;
+    if team::people(&meta, app).or(Err(ActionFailure::Unavailable))?.members_add_guests {
+        return Ok(());
+    }
+    let added_by_member = |view: &ShardView| {
+        let role = query::role(view, app, conversation, actor);
+        let members: Vec<_> = users.iter().map(|user| query::member(view, app, conversation, user)).collect();
+        let members = members.into_iter().collect::<Result<Vec<_>, _>>()?;
+        let is_checked = role? == Some(Role::Member);
+        Ok(users
+            .iter()
+            .zip(members)
+            .filter(|(_, member)| is_checked && member.is_none())
+            .map(|(user, _)| user)
+            .collect())
+    };
+    let added: Vec<&UserId> = read(cluster, cluster.conversation_shard(app, conversation), added_by_member).await?;
+    let kind_of = |user| read(cluster, cluster.home_shard(app, user), move |home| query::account_kind(home, app, user));
+    match try_join_all(added.into_iter().map(kind_of)).await?.contains(&AccountKind::Limited) {
+        true => Err(ActionFailure::Rejected(ErrorCode::Forbidden)),
+        false => Ok(()),
+    }
 }
 
 /// The first of the users whom `actor` cannot add to the group. A block counts like any other reason: if only the

@@ -126,6 +126,12 @@ impl MessagePreparer {
         {
             return PreparedRequest::Answer(reply, self.find_sent(&actor, id).ok_or(failure));
         }
+        if let ConversationAction::Report { seq, text } = action {
+            action = match Box::pin(super::target::with_reported_message(&self.history, &self.key, seq, text)).await {
+                Ok(action) => action,
+                Err(failure) => return PreparedRequest::Answer(reply, Err(failure)),
+            };
+        }
         // Whom a backend puts into a group is the app's decision, in whichever user's name it acts.
         if admission::needs_check(&actor, &action)
             && !is_backend_session(order.session)

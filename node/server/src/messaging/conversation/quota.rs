@@ -34,17 +34,19 @@ fn check_growth(
 ) -> Result<(), QuotaExceeded> {
     let ConversationKey { app, conversation: id } = key;
     let added = match action {
-        ConversationAction::CreateGroup { members, .. } => members.len() as u64 + 1,
         ConversationAction::Invite { users } => users.len() as u64,
         ConversationAction::Join { .. } | ConversationAction::AnswerJoin { accept: true, .. } => 1,
-        _ => return Ok(()),
+        other => match other.first_members() {
+            Some(members) => members.len() as u64 + 1,
+            None => return Ok(()),
+        },
     };
     let Some(settings) = apps::record(cluster, app)?.map(|record| record.settings) else { return Ok(()) };
     let conversation = query::conversation(view, app, id)?;
-    let members = match (&conversation, action) {
+    let members = match (&conversation, action.first_members()) {
         // A repeated creation gets the answer of the first one.
-        (Some(_), ConversationAction::CreateGroup { .. }) => return Ok(()),
-        (None, ConversationAction::CreateGroup { .. }) if counts(cluster, app)?.groups >= settings.groups_max => {
+        (Some(_), Some(_)) => return Ok(()),
+        (None, Some(_)) if counts(cluster, app)?.groups >= settings.groups_max => {
             return Err(QuotaExceeded::Full);
         }
         (conversation, _) => conversation.as_ref().map_or(0, |conversation| conversation.members),

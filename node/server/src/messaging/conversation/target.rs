@@ -7,6 +7,7 @@ use chat::command::{ConversationAction, PlainBody};
 use chat::errors::ErrorCode;
 use chat::event::Event;
 use chat::ids::{ConversationId, UserId};
+use chat::level;
 use chat::state::query;
 use chat::wire::{Body, EventContent};
 use cluster::Cluster;
@@ -120,6 +121,26 @@ impl TargetEvent {
             _ => None,
         }
     }
+}
+
+/// Adds the message to a report, so that its author cannot change what the moderators read.
+pub(super) async fn with_reported_message(
+    history: &HistoryReader,
+    key: &ConversationKey,
+    seq: u64,
+    text: String,
+) -> Result<ConversationAction, ActionFailure> {
+    if history.cluster().level() < level::REPORTED_MESSAGES {
+        return Ok(ConversationAction::Report { seq, text });
+    }
+    let history = history.clone();
+    let ConversationKey { app, conversation } = key.clone();
+    let read = tokio::task::spawn_blocking(move || history.events(&app, &conversation, seq, 1, usize::MAX));
+    let span = read.await.map_err(|_| ActionFailure::Internal)?.map_err(|_| ActionFailure::Unavailable)?;
+    Ok(match span.events.first().filter(|shown| shown.seq() == seq).and_then(ShownEvent::as_reported) {
+        Some(message) => ConversationAction::ReportWith { seq, text, message: Box::new(message) },
+        None => ConversationAction::Report { seq, text },
+    })
 }
 
 fn pressed_button(body: &PlainBody) -> Option<String> {

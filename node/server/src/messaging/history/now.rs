@@ -2,7 +2,7 @@
 //! pins.
 
 use chat::body::{FileKey, files_of};
-use chat::event::{BodyKind, Event, SealedBody, SequencedEvent};
+use chat::event::{BodyKind, Event, ReportedMessage, SealedBody, SequencedEvent};
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::query;
@@ -52,6 +52,14 @@ impl ShownEvent {
 
     pub(crate) fn seq(&self) -> u64 {
         self.event.seq
+    }
+
+    /// The message with its current body, still sealed. `None` for other events, and after a recall.
+    pub(crate) fn as_reported(&self) -> Option<ReportedMessage> {
+        let Event::Message { author, client_msg_id, body: Some(body), .. } = &self.event.event else { return None };
+        let edit = self.state.as_ref().and_then(|state| state.edit.as_ref());
+        let (id, body) = edit.map_or((*client_msg_id, body), |(edit, body)| (edit.client_msg_id, body));
+        Some(ReportedMessage::new(author.clone(), id, body.clone()))
     }
 
     /// The changes of a message since it was sent, if there are any.

@@ -27,7 +27,7 @@ use node_base::operator_error::OperatorRefusal;
 use node_base::{metadata, picture};
 use node_control::apps::{
     AddApiKey, ApiKeyInfo, AppChanges, AppInfo, AppSettingsInfo, CreatedApiKey, NamedClient, NewApp, NewTokenKey,
-    TokenKeyInfo,
+    TeamSettings, TokenKeyInfo,
 };
 use storage::StorageError;
 
@@ -99,7 +99,7 @@ fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<
     let own_mail_address = apps::users_set_mail_address(meta, &app)?;
     let case_sensitive_ids = apps::has_case_sensitive_ids(meta, &app)?;
     let logins = apps::logins(meta, &app)?;
-    let team = team::settings(meta, &app)?;
+    let team = TeamSettings { chosen: team::settings(meta, &app)?, people: team::people(meta, &app)? };
     Ok(AppInfo {
         app,
         name: record.name,

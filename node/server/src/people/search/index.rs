@@ -152,9 +152,13 @@ fn fit(
         return None;
     }
     if text.is_empty() {
-        let is_listed = !is_staff && (entry.is_colleague || matches!(scope, SearchScope::Known(_)));
-        // Those who have a name come first.
-        return is_listed.then_some(if entry.name.is_empty() { Match::Words } else { Match::Beginning });
+        let is_listed = is_staff || entry.is_colleague || matches!(scope, SearchScope::Known(_));
+        // Those who have a name and can log in come first.
+        return is_listed.then_some(if entry.name.is_empty() || !entry.is_active {
+            Match::Words
+        } else {
+            Match::Beginning
+        });
     }
     if *entry.name == *text || *entry.mail_address == *text {
         return Some(Match::Whole);
@@ -207,10 +211,11 @@ mod tests {
             assert_eq!(found(text, SearchScope::Directory).first().map(String::as_str), Some("u-7f3a91"), "{text}");
         }
         assert_eq!(found("jurgen", SearchScope::Directory), ["u-7f3a91", "u-2"], "first names first");
+        assert_eq!(found("", SearchScope::Staff), ["u-2", "u-7f3a91", "muller", "u-4"]);
         assert_eq!(found("muller", SearchScope::Staff), ["muller", "u-7f3a91", "u-4"]);
         let schroeder = SearchedUser::new(&user("u-5"), "Schroeder", "", true);
         assert!(fit("schröder", &fold::words("schröder"), &SearchScope::Directory, &user("u-5"), &schroeder).is_some());
-        for text in ["urgen", "jurgen x", "  ", "?"] {
+        for text in ["urgen", "jurgen x", "?"] {
             assert_eq!(found(text, SearchScope::Staff), [""; 0], "{text}");
         }
     }

@@ -55,7 +55,8 @@ impl<R> ConversationCore<R> {
                 _ => {}
             }
         }
-        let open_to_all = matches!(action, ConversationAction::CreateGroup { .. } | ConversationAction::Join { .. })
+        let open_to_all = action.first_members().is_some()
+            || matches!(action, ConversationAction::Join { .. })
             || action.is_about_contact();
         // While a change of the members is in flight, the log decides: the user may be joining.
         let changing = self.pending.values().any(|pending| pending.changes_members);
