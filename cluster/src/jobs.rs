@@ -50,7 +50,7 @@ impl Job {
         match self {
             // These come back to each of their parts, however slowly.
             Self::FileSweep | Self::ReplicaComparison => Duration::MAX,
-            Self::AwayMail => Duration::from_secs(1_800),
+            Self::AwayMail | Self::Mail => Duration::from_secs(1_800),
             _ => Duration::from_secs(120),
         }
     }
@@ -78,6 +78,7 @@ jobs! {
     LegalHolds = "legal_holds", 360;
     LogCollection = "log_collection", 360;
     LogPurge = "log_purge", 30;
+    Mail = "mail", 5;
     Outbox = "outbox", 5;
     Placement = "placement", 60;
     PrivacyClaims = "privacy_claims", 60;
@@ -300,10 +301,17 @@ impl QuietShards {
     pub fn changed_led_shards(&self, cluster: &Cluster, now_ms: u64) -> Vec<ChangedShard> {
         let changed = |shard| {
             let applied = cluster.applied(shard);
-            let is_changed = cluster.leader(shard) == Some(cluster.node()) && !self.contains(shard, applied, now_ms);
+            let is_changed = !self.contains(shard, applied, now_ms);
             Some(ChangedShard { shard, applied, view: is_changed.then(|| cluster.view(shard))?? })
         };
-        (1..=cluster.shards()).map(ShardId).filter_map(changed).collect()
+        cluster.led_shards().into_iter().filter_map(changed).collect()
+    }
+}
+
+impl Cluster {
+    /// The shards of users and conversations that this node leads.
+    pub fn led_shards(&self) -> Vec<ShardId> {
+        (1..=self.shards()).map(ShardId).filter(|shard| self.leader(*shard) == Some(self.node())).collect()
     }
 }
 

@@ -8,7 +8,7 @@ use chat::feed::FeedCommand;
 use chat::ids::{AppId, ShardId};
 use chat::limits;
 use chat::state::query;
-use chat::state::record::FeedPage;
+use chat::state::record::{FeedHead, FeedPage};
 use cluster::jobs::{ChangedShard, Job, QuietShards};
 use cluster::{Cluster, ShardView};
 use node_base::clock::sure_ms;
@@ -49,10 +49,10 @@ async fn clean_up_shard(
     let Some(meta) = cluster.view(ShardId::META).filter(|_| !view.is_elsewhere()) else { return Ok(false) };
     let mut is_clean = true;
     for (app, _) in query::apps(&meta, limits::APPS)? {
-        let feeds = feed_commands(view, &app)?;
+        let head = query::feed_head(view, &app)?;
+        let feeds = head.as_ref().map_or(Ok(Vec::new()), |head| feed_commands(view, &app, head))?;
         let has_reviews = !query::scan_reviews(view, &app, None, 1)?.reviews.is_empty();
-        let has_full_page =
-            query::feed_head(view, &app)?.is_some_and(|head| head.next >= head.oldest + FeedPage::ITEMS);
+        let has_full_page = head.is_some_and(|head| head.next >= head.oldest + FeedPage::ITEMS);
         is_clean &= feeds.is_empty() && !has_reviews && !has_full_page;
         let expired = match sure_ms().filter(|_| has_reviews) {
             Some(now_ms) => reviews.step(cluster, shard, &app, now_ms).await?,
@@ -72,8 +72,7 @@ async fn clean_up_shard(
     Ok(is_clean)
 }
 
-fn feed_commands(view: &ShardView, app: &AppId) -> Result<Vec<FeedCommand>, StorageError> {
-    let Some(head) = query::feed_head(view, app)? else { return Ok(Vec::new()) };
+fn feed_commands(view: &ShardView, app: &AppId, head: &FeedHead) -> Result<Vec<FeedCommand>, StorageError> {
     let mut commands = Vec::new();
     if let Some(now_ms) = sure_ms() {
         let below = query::feed_since(view, app, now_ms.saturating_sub(limits::FEED_KEPT_MS))?;

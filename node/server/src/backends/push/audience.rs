@@ -9,13 +9,13 @@ use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::{FollowedThreads, Member};
 use chat::state::{apps, query, team};
-use chat::user::{ItemKey, ItemValue};
-use chat::wire::{Body, EventContent, PushTarget};
+use chat::user::{ItemKey, ItemValue, SILENT_UNTIL_MS};
+use chat::wire::{EventContent, PushTarget};
 use cluster::{Cluster, ShardView};
 use node_base::clock::unix_ms;
-use node_base::markup::shown_text;
 use storage::{StorageError, TextKind, Texts};
 
+use super::wording::{MessageOrigin, short_text};
 use crate::backends::app_events::{AppEvent, AppEvents, read_each};
 use crate::messaging::history::HistoryError;
 use crate::people::containment::hits_owner;
@@ -89,7 +89,7 @@ impl UnreadMessage {
             conversation: event.conversation().clone(),
             seq: event.seq(),
             from: from.clone(),
-            text: body.as_ref().and_then(text_of),
+            text: body.as_ref().and_then(short_text),
             only_to: only_to.clone(),
             mentioned: mentions.users.iter().cloned().collect(),
             mentions_all: mentions.all,
@@ -123,6 +123,11 @@ impl UnreadMessage {
         self.mentions_all || self.mentioned.contains(user)
     }
 
+    /// A mute lets mentions through, unless the user has chosen to get nothing.
+    fn passes_mute(&self, muted_until_ms: u64, is_mentioned: bool) -> bool {
+        muted_until_ms <= self.notified_ms || is_mentioned && muted_until_ms != SILENT_UNTIL_MS
+    }
+
     /// Returns true if a user's device gets notifications of the message: in quiet hours only of mentions.
     fn wakes(&self, user: &UserId, device: &PushTarget) -> bool {
         self.mentions(user) || !device.quiet.is_some_and(|quiet| quiet.has(self.notified_ms))
@@ -146,21 +151,10 @@ impl MemberFilter {
         let thread_read = message.thread.and_then(|thread| self.followed.read(thread));
         let is_mentioned = if self.only_mentions { message.mentioned.contains(user) } else { message.mentions(user) };
         let takes_part = if message.thread.is_some() { thread_read.is_some() } else { !self.only_mentions };
-        let is_wanted = is_mentioned || takes_part && self.muted_until_ms <= message.notified_ms;
+        let is_wanted = (is_mentioned || takes_part) && message.passes_mute(self.muted_until_ms, is_mentioned);
         let is_unread = message.seq > self.read.max(thread_read.unwrap_or(0)) && message.is_for(user);
         is_unread && is_wanted && devices.iter().any(|(_, device)| message.wakes(user, device))
     }
-}
-
-/// Maximum number of characters of a message in a notification.
-const TEXT_CHARS: usize = 500;
-
-fn text_of(body: &Body) -> Option<String> {
-    let text = match body {
-        Body::Text { text } | Body::Action { text } | Body::Buttons { text, .. } | Body::Pressed { text, .. } => text,
-        body => &body.attachment()?.text,
-    };
-    Some(shown_text(text).chars().take(TEXT_CHARS).collect::<String>()).filter(|text| !text.is_empty())
 }
 
 /// Conversations with unread messages.
@@ -176,15 +170,6 @@ impl UnreadConversations {
         let bytes: usize = all.iter().map(|conversation| conversation.text().as_str().len() + 3).sum();
         Self { count: all.len() as u64, names: (bytes <= UNREAD_BYTES).then_some(all) }
     }
-}
-
-/// Names that a notification shows.
-#[derive(Debug, Clone)]
-pub(super) struct MessageOrigin {
-    /// The author's display name, if there is one.
-    pub(super) name: Option<String>,
-    /// The app's name.
-    pub(super) title: String,
 }
 
 /// Reads the recipients of notifications, wherever the shards are held. Never blocks the calling thread.
@@ -291,8 +276,8 @@ impl Audience {
         if devices.is_empty() {
             return Ok(None);
         }
-        let is_muted = self.muted_until_ms(app, user, &message.conversation)? > message.notified_ms;
-        let is_wanted = message.mentions(user) || !is_muted;
+        let is_wanted =
+            message.passes_mute(self.muted_until_ms(app, user, &message.conversation)?, message.mentions(user));
         Ok(is_wanted.then(|| PushRecipient { user: user.clone(), devices }))
     }
 
@@ -441,10 +426,27 @@ impl Audience {
         count.await
     }
 
-    pub(super) async fn origin(&self, app: &AppId, author: &UserId) -> MessageOrigin {
-        let home = self.cluster.home_shard(app, author);
-        let name = self.cluster.reading(home, |view| self.texts.profile_name(view, app, author)).await;
-        MessageOrigin { name: name.and_then(Result::ok).flatten(), title: self.title(app) }
+    /// `shows_texts`: the app lets notifications show what was written, and so also in which group.
+    pub(super) async fn origin(&self, app: &AppId, message: &UnreadMessage, shows_texts: bool) -> MessageOrigin {
+        let name_of = async |user: &UserId| {
+            let name = self
+                .cluster
+                .reading(self.cluster.home_shard(app, user), |view| self.texts.profile_name(view, app, user));
+            name.await.and_then(Result::ok).flatten()
+        };
+        let mut mentioned = Vec::new();
+        let text = message.text.as_deref().unwrap_or_default();
+        for user in message.mentioned.iter().filter(|user| text.contains(user.as_str())) {
+            mentioned.extend(name_of(user).await.map(|name| (user.clone(), name)));
+        }
+        let mut group = None;
+        if shows_texts && matches!(message.conversation, ConversationId::Group(_)) {
+            let shard = self.cluster.conversation_shard(app, &message.conversation);
+            let record =
+                self.cluster.reading(shard, |view| query::conversation(view, app, &message.conversation)).await;
+            group = record.and_then(Result::ok).flatten().and_then(|record| record.name);
+        }
+        MessageOrigin { name: name_of(&message.from).await, title: self.title(app), group, mentioned }
     }
 
     /// Returns the name on the app's page, or else the app's name.

@@ -23,7 +23,7 @@ use super::away_candidates::{AwayCandidates, LIST_DELAY_MS};
 use super::{CHECK_INTERVAL, PushNotifier};
 use crate::backends::app_events::{AppEvents, read_each};
 use crate::messaging::history::HistoryError;
-use crate::people::notify::{AwayMailer, MissedMessages};
+use crate::people::notify::{AwayMailer, MissedMessages, SendError};
 
 /// Users in one read, and mails that are sent at once.
 const PAGE: usize = 256;
@@ -134,8 +134,7 @@ struct AwayCheck<'a> {
 impl AwayCheck<'_> {
     async fn run(mut self, candidates: &mut AwayCandidates) {
         let cluster = &self.push.0.audience.cluster;
-        let is_led = |shard: &ShardId| cluster.leader(*shard) == Some(cluster.node());
-        let homes: Vec<ShardId> = (1..=cluster.shards()).map(ShardId).filter(is_led).collect();
+        let homes = cluster.led_shards();
         if let Err(error) = candidates.update(cluster, self.app, &homes).await {
             self.fail(&error);
         }
@@ -229,11 +228,15 @@ impl AwayCheck<'_> {
         let audience = &self.push.0.audience;
         let missed =
             MissedMessages { app, name: audience.title(app), user, conversations, link: self.mail.link.clone() };
-        if !self.mailer.send(address, missed).await {
-            return;
+        let home = audience.cluster.home_shard(app, user);
+        if let Err(SendError { retry, .. }) = self.mailer.send(address, missed).await {
+            self.push.0.away_limits.give_back(app, home, audience.cluster.shards());
+            if retry {
+                return;
+            }
         }
         let command = Command::User { app: app.clone(), user: user.clone(), command: UserCommand::Mailed { at_ms } };
-        if let Err(error) = audience.cluster.submit(audience.cluster.home_shard(app, user), command).await {
+        if let Err(error) = audience.cluster.submit(home, command).await {
             tracing::debug!(%app, %error, "cannot record that a mail was sent: the user may get it twice");
         }
     }

@@ -60,7 +60,7 @@ impl AwayLimits {
     /// Counts a mail. Returns false if the app has had all of its mails today. The shards share them equally.
     pub(super) fn take(&self, app: &AppId, shard: ShardId, shards: u16, now_ms: u64) -> bool {
         let today = now_ms / DAY_MS;
-        let share = self.per_day.div_ceil(u64::from(shards.max(1)));
+        let share = self.share(shards);
         let mut all = self.sent.lock();
         all.retain(|_, (day, _)| *day == today);
         let (_, sent) = all.entry((app.clone(), shard)).or_insert((today, 0));
@@ -70,6 +70,17 @@ impl AwayLimits {
             tracing::warn!(event = "away_mail_limit", %app, %shard, "the app has sent all of its mails about missed messages today: [notify.mail] away_per_day");
         }
         is_left
+    }
+
+    /// A mail that the server has not accepted does not count.
+    pub(super) fn give_back(&self, app: &AppId, shard: ShardId, shards: u16) {
+        if let Some((_, sent)) = self.sent.lock().get_mut(&(app.clone(), shard)) {
+            *sent = (*sent).min(self.share(shards)).saturating_sub(1);
+        }
+    }
+
+    fn share(&self, shards: u16) -> u64 {
+        self.per_day.div_ceil(u64::from(shards.max(1)))
     }
 }
 
@@ -107,6 +118,8 @@ mod tests {
         let app = AppId::new("main").unwrap();
         let take = |shard, now_ms| limits.take(&app, ShardId(shard), 2, now_ms);
         assert_eq!([take(1, 0), take(1, 1), take(1, 2), take(2, 3)], [true, true, false, true]);
+        limits.give_back(&app, ShardId(1), 2);
+        assert_eq!([take(1, 4), take(1, 5)], [true, false]);
         assert!(take(1, DAY_MS));
     }
 }

@@ -76,7 +76,7 @@ impl PushSink {
             unread = self.notifier.unread(&self.app, &to.1, Some(&to.2)).await;
         }
         let connected = inner.connected.devices_of(&self.app, std::slice::from_ref(&to.1));
-        let (connected, origin) = join(connected, inner.audience.origin(&self.app, &message.from)).await;
+        let (connected, origin) = join(connected, self.origin(&message)).await;
         let kind = NotificationKind::Call(alert);
         message.text = Some(if is_shown { call.to_text() } else { kind.text().to_owned() });
         let mut notification = self.notification(&message, &origin, &to.1, unread, kind);

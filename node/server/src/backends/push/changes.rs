@@ -229,7 +229,7 @@ impl PushSink {
         let author = if let Replacement::Message(message) = &replacement { Some(message.from.clone()) } else { None };
         let notification = match replacement {
             Replacement::Message(message) => {
-                let origin = notifier.0.audience.origin(&self.app, &message.from).await;
+                let origin = self.origin(&message).await;
                 self.notification(&message, &origin, &to.1, unread, NotificationKind::Update)
             }
             Replacement::Gone(kind) => {

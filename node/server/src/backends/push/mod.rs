@@ -1,7 +1,7 @@
 //! Push notifications for devices whose app does not run. The node that leads a conversation notifies the members who
 //! have not read a message.
 //!
-//! - `sink`: notifies users of new messages. `audience`: the recipients of a message.
+//! - `sink`: notifies users of new messages. `audience`: the recipients of a message. `wording`: its words.
 //! - `changes`: updates notifications whose message was edited or removed. `notified`: what devices show.
 //! - `alarms`: reminders, which have notifications of their own. `calls`: notifications that ring.
 //! - `connected`: users who are connected on another device, and may read it there.
@@ -29,6 +29,7 @@ mod queue;
 mod retries;
 pub mod service;
 mod sink;
+mod wording;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;

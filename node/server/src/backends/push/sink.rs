@@ -14,10 +14,11 @@ use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::alarms::{alarm_topic, may_have_alarms};
-use super::audience::{MessageOrigin, PushRecipient, UnreadConversations, UnreadMessage};
+use super::audience::{PushRecipient, UnreadConversations, UnreadMessage};
 use super::changes::changed_messages;
 use super::notification::{Notification, NotificationKind};
 use super::notified::Notice;
+use super::wording::MessageOrigin;
 use super::{PushNotifier, push_consumer, topic};
 use crate::backends::app_events::AppEvent;
 use crate::backends::consumers::{Consumer, EventSink, JobFailure, JobResult};
@@ -87,6 +88,9 @@ impl PushSink {
         if let Some(name) = &origin.name {
             content["name"] = json!(name);
         }
+        if let Some(group) = &origin.group {
+            content["group"] = json!(group);
+        }
         let badge = unread.as_ref().map(|unread| unread.count);
         if let Some(badge) = badge {
             content["badge"] = json!(badge);
@@ -95,7 +99,10 @@ impl PushSink {
             content["quiet"] = json!(true);
         }
         if let Some(text) = &message.text {
-            content["text"] = json!(truncate_for_json(text, CONTENT_BYTES.saturating_sub(content.to_string().len())));
+            content["text"] = json!(truncate_for_json(
+                &origin.with_names(text),
+                CONTENT_BYTES.saturating_sub(content.to_string().len())
+            ));
         }
         let topic = match message.later_id {
             Some(id) => alarm_topic(&self.app, to, id),
@@ -105,11 +112,18 @@ impl PushSink {
         Notification { topic, content, title: origin.title.clone(), badge, unread, kind, call_token: None }
     }
 
+    fn shows_texts(&self) -> bool {
+        self.notifier.carriers_of(&self.app).is_some_and(|carriers| carriers.push.texts)
+    }
+
+    pub(super) async fn origin(&self, message: &UnreadMessage) -> MessageOrigin {
+        self.notifier.0.audience.origin(&self.app, message, self.shows_texts()).await
+    }
+
     async fn notify(&self, message: Arc<UnreadMessage>, recipients: Vec<PushRecipient>) {
         let users: Vec<UserId> = recipients.iter().map(|recipient| recipient.user.clone()).collect();
         let inner = &self.notifier.0;
-        let (connected, origin) =
-            join(inner.connected.devices_of(&self.app, &users), inner.audience.origin(&self.app, &message.from)).await;
+        let (connected, origin) = join(inner.connected.devices_of(&self.app, &users), self.origin(&message)).await;
         let origin = Arc::new(origin);
         let with_badge = recipients.len() <= MAX_BADGE_RECIPIENTS;
         let later =
@@ -204,7 +218,7 @@ impl PushSink {
 
     /// Reads events in their current state.
     pub(super) async fn read_events(&self, item: &FeedItem) -> Result<Vec<AppEvent>, String> {
-        let texts = self.notifier.carriers_of(&self.app).is_some_and(|carriers| carriers.push.texts);
+        let texts = self.shows_texts();
         let mut events = Vec::new();
         let mut rest = item.clone();
         // Long messages do not fit into one page.

@@ -112,9 +112,8 @@ async fn mail_link(services: &Services, visitor: &Visitor, named: Credentials) -
     };
     let Identity { app, user } = &identity;
     let link = page_link(&services.page_url, app.as_str(), user, "reset", &secret);
-    let name = apps::name(&services.cluster, app);
     // The address is read after the link was stored, so a link that works never goes to a former address.
-    let sent = services.notifier.mail_password_link("reset_link", app, &name, user, &link, until_ms).await;
+    let sent = services.notifier.mail_password_link("reset_link", &identity, &link, until_ms).await;
     sent.map(drop).map_err(|reason| WireError::new(ErrorCode::Unavailable, reason, ""))
 }
 

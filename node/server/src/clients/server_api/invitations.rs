@@ -15,6 +15,7 @@ use chat::team::{
 };
 use chat::{limits, text};
 use cluster::ShardView;
+use node_base::apps::quota;
 use node_base::apps::secret::ApiSecret;
 use node_base::clock::{display_utc, unix_ms};
 use node_base::mail_address;
@@ -24,14 +25,18 @@ use tokio::time::timeout;
 use utoipa::ToSchema;
 
 use super::Done;
-use super::call::{ApiCall, read_all, view};
+use super::call::{ApiCall, read_all, storage_problem, view};
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
+use super::unclaimed::{self, AddressAccount};
 use crate::clients::newcomers::first_missing_group;
 use crate::people::access::makers::GrantMakers;
+use crate::people::notify::SendError;
 
 /// The beginning of the ids that sign-up chooses.
 pub(super) const NEWCOMER_PREFIX: &str = "u-";
+/// In apps up to this size, the list of invitations also names the imported accounts that were claimed.
+const READ_ACCOUNTS: u64 = 20_000;
 const DAY_MS: u64 = 24 * 3_600 * 1_000;
 const USUAL_LIFETIME_MS: u64 = 7 * DAY_MS;
 const LIFETIME_MS_MAX: u64 = 90 * DAY_MS;
@@ -74,6 +79,13 @@ pub(crate) struct CreatedInvitation {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(ignore, value_type = Option<Object>)]
     leads_into: Option<Vec<NewcomerGroup>>,
+    /// The address has this imported account, which nobody has used. The person gets it, and it keeps its kind.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    claims: Option<UserId>,
+    /// Why the mail server has not accepted the mail yet. The node keeps trying.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mail_waits: Option<String>,
 }
 
 /// A group that an invitation opens. It has only its id while groups cannot be read.
@@ -197,11 +209,10 @@ pub(super) async fn add_invitation(
     let address = new.mail_address.as_deref().map(|text| mail_address::read(text.trim())).transpose();
     let address = address.map_err(|reason| invalid(reason.replacen("address", "mail_address", 1)))?;
     let written = address.as_ref().map(ToString::to_string);
-    let holders = call.services().user_search.address_holders(&call.app, written.as_deref().into_iter()).await?;
-    if let Some(holder) = holders.first() {
-        let message = format!("user {} has this mail address: add that account to the groups", holder.user);
-        return Err(ApiProblem::new(ErrorCode::AccountExists, message));
-    }
+    let claims = match &written {
+        Some(address) => Box::pin(claimed_account(&call, address)).await?,
+        None => None,
+    };
     let groups = NewcomerGroups::for_staff(&call, new.groups.iter().copied().collect()).await?;
     let leads_into = groups.map(|groups| groups.of(&new.groups, new.limited));
     let secret = ApiSecret::generate().map_err(|_| ErrorCode::Internal)?;
@@ -222,14 +233,32 @@ pub(super) async fn add_invitation(
         code => code.into(),
     })?;
     let link = link(&call, &secret, written.as_deref());
+    let mut mail_waits = None;
     if let Some(address) = address {
         let texts = vec![("link", link.clone()), ("until", display_utc(expires_ms))];
-        if let Err(why) = call.services().notifier.mail_newcomer(&call.app, address, "invitation", texts).await {
-            call.change_team(TeamCommand::RevokeInvitation { id }).await?;
-            return Err(ApiProblem::new(ErrorCode::Unavailable, format!("the mail was not sent: {why}")));
+        match call.services().notifier.mail_newcomer(&call.app, address, "invitation", texts, expires_ms).await {
+            Ok(state) => mail_waits = state.reason_to_wait(),
+            Err(SendError { reason, retry }) => {
+                call.change_team(TeamCommand::RevokeInvitation { id }).await?;
+                let code = if retry { ErrorCode::Unavailable } else { ErrorCode::InvalidField };
+                return Err(ApiProblem::new(code, format!("mail_address: the mail was not sent: {reason}")));
+            }
         }
     }
-    Ok(web::Json(CreatedInvitation { invitation: id.to_string(), link, expires_ms, leads_into }))
+    Ok(web::Json(CreatedInvitation { invitation: id.to_string(), link, expires_ms, leads_into, claims, mail_waits }))
+}
+
+/// The imported account that the invited person will get. Other accounts of the address refuse the invitation.
+async fn claimed_account(call: &ApiCall, address: &str) -> Result<Option<UserId>, ApiProblem> {
+    let message = match unclaimed::account_of(call.services(), &call.app, address).await? {
+        AddressAccount::None => return Ok(None),
+        AddressAccount::Unclaimed(user) => return Ok(Some(user)),
+        AddressAccount::Deactivated(user) => {
+            format!("user {user} has this mail address, and is deactivated: reactivate that account")
+        }
+        AddressAccount::InUse(user) => format!("user {user} has this mail address: add that account to the groups"),
+    };
+    Err(ApiProblem::new(ErrorCode::AccountExists, message))
 }
 
 #[derive(Serialize, ToSchema)]
@@ -268,13 +297,20 @@ pub(crate) struct OpenInvitation {
 /// The accounts that sign-up has made, by their marks. An invitation keeps no ids, so that an erasure need not find it.
 async fn newcomers(call: &ApiCall) -> Result<BTreeMap<[u8; 16], UserId>, ApiProblem> {
     let mut found = BTreeMap::new();
+    // Claimed accounts have other ids, and are only found where all accounts can be read.
+    let cluster = &call.services().cluster;
+    quota::load_remote_counts(cluster, &call.app).await;
+    let prefix =
+        if quota::users(cluster, &call.app).map_err(storage_problem)? > READ_ACCOUNTS { NEWCOMER_PREFIX } else { "" };
     for shard in call.data_shards() {
-        let mut after = UserId::new(NEWCOMER_PREFIX).ok();
-        while let Some(from) = after.take() {
-            let page = call.read(shard, |view| apps::accounts(view, &call.app, Some(&from), limits::LIST_PAGE)).await?;
-            for (user, _) in page.items {
-                after = Some(user.clone()).filter(|user| user.as_str().starts_with(NEWCOMER_PREFIX));
-                found.extend(after.is_some().then(|| (newcomer_mark(&user), user)));
+        let mut after = UserId::new(prefix).ok();
+        loop {
+            let page =
+                call.read(shard, |view| apps::accounts(view, &call.app, after.as_ref(), limits::LIST_PAGE)).await?;
+            after = page.items.last().map(|(user, _)| user.clone()).filter(|user| user.as_str().starts_with(prefix));
+            found.extend(page.items.into_iter().map(|(user, _)| (newcomer_mark(&user), user)));
+            if after.is_none() || !page.more {
+                break;
             }
         }
     }

@@ -14,7 +14,6 @@ use utoipa::ToSchema;
 
 use super::Done;
 use super::call::ApiCall;
-use super::forms::UserName;
 use super::input::JsonBody;
 use super::problem::{ApiProblem, Refusals};
 use super::users::{check_not_erased, existing_user};
@@ -29,7 +28,7 @@ pub(crate) struct NewPassword {
 }
 
 /// Sets or removes a user's password. The user's sessions end.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path)), request_body = NewPassword, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), request_body = NewPassword, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[put("/users/{user}/password")]
 pub(super) async fn set_password(
     call: ApiCall,
@@ -76,7 +75,7 @@ pub(crate) struct FirstPassword {
 }
 
 /// Gives a user a new random password, for example because the user has forgotten the old one. The user's sessions end. The user replaces it at the next login, within a week.
-#[utoipa::path(tag = "users", params(("user" = UserName, Path)), request_body = PasswordReset, responses((status = 200, description = "The new password. It is shown only once", body = FirstPassword), Refusals), security(("api_key" = ["users:write"])))]
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), request_body = PasswordReset, responses((status = 200, description = "The new password. It is shown only once", body = FirstPassword), Refusals), security(("api_key" = ["users:write"])))]
 #[post("/users/{user}/password/reset")]
 pub(super) async fn reset_password(
     call: ApiCall,
@@ -119,12 +118,12 @@ pub(super) async fn reset_password(
     let mut answer =
         FirstPassword { password: password.to_string(), until_ms, link, mailed: false, mail_problem: None };
     if mail {
-        let name = &call.app_record.name;
-        let notifier = &call.services().notifier;
-        let sent = notifier.mail_password_link("first_password", &call.app, name, &user, &answer.link, until_ms).await;
-        match sent {
-            Ok(true) => answer.mailed = true,
-            Ok(false) => answer.mail_problem = Some("the service sends no mail".to_owned()),
+        match call.services().notifier.mail_password_link("first_password", &identity, &answer.link, until_ms).await {
+            Ok(Some(state)) => {
+                answer.mail_problem = state.reason_to_wait().map(|why| format!("the node keeps trying: {why}"));
+                answer.mailed = answer.mail_problem.is_none();
+            }
+            Ok(None) => answer.mail_problem = Some("the service sends no mail".to_owned()),
             Err(reason) => answer.mail_problem = Some(reason),
         }
     }

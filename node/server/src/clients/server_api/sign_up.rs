@@ -1,5 +1,6 @@
 //! A newcomer makes an account, with an invitation or with a mailbox in a named domain. Where a mail server is set, a
-//! code proves the address first: a link would not, because mail scanners open links.
+//! code proves the address first: a link would not, because mail scanners open links. An imported person claims the
+//! account in the same way.
 //!
 //! **Invariant:** until the code is right, no answer shows whether an address has an account.
 
@@ -16,7 +17,7 @@ use chat::team::{AccountDetails, Invitation, TeamCommand, newcomer_mark};
 use chat::user::{AccountKind, Profile};
 use chat::wire::{Credentials, WireError};
 use cluster::ShardView;
-use cluster::outcome::{code_of, propose};
+use cluster::outcome::{code_of, propose, propose_for};
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
 use lettre::Address;
 use node_auth::Identity;
@@ -41,6 +42,7 @@ use uuid::Uuid;
 use super::call::Api;
 use super::invitations::{NEWCOMER_PREFIX, address_hash};
 use super::sessionless::{self, attempt_error, login_error, plain_error, respond};
+use super::unclaimed::{self, AddressAccount};
 use crate::clients::credentials::{self, AttemptRefusal, StatelessChallenge};
 use crate::clients::services::Services;
 use crate::people::access::makers::GrantMakers;
@@ -57,6 +59,7 @@ const CODES_PER_HOUR: NonZeroU32 = NonZeroU32::new(5).expect("it is not zero");
 /// An address gets the next id if its accounts were erased, or have other addresses now.
 const IDS_PER_ADDRESS: u32 = 16;
 const HAS_ACCOUNT: &str = "this mail address has an account: log in with it, and ask to be added to further groups";
+const IS_DEACTIVATED: &str = "the account of this mail address is deactivated: ask an administrator to reactivate it";
 
 /// Limits the mails to one address. Each node counts for itself.
 pub(super) struct CodeLimiter(DefaultKeyedRateLimiter<String>);
@@ -210,8 +213,13 @@ async fn mail_code(api: &Api, visitor: &Visitor, form: &SignUpForm) -> Result<Va
     }
     let mut code = code_of_period(services, &form.app, &address, unix_ms() / CODE_PERIOD_MS).to_uppercase();
     code.insert(CODE_LETTERS / 2, '-');
-    let sent = services.notifier.mail_newcomer(&form.app, address, "sign_up_code", vec![("code", code)]).await;
-    sent.map_err(|_| login_error((ErrorCode::Unavailable, "the mail could not be sent: check the address")))?;
+    let until_ms = unix_ms() + 2 * CODE_PERIOD_MS;
+    let sent =
+        services.notifier.mail_newcomer(&form.app, address, "sign_up_code", vec![("code", code)], until_ms).await;
+    sent.map_err(|error| match error.retry {
+        true => login_error((ErrorCode::Unavailable, "the mail could not be sent: try again later")),
+        false => login_error((ErrorCode::InvalidField, "address: the mail server refuses it: check its spelling")),
+    })?;
     Ok(json!({ "accepted": true }))
 }
 
@@ -240,9 +248,6 @@ fn proved_address(services: &Services, right: &SignUpRight, form: &SignUpForm) -
 async fn choose_id(services: &Services, form: &SignUpForm, address: Option<&str>) -> Result<(UserId, bool), WireError> {
     let app = &form.app;
     let exists = || login_error((ErrorCode::AccountExists, HAS_ACCOUNT));
-    if !services.user_search.address_holders(app, address.into_iter()).await.map_err(plain_error)?.is_empty() {
-        return Err(exists());
-    }
     let origin = address.map(str::to_lowercase).or(form.attempt.map(|attempt| attempt.to_string()));
     let origin = origin.ok_or_else(|| login_error((ErrorCode::InvalidField, "attempt: a random UUID")))?;
     for number in 0..IDS_PER_ADDRESS {
@@ -293,6 +298,14 @@ async fn require_not_banned(services: &Services, app: &AppId, address: &str) -> 
 async fn make_account(services: &Services, visitor: &Visitor, form: &SignUpForm) -> Result<Value, WireError> {
     let right = admit(services, visitor, form, false).await?;
     let address = proved_address(services, &right, form)?;
+    if let Some(address) = &address {
+        match Box::pin(unclaimed::account_of(services, &form.app, address)).await.map_err(plain_error)? {
+            AddressAccount::None => {}
+            AddressAccount::Unclaimed(user) => return Box::pin(claim(services, visitor, form, right, user)).await,
+            AddressAccount::Deactivated(_) => return Err(login_error((ErrorCode::AccountExists, IS_DEACTIVATED))),
+            AddressAccount::InUse(_) => return Err(login_error((ErrorCode::AccountExists, HAS_ACCOUNT))),
+        }
+    }
     let (user, is_made) = choose_id(services, form, address.as_deref()).await?;
     right.require_use(Some(&user))?;
     if let Some(address) = address.as_deref().filter(|_| right.invitation.is_none()) {
@@ -322,18 +335,7 @@ async fn make_account(services: &Services, visitor: &Visitor, form: &SignUpForm)
     let kind = if right.is_limited() { AccountKind::Limited } else { AccountKind::Person };
     let details = Box::new(AccountDetails::new(kind, address, profile));
 
-    let id = right.invitation.map(|(secret, _)| secret.id);
-    if let Some(id) = id.clone() {
-        let command = AppCommand::Team { command: TeamCommand::TakeInvitation { id, newcomer: newcomer_mark(&user) } };
-        let take = Command::Cluster(ClusterCommand::App { app: app.clone(), command });
-        propose(cluster, ShardId::META, take).await.map_err(plain_error)?;
-    } else {
-        // An invitation has its own limit, and a whole office may use it.
-        services.detector.observe(signals::of_user(Kind::SignUp, &identity, visitor.ip));
-    }
-    let object = id.map(|id| id.to_string()).unwrap_or_default();
-    sessionless::record(services, visitor, OperationRecord { object, ..RecordedOperation::SignUp.into() }, &identity)
-        .await?;
+    use_right(services, visitor, right, &identity).await?;
     match registration::create_by(cluster, app, &user, UserCommand::CreateAccountWith { password, details }).await {
         Ok(_) => Ok(json!({ "user": user })),
         Err(RegistrationError::Exists(_)) if form.address.is_none() => Ok(json!({ "user": user })),
@@ -342,4 +344,43 @@ async fn make_account(services: &Services, visitor: &Visitor, form: &SignUpForm)
         Err(RegistrationError::Propose(error)) => Err(plain_error(code_of(&error))),
         Err(RegistrationError::Storage(error)) => Err(plain_error(read_failure(error))),
     }
+}
+
+/// Gives an imported account its first password. It keeps its id, its name and its kind.
+async fn claim(
+    services: &Services,
+    visitor: &Visitor,
+    form: &SignUpForm,
+    right: SignUpRight,
+    user: UserId,
+) -> Result<Value, WireError> {
+    right.require_use(Some(&user))?;
+    let identity = Identity { app: form.app.clone(), user };
+    let password = credentials::seal_new_password(services, &identity, form.password.as_deref().unwrap_or_default());
+    let set = UserCommand::SetPassword { password: Some(password.await.map_err(login_error)?) };
+    use_right(services, visitor, right, &identity).await?;
+    propose_for(&services.cluster, &identity.app, &identity.user, set).await.map_err(plain_error)?;
+    Ok(json!({ "user": identity.user }))
+}
+
+/// Takes a use of the invitation, and records the sign-up.
+async fn use_right(
+    services: &Services,
+    visitor: &Visitor,
+    right: SignUpRight,
+    identity @ Identity { app, user }: &Identity,
+) -> Result<(), WireError> {
+    let id = right.invitation.map(|(secret, _)| secret.id);
+    if let Some(id) = id.clone() {
+        let command = AppCommand::Team { command: TeamCommand::TakeInvitation { id, newcomer: newcomer_mark(user) } };
+        let take = Command::Cluster(ClusterCommand::App { app: app.clone(), command });
+        propose(&services.cluster, ShardId::META, take).await.map_err(plain_error)?;
+    } else {
+        // An invitation has its own limit, and a whole office may use it.
+        services.detector.observe(signals::of_user(Kind::SignUp, identity, visitor.ip));
+    }
+    let object = id.map(|id| id.to_string()).unwrap_or_default();
+    sessionless::record(services, visitor, OperationRecord { object, ..RecordedOperation::SignUp.into() }, identity)
+        .await?;
+    Ok(())
 }

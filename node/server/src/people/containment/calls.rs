@@ -3,7 +3,7 @@
 use chat::call::CallCommand;
 use chat::command::{Command, ConversationCommand};
 use chat::containment::{Contained, LoginScope};
-use chat::ids::{AppId, ShardId};
+use chat::ids::AppId;
 use chat::state::record::OpenCall;
 use chat::state::{apps, query};
 use cluster::outcome::propose;
@@ -71,8 +71,7 @@ pub(super) async fn end_calls(cluster: Cluster, silenced: Vec<Silenced>) {
                 continue;
             }
         }
-        for shard in (1..=cluster.shards()).map(ShardId).filter(|shard| cluster.leader(*shard) == Some(cluster.node()))
-        {
+        for shard in cluster.led_shards() {
             let read = |view: &ShardView| whose.ends(view).ok();
             for end in cluster.reading(shard, read).await.flatten().unwrap_or_default() {
                 if let Err(code) = propose(&cluster, shard, end).await {

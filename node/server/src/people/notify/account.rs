@@ -7,15 +7,16 @@ use chat::errors::ErrorCode;
 use chat::ids::AppId;
 use lettre::Address;
 use node_auth::Identity;
-use node_base::apps;
 use node_base::clock::{display_utc, unix_ms};
 use security::incident::Draft;
 use uuid::Uuid;
 
+use super::mail::OutgoingMail;
+use super::mail_queue::{MailState, QueuedMail};
 use super::tell::Reader;
 use super::{Notifier, NotifierInner, SendError};
 
-/// The pauses between attempts, in seconds. A mail server may be down for hours.
+/// The pauses between attempts to send a message in the app, in seconds. Mail has its queue.
 const PAUSES_S: [u64; 7] = [2, 10, 60, 300, 1_800, 7_200, 28_800];
 
 pub(crate) enum NoticeTo {
@@ -28,13 +29,14 @@ pub(crate) enum NoticeTo {
 
 enum AccountRoute {
     Mail(Address),
-    App(Identity),
+    App,
 }
 
 /// A notice whose recipient is fixed, so that a change of the address does not redirect it.
 #[must_use]
 pub(crate) struct AccountNotice {
     inner: Arc<NotifierInner>,
+    identity: Identity,
     /// `None` if the user cannot be reached.
     route: Option<AccountRoute>,
     draft: Draft,
@@ -53,7 +55,7 @@ impl Notifier {
         let Identity { app, user } = identity;
         let reader = inner.reader(app, user).await.map_err(|_| ErrorCode::Unavailable)?;
         // A name from an alert may have no account.
-        let in_app = reader.as_ref().map(|_| AccountRoute::App(identity.clone()));
+        let in_app = reader.as_ref().map(|_| AccountRoute::App);
         let reader = reader.unwrap_or_default();
         let draft = self.draft(app, &reader, template, texts)?;
         let mail = |address: Option<Address>| address.filter(|_| inner.mail.is_some()).map(AccountRoute::Mail);
@@ -63,19 +65,22 @@ impl Notifier {
             NoticeTo::App => in_app,
             NoticeTo::Address(address) => mail(address.parse().ok()),
         };
-        Ok(AccountNotice { inner, route, draft })
+        Ok(AccountNotice { inner, identity: identity.clone(), route, draft })
     }
 
-    /// Mails somebody who has no account yet, and waits for the mail server. The error says why that failed.
+    /// Mails somebody who has no account yet, and waits for the first attempt.
     pub(crate) async fn mail_newcomer(
         &self,
         app: &AppId,
         to: Address,
         template: &str,
         texts: Vec<(&str, String)>,
-    ) -> Result<(), String> {
-        let draft = self.draft(app, &Reader::default(), template, texts).map_err(|code| code.message().to_owned())?;
-        self.0.send_mail(to, draft).await.map(drop).map_err(|error| error.reason)
+        until_ms: u64,
+    ) -> Result<MailState, SendError> {
+        let draft = self
+            .draft(app, &Reader::default(), template, texts)
+            .map_err(|code| SendError::retryable(code.message()))?;
+        self.0.send_mail(QueuedMail { mail: OutgoingMail::new(to, draft), until_ms, user: None }).await
     }
 
     fn draft(
@@ -85,10 +90,7 @@ impl Notifier {
         template: &str,
         mut texts: Vec<(&str, String)>,
     ) -> Result<Draft, ErrorCode> {
-        // Users do not know the id that an app without a name goes by.
-        let name = Some(apps::name(&self.0.cluster, app)).filter(|name| name != app.as_str());
-        texts
-            .extend([("app", name.unwrap_or_else(|| self.0.config.service.clone())), ("time", display_utc(unix_ms()))]);
+        texts.extend([("app", self.0.app_name(app)), ("time", display_utc(unix_ms()))]);
         self.0.render_for(reader, template, texts).map_err(|error| {
             tracing::error!(error, template, "cannot render a notice about an account");
             ErrorCode::Internal
@@ -103,21 +105,34 @@ impl AccountNotice {
 
     /// Does not wait. This node tries again as long as it runs.
     pub(crate) fn send(self) {
-        let Self { inner, route: Some(route), draft } = self else { return };
-        let key = Uuid::now_v7().into_bytes();
+        let Self { inner, identity, route: Some(route), draft } = self else { return };
         tokio::spawn(async move {
-            for pause_s in PAUSES_S {
-                let sent = match &route {
-                    AccountRoute::Mail(address) => inner.send_mail(address.clone(), draft.clone()).await,
-                    AccountRoute::App(Identity { app, user }) => inner.app_notices.send(app, user, &draft, key).await,
-                };
-                match sent {
-                    Ok(_) => return,
-                    Err(SendError { retry: true, .. }) => tokio::time::sleep(Duration::from_secs(pause_s)).await,
-                    Err(SendError { retry: false, .. }) => break,
+            let subject = draft.subject.clone();
+            let is_sent = match route {
+                AccountRoute::Mail(address) => {
+                    let queued = QueuedMail {
+                        mail: OutgoingMail::new(address, draft),
+                        until_ms: u64::MAX,
+                        user: Some(identity),
+                    };
+                    inner.deliver_mail(&queued, &mut None).await.is_ok()
                 }
+                AccountRoute::App => send_in_app(&inner, &identity, &draft).await,
+            };
+            if !is_sent {
+                tracing::warn!(event = "notice_given_up", subject, "a user was not told about the account");
             }
-            tracing::warn!(event = "notice_given_up", subject = draft.subject, "a user was not told about the account");
         });
     }
+}
+
+async fn send_in_app(inner: &NotifierInner, Identity { app, user }: &Identity, draft: &Draft) -> bool {
+    let key = Uuid::now_v7().into_bytes();
+    for pause_s in PAUSES_S {
+        match inner.app_notices.send(app, user, draft, key).await {
+            Err(SendError { retry: true, .. }) => tokio::time::sleep(Duration::from_secs(pause_s)).await,
+            sent => return sent.is_ok(),
+        }
+    }
+    false
 }

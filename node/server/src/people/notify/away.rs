@@ -4,6 +4,8 @@ use chat::ids::{AppId, UserId};
 use chat::sealed::SealedText;
 use futures_util::future::BoxFuture;
 
+use super::SendError;
+
 /// The content of a mail to a user who was away.
 pub(crate) struct MissedMessages<'a> {
     pub(crate) app: &'a AppId,
@@ -16,6 +18,6 @@ pub(crate) struct MissedMessages<'a> {
 
 /// Sends mail.
 pub(crate) trait AwayMailer: Send + Sync {
-    /// Returns true if the mail was accepted, or can never be delivered.
-    fn send<'a>(&'a self, address: &'a SealedText, missed: MissedMessages<'a>) -> BoxFuture<'a, bool>;
+    /// Succeeds if the mail server has accepted the mail.
+    fn send<'a>(&'a self, address: &'a SealedText, missed: MissedMessages<'a>) -> BoxFuture<'a, Result<(), SendError>>;
 }

@@ -6,6 +6,7 @@ use std::io;
 use std::time::Duration;
 
 use chat::limits;
+use cluster::jobs::{Job, Jobs};
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, Message};
 use lettre::transport::smtp::authentication::{Credentials, Mechanism};
@@ -16,6 +17,7 @@ use lettre::{Address, transport::smtp};
 use node_base::config::{self, MailEncryption, MailSection, NotifySection};
 use node_base::net::outbound::read_ca;
 use security::incident::Draft;
+use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
@@ -30,6 +32,8 @@ const RECIPIENT_TIMEOUT: Duration = Duration::from_millis(limits::MAIL_RECIPIENT
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(limits::MAIL_ANSWER_MS);
 /// The time for which another node may be sending the same notice.
 const OTHER_NODE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Microsoft 365 accepts no more from one account.
+const CONNECTIONS: usize = 3;
 
 /// One mail to one recipient.
 #[derive(Debug, Clone)]
@@ -40,9 +44,15 @@ pub(super) struct OutgoingMail {
     pub(super) unsubscribe: Option<String>,
 }
 
+impl OutgoingMail {
+    pub(super) fn new(to: Address, draft: Draft) -> Self {
+        Self { to, draft, unsubscribe: None }
+    }
+}
+
 /// Logs in at the mail server. Sends nothing.
 pub(crate) async fn try_mail(notify: &NotifySection, section: &MailSection) -> Result<String, String> {
-    let mailer = Mailer::new(notify, section).map_err(|error| error.to_string())?;
+    let mailer = Mailer::new(notify, section, Jobs::default()).map_err(|error| error.to_string())?;
     mailer.check().await.map_err(|error| error.reason)
 }
 
@@ -53,10 +63,12 @@ pub(super) struct Mailer {
     tls: TlsParameters,
     from: Mailbox,
     credentials: Option<(String, Zeroizing<String>)>,
+    connections: Semaphore,
+    jobs: Jobs,
 }
 
 impl Mailer {
-    pub(super) fn new(notify: &NotifySection, section: &MailSection) -> Result<Self, NotifyError> {
+    pub(super) fn new(notify: &NotifySection, section: &MailSection, jobs: Jobs) -> Result<Self, NotifyError> {
         let (host, port) = section.server.rsplit_once(':').expect("the configuration was checked");
         let host = host.trim_matches(['[', ']']).to_owned();
         let encryption = section.encryption();
@@ -68,11 +80,37 @@ impl Mailer {
             from: section.from.parse().expect("the configuration was checked"),
             credentials: password.map(|password| (section.user.clone(), password)),
             host,
+            connections: Semaphore::new(CONNECTIONS),
+            jobs,
         })
     }
 
-    /// Sends one mail, once. This may take minutes, and must not be interrupted.
+    /// Makes one attempt. This may take minutes, and must not be interrupted.
     pub(super) async fn send(
+        &self,
+        mail: &OutgoingMail,
+        once: &NoticeLedger,
+        mark: &NoticeMark,
+    ) -> Result<SendOutcome, SendError> {
+        let _turn = self.connections.acquire().await;
+        let mut of_mail = self.jobs.round_of_part(Job::Mail, &mark.key);
+        let result = Box::pin(self.converse(mail, once, mark)).await;
+        // One wrong address is no trouble, but a server that refuses mail after mail is.
+        let mut of_server = self.jobs.round_of_part(Job::Mail, &self.host);
+        match &result {
+            Ok(SendOutcome::Sent | SendOutcome::SentBefore) => {}
+            Ok(SendOutcome::Unknown) => of_server.fail(&"the mail server does not confirm mails"),
+            Err(SendError { reason, retry }) => {
+                of_server.fail(reason);
+                if *retry {
+                    of_mail.fail(reason);
+                }
+            }
+        }
+        result
+    }
+
+    async fn converse(
         &self,
         mail: &OutgoingMail,
         once: &NoticeLedger,
@@ -88,18 +126,22 @@ impl Mailer {
             NoticeTurn::SentBefore => return Ok(SendOutcome::SentBefore),
             NoticeTurn::Unknown => return Ok(SendOutcome::Unknown),
         }
-        let result = timeout(ANSWER_TIMEOUT, transmit(&mut connection, &message)).await;
-        let error = match result {
-            Ok(Ok(())) => {
-                once.end(mark, true).await;
-                return Ok(SendOutcome::Sent);
-            }
-            // The server responded that it did not accept the mail.
-            Ok(Err(error)) if error.is_transient() || error.is_permanent() => error,
-            Ok(Err(_)) | Err(_) => return Ok(SendOutcome::Unknown),
+        let error = match timeout(RECIPIENT_TIMEOUT, connection.command(Data)).await {
+            Err(_) => self.slow(),
+            Ok(Err(error)) => self.refusal(&error),
+            Ok(Ok(_)) => match timeout(ANSWER_TIMEOUT, connection.message(&message)).await {
+                Ok(Ok(_)) => {
+                    // The server has accepted the mail, whatever it responds to this.
+                    let _ = timeout(GREETING_TIMEOUT, connection.quit()).await;
+                    once.end(mark, true).await;
+                    return Ok(SendOutcome::Sent);
+                }
+                Ok(Err(error)) if is_answer(&error) => self.refusal(&error),
+                Ok(Err(_)) | Err(_) => return Ok(SendOutcome::Unknown),
+            },
         };
         once.end(mark, false).await;
-        Err(self.send_error(&error))
+        Err(error)
     }
 
     /// Logs in, and asks whether the server accepts the sender. Sends nothing.
@@ -171,8 +213,7 @@ impl Mailer {
         Ok(connection)
     }
 
-    /// There is no connection. The reason may be that the server expects encryption to begin in another way. No attempt
-    /// can succeed then.
+    /// There is no connection. The reason may be that the server expects encryption to begin in another way.
     async fn explain_failure(&self, error: Option<smtp::Error>) -> SendError {
         let server = format!("the mail server {}:{}", self.host, self.port);
         let speaks = async |encryption| {
@@ -185,18 +226,18 @@ impl Mailer {
             MailEncryption::Tls => match speaks(MailEncryption::None).await {
                 Some(true) => {
                     let advice = "speaks STARTTLS: set `starttls = true` in [notify.mail]";
-                    return SendError::permanent(format!("{server} {advice}"));
+                    return SendError::retryable(format!("{server} {advice}"));
                 }
-                Some(false) => return SendError::permanent(format!("{server} offers no encryption")),
+                Some(false) => return SendError::retryable(format!("{server} offers no encryption")),
                 None => {}
             },
             MailEncryption::StartTls => {
                 if speaks(MailEncryption::Tls).await.is_some() {
                     let advice = "speaks TLS from the first byte: set `starttls = false` in [notify.mail]";
-                    return SendError::permanent(format!("{server} {advice}"));
+                    return SendError::retryable(format!("{server} {advice}"));
                 }
                 if speaks(MailEncryption::None).await == Some(false) {
-                    return SendError::permanent(format!("{server} offers no encryption"));
+                    return SendError::retryable(format!("{server} offers no encryption"));
                 }
             }
             MailEncryption::None => {}
@@ -209,11 +250,8 @@ impl Mailer {
         if is_international && !connection.server_info().supports_feature(Extension::SmtpUtfEight) {
             return Err(SendError::permanent("the mail server accepts no addresses with letters beyond ASCII"));
         }
-        let named = async {
-            self.name_sender(connection, is_international).await?;
-            connection.command(Rcpt::new(to.clone(), Vec::new())).await
-        };
-        named.await.map(drop).map_err(|error| self.send_error(&error))
+        self.name_sender(connection, is_international).await.map_err(|error| self.send_error(&error))?;
+        connection.command(Rcpt::new(to.clone(), Vec::new())).await.map(drop).map_err(|error| self.refusal(&error))
     }
 
     async fn name_sender(
@@ -229,7 +267,12 @@ impl Mailer {
         SendError::retryable(format!("the mail server {}:{} is too slow", self.host, self.port))
     }
 
-    /// A permanent refusal is final. After all other errors the mail is sent again.
+    /// Only a permanent refusal of the recipient or of the text is final.
+    fn refusal(&self, error: &smtp::Error) -> SendError {
+        SendError { retry: !error.is_permanent(), ..self.send_error(error) }
+    }
+
+    /// The server's operator can mend any other error, such as a refused login, while the mail waits.
     fn send_error(&self, error: &smtp::Error) -> SendError {
         let innermost = std::iter::successors(error.source(), |cause| (*cause).source()).last();
         // The error itself repeats its causes.
@@ -238,7 +281,7 @@ impl Mailer {
             Some(code) => format!("the mail server {}:{} answers {code}: {why}", self.host, self.port),
             None => format!("the mail server {}:{}: {why}", self.host, self.port),
         };
-        if error.is_permanent() { SendError::permanent(reason) } else { SendError::retryable(reason) }
+        SendError::retryable(reason)
     }
 }
 
@@ -257,14 +300,6 @@ fn is_without_tls(error: &smtp::Error) -> bool {
         };
         matches!(error, Some(rustls::Error::InvalidMessage(_)))
     })
-}
-
-async fn transmit(connection: &mut AsyncSmtpConnection, message: &[u8]) -> Result<(), smtp::Error> {
-    connection.command(Data).await?;
-    connection.message(message).await?;
-    // The server has accepted the mail, whatever it responds to this.
-    let _ = connection.quit().await;
-    Ok(())
 }
 
 /// Without encryption no certificates are needed.

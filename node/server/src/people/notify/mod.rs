@@ -21,6 +21,7 @@ pub mod drafts;
 mod facts;
 mod gather;
 mod mail;
+mod mail_queue;
 mod once;
 mod plain;
 mod requests;
@@ -93,10 +94,10 @@ enum SendOutcome {
 
 /// The reason why a notice was not sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct SendError {
-    reason: String,
+pub(crate) struct SendError {
+    pub(crate) reason: String,
     /// True if a later attempt may succeed.
-    retry: bool,
+    pub(crate) retry: bool,
 }
 
 impl SendError {
@@ -151,6 +152,8 @@ struct NotifierInner {
     packer: Packer,
     app_notices: AppNotices,
     mail: Option<Mailer>,
+    /// A permit for each mail in the queue.
+    mail_places: Semaphore,
     webhooks: Option<Webhooks>,
     /// Notices that are still being retried after their step has ended.
     retrying: Mutex<HashSet<[u8; 16]>>,
@@ -193,7 +196,8 @@ impl Notifier {
             inquiries,
             packer,
             app_notices: AppNotices::new(router),
-            mail: notify.mail.as_ref().map(|mail| Mailer::new(&notify, mail)).transpose()?,
+            mail: notify.mail.as_ref().map(|mail| Mailer::new(&notify, mail, cluster.jobs().clone())).transpose()?,
+            mail_places: Semaphore::new(mail_queue::WAITING_MAILS),
             webhooks: Webhooks::new(&notify, outbound.for_purpose(CallPurpose::Notices))?,
             retrying: Mutex::default(),
             steps: Semaphore::new(limits::NOTIFY_STEPS),

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use chat::ids::{AppId, DeviceId, KeyId, UserId};
@@ -10,64 +9,48 @@ use chat::sealed::SealedText;
 use chat::state::query;
 use chat::wire::{LoginQuestion, LoginQuestionKind};
 use futures_util::future::BoxFuture;
-use lettre::Address;
-use node_base::clock::display_utc;
+use node_auth::Identity;
+use node_base::apps;
+use node_base::clock::{display_utc, unix_ms};
 use node_base::config::Recipients;
 use security::incident::template::Variable;
 use security::incident::{Draft, NoticeText, NoticeTexts};
 use serde_json::json;
 use storage::{TextKind, Texts};
-use tokio::time::timeout;
 
 use super::audience::addresses;
 use super::away::{AwayMailer, MissedMessages};
 use super::drafts::LANGUAGES;
 use super::mail::OutgoingMail;
+use super::mail_queue::{MailState, QueuedMail};
 use super::once::NoticeMark;
 use super::tell::Reader;
-use super::{Notifier, NotifierInner, SendError, SendOutcome};
+use super::{Notifier, NotifierInner, SendError};
 use crate::people::address;
 
-/// The time for which a caller waits for a mail server.
-const MAIL_PATIENCE: Duration = Duration::from_secs(20);
+/// A user may come back meanwhile, so the next check of absent users decides anew after this time.
+const AWAY_MAIL_LIFE_MS: u64 = 60_000;
 
 impl NotifierInner {
-    /// Sends a mail that is about no incident. If the server takes long to accept it, the result is unknown here, and
-    /// the attempt continues.
-    pub(super) async fn send_mail(self: &Arc<Self>, to: Address, draft: Draft) -> Result<SendOutcome, SendError> {
-        let inner = self.clone();
-        let sending = tokio::spawn(async move {
-            let Some(mail) = &inner.mail else { return Err(SendError::permanent("there is no mail server")) };
-            let outgoing = OutgoingMail { to, draft, unsubscribe: None };
-            let sent = mail.send(&outgoing, &inner.once, &NoticeMark::untracked()).await;
-            if let Err(SendError { reason: why, .. }) = &sent {
-                tracing::warn!(event = "mail_missed", why, "cannot send a mail");
-            }
-            sent
-        });
-        match timeout(MAIL_PATIENCE, sending).await {
-            Ok(ended) => ended.unwrap_or_else(|error| Err(SendError::retryable(error.to_string()))),
-            Err(_) => Ok(SendOutcome::Unknown),
-        }
-    }
-
     /// Sends a notice to all recipients, over each channel that is configured.
     pub(super) async fn send_to_all<'a>(
         self: &Arc<Self>,
         to: impl Iterator<Item = &'a Recipients>,
         draft: &Draft,
         body: &Bytes,
-    ) -> Vec<Result<SendOutcome, SendError>> {
+    ) -> Vec<Result<(), SendError>> {
         let mut sent = Vec::new();
         for to in to {
             for address in addresses(to) {
                 if self.mail.is_some() {
-                    sent.push(self.send_mail(address, draft.clone()).await);
+                    let queued =
+                        QueuedMail { mail: OutgoingMail::new(address, draft.clone()), until_ms: u64::MAX, user: None };
+                    sent.push(self.send_mail(queued).await.map(drop));
                 }
             }
             for url in &to.webhooks {
                 let Some(webhooks) = &self.webhooks else { continue };
-                sent.push(webhooks.call(url, body.clone(), &self.once, &NoticeMark::untracked()).await);
+                sent.push(webhooks.call(url, body.clone(), &self.once, &NoticeMark::untracked()).await.map(drop));
             }
         }
         sent
@@ -75,11 +58,12 @@ impl NotifierInner {
 }
 
 impl Notifier {
-    async fn mail_away(&self, address: &SealedText, missed: MissedMessages<'_>) -> bool {
+    async fn mail_away(&self, address: &SealedText, missed: MissedMessages<'_>) -> Result<(), SendError> {
         let inner = &self.0;
         let texts = Texts::new(inner.vault.clone());
         let address = address::open(&texts, missed.app, missed.user, address);
-        let (Some(mail), Some(address)) = (&inner.mail, address) else { return true };
+        let address =
+            address.filter(|_| inner.mail.is_some()).ok_or_else(|| SendError::permanent("no mail can be sent"))?;
         let unsubscribe = inner.unsubscribe_address(missed.app, missed.user);
         let texts = [
             ("stop", unsubscribe.clone().unwrap_or_default()),
@@ -93,17 +77,15 @@ impl Notifier {
             Ok(draft) => draft,
             Err(error) => {
                 tracing::error!(%error, "cannot render the mail about missed messages");
-                return true;
+                return Err(SendError::permanent(error));
             }
         };
-        let outgoing = OutgoingMail { to: address, draft, unsubscribe };
-        match mail.send(&outgoing, &inner.once, &NoticeMark::untracked()).await {
-            Ok(_) => true,
-            Err(SendError { reason, retry }) => {
-                tracing::warn!(event = "away_mail_missed", app = %missed.app, why = reason, again = retry, "cannot send the mail about missed messages");
-                !retry
-            }
-        }
+        let mail = OutgoingMail { to: address, draft, unsubscribe };
+        let user = Some(Identity { app: missed.app.clone(), user: missed.user.clone() });
+        let queued = QueuedMail { mail, until_ms: unix_ms() + AWAY_MAIL_LIFE_MS, user };
+        inner.deliver_mail(&queued, &mut None).await.inspect_err(|SendError { reason, retry }| {
+            tracing::warn!(event = "away_mail_missed", app = %missed.app, why = reason, again = retry, "cannot send the mail about missed messages");
+        })
     }
 
     /// Notifies the people who run the app that its webhook was disabled. If there are none, the operators on call get
@@ -133,6 +115,13 @@ impl Notifier {
 }
 
 impl NotifierInner {
+    /// The name by which users know the app. They do not know the id that an app without a name goes by.
+    pub(super) fn app_name(&self, app: &AppId) -> String {
+        Some(apps::name(&self.cluster, app))
+            .filter(|name| name != app.as_str())
+            .unwrap_or_else(|| self.config.service.clone())
+    }
+
     /// The name that the device has told, if this node can read it.
     fn device_name(&self, app: &AppId, user: &UserId, device: &DeviceId) -> Option<String> {
         let view = self.cluster.view(self.cluster.home_shard(app, user))?;
@@ -171,27 +160,24 @@ impl Notifier {
         self.0.mail.is_some()
     }
 
-    /// Mails a user a link to the chat page, which asks for a new password. `Ok(false)`: the user has no mail address,
+    /// Mails a user a link to the chat page, which asks for a new password. `Ok(None)`: the user has no mail address,
     /// or the service sends no mail.
     pub(crate) async fn mail_password_link(
         &self,
         template: &str,
-        app: &AppId,
-        app_name: &str,
-        user: &UserId,
+        identity: &Identity,
         link: &str,
         until_ms: u64,
-    ) -> Result<bool, String> {
+    ) -> Result<Option<MailState>, String> {
         let inner = &self.0;
-        let reader = inner.reader(app, user).await.map_err(|error| error.to_string())?;
-        let Some(reader) = reader else { return Ok(false) };
-        // Users do not know the id that an app without a name goes by.
-        let app_name = if app_name == app.as_str() { &inner.config.service } else { app_name };
-        let texts = vec![("app", app_name.to_owned()), ("link", link.to_owned()), ("until", display_utc(until_ms))];
+        let reader = inner.reader(&identity.app, &identity.user).await.map_err(|error| error.to_string())?;
+        let Some(reader) = reader else { return Ok(None) };
+        let texts =
+            vec![("app", inner.app_name(&identity.app)), ("link", link.to_owned()), ("until", display_utc(until_ms))];
         let draft = inner.render_for(&reader, template, texts)?;
-        let Some(address) = reader.address.filter(|_| inner.mail.is_some()) else { return Ok(false) };
-        let sent = inner.send_mail(address, draft).await;
-        sent.map(|_| true).map_err(|error| error.reason)
+        let Some(address) = reader.address.filter(|_| inner.mail.is_some()) else { return Ok(None) };
+        let queued = QueuedMail { mail: OutgoingMail::new(address, draft), until_ms, user: Some(identity.clone()) };
+        inner.send_mail(queued).await.map(Some).map_err(|error| error.reason)
     }
 
     /// Asks a user by mail whether an unusual act was the user's own. Users without mail are asked in the app.
@@ -216,7 +202,7 @@ impl Notifier {
         let device =
             question.device.as_ref().filter(|_| is_mailed).and_then(|device| inner.device_name(app, user, device));
         let texts = vec![
-            ("app", inner.config.service.clone()),
+            ("app", inner.app_name(app)),
             ("kind", kind.to_owned()),
             ("time", display_utc(question.time_ms)),
             ("device", device.unwrap_or_default()),
@@ -224,16 +210,22 @@ impl Notifier {
         ];
         let draft = inner.render_for(&reader, "login_question", texts)?;
         let sent = match reader.address.filter(|_| inner.mail.is_some()) {
-            Some(address) => inner.send_mail(address, draft).await,
+            Some(address) => {
+                let user = Some(Identity { app: app.clone(), user: user.clone() });
+                inner
+                    .send_mail(QueuedMail { mail: OutgoingMail::new(address, draft), until_ms: u64::MAX, user })
+                    .await
+                    .map(drop)
+            }
             // The question's id makes a repeated message a duplicate.
-            None => inner.app_notices.send(app, user, &draft, *question.id.as_bytes()).await,
+            None => inner.app_notices.send(app, user, &draft, *question.id.as_bytes()).await.map(drop),
         };
-        sent.map(|_| true).map_err(|error| error.reason)
+        sent.map(|()| true).map_err(|error| error.reason)
     }
 }
 
 impl AwayMailer for Notifier {
-    fn send<'a>(&'a self, address: &'a SealedText, missed: MissedMessages<'a>) -> BoxFuture<'a, bool> {
+    fn send<'a>(&'a self, address: &'a SealedText, missed: MissedMessages<'a>) -> BoxFuture<'a, Result<(), SendError>> {
         Box::pin(self.mail_away(address, missed))
     }
 }

@@ -15,7 +15,7 @@ use security::incident::template::Variable;
 use serde_json::json;
 use uuid::Uuid;
 
-use super::{Notifier, SendError, SendOutcome};
+use super::{Notifier, SendError};
 use crate::people::privacy::PrivacyService;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
@@ -109,7 +109,7 @@ impl Notifier {
         };
         let recipients = config.apps.iter().filter(|known| known.id == *app).map(|known| &known.to);
         let sent = inner.send_to_all(recipients.chain([&config.privacy]), &draft, &body(app, &draft)).await;
-        let is_retryable = |sent: &Result<SendOutcome, SendError>| sent.as_ref().is_err_and(|missed| missed.retry);
+        let is_retryable = |sent: &Result<(), SendError>| sent.as_ref().is_err_and(|missed| missed.retry);
         if let Some(Err(SendError { reason: why, .. })) = sent.iter().find(|sent| sent.is_err()) {
             tracing::warn!(event = "reminder_missed", %app, why, "cannot send a notice about users' requests");
         }

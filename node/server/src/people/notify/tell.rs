@@ -334,7 +334,7 @@ impl NotifierInner {
         match way {
             NoticeRoute::Mail(address) => match &self.mail {
                 Some(mail) => {
-                    let outgoing = OutgoingMail { to: address.clone(), draft: draft.clone(), unsubscribe: None };
+                    let outgoing = OutgoingMail::new(address.clone(), draft.clone());
                     mail.send(&outgoing, &self.once, mark).await
                 }
                 None => Err(SendError::permanent("there is no mail server: [notify.mail]")),
