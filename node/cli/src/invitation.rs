@@ -69,10 +69,17 @@ pub(super) async fn run(command: InvitationSubcommand) -> Result<(), CommandFail
             });
             let made = at.client()?.patient().add_invitation(&app, &new).await?;
             at.print(&made, || {
-                let fate = mail.map_or_else(|| "is shown only once".to_owned(), |mail| format!("was mailed to {mail}"));
-                let kind = if limited { "limited" } else { "ordinary" };
+                let fate = match (mail, made["mail_waits"].as_str()) {
+                    (None, _) => "is shown only once".to_owned(),
+                    (Some(mail), None) => format!("was mailed to {mail}"),
+                    (Some(mail), Some(why)) => format!("will be mailed to {mail} when the mail server takes it ({why})"),
+                };
+                let accounts = match made["claims"].as_str() {
+                    Some(user) => format!("opens the imported account {user}, which keeps its kind"),
+                    None => format!("makes {} accounts", if limited { "limited" } else { "ordinary" }),
+                };
                 format!(
-                    "{}\nthis link {fate}, and works until {}\nit makes {kind} accounts, and leads into {}\nnext: campanile invitation revoke{} --app {app} {} ends it",
+                    "{}\nthis link {fate}, and works until {}\nit {accounts}, and leads into {}\nnext: campanile invitation revoke{} --app {app} {} ends it",
                     text(&made["link"]),
                     until(&made),
                     groups_text(made.get("leads_into").unwrap_or(&new["groups"])),

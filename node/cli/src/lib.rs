@@ -156,27 +156,45 @@ fn dispatch(command: CliCommand, server: Server) -> Result<(), CommandFailure> {
         CliCommand::User(UserSubcommand::List { at, app, search: Some(text), .. }) => {
             block_on(user::find(&at, &app, &text))
         }
-        CliCommand::User(UserSubcommand::Show(target)) => block_on(user::show(&target)),
+        CliCommand::User(UserSubcommand::Show(target)) => {
+            block_on(async move { user::show(&target.find().await?).await })
+        }
         CliCommand::User(UserSubcommand::Password { target, password_file }) => {
             let password = shared::password::read_password(password_file.as_deref())?;
-            block_on(user::set_password(&target, password))
+            block_on(async move { user::set_password(&target.find().await?, password).await })
         }
-        CliCommand::User(UserSubcommand::Reset { target, mail }) => block_on(user::logins::reset(&target, mail)),
-        CliCommand::User(UserSubcommand::Devices(target)) => block_on(user::logins::devices(&target)),
+        CliCommand::User(UserSubcommand::Reset { target, mail }) => {
+            block_on(async move { user::logins::reset(&target.find().await?, mail).await })
+        }
+        CliCommand::User(UserSubcommand::Devices(target)) => {
+            block_on(async move { user::logins::devices(&target.find().await?).await })
+        }
         CliCommand::User(UserSubcommand::LogOut { target, device }) => {
-            block_on(user::logins::log_out(&target, device.as_ref()))
+            block_on(async move { user::logins::log_out(&target.find().await?, device.as_ref()).await })
         }
         CliCommand::User(UserSubcommand::AllowDevice { target, device }) => {
-            block_on(user::logins::allow_device(&target, &device))
+            block_on(async move { user::logins::allow_device(&target.find().await?, &device).await })
         }
-        CliCommand::User(UserSubcommand::Factors(target)) => block_on(factor::of_user(&target)),
-        CliCommand::User(UserSubcommand::ResetFactors(target)) => block_on(factor::reset_user(&target)),
-        CliCommand::User(UserSubcommand::Deactivate(target)) => block_on(user::set_active(&target, false)),
-        CliCommand::User(UserSubcommand::Activate(target)) => block_on(user::set_active(&target, true)),
+        CliCommand::User(UserSubcommand::Factors(target)) => {
+            block_on(async move { factor::of_user(&target.find().await?).await })
+        }
+        CliCommand::User(UserSubcommand::ResetFactors(target)) => {
+            block_on(async move { factor::reset_user(&target.find().await?).await })
+        }
+        CliCommand::User(UserSubcommand::Deactivate(target)) => {
+            block_on(async move { user::set_active(&target.find().await?, false).await })
+        }
+        CliCommand::User(UserSubcommand::Activate(target)) => {
+            block_on(async move { user::set_active(&target.find().await?, true).await })
+        }
         CliCommand::User(UserSubcommand::Erase(args)) => block_on(user::erase::erase(args)),
         CliCommand::User(UserSubcommand::Erased(args)) => block_on(user::erase::erased(args)),
-        CliCommand::User(UserSubcommand::Keep(target)) => block_on(user::erase::keep(target)),
-        CliCommand::User(UserSubcommand::Kind { target, kind }) => block_on(user::set_kind(&target, &kind)),
+        CliCommand::User(UserSubcommand::Keep(target)) => {
+            block_on(async move { user::erase::keep(target.find().await?).await })
+        }
+        CliCommand::User(UserSubcommand::Kind { target, kind }) => {
+            block_on(async move { user::set_kind(&target.find().await?, &kind).await })
+        }
         CliCommand::Invitation(command) => block_on(invitation::run(command)),
         CliCommand::Group(command) => block_on(group::run(command)),
         CliCommand::Import(command) => import::run(command),

@@ -164,6 +164,12 @@ pub(crate) struct AppSetArgs {
     /// Let accounts that are not limited call each other without a relay. They learn each other's IP addresses
     #[arg(long)]
     direct_calls: Option<OnOff>,
+    /// Let users who are no guests see the email addresses of the people whom they find
+    #[arg(long)]
+    show_emails: Option<OnOff>,
+    /// Let ordinary members of a group add guests to it. Otherwise only its admins can
+    #[arg(long)]
+    members_add_guests: Option<OnOff>,
     /// Let everybody with a mailbox in these domains make an account: example.org,example.com
     #[arg(long, value_name = "DOMAINS")]
     sign_up_domains: Option<String>,
@@ -241,6 +247,8 @@ impl AppSetArgs {
             logo: self.logo.take(),
             meeting_url: self.meeting_url.take(),
             direct_calls: self.direct_calls.take(),
+            show_emails: self.show_emails.take(),
+            members_add_guests: self.members_add_guests.take(),
             sign_up_domains: self.sign_up_domains.take(),
             welcome_groups: std::mem::take(&mut self.welcome_groups),
         }

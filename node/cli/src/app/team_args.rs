@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use chat::ids::AppId;
-use chat::state::record::AppTeam;
 use chat::team::TeamChange;
 use node_base::picture;
+use node_control::apps::TeamSettings;
 
 use crate::CommandFailure;
 use crate::group::{group_ids, wrong_argument};
@@ -20,6 +20,8 @@ pub(super) struct TeamOptions {
     pub(super) logo: Option<String>,
     pub(super) meeting_url: Option<String>,
     pub(super) direct_calls: Option<OnOff>,
+    pub(super) show_emails: Option<OnOff>,
+    pub(super) members_add_guests: Option<OnOff>,
     pub(super) sign_up_domains: Option<String>,
     pub(super) welcome_groups: Vec<String>,
 }
@@ -36,6 +38,8 @@ impl TeamOptions {
             self.logo.map(read_logo).transpose()?.map(TeamChange::Logo),
             self.meeting_url.map(TeamChange::MeetingUrl),
             self.direct_calls.map(|choice| TeamChange::DirectCalls(choice == OnOff::On)),
+            self.show_emails.map(|choice| TeamChange::ShowEmails(choice == OnOff::On)),
+            self.members_add_guests.map(|choice| TeamChange::MembersAddGuests(choice == OnOff::On)),
             self.sign_up_domains.map(domains).map(TeamChange::SignUpDomains),
             sets_groups.then_some(TeamChange::WelcomeGroups(groups)),
         ];
@@ -56,7 +60,7 @@ fn read_logo(file: String) -> Result<String, CommandFailure> {
 }
 
 /// The rows of `campanile app show`, for the settings that are chosen.
-pub(super) fn describe(team: &AppTeam) -> Vec<Vec<String>> {
+pub(super) fn describe(TeamSettings { chosen: team, people }: &TeamSettings) -> Vec<Vec<String>> {
     let yes = |is_set: bool| if is_set { "yes" } else { "" }.to_owned();
     let groups: Vec<String> = team.welcome_groups.iter().map(|group| group.0.to_string()).collect();
     let rows = [
@@ -64,6 +68,8 @@ pub(super) fn describe(team: &AppTeam) -> Vec<Vec<String>> {
         ("logo", yes(!team.logo_version.is_empty())),
         ("meetings", team.meeting_url.clone()),
         ("colleagues call directly", yes(team.direct_calls)),
+        ("colleagues see email addresses", yes(people.show_emails)),
+        ("only admins add guests", yes(!people.members_add_guests)),
         ("sign-up for the domains", team.sign_up_domains.join(", ")),
         ("newcomers join the groups", groups.join(", ")),
     ];

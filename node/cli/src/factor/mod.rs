@@ -15,7 +15,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::shared::at::{AdminTarget, UserTarget};
+use crate::shared::at::AdminTarget;
+use crate::shared::named_user::UserTarget;
 use crate::shared::output::eprint;
 use crate::shared::when::time;
 use crate::{Code, CommandFailure, Exit};

@@ -5,6 +5,7 @@ use clap::{Args, Subcommand};
 use uuid::Uuid;
 
 use crate::shared::at::AdminTarget;
+use crate::shared::named_user::id_or_address;
 
 #[derive(Debug, Args)]
 pub(crate) struct GroupTarget {
@@ -26,23 +27,23 @@ pub(crate) struct GroupCreateArgs {
     pub(crate) app: AppId,
     /// Name of the group
     pub(crate) name: String,
-    /// Id of the user who owns the group
-    #[arg(long, value_name = "USER")]
+    /// Id or email address of the user who owns the group
+    #[arg(long, value_name = "USER", value_parser = id_or_address)]
     pub(crate) owner: UserId,
-    /// Ids of the other members
-    #[arg(value_delimiter = ',')]
+    /// Ids or email addresses of the other members
+    #[arg(value_delimiter = ',', value_parser = id_or_address)]
     pub(crate) members: Vec<UserId>,
     /// Let every user who knows the group's id join it, and read its messages
     #[arg(long)]
     pub(crate) open: bool,
-    /// Like --open, and users find it by name and in the list of groups
-    #[arg(long)]
+    /// A public group: like --open, and users find it by name and in the list of groups
+    #[arg(long, visible_alias = "public")]
     pub(crate) listed: bool,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GroupSubcommand {
-    /// Create a group. Users join it by invitation
+    /// Create a group. It is private, unless --public is given
     #[command(
         after_help = "Example:\n  campanile group create --config chat/node-1/campanile.toml Sales --owner alice bob carol"
     )]
@@ -74,22 +75,24 @@ pub(crate) enum GroupSubcommand {
     Add {
         #[command(flatten)]
         target: GroupTarget,
-        /// Ids of the users
-        #[arg(required = true, value_delimiter = ',')]
+        /// Ids or email addresses of the users
+        #[arg(required = true, value_delimiter = ',', value_parser = id_or_address)]
         users: Vec<UserId>,
     },
     /// Remove a member
     Remove {
         #[command(flatten)]
         target: GroupTarget,
-        /// Id of the user
+        /// Id or email address of the user
+        #[arg(value_parser = id_or_address)]
         user: UserId,
     },
     /// Give a member a role
     Role {
         #[command(flatten)]
         target: GroupTarget,
-        /// Id of the user
+        /// Id or email address of the user
+        #[arg(value_parser = id_or_address)]
         user: UserId,
         /// With `owner`, the previous owner becomes an admin
         #[arg(value_parser = ["member", "admin", "owner"])]

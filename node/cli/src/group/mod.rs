@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::shared::at::AdminTarget;
+use crate::shared::named_user::{find_user, find_users};
 use crate::shared::output::{confirm, eprint, table};
 use crate::{Code, CommandFailure, Exit};
 use args::{GroupCreateArgs, GroupSubcommand, GroupTarget};
@@ -27,22 +28,24 @@ pub(super) async fn run(command: GroupSubcommand) -> Result<(), CommandFailure> 
             let (admin, group) = find(&target).await?;
             let query = json!({ "limit": limits::LIST_PAGE, "after": after });
             let page = admin.list_members(&target.app, &group, &query).await?;
-            target.at.print(&page, || page_text(&page, "members", &["user", "name", "role"]))
+            target.at.print(&page, || page_text(&page, "members", &["user", "name", "role", "mail_address"]))
         }
         GroupSubcommand::Add { target, users } => {
             let (admin, group) = find(&target).await?;
-            admin.add_members(&target.app, &group, &json!({ "users": users })).await?;
+            let ids = find_users(&target.at, &target.app, users.clone()).await?;
+            admin.add_members(&target.app, &group, &json!({ "users": ids })).await?;
             let users: Vec<&str> = users.iter().map(UserId::as_str).collect();
             done(&target, &group, &format!("now includes {}", users.join(", ")))
         }
         GroupSubcommand::Remove { target, user } => {
             let (admin, group) = find(&target).await?;
-            admin.remove_member(&target.app, &group, &user).await?;
+            admin.remove_member(&target.app, &group, &find_user(&target.at, &target.app, user.clone()).await?).await?;
             done(&target, &group, &format!("no longer includes {user}"))
         }
         GroupSubcommand::Role { target, user, role } => {
             let (admin, group) = find(&target).await?;
-            admin.set_role(&target.app, &group, &user, &json!({ "role": role })).await?;
+            let id = find_user(&target.at, &target.app, user.clone()).await?;
+            admin.set_role(&target.app, &group, &id, &json!({ "role": role })).await?;
             done(&target, &group, &format!("has {user} as {role}"))
         }
         GroupSubcommand::Invites { target } => invites::list(&target).await,
@@ -83,6 +86,8 @@ pub(super) async fn run(command: GroupSubcommand) -> Result<(), CommandFailure> 
 async fn create(
     GroupCreateArgs { at, app, name, owner, members, open, listed }: GroupCreateArgs,
 ) -> Result<(), CommandFailure> {
+    let owner = find_user(&at, &app, owner).await?;
+    let members = find_users(&at, &app, members).await?;
     let open = open || listed;
     let kind = if open { "public" } else { "work" };
     let new = json!({ "group": Uuid::now_v7(), "name": name, "owner": owner, "members": members, "kind": kind });

@@ -3,7 +3,6 @@
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use chat::ids::{AppId, UserId};
 use clap::Args;
 use node_base::quoting::shell_quoted;
 use node_control::client::AdminClient;
@@ -67,17 +66,6 @@ impl AdminTarget {
         }
         text
     }
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct UserTarget {
-    #[command(flatten)]
-    pub(crate) at: AdminTarget,
-    /// Id of the app
-    #[arg(long, default_value = "main")]
-    pub(crate) app: AppId,
-    /// Id of the user
-    pub(crate) user: UserId,
 }
 
 #[cfg(test)]

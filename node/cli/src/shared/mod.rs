@@ -11,6 +11,7 @@ pub(crate) mod failure;
 pub(crate) mod files;
 pub(crate) mod installed;
 pub(crate) mod keyboard;
+pub(crate) mod named_user;
 pub(crate) mod node_settings;
 pub(crate) mod output;
 pub(crate) mod password;

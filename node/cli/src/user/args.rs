@@ -7,7 +7,8 @@ use clap::Subcommand;
 
 use super::erase_args::{EraseArgs, ErasedArgs};
 use super::import::UserImportArgs;
-use crate::shared::at::{AdminTarget, UserTarget};
+use crate::shared::at::AdminTarget;
+use crate::shared::named_user::NamedUser;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum UserSubcommand {
@@ -60,7 +61,7 @@ Examples:
     #[command(after_help = "\
 Example:
   campanile user show --config chat/node-1/campanile.toml alice")]
-    Show(UserTarget),
+    Show(NamedUser),
     /// Set a password of your choice for a user. For a temporary one, use `user reset`
     #[command(after_help = "\
 Without --password-file, the command asks for the password on a terminal, or reads it as one line from standard input.
@@ -69,7 +70,7 @@ Example:
   campanile user password --config chat/node-1/campanile.toml alice")]
     Password {
         #[command(flatten)]
-        target: UserTarget,
+        target: NamedUser,
         /// File with the password, readable only by its owner
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
@@ -87,7 +88,7 @@ Examples:
     )]
     Reset {
         #[command(flatten)]
-        target: UserTarget,
+        target: NamedUser,
         /// Send the link to the user's mail address
         #[arg(long)]
         mail: bool,
@@ -96,7 +97,7 @@ Examples:
     #[command(after_help = "\
 Example:
   campanile user devices --config chat/node-1/campanile.toml alice")]
-    Devices(UserTarget),
+    Devices(NamedUser),
     /// Log a user out on all devices, or block a lost device
     #[command(
         visible_alias = "logout",
@@ -110,7 +111,7 @@ Examples:
     )]
     LogOut {
         #[command(flatten)]
-        target: UserTarget,
+        target: NamedUser,
         /// The lost device, as `user devices` lists it
         #[arg(long, value_name = "DEVICE")]
         device: Option<DeviceId>,
@@ -121,26 +122,26 @@ Example:
   campanile user allow-device --config chat/node-1/campanile.toml alice phone-1")]
     AllowDevice {
         #[command(flatten)]
-        target: UserTarget,
+        target: NamedUser,
         /// The device, as `user devices` lists it
         device: DeviceId,
     },
     /// List a user's second factors
-    Factors(UserTarget),
+    Factors(NamedUser),
     /// Remove the second factors of a user who has lost them and the recovery codes
     #[command(after_help = "\
 Make sure first that it is the user who asks. All sessions of the user end, and the password alone logs in again.
 
 Example:
   campanile user reset-factors --config chat/node-1/campanile.toml alice")]
-    ResetFactors(UserTarget),
+    ResetFactors(NamedUser),
     /// Mark an account as that of a person, staff, a bot, or a client who is limited to own groups
     #[command(after_help = "\
 Example:
   campanile user kind --config chat/node-1/campanile.toml carol limited")]
     Kind {
         #[command(flatten)]
-        target: UserTarget,
+        target: NamedUser,
         /// The new kind
         #[arg(value_parser = ["person", "staff", "bot", "limited"])]
         kind: String,
@@ -149,12 +150,12 @@ Example:
     #[command(after_help = "\
 Example:
   campanile user deactivate --config chat/node-1/campanile.toml alice")]
-    Deactivate(UserTarget),
+    Deactivate(NamedUser),
     /// Let a deactivated user log in again
     #[command(after_help = "\
 Example:
   campanile user activate --config chat/node-1/campanile.toml alice")]
-    Activate(UserTarget),
+    Activate(NamedUser),
     /// Erase a user. Access ends at once; data and keys are deleted when the erasure can no longer be cancelled
     Erase(EraseArgs),
     /// Show the state of a user's erasure, and get its certificate
@@ -163,5 +164,5 @@ Example:
     #[command(after_help = "\
 Example:
   campanile user keep --config chat/node-1/campanile.toml alice")]
-    Keep(UserTarget),
+    Keep(NamedUser),
 }

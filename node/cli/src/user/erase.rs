@@ -1,7 +1,7 @@
 //! `campanile user erase | erased | keep`.
 
 use super::erase_args::{EraseArgs, ErasedArgs};
-use crate::shared::at::UserTarget;
+use crate::shared::named_user::UserTarget;
 use crate::shared::output::{confirm, print};
 use crate::shared::when;
 use crate::{Code, CommandFailure, Exit};
@@ -11,6 +11,7 @@ use node_control::client::AdminClient;
 use node_control::privacy::{ErasureInfo, ErasureStage};
 
 pub(crate) async fn erase(EraseArgs { target, yes, dry_run }: EraseArgs) -> Result<(), CommandFailure> {
+    let target = target.find().await?;
     let UserTarget { at, app, user } = &target;
     let admin = at.client()?;
     if dry_run {
@@ -50,6 +51,7 @@ pub(crate) async fn keep(target: UserTarget) -> Result<(), CommandFailure> {
 }
 
 pub(crate) async fn erased(ErasedArgs { target, certificate }: ErasedArgs) -> Result<(), CommandFailure> {
+    let target = target.find().await?;
     let info = target.at.client()?.erasure(&target.app, &target.user).await?;
     if let Some(path) = certificate {
         let Some(certificate) = &info.certificate else {

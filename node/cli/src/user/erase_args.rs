@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::shared::at::UserTarget;
+use crate::shared::named_user::NamedUser;
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
@@ -16,7 +16,7 @@ Examples:
   campanile user erase --config chat/node-1/campanile.toml --app main alice --yes")]
 pub(crate) struct EraseArgs {
     #[command(flatten)]
-    pub(crate) target: UserTarget,
+    pub(crate) target: NamedUser,
     /// Do not ask for confirmation
     #[arg(long)]
     pub(crate) yes: bool,
@@ -32,7 +32,7 @@ Examples:
   campanile user erased --config chat/node-1/campanile.toml alice --certificate alice.jwt")]
 pub(crate) struct ErasedArgs {
     #[command(flatten)]
-    pub(crate) target: UserTarget,
+    pub(crate) target: NamedUser,
     /// Write the certificate to this file
     #[arg(long, value_name = "FILE")]
     pub(crate) certificate: Option<PathBuf>,

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::CommandFailure;
-use crate::shared::at::UserTarget;
+use crate::shared::named_user::UserTarget;
 use crate::shared::output::{eprint, table};
 use crate::shared::when::{day, time};
 

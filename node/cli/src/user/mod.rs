@@ -17,7 +17,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use zeroize::Zeroizing;
 
-use crate::shared::at::{AdminTarget, UserTarget};
+use crate::shared::at::AdminTarget;
+use crate::shared::named_user::UserTarget;
 use crate::shared::output::table;
 use crate::shared::when::day;
 use crate::{Code, CommandFailure, Exit};
@@ -39,6 +40,8 @@ struct UserInfo {
     directory: Option<String>,
     #[serde(default)]
     has_mail_address: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    mail_address: Option<String>,
     kind: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     last_seen_ms: Option<u64>,
@@ -144,7 +147,7 @@ pub(super) async fn show(UserTarget { at, app, user }: &UserTarget) -> Result<()
 }
 
 fn rows(users: &[UserInfo]) -> String {
-    let mut rows = vec![["USER", "NAME", "CREATED", "LAST SEEN", "LOGIN", ""].map(str::to_owned).to_vec()];
+    let mut rows = vec![["USER", "NAME", "CREATED", "LAST SEEN", "LOGIN", "EMAIL", ""].map(str::to_owned).to_vec()];
     rows.extend(users.iter().map(|info| {
         let login = match info {
             UserInfo { active: false, .. } => "deactivated",
@@ -155,7 +158,8 @@ fn rows(users: &[UserInfo]) -> String {
         let kind = if info.kind == "person" { "" } else { &info.kind };
         let seen = info.last_seen_ms.map_or_else(|| "-".to_owned(), day);
         let name = info.name.clone().unwrap_or_default();
-        vec![info.user.to_string(), name, day(info.created_ms), seen, login.to_owned(), kind.to_owned()]
+        let address = info.mail_address.clone().unwrap_or_default();
+        vec![info.user.to_string(), name, day(info.created_ms), seen, login.to_owned(), address, kind.to_owned()]
     }));
     table(&rows)
 }

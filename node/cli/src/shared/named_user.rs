@@ -1,0 +1,77 @@
+//! Users whom an operator names by id or by mail address.
+
+use chat::ids::{AppId, UserId};
+use chat::limits;
+use clap::Args;
+use node_base::quoting::shell_quoted;
+use serde::de::IntoDeserializer;
+use serde::de::value::Error;
+use serde_json::{Value, json};
+
+use super::at::AdminTarget;
+use crate::{Code, CommandFailure, Exit};
+
+/// Parses an argument that is an id or a mail address. [`find_user`] turns either into an id.
+pub(crate) fn id_or_address(text: &str) -> Result<UserId, Error> {
+    UserId::deserialize_login(text.into_deserializer())
+}
+
+/// An address that several accounts have means the only active one.
+pub(crate) async fn find_user(at: &AdminTarget, app: &AppId, named: UserId) -> Result<UserId, CommandFailure> {
+    let Some(address) = named.as_mail_address() else { return Ok(named) };
+    let page = at.client()?.list_users(app, &json!({ "limit": limits::API_USERS, "search": address })).await?;
+    let has_address = |user: &&Value| user["mail_address"].as_str().is_some_and(|own| own.to_lowercase() == address);
+    let mut holders: Vec<&Value> = page["users"].as_array().into_iter().flatten().filter(has_address).collect();
+    let is_shared = holders.len() > 1;
+    holders.retain(|user| !is_shared || user["active"] == true);
+    if let [one] = holders[..]
+        && let Some(user) = one["user"].as_str().and_then(|id| UserId::new(id).ok())
+    {
+        return Ok(user);
+    }
+    let message = match is_shared {
+        true => format!("several users have the address {address}: name one by its id"),
+        false => format!("no user of app {app} has the address {address}"),
+    };
+    let list = format!("campanile user list{} --app {app} --search {}", at.options(), shell_quoted(address));
+    Err(CommandFailure::new(Code::Argument, Exit::Usage, message).next(list))
+}
+
+pub(crate) async fn find_users(
+    at: &AdminTarget,
+    app: &AppId,
+    named: Vec<UserId>,
+) -> Result<Vec<UserId>, CommandFailure> {
+    let mut users = Vec::new();
+    for one in named {
+        users.push(find_user(at, app, one).await?);
+    }
+    Ok(users)
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct NamedUser {
+    #[command(flatten)]
+    at: AdminTarget,
+    /// Id of the app
+    #[arg(long, default_value = "main")]
+    app: AppId,
+    /// Id or email address of the user
+    #[arg(value_parser = id_or_address)]
+    user: UserId,
+}
+
+/// The user whom a command concerns.
+#[derive(Debug)]
+pub(crate) struct UserTarget {
+    pub(crate) at: AdminTarget,
+    pub(crate) app: AppId,
+    pub(crate) user: UserId,
+}
+
+impl NamedUser {
+    pub(crate) async fn find(self) -> Result<UserTarget, CommandFailure> {
+        let user = find_user(&self.at, &self.app, self.user).await?;
+        Ok(UserTarget { at: self.at, app: self.app, user })
+    }
+}
