@@ -114,6 +114,9 @@ pub enum ImportContent {
     Picture {
         picture: SealedText,
     },
+    /// Feature level 9: as a first member of a new group, the user will join after the events so far.
+    #[cfg(feature = "latest")]
+    JoinsLater,
 }
 
 /// The id of an item that has none in the source. `parts` say what it is, and `of` is its message or group.
@@ -128,6 +131,12 @@ pub fn item_id(of: Uuid, parts: &[&[u8]]) -> ClientMsgId {
 }
 
 impl ImportCommand {
+    #[cfg(feature = "latest")]
+    pub(crate) fn has_late_member(&self) -> bool {
+        let Self::History { items, .. } = self else { return false };
+        items.iter().any(|item| item.content == ImportContent::JoinsLater)
+    }
+
     pub(crate) fn has_picture(&self) -> bool {
         match self {
             Self::History { items, .. } => {

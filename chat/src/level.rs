@@ -146,6 +146,9 @@ pub const LISTS_HAVE_SLACK: u16 = 9;
 /// From this level on, accounts are found by a hash of their mail address.
 pub const ADDRESS_INDEX: u16 = 9;
 
+/// From this level on, an import can hide earlier messages from a member who joined later.
+pub const LATE_MEMBERS: u16 = 9;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -250,6 +253,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
     FeatureLevel {
         level: 9,
         description: "invitations and incoming webhooks end with the staff account that made them; \
+                 imported members read only from when they joined, if their group hides earlier messages; \
                  an invite stays ended when its maker gets the right back; \
                  groups know who let a member in, so that what an intruder granted is taken back; \
                  only a colleague inherits the group of an erased owner; newcomers wait for a quarantined group; \
@@ -479,6 +483,8 @@ pub fn required_level(command: &Command) -> u16 {
             | DirectoryCommand::Index { .. } => IDENTITIES,
             _ => DIRECTORIES,
         },
+        #[cfg(feature = "latest")]
+        Command::Import { command, .. } if command.has_late_member() => LATE_MEMBERS,
         Command::Import { command, .. } if command.has_picture() => PICTURES,
         Command::Import { .. } => IMPORTS,
         Command::Security(_) => 4,

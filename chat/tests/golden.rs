@@ -1776,6 +1776,11 @@ fn folders_and_findable_groups() {
 }
 
 #[test]
+fn an_imported_member_who_joins_later() {
+    golden(Kind::Entry, "imported_late_member", &chat::import::ImportContent::JoinsLater);
+}
+
+#[test]
 fn pictures() {
     use chat::import::{ImportCommand, ImportContent};
     use chat::state::record::{GroupPicture, PreservedContent, UserPicture};

@@ -104,6 +104,11 @@ pub enum PartLine {
     Group(Box<CheckedGroup>),
     Message(Box<CheckedMessage>),
     Reaction(CheckedReaction),
+    /// The user will become a member who reads nothing up to this line. `after` is the message before it.
+    JoinsLater {
+        user: UserId,
+        after: ClientMsgId,
+    },
     Membership(CheckedMembership),
     /// Comes after all other lines of the group.
     Open(Box<CheckedGroup>),

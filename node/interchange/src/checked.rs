@@ -63,6 +63,9 @@ pub struct CheckedMembership {
     pub muted_until_ms: u64,
     /// Unless this is 0, the user is banned and not a member.
     pub banned_until_ms: u64,
+    /// The member reads no older message. 0 for one who reads all.
+    #[serde(default)]
+    pub reads_from_ms: u64,
 }
 
 /// A file. It comes directly before the first message that has it, so files of messages that are left out never come.

@@ -125,6 +125,9 @@ pub struct MembershipLine {
     pub nickname: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub muted_until: Option<LineTime>,
+    /// If the group hides earlier messages, the member reads none that is older.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reads_from: Option<LineTime>,
     /// With it, the user is not a member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub banned_until: Option<LineTime>,

@@ -15,7 +15,7 @@ pub(crate) const FIELDS: [(&str, &str); 6] = [
         "id name kind created created_by picture_by announcement attributes findable dissolved ownerless join history \
          rights mute_all slow_mode_ms permissions",
     ),
-    ("membership", "group user role nickname muted_until banned_until"),
+    ("membership", "group user role nickname muted_until reads_from banned_until"),
     ("file", "id path name media_type width height"),
     (
         "message",

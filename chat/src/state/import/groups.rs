@@ -2,19 +2,21 @@
 
 use std::collections::BTreeMap;
 
+use uuid::Uuid;
+
 use super::progress::ImportProgress;
 use crate::app::{is_reserved, is_system, system_user};
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
 use crate::group::{GroupChange, GroupSettings};
-use crate::ids::UserId;
-use crate::import::{ImportContent, ImportItem};
-use crate::level::since;
+use crate::ids::{ClientMsgId, UserId};
+use crate::import::{ImportContent, ImportItem, item_id};
+use crate::level::{LATE_MEMBERS, since};
 use crate::permission::PermissionSet;
 use crate::sealed::{SealedText, Words};
 use crate::state::groups::{findable, group, members, moderation};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
-use crate::state::record::{Ban, Conversation, Member, Nickname};
+use crate::state::record::{Ban, Conversation, ImportedId, Member, Nickname};
 use crate::state::view::View;
 use crate::state::{counts, key, pictures, query, sequence};
 use crate::{limits, text};
@@ -91,6 +93,23 @@ fn is_valid(settings: &GroupSettings) -> bool {
     settings.attributes.len() <= limits::ATTRIBUTES && changes.all(|change| change.check().is_ok())
 }
 
+/// The record with this id has the first event of a member who joins later.
+fn start_id(user: &UserId) -> ClientMsgId {
+    item_id(Uuid::nil(), &[b"start", user.as_str().as_bytes()])
+}
+
+/// It comes before the membership, so that the member can never read more.
+#[cfg(feature = "latest")]
+pub(super) fn join_later<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    progress: &ImportProgress<'_>,
+    user: &UserId,
+) -> ApplyResult<(), V> {
+    let start = ImportedId { seq: progress.stored(overlay)?.head + 1, ..ImportedId::default() };
+    overlay.store(key::imported_id(progress.app, progress.conversation, start_id(user)), &start);
+    Ok(())
+}
+
 fn add_member<V: View>(
     overlay: &mut Overlay<'_, V>,
     progress: &mut ImportProgress<'_>,
@@ -120,8 +139,10 @@ fn add_member<V: View>(
     }
     let event_seq = conversation.head + 1;
     members::add_member(overlay, &scope, &mut conversation, user, event_seq)?;
-    // The first members can read the history, even if the group hides earlier events from new members.
-    let joined = if progress.history.is_open { event_seq } else { 1 };
+    // The first members have been there from the beginning, unless the import has said otherwise.
+    let start: Option<ImportedId> = overlay.load(&key::imported_id(scope.app, scope.conversation, start_id(user)))?;
+    let start = start.filter(|_| overlay.level >= LATE_MEMBERS);
+    let joined = if progress.history.is_open { event_seq } else { start.map_or(1, |start| start.seq) };
     let muted_here_ms = sequence::member(overlay, &scope, user)?.map_or(0, |member| member.muted_until_ms);
     let member = Member { muted_until_ms: muted_until_ms.max(muted_here_ms), ..Member::new(role, joined, event_seq) };
     sequence::store_member(overlay, &scope, user, &member);

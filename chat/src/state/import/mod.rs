@@ -53,6 +53,9 @@ pub(crate) fn apply<V: View>(
         }
         ImportCommand::History { conversation, head, head_ms, items } => {
             require(items.len() <= limits::IMPORT_ITEMS, ErrorCode::LimitReached)?;
+            // A shard gets a level a moment after the cluster. Until then it would let the member read everything.
+            #[cfg(feature = "latest")]
+            require(overlay.level >= crate::level::LATE_MEMBERS || !command.has_late_member(), ErrorCode::Unavailable)?;
             let progress = ImportProgress::begin(overlay, app, conversation, (*head, *head_ms))?;
             add_items(overlay, progress, items)
         }
@@ -126,6 +129,11 @@ fn add_item<V: View>(
         | ImportContent::Picture { .. }
         | ImportContent::Open { .. } => {
             groups::change(overlay, progress, item)?;
+            return Ok(Some(ImportedId::default()));
+        }
+        #[cfg(feature = "latest")]
+        ImportContent::JoinsLater => {
+            groups::join_later(overlay, progress, &item.user)?;
             return Ok(Some(ImportedId::default()));
         }
         ImportContent::Edit { message, .. }

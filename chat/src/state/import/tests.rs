@@ -5,6 +5,7 @@ use uuid::Uuid;
 
 use crate::app::DELETED_USER;
 use crate::command::{Command, ConversationCommand, Original, Outcome, RetentionCommand};
+use crate::errors::ErrorCode;
 use crate::event::{BodyKind, Committed, Event, Role, SealedBody};
 use crate::feed::FeedCommand;
 use crate::group::{GroupKind, GroupSettings};
@@ -128,6 +129,37 @@ fn a_group_gets_its_history_and_then_members_who_have_read_it() {
         "an author's copy finds it"
     );
     assert_eq!(query::count_messages_by(&shard.state, &app(), &g, &user("bob")).unwrap(), 2);
+}
+
+#[test]
+fn a_member_who_joins_later_never_reads_earlier_messages() {
+    let g = group(1);
+    let later = |name, place| ImportItem { id: id(place), ..item(name, ImportContent::JoinsLater) };
+    let items = [
+        new_group(GroupKind::Meeting),
+        message("alice", 1, None),
+        later("bob", 100),
+        later("cleo", 101),
+        message("bob", 2, None),
+        later("cleo", 102),
+        member("alice"),
+        member("bob"),
+        member("cleo"),
+        open(),
+    ];
+    assert_eq!(crate::level::required_level(&history(&g, &items)), 9);
+    assert_eq!(Shard::default().one(history(&g, &items)), Outcome::Rejected(ErrorCode::Unavailable));
+    let starts = |shard: &Shard| -> Vec<u64> {
+        let members = query::members(&shard.state, &app(), &g, None, 9).unwrap().items;
+        members.iter().map(|(_, member)| query::visible_from(&shard.state, &app(), &g, member).unwrap()).collect()
+    };
+    for cut in 0..=items.len() {
+        let mut shard = Shard::upgraded();
+        import(&mut shard, &g, &items[..cut]);
+        assert!([1, 3, 4].starts_with(&starts(&shard)), "{cut}");
+        import(&mut shard, &g, &items);
+        assert_eq!(starts(&shard), [1, 3, 4], "{cut}");
+    }
 }
 
 #[test]

@@ -66,7 +66,7 @@ impl ImportedHistory {
 /// later run brings that back.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImportedId {
-    /// The seq of a message. 0 for other items.
+    /// The seq of a message, or the first event of a member who joins later. 0 for other items.
     pub seq: u64,
     /// The message was sent here.
     pub is_sent: bool,

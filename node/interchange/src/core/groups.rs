@@ -127,6 +127,7 @@ impl LineChecker {
             nickname: Some(self.fit_line(&line.nickname, "nickname")).filter(|nickname| !nickname.is_empty()),
             muted_until_ms: line.muted_until.map_or(0, |time| time.0),
             banned_until_ms,
+            reads_from_ms: line.reads_from.map_or(0, |time| time.0),
         };
         self.checked.push_back(CheckedLine::Membership(membership));
         Ok(())

@@ -65,7 +65,7 @@ impl OldTeam {
         self.now_ms - 300 * DAY_MS + number * 60_000
     }
 
-    /// Every fifth message answers the one before it. Carol is no member any more.
+    /// Every fifth message answers the one before it. Carol is no member any more, and Alice joined after the first.
     fn message(&self, number: u64) -> Value {
         let from = ["A", "B", "C"][number as usize % 3];
         let mut line = json!({ "type": "message", "id": number, "group": "G", "from": from,
@@ -89,7 +89,8 @@ impl OldTeam {
             |(id, user)| json!({ "type": "user", "id": id, "user": user, "email": format!("{id}@example.org") });
         let mut lines: Vec<Value> = [("A", "alice"), ("B", "bob"), ("C", carol)].map(person).into();
         lines.push(json!({ "type": "group", "id": "G", "name": "General", "kind": "work", "history": "since_join" }));
-        lines.extend(["A", "B"].map(|user| json!({ "type": "membership", "group": "G", "user": user })));
+        lines.push(json!({ "type": "membership", "group": "G", "user": "A", "reads_from": self.time_of(1) }));
+        lines.push(json!({ "type": "membership", "group": "G", "user": "B" }));
         lines.push(json!({ "type": "file", "id": "F", "path": "files/plan.png" }));
         lines.extend((0..self.messages).map(|number| self.message(number)));
         lines.push(json!({ "type": "reaction", "group": "G", "message": 1, "reaction": "👍", "users": ["A", "B"] }));
@@ -226,6 +227,8 @@ async fn history_moves_in_once_and_quietly_and_what_was_removed_stays_away() -> 
     let feed = backend.get(&format!("/v1/events?wait=0&after={cursor}")).await?;
     ensure!(feed["events"] == json!([]), "the backend hears nothing: {feed}");
     ensure!(copy_of(&stage, &backend, "carol").await?.contains("line 2<"), "also for a former member");
+    let of_alice = messages(&mut stage.logged_in("alice", "desk", 1).await?, &channel.to_string()).await?;
+    ensure!(texts(&of_alice) == texts(&all[1..]), "Alice reads from when she joined: {:?}", of_alice.first());
 
     // A message is recalled, a reaction taken back, and Carol is erased.
     let (alice, _events) = stage.connect("alice", &[1]).await?;

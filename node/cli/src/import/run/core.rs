@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::convert::Infallible;
+use std::ops::Bound::{Excluded, Included};
 
 use chat::app::deleted_user;
 use chat::body::for_each_file;
@@ -37,6 +38,12 @@ struct HeldGroup {
     /// A part has the line that creates it.
     is_begun: bool,
     memberships: Vec<CheckedMembership>,
+    /// The members who joined later, by the time from which they read.
+    late: BTreeMap<u64, Vec<UserId>>,
+    /// The last message so far, with its time.
+    last: Option<(ClientMsgId, u64)>,
+    /// The time of the oldest message so far.
+    oldest_ms: u64,
 }
 
 pub(super) struct PartCollector {
@@ -92,13 +99,17 @@ impl PartCollector {
             CheckedLine::User(_) => {}
             CheckedLine::File(file) => drop(self.files.insert(file.id, file)),
             CheckedLine::Group(group) => {
-                self.groups.insert(group.group, HeldGroup { group, is_begun: false, memberships: Vec::new() });
+                let held = HeldGroup {
+                    group,
+                    is_begun: false,
+                    memberships: Vec::new(),
+                    late: BTreeMap::new(),
+                    last: None,
+                    oldest_ms: u64::MAX,
+                };
+                self.groups.insert(held.group.group, held);
             }
-            CheckedLine::Membership(membership) => {
-                if let Some(held) = self.groups.get_mut(&membership.group) {
-                    held.memberships.push(membership);
-                }
-            }
+            CheckedLine::Membership(membership) => self.add_membership(membership),
             CheckedLine::Message(message) => self.add_message(message),
             CheckedLine::Reaction(mut reaction) => {
                 for users in std::mem::take(&mut reaction.users).chunks(REACTION_USERS) {
@@ -109,12 +120,43 @@ impl PartCollector {
         }
     }
 
+    fn add_membership(&mut self, membership: CheckedMembership) {
+        let CheckedMembership { group, reads_from_ms, .. } = membership;
+        let Some(held) = self.groups.get_mut(&group) else { return };
+        let user = membership.user.clone();
+        held.memberships.push(membership);
+        if reads_from_ms > 0 {
+            held.late.entry(reads_from_ms).or_default().push(user.clone());
+        }
+        // The member's place among the messages so far has passed, so all of them are hidden.
+        if let Some((after, _)) = held.last.filter(|_| held.oldest_ms < reads_from_ms) {
+            self.push(group.into(), PartLine::JoinsLater { user, after }, USER_BYTES, Vec::new());
+        }
+    }
+
+    /// Marks the place of the members who may read a message of this time, but not the last one. Where times go back, a
+    /// member gets several places, and the last one counts.
+    fn place_late_members(&mut self, id: GroupId, next_ms: u64) {
+        let Some(held) = self.groups.get(&id) else { return };
+        let Some((after, last_ms)) = held.last.filter(|(_, last_ms)| *last_ms < next_ms) else { return };
+        let late = held.late.range((Excluded(last_ms), Included(next_ms)));
+        let users: Vec<UserId> = late.flat_map(|(_, users)| users).cloned().collect();
+        for user in users {
+            self.push(id.into(), PartLine::JoinsLater { user, after }, USER_BYTES, Vec::new());
+        }
+    }
+
     fn add_message(&mut self, mut message: Box<CheckedMessage>) {
         message.mentions.users.retain(|user| *user != self.no_account);
         message.forwarded_from.take_if(|user| *user == self.no_account);
         let conversation = message.conversation.clone();
         if let ConversationId::Group(group) = conversation {
             self.begin_group(group, Some(message.time_ms));
+            self.place_late_members(group, message.time_ms);
+            if let Some(held) = self.groups.get_mut(&group) {
+                held.last = Some((message.id, message.time_ms));
+                held.oldest_ms = held.oldest_ms.min(message.time_ms);
+            }
         }
         let id = message.id;
         let mut files = Vec::new();
@@ -187,6 +229,7 @@ impl PartCollector {
         let ids: Vec<GroupId> = self.groups.keys().copied().collect();
         for id in ids {
             self.begin_group(id, None);
+            self.place_late_members(id, u64::MAX);
             let Some(HeldGroup { mut group, mut memberships, .. }) = self.groups.remove(&id) else { continue };
             group.default_owner.get_or_insert_with(|| self.default_owner(group.created_by.as_ref(), &memberships));
             // The number of admins is limited, and the owner must be among them.
@@ -262,6 +305,8 @@ mod tests {
 
     use super::*;
 
+    const GROUP: GroupId = GroupId(Uuid::from_u128(1));
+
     fn user(name: &str) -> UserId {
         UserId::new(name).unwrap()
     }
@@ -285,14 +330,24 @@ mod tests {
         }))
     }
 
-    #[test]
-    fn a_group_comes_before_its_messages_and_its_members_after_them() {
-        let group = GroupId(Uuid::from_u128(1));
+    fn membership(name: &str, role: Role, reads_from_ms: u64) -> CheckedMembership {
+        CheckedMembership {
+            group: GROUP,
+            user: user(name),
+            role,
+            nickname: None,
+            muted_until_ms: 0,
+            banned_until_ms: 0,
+            reads_from_ms,
+        }
+    }
+
+    fn collector_with_group() -> PartCollector {
         let mut collector = PartCollector::new(Uuid::nil());
         let settings = GroupSettings::new(GroupKind::Work);
         let name = "Team".to_owned();
         let line = CheckedGroup {
-            group,
+            group: GROUP,
             name,
             created_ms: None,
             created_by: None,
@@ -302,22 +357,51 @@ mod tests {
             settings,
         };
         collector.add(CheckedLine::Group(Box::new(line)));
-        for (name, role) in [("bob", Role::Member), ("alice", Role::Owner)] {
-            let user = user(name);
-            let line = CheckedMembership { group, user, role, nickname: None, muted_until_ms: 0, banned_until_ms: 0 };
-            collector.add(CheckedLine::Membership(line));
+        collector
+    }
+
+    fn describe(line: &PartLine) -> String {
+        match line {
+            PartLine::Group(group) => format!("group {:?}", group.created_ms),
+            PartLine::Message(message) => message.time_ms.to_string(),
+            PartLine::JoinsLater { .. } => "joins".to_owned(),
+            PartLine::Membership(membership) => membership.user.to_string(),
+            PartLine::Reaction(_) | PartLine::Open(_) => "open".to_owned(),
         }
-        (0..3_000).for_each(|number| collector.add(message(&group.into(), "bob", number)));
+    }
+
+    #[test]
+    fn a_member_joins_behind_the_last_message_that_is_too_old() {
+        // The time from which Bob reads, the number of messages before his line, and the lines.
+        for (reads_from_ms, before, expected) in [
+            (1_001, 0, "1001 1004 1002 1006"),
+            (1_002, 0, "1001 joins 1004 1002 1006"),
+            (1_004, 0, "1001 joins 1004 1002 joins 1006"),
+            (u64::MAX, 0, "1001 1004 1002 1006 joins"),
+            (1_001, 3, "1001 1004 1002 1006"),
+            (1_002, 3, "1001 1004 1002 joins 1006"),
+        ] {
+            let mut collector = collector_with_group();
+            let mut lines = Vec::from([1, 4, 2, 6].map(|number| message(&GROUP.into(), "ann", number)));
+            lines.insert(before, CheckedLine::Membership(membership("bob", Role::Member, reads_from_ms)));
+            lines.into_iter().for_each(|line| collector.add(line));
+            collector.finish();
+            let lines: Vec<String> = collector.next_part().unwrap().lines.iter().map(describe).collect();
+            assert_eq!(lines.join(" "), format!("group Some(1001) {expected} bob open"));
+        }
+    }
+
+    #[test]
+    fn a_group_comes_before_its_messages_and_its_members_after_them() {
+        let mut collector = collector_with_group();
+        for (name, role) in [("bob", Role::Member), ("alice", Role::Owner)] {
+            collector.add(CheckedLine::Membership(membership(name, role, 0)));
+        }
+        (0..3_000).for_each(|number| collector.add(message(&GROUP.into(), "bob", number)));
         collector.finish();
 
         let parts: Vec<CollectedPart> = std::iter::from_fn(|| collector.next_part()).collect();
         assert!(parts.len() > 1 && parts.iter().all(|part| json_len(&part.lines) <= part.bytes));
-        let describe = |line: &PartLine| match line {
-            PartLine::Group(group) => format!("group {:?}", group.created_ms),
-            PartLine::Message(message) => message.time_ms.to_string(),
-            PartLine::Membership(membership) => membership.user.to_string(),
-            PartLine::Reaction(_) | PartLine::Open(_) => "open".to_owned(),
-        };
         let lines: Vec<String> = parts.iter().flat_map(|part| &part.lines).map(describe).collect();
         let mut expected = vec!["group Some(1000)".to_owned()];
         expected.extend((1_000..4_000).map(|time_ms: u64| time_ms.to_string()));
@@ -327,10 +411,8 @@ mod tests {
 
     #[test]
     fn no_deactivated_member_becomes_the_owner() {
-        let group = GroupId(Uuid::from_u128(1));
-        let members = [("ann", Role::Member), ("bob", Role::Admin), ("zoe", Role::Member)].map(|(name, role)| {
-            CheckedMembership { group, user: user(name), role, nickname: None, muted_until_ms: 0, banned_until_ms: 0 }
-        });
+        let members = [("ann", Role::Member), ("bob", Role::Admin), ("zoe", Role::Member)]
+            .map(|(name, role)| membership(name, role, 0));
         let creator = user("zoe");
         let mut collector = PartCollector::new(Uuid::nil());
         assert_eq!(collector.default_owner(Some(&creator), &members), deleted_user());

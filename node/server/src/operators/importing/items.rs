@@ -156,7 +156,7 @@ impl ItemSealer {
     }
 
     fn add_membership(&self, sealed: &mut PartItems, membership: &CheckedMembership) -> Result<(), Destroyed> {
-        let CheckedMembership { group, user, role, nickname, muted_until_ms, banned_until_ms } = membership;
+        let CheckedMembership { group, user, role, nickname, muted_until_ms, banned_until_ms, .. } = membership;
         let content = match *banned_until_ms {
             0 => {
                 let kind = TextKind::Nickname(&self.key.conversation);
@@ -211,6 +211,9 @@ fn add_plain(sealed: &mut PartItems, line: &PartLine, choice: LineChoice, (prese
                 let content = ImportContent::Reaction { message: line.message, reaction: line.reaction.clone() };
                 sealed.push(ids::of_reaction(line.message, &line.reaction, &user), &user, 0, content);
             }
+        }
+        (PartLine::JoinsLater { user, after }, LineChoice::JoinsLater) => {
+            sealed.push(ids::of_late_member(*after, user), user, 0, ImportContent::JoinsLater);
         }
         (PartLine::Group(group), LineChoice::Group) => {
             let CheckedGroup { name, settings, created_by, created_ms, .. } = &**group;

@@ -32,7 +32,7 @@ use tokio::time::{Instant, sleep};
 
 use self::items::{ItemSealer, PartItems};
 pub(crate) use self::people::PersonPlan;
-use self::selection::{PartReader, Selection};
+use self::selection::{LineChoice, PartReader, Selection};
 use crate::messaging::conversation::{ConversationKey, message_owner};
 use crate::messaging::files::FileService;
 use crate::messaging::history::{EventEncoder, HistoryError, HistoryReader};
@@ -131,6 +131,11 @@ impl ImportService {
         let settings = self.require_ready(&key.app)?;
         let part = Arc::new(part);
         let selection = self.select(&key, part.clone()).await?;
+        if self.cluster.level() < level::LATE_MEMBERS && selection.choices.contains(&LineChoice::JoinsLater) {
+            let message =
+                "this cluster cannot hide earlier messages from imported members yet: run campanile cluster upgrade";
+            return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
+        }
         self.check_quotas(&key.app, &settings, &selection).await?;
         let (head, head_ms) = selection.head;
         let sealer = ItemSealer {

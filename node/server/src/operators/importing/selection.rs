@@ -31,6 +31,7 @@ pub(super) enum LineChoice {
     /// The users whose reaction is new.
     Reaction(Vec<UserId>),
     Group,
+    JoinsLater,
     Membership {
         is_member: bool,
     },
@@ -88,6 +89,10 @@ pub(super) mod ids {
         item_id(group.0, &[b"member", user.as_str().as_bytes()])
     }
 
+    pub(crate) fn of_late_member(after: ClientMsgId, user: &UserId) -> ClientMsgId {
+        item_id(after.0, &[b"joins later", user.as_str().as_bytes()])
+    }
+
     pub(crate) fn of_edit(message: ClientMsgId, edited_ms: u64) -> ClientMsgId {
         item_id(message.0, &[b"edit", &edited_ms.to_be_bytes()])
     }
@@ -123,6 +128,7 @@ pub(super) fn users_of(conversation: &ConversationId, part: &HistoryPart) -> BTr
                 users.extend(message.poll_result.iter().flat_map(|result| &result.votes).map(|vote| &vote.user));
             }
             PartLine::Reaction(reaction) => users.extend(&reaction.users),
+            PartLine::JoinsLater { user, .. } => users.extend([user]),
             PartLine::Membership(membership) => users.extend([&membership.user]),
             PartLine::Open(group) => users.extend(&group.picture_by),
         }
@@ -208,6 +214,13 @@ impl<'a> PartReader<'a> {
             PartLine::Group(_) => Ok(if is_new_group { LineChoice::Group } else { LineChoice::Nothing }),
             PartLine::Message(message) => self.choose_message(message),
             PartLine::Reaction(reaction) => self.choose_reaction(reaction),
+            // Those who are added to an open group join at its end anyway.
+            PartLine::JoinsLater { user, .. } if self.imported.is_open || !self.present.contains(user) => {
+                Ok(LineChoice::Nothing)
+            }
+            PartLine::JoinsLater { user, after } => {
+                unless_known(ids::of_late_member(*after, user), LineChoice::JoinsLater)
+            }
             PartLine::Membership(membership) if !self.present.contains(&membership.user) => Ok(LineChoice::Erased),
             PartLine::Membership(membership) => {
                 let choice = LineChoice::Membership { is_member: membership.banned_until_ms == 0 };

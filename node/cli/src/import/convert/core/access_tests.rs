@@ -7,10 +7,11 @@ use node_interchange::FormatLine;
 use serde_json::{Value, json};
 
 use super::discord::{self, DiscordExport};
-use super::draft::Draft;
+use super::draft::{Draft, DraftEntry};
 use super::mangled_tests::each_piece;
 use super::matrix::MatrixServer;
 use super::mattermost::MattermostExport;
+use super::omissions::Omitted;
 use super::slack::{SlackExport, SlackFile};
 use super::telegram::{self, TelegramExport};
 use super::whatsapp::{WhatsappChat, WhatsappChoices};
@@ -69,6 +70,26 @@ fn matrix(account: Option<Value>, is_listed: bool, settings: &[(&str, Value)]) -
     draft
 }
 
+/// A room whose timeline has the messages `old` and `new`. Between them stands a state event of the user.
+fn matrix_with(visibility: &str, kind: &str, fields: &Value) -> Draft {
+    let mut draft = Draft::default();
+    let mut server = MatrixServer::new(&"https://matrix.example".parse().unwrap(), &Value::Null);
+    server.add_user(&json!({ "name": "@a:7" }), &mut draft);
+    let content = json!({ "membership": "join" });
+    let member = json!({ "type": "m.room.member", "state_key": "@a:7", "content": content, "origin_server_ts": 9 });
+    let content = json!({ "history_visibility": visibility });
+    let setting = json!({ "type": "m.room.history_visibility", "state_key": "", "content": content });
+    let room = server.add_room("!1", false, &[member.clone(), setting], &mut draft).unwrap();
+    let message = |text: &str, time_ms: u64| {
+        let content = json!({ "body": text });
+        json!({ "type": "m.room.message", "event_id": text, "sender": "@b:1", "origin_server_ts": time_ms,
+            "content": content })
+    };
+    let between = with(with(member, &json!({ "type": kind })), fields);
+    [message("old", 1), between, message("new", 5)].iter().for_each(|event| server.add_event(&room, event, &mut draft));
+    draft
+}
+
 fn discord(author: &Value) -> Draft {
     let mut draft = Draft::default();
     let mut export = DiscordExport::default();
@@ -88,11 +109,13 @@ fn telegram(kind: &str, message: &Value) -> Draft {
     draft
 }
 
-fn whatsapp(line: &str) -> Draft {
+/// All lines are of the same minute.
+fn whatsapp(lines: &str) -> Draft {
     let mut draft = Draft::default();
     let choices = &WhatsappChoices::default();
     let chat = WhatsappChat { title: "7", path: "7.txt", time_zone: &TimeZone::UTC, choices, has_file: &|_| false };
-    chat.add(&format!("13/03/2024, 09:00 - {line}"), &mut draft).unwrap();
+    let text: String = lines.split('|').flat_map(|line| ["13/03/2024, 09:00 - ", line, "\n"]).collect();
+    chat.add(&text, &mut draft).unwrap();
     draft
 }
 
@@ -186,6 +209,39 @@ fn each_kind_of_account_of_each_source_keeps_its_limits() {
     for (row, (draft, expected)) in rows.into_iter().enumerate() {
         assert_eq!(access(draft)[0], expected, "row {row}");
     }
+}
+
+#[test]
+fn a_member_reads_nothing_that_the_source_hid() {
+    let renamed = json!({ "unsigned": { "prev_content": { "membership": "join" } } });
+    let rows = [
+        (whatsapp("Bo added Ann 7|Bo: old|Ann 7: new"), "old new"),
+        (whatsapp("Bo added Cy|Bo: old|Ann 7: new"), "old new"),
+        (whatsapp("Bo: old|Bo added Ann 7|Ann 7: new"), "new"),
+        (whatsapp("Bo: old|Bo added Cy|Cy: older|Bo added Ann 7|Ann 7: new"), "new"),
+        (whatsapp("Ann 7: old|Ann 7 left|Bo: away|Bo added Ann 7|Bo: new"), "new"),
+        (whatsapp("Ann 7: old|Ann 7 left|Bo: away|Ann 7: new"), "new"),
+        (whatsapp("Bo: old|Bo added +41|+41: new|+41 changed to +47|+47: newer"), "new newer"),
+        (matrix_with("shared", "m.room.member", &json!({})), "old new"),
+        (matrix_with("joined", "m.room.member", &json!({})), "new"),
+        (matrix_with("invited", "m.room.member", &json!({})), "new"),
+        (matrix_with("joined", "m.room.member", &renamed), ""),
+    ];
+    for (row, (draft, expected)) in rows.into_iter().enumerate() {
+        let from_ms = lines::of_users_and_groups(&draft).find_map(|line| match line {
+            FormatLine::Membership(line) if line.user.ends_with('7') => Some(line.reads_from.unwrap_or_default().0),
+            _ => None,
+        });
+        let read = draft.entries.iter().filter_map(|(_, entry)| match entry {
+            DraftEntry::Message(message) if message.time_ms >= from_ms.unwrap() => Some(message.content.text.as_str()),
+            _ => None,
+        });
+        assert_eq!(Vec::from_iter(read).join(" "), expected, "row {row}");
+    }
+    let hidden = json!({ "content": { "history_visibility": "joined" } });
+    let warnings =
+        |now| matrix_with(now, "m.room.history_visibility", &hidden).omissions.count(Omitted::EarlierHistory);
+    assert_eq!(["shared", "joined"].map(warnings), [1, 0]);
 }
 
 #[test]

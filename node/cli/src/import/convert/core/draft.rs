@@ -42,11 +42,20 @@ pub(super) struct ChatAudience {
     pub(super) seen: BTreeMap<String, (u64, bool)>,
     /// The time of its first message.
     pub(super) first_ms: Option<u64>,
+    /// All its messages so far are older than this. 0 without any.
+    pub(super) end_ms: u64,
 }
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum DraftChat {
-    Group { line: Box<GroupLine>, members: BTreeMap<String, Role>, banned: Vec<String>, muted: Vec<String> },
+    Group {
+        line: Box<GroupLine>,
+        members: BTreeMap<String, Role>,
+        banned: Vec<String>,
+        muted: Vec<String>,
+        /// For members who joined later, the time from which they read.
+        reads_from_ms: BTreeMap<String, u64>,
+    },
     Private([String; 2]),
 }
 
@@ -201,7 +210,10 @@ impl Draft {
         members.keys().for_each(|user| self.add_unlisted_user(user, ""));
         let created_by = line.created_by.clone().filter(|user| self.people.user_id(user).is_some());
         let line = Box::new(GroupLine { created_by, ..line });
-        self.chats.insert(key.to_owned(), DraftChat::Group { line, members, banned: Vec::new(), muted: Vec::new() });
+        self.chats.insert(
+            key.to_owned(),
+            DraftChat::Group { line, members, banned: Vec::new(), muted: Vec::new(), reads_from_ms: BTreeMap::new() },
+        );
     }
 
     pub(crate) fn add_private_chat(&mut self, key: &str, users: [&str; 2]) {
@@ -216,7 +228,9 @@ impl Draft {
             self.add_unlisted_user(user, "");
             self.saw(chat, user, message.time_ms, true);
         }
-        let first_ms = self.audience(chat).first_ms.get_or_insert(message.time_ms);
+        let audience = self.audience(chat);
+        audience.end_ms = audience.end_ms.max(message.time_ms.saturating_add(1));
+        let first_ms = audience.first_ms.get_or_insert(message.time_ms);
         *first_ms = message.time_ms.min(*first_ms);
         self.entries.push((chat.to_owned(), DraftEntry::Message(Box::new(message))));
     }

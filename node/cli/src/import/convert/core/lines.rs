@@ -58,7 +58,7 @@ pub(crate) fn of_users_and_groups(draft: &Draft) -> impl Iterator<Item = FormatL
 
 /// The group and its memberships. A private chat has no lines of its own.
 fn of_chat(chat: &DraftChat) -> Vec<FormatLine> {
-    let DraftChat::Group { line, members, banned, muted } = chat else { return Vec::new() };
+    let DraftChat::Group { line, members, banned, muted, reads_from_ms } = chat else { return Vec::new() };
     let mut group = (**line).clone();
     group.id = short_id(&line.id);
     let membership = |(user, role): (&String, &Role)| {
@@ -68,6 +68,7 @@ fn of_chat(chat: &DraftChat) -> Vec<FormatLine> {
             user: user.clone(),
             role,
             muted_until: muted.contains(user).then_some(LineTime::FOREVER),
+            reads_from: reads_from_ms.get(user).copied().filter(|time_ms| *time_ms > 0).map(LineTime),
             ..MembershipLine::default()
         })
     };

@@ -127,7 +127,10 @@ impl MatrixServer {
         match kind {
             // The server has already removed the content of what a redaction names.
             "m.room.redaction" => {}
-            _ if event["state_key"].is_string() => draft.omit(Omitted::SystemMessage, kind),
+            _ if event["state_key"].is_string() => {
+                room.follow_history(event, draft);
+                draft.omit(Omitted::SystemMessage, kind);
+            }
             _ if is_removed && is_written => draft.omit(Omitted::DeletedMessage, &room.name),
             _ if is_removed => {}
             _ if self.erased.contains(event["sender"].text()) => draft.omit(Omitted::ErasedAuthor, &room.name),
@@ -198,6 +201,22 @@ impl MatrixServer {
 }
 
 impl MatrixRoom {
+    /// Takes from a state event of the timeline who could read the messages so far.
+    fn follow_history(&self, event: &Value, draft: &mut Draft) {
+        let end_ms = draft.audience(&self.id).end_ms;
+        let Some(DraftChat::Group { line, reads_from_ms, .. }) = draft.chats.get_mut(&self.id) else { return };
+        // A new name or picture is also an event with the membership `join`.
+        let joins = event["type"] == "m.room.member"
+            && event["content"]["membership"] == "join"
+            && event["unsigned"]["prev_content"]["membership"] != "join";
+        if let Some(time_ms) = reads_from_ms.get_mut(event["state_key"].text()).filter(|_| joins) {
+            *time_ms = end_ms;
+        }
+        if line.history.is_none() && event["type"] == "m.room.history_visibility" && hides_history(&event["content"]) {
+            draft.omissions.add_once(Omitted::EarlierHistory, &self.name);
+        }
+    }
+
     /// A guest, or a user of another homeserver, gets a deactivated and limited account. No local name has the `~` of its id.
     fn add_remote_user(&self, id: &str, draft: &mut Draft) {
         if draft.people.get(id).is_none() {
@@ -222,6 +241,10 @@ fn setting<'a>(state: &'a [Value], kind: &str) -> &'a Value {
 /// Old rooms may have a level in quotes.
 fn power(level: &Value) -> Option<i64> {
     level.id()?.trim().parse().ok()
+}
+
+fn hides_history(setting: &Value) -> bool {
+    matches!(setting["history_visibility"].text(), "joined" | "invited")
 }
 
 fn is_public(state: &[Value]) -> bool {
@@ -255,7 +278,7 @@ fn add_group(room: &MatrixRoom, is_listed: bool, state: &[Value], members: &[&Va
         _ if is_public(state) => GroupKind::Public,
         _ => GroupKind::Work,
     };
-    let visibility = setting(state, "m.room.history_visibility")["history_visibility"].text();
+    let visibility = setting(state, "m.room.history_visibility");
     let mut line = GroupLine {
         id: room.id.clone(),
         name: room.name.clone(),
@@ -267,7 +290,7 @@ fn add_group(room: &MatrixRoom, is_listed: bool, state: &[Value], members: &[&Va
         // A room that was upgraded goes on as another one.
         dissolved: setting(state, "m.room.tombstone")["replacement_room"].is_string(),
         join: (kind == GroupKind::Channel && !is_public(state)).then_some(JoinMode::Invite),
-        history: matches!(visibility, "joined" | "invited").then_some(Visibility::SinceJoin),
+        history: hides_history(visibility).then_some(Visibility::SinceJoin),
         ..GroupLine::default()
     };
     let usual = power(&levels["users_default"]).unwrap_or(0);
@@ -282,24 +305,25 @@ fn add_group(room: &MatrixRoom, is_listed: bool, state: &[Value], members: &[&Va
     let muted_users = joined.keys().filter(is_muted).cloned().collect();
     let all_joined = members.iter().filter(|event| event["content"]["membership"] == "join").count();
     draft.audience(&room.id).at_source = match setting(state, "m.room.join_rules")["join_rule"].text() {
-        _ if visibility == "world_readable" => Some("everybody, also without an account"),
+        _ if visibility["history_visibility"] == "world_readable" => Some("everybody, also without an account"),
         "public" if !is_listed => Some("every user who knows its address"),
         "restricted" | "knock_restricted" => Some("its members, and those of its space"),
         _ if all_joined > joined.len() => Some("its members, also those of other servers and bots"),
         _ => None,
     };
-    let hides_history = line.history.is_some();
     draft.add_group(&room.id, line, joined);
     let name = draft.chat_name(&room.id);
-    if hides_history {
-        draft.omit(Omitted::EarlierHistory, &name);
-    }
     for event in members.iter().filter(|event| event["content"]["membership"] == "invite") {
         draft.omit(Omitted::ChangedRight, &format!("{name}: {} is not invited", event["state_key"].text()));
     }
-    if let Some(DraftChat::Group { banned, muted, .. }) = draft.chats.get_mut(&room.id) {
+    if let Some(DraftChat::Group { banned, muted, reads_from_ms, .. }) = draft.chats.get_mut(&room.id) {
         *banned = banned_users;
         *muted = muted_users;
+        // This holds unless the timeline shows when the member joined.
+        for event in members.iter().filter(|_| hides_history(visibility)) {
+            let time_ms = event["origin_server_ts"].number().unwrap_or(u64::MAX);
+            reads_from_ms.insert(event["state_key"].text().to_owned(), time_ms);
+        }
     }
 }
 

@@ -95,7 +95,7 @@ impl Omitted {
                 "Users that the export does not list. Their messages are kept, with deactivated accounts"
             }
             Self::EarlierHistory => {
-                "Groups whose members can read the messages from before they joined after the import"
+                "Groups that once hid earlier messages from new members. After the import, members read all of them"
             }
             Self::AnonymousReaction => "Reactions whose users the export does not name",
             Self::CustomEmoji => "Reactions with custom emoji. They show the name of the emoji, if it has one",

@@ -8,7 +8,7 @@ use node_interchange::{GroupLine, UserLine};
 use super::WhatsappChoices;
 use super::notices::{GroupNotice, NoticeAct, YOU, names_two};
 use super::phrases::{is_call, is_same_name, spelled, tidy};
-use crate::import::convert::core::draft::{Draft, rights};
+use crate::import::convert::core::draft::{Draft, DraftChat, rights};
 use crate::import::convert::core::lines::short_id;
 use crate::import::convert::core::omissions::Omitted;
 
@@ -33,6 +33,10 @@ pub(super) struct ChatMembers<'a> {
     signs: BTreeMap<String, LastSign>,
     /// For each new number under which a person has never written, the name of that person.
     new_numbers: BTreeMap<String, String>,
+    /// For those who joined later, the time from which they read.
+    reads_from_ms: BTreeMap<String, u64>,
+    /// That time of the last one.
+    last_join_ms: u64,
     creator: Option<String>,
     has_message: bool,
 }
@@ -50,6 +54,8 @@ impl<'a> ChatMembers<'a> {
             known,
             signs: BTreeMap::new(),
             new_numbers: BTreeMap::new(),
+            reads_from_ms: BTreeMap::new(),
+            last_join_ms: 0,
             creator: None,
             has_message: false,
         }
@@ -78,10 +84,27 @@ impl<'a> ChatMembers<'a> {
         let name = self.joined(name);
         let id = self.add_user(&name, draft);
         if !is_late || self.signs.get(&name) != Some(&LastSign::Left) {
-            self.signs.insert(name, LastSign::TookPart);
+            self.take_part(name, draft);
         }
         self.has_message = true;
         id
+    }
+
+    /// Somebody who had left has come back by a notice that was not understood.
+    fn take_part(&mut self, name: String, draft: &mut Draft) {
+        if self.signs.insert(name.clone(), LastSign::TookPart) == Some(LastSign::Left) {
+            self.hide_earlier(name, draft);
+        }
+    }
+
+    fn hide_earlier(&mut self, name: String, draft: &mut Draft) {
+        self.last_join_ms = draft.audience(self.chat).end_ms;
+        self.reads_from_ms.insert(name, self.last_join_ms);
+    }
+
+    /// Messages before and after a join can have the same stamp. Then the later ones move by a millisecond.
+    pub(super) fn behind_joins(&self, time_ms: u64) -> u64 {
+        if time_ms / 1_000 == self.last_join_ms / 1_000 { time_ms.max(self.last_join_ms) } else { time_ms }
     }
 
     pub(super) fn is_member(&self, name: &str) -> bool {
@@ -109,6 +132,9 @@ impl<'a> ChatMembers<'a> {
         let new = self.joined(new);
         let sign = self.signs.insert(old.clone(), LastSign::Left);
         self.signs.insert(new.clone(), sign.unwrap_or(LastSign::TookPart));
+        if let Some(time_ms) = self.reads_from_ms.get(&old).copied() {
+            self.reads_from_ms.insert(new.clone(), time_ms);
+        }
         if self.creator.as_ref() == Some(&old) {
             self.creator = Some(new);
         }
@@ -127,7 +153,7 @@ impl<'a> ChatMembers<'a> {
         let me = self.me.clone();
         let named = |name: String| if name == YOU { me.clone() } else { Some(name) };
         if let Some(by) = by.and_then(named) {
-            self.signs.insert(self.joined(&by), LastSign::TookPart);
+            self.take_part(self.joined(&by), draft);
         }
         for name in people.into_iter().map(named) {
             let Some(name) = name else {
@@ -140,6 +166,9 @@ impl<'a> ChatMembers<'a> {
             let sign = if act == NoticeAct::Leaves { LastSign::Left } else { LastSign::Joined };
             if self.signs.insert(name.clone(), sign) == Some(LastSign::Joined) && act == NoticeAct::Joins {
                 draft.omit(Omitted::SharedName, &format!("{chat}: {name}"));
+            }
+            if act == NoticeAct::Joins {
+                self.hide_earlier(name.clone(), draft);
             }
             if act == NoticeAct::Creates && !self.has_message {
                 self.creator.get_or_insert(name);
@@ -169,10 +198,13 @@ impl<'a> ChatMembers<'a> {
             return draft.add_private_chat(chat, [&users[0], &users[1]]);
         }
         let mut members = BTreeMap::new();
+        let mut late = BTreeMap::new();
         for (name, _) in self.signs.iter().filter(|(_, sign)| **sign != LastSign::Left) {
             let is_creator = self.creator.as_ref() == Some(name);
             if is_creator || self.choices.silent_members || authors.contains(name) {
-                members.insert(self.add_user(name, draft), if is_creator { Role::Owner } else { Role::Member });
+                let id = self.add_user(name, draft);
+                late.extend(self.reads_from_ms.get(name).map(|time_ms| (id.clone(), *time_ms)));
+                members.insert(id, if is_creator { Role::Owner } else { Role::Member });
             } else {
                 draft.omit(Omitted::SilentMember, &format!("{chat}: {name}"));
             }
@@ -185,7 +217,9 @@ impl<'a> ChatMembers<'a> {
         rights(&mut line).invite = Role::Admin;
         draft.add_group(chat, line, members);
         draft.audience(chat).at_source = Some("its members, whom the export does not list");
-        draft.omit(Omitted::EarlierHistory, chat);
+        if let Some(DraftChat::Group { reads_from_ms, .. }) = draft.chats.get_mut(chat) {
+            *reads_from_ms = late;
+        }
     }
 }
 

@@ -173,7 +173,7 @@ impl WhatsappChat<'_> {
                 draft.omit(why, chat);
                 continue;
             }
-            let time_ms = last.as_millisecond().unsigned_abs();
+            let time_ms = members.behind_joins(last.as_millisecond().unsigned_abs());
             let mut message =
                 DraftMessage { id: format!("{minute}-{number}"), from, time_ms, ..DraftMessage::default() };
             self.fill(&mut message, record, chat, text, draft);

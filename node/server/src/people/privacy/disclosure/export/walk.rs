@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use chat::app::{SYSTEM, is_reserved, is_system, system_user};
 use chat::body::FileKey;
-use chat::group::{GroupSettings, Role};
+use chat::group::{GroupSettings, Role, Visibility};
 use chat::ids::{AppId, ConversationId, GroupId, ShardId, UserId};
 use chat::limits;
 use chat::permission::PermissionSet;
@@ -139,6 +139,25 @@ impl AppReader {
             }
         }
         Ok(all)
+    }
+
+    /// A time that is later than every message before the event `joined`. `None` if no event is left before it.
+    fn reads_from(&self, id: &ConversationId, joined: u64) -> Result<Option<LineTime>, ExportStop> {
+        let app = &self.app;
+        let shard = self.shard_of(id);
+        // The search for a message is limited. Without a result, the last event stands for it.
+        let hidden = self.read(shard, |view| query::last_message(view, app, id, joined))?;
+        let seq = hidden.unwrap_or(joined.saturating_sub(1));
+        if seq < self.read(shard, |view| query::oldest_seq(view, app, id))?.max(1) {
+            return Ok(None);
+        }
+        let span = repeat(|| self.archives.history.events(app, id, seq, 1, limits::ARCHIVE_PART_BYTES))?;
+        let time_ms = span.events.first().map_or(u64::MAX, |shown| shown.event.time_ms);
+        // An imported message can stand behind newer ones.
+        let imported = self.read(shard, |view| query::imported_history(view, app, id))?.unwrap_or_default();
+        let is_behind = imported.runs.iter().any(|run| run.first > 1 && (run.first..=run.last).contains(&seq));
+        let newest_ms = if is_behind { time_ms.max(imported.latest_ms) } else { time_ms };
+        Ok(Some(LineTime(newest_ms.saturating_add(1))))
     }
 
     fn later_count(&self, owner: &UserId) -> Result<u64, ExportStop> {
@@ -357,6 +376,8 @@ impl AppWalk {
         let id = &ConversationId::Group(group);
         let shard = self.reader.shard_of(id);
         let now_ms = unix_ms();
+        let settings = self.reader.read(shard, |view| query::group_settings(view, app, id))?;
+        let hides_history = settings.is_some_and(|settings| settings.history == Visibility::SinceJoin);
         let line =
             |user: &UserId| MembershipLine { group: group.0.to_string(), user: user.to_string(), ..Default::default() };
         for (user, member) in self.reader.read_all(shard, |view, after| query::members(view, app, id, after, PAGE))? {
@@ -365,10 +386,12 @@ impl AppWalk {
             if !is_writer && self.admit(&user)? {
                 let texts = &self.reader.archives.texts;
                 let nickname = self.reader.read(shard, |view| nickname(texts, view, (app, id, &user)))?;
+                let reads_from = if hides_history { self.reader.reads_from(id, member.joined)? } else { None };
                 self.write(MembershipLine {
                     role: (member.role != Role::Member).then_some(member.role),
                     nickname: nickname.unwrap_or_default(),
                     muted_until: (member.muted_until_ms > now_ms).then_some(LineTime(member.muted_until_ms)),
+                    reads_from,
                     ..line(&user)
                 })?;
             }
