@@ -11,12 +11,13 @@ const CHANGES =
 export const RECOUNTED = /^(recalled|expired|edited)$/;
 
 /**
- * What a person reads of a body.
+ * What a person reads of a body. Notifications have the same words: `test/short-texts.json` lists the cases.
  * @param {any} body
  * @returns {string}
  */
 function textOf(body) {
-  const { kind, text, question, title, name, label, latitude, longitude } = body ?? {};
+  const { kind, text, question, title, name, label, latitude, longitude, data } = body ?? {};
+  if (typeof data?.text === "string") return data.text;
   return text || question || title || name || (kind === "location" ? label || `${latitude}, ${longitude}` : "");
 }
 

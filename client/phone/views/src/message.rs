@@ -250,7 +250,7 @@ fn unname(value: &mut Value, user: &str) {
 /// What a person reads of a body.
 fn text_of(body: &Value) -> String {
     let texts = ["text", "question", "title", "name"].map(|name| body.text(name));
-    match texts.into_iter().find(|text| !text.is_empty()) {
+    match texts.into_iter().chain([body["data"].text("text")]).find(|text| !text.is_empty()) {
         Some(text) => text.to_owned(),
         None if body["kind"] != "location" => String::new(),
         None if !body.text("label").is_empty() => body.text("label").to_owned(),

@@ -8,3 +8,4 @@ mod mentions;
 mod offline;
 mod outbox;
 mod phone;
+mod short_texts;
