@@ -1,5 +1,6 @@
 // What the service keeps the same on all devices of the user: marks, folders, contacts, blocked users, and the user's profile.
 // This is loaded beside the login.
+import { askShelves } from "./rows.js";
 import { stable } from "./stable.js";
 
 /** @import { Arranged } from "./folders.js" */
@@ -98,6 +99,7 @@ function keepFolders(store, items) {
     else if (folder) folders.set(id, { id, name: folder.name, order: folder.order ?? 0 });
     else folders.delete(id);
   }
+  askShelves(list);
   const sorted = [...folders.values()].sort((a, b) => a.order - b.order || (a.id < b.id ? -1 : 1));
   list.folders = stable(list.folders, sorted);
   store.version += 1;

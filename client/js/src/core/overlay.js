@@ -68,7 +68,7 @@ export class Overlay {
       // The sum of an older service has no id.
       if (!id || !conversation || conversation.listed) return [];
       const { mutedUntil, folders } = this.#conversation(conversation.view);
-      // Only the row would tell whether the events since it was archived are messages.
+      // Events since it was archived count as messages. For a group, `askShelves` finds out.
       return { id, unread, mentions, mutedUntil, folders, shelf: list.shelfOf({ ...conversation, answered: head }) };
     });
     this.#elsewhere = { version, counts: stable(this.#elsewhere.counts, counts) };

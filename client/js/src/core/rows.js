@@ -63,8 +63,17 @@ export function countElsewhere(store) {
         conversations: answer.conversations - here.conversations,
       });
     }
+    askShelves(list);
     list.changed();
   });
+}
+
+/** Only its row tells whether the events of a group since it was archived are messages, or joins. @param {Store["list"]} list */
+export function askShelves(list) {
+  for (const [id, { head = 0 }] of list.elsewhere) {
+    const row = list.get(id);
+    if (id.startsWith("g:") && list.shelfOf({ ...row, answered: head }) !== list.shelfOf(row)) list.look(row);
+  }
 }
 
 /**
@@ -93,8 +102,11 @@ export function renewNames(store, target) {
  */
 export function followEvent(store, before, event) {
   const { list, limits, people, user } = store;
-  if (event.event === "message" && event.from === before.peer)
-    store.sparingly(`name ${event.from}`, NAME_MS, () => people.want([event.from], true));
+  if (event.event === "message") {
+    if (event.from === before.peer)
+      store.sparingly(`name ${event.from}`, NAME_MS, () => people.want([event.from], true));
+    return;
+  }
   const [kind = event.event] = Object.keys(event.change ?? {});
   // A new owner takes the role from the old one.
   const isOwn = [undefined, user].includes(event.user) || event.role === "owner";

@@ -276,6 +276,23 @@ test("the counts of conversations that are not loaded come with their shelves, f
   assert.equal(elsewhere(), before);
 });
 
+test("an archived group that is not loaded stays in the archive after a join", () => {
+  for (const isCountFirst of [true, false]) {
+    const talk = new Talk();
+    talk.up([line("p:alice:bob", 1), { conversation: TEAM, live_after: 3, head: 3 }], KEYED);
+    const arrangement = { shelf: "archive", returns_after: 2 };
+    const steps = [
+      () => talk.answer(talk.asked("unread_counts")[0], { counts: [{ conversation: TEAM, unread: 1, head: 3 }] }),
+      () => talk.say({ type: "items_changed", items: [{ item: "arrangement", conversation: TEAM, arrangement }] }),
+    ];
+    for (const step of isCountFirst ? steps : steps.reverse()) step();
+    const { item } = line(TEAM, 3, { read: 1, unread: 1, shelf: "archive" });
+    talk.answer(talk.asked("recent_conversations")[0], { items: [item] });
+    const { shelf, unread } = talk.store.getConversation(TEAM);
+    assert.deepEqual([shelf, unread, new Overlay(talk.store).getUnreadElsewhere()], ["archive", 1, []]);
+  }
+});
+
 test("names are read again on opening, and with a private message at most once a minute", () => {
   const talk = new Talk();
   const [bob, crowd] = ["p:alice:bob", "g:crowd"];
