@@ -2,8 +2,10 @@
 
 /** @import { LineOptions } from "./line.js" */
 import { Connector } from "./connector.js";
+import { Uploads } from "./core/uploads.js";
 import { Login } from "./credentials.js";
 import { Line } from "./line.js";
+import { Tabs } from "./tabs.js";
 
 const DEVICE = "campanile/device";
 /** Logouts that the service has not heard of, by account. */
@@ -60,12 +62,12 @@ export async function finishLogouts(engine) {
 
 /**
  * @param {import("./engine.js").Engine} engine
- * @param {LineOptions["catchUp"]} catchUp
  * @param {(news: import("./connector.js").News) => void} tell
  */
-export function dial(engine, catchUp, tell) {
+export function dial(engine, tell) {
   engine.login ??= new Login(engine.options, engine.kept);
-  const { options, kept, login, account: name, tab } = engine;
+  engine.store.uploads ??= new Uploads(engine.store);
+  const { options, kept, login, account: name } = engine;
   const { shareTabs = true } = options;
   const way = wayOf(options);
   const { device } = way;
@@ -92,22 +94,22 @@ export function dial(engine, catchUp, tell) {
   };
   // Only pages have tabs, and browsers before 2022 and pages without TLS have no locks.
   const locks = shareTabs && globalThis.document ? navigator.locks : undefined;
-  /** @type {LineOptions["inherit"]} */
-  const inherit = async (from) => {
-    const { store } = engine;
-    const entries = await kept.inherit(from);
-    if (store !== engine.store) return;
-    engine.act(() => {
-      if (entries?.length) store.adopt(entries);
-      for (const act of store.acts.all) if (act.tab === from) act.tab = tab;
-      store.acts.next();
-    });
-  };
-  /** @type {LineOptions["take"]} */
-  const take = (act) => engine.act(() => engine.store.acts.take([act]));
-  const leave = () => engine.act(() => engine.store.tellCalls());
-  const loggedOut = async () => (await logouts)?.complete(engine);
-  const heirless = async () =>
-    [...(await kept.tabs()), ...engine.store.acts.all.map((act) => act.tab ?? tab)].filter((one) => one !== tab);
-  return new Line({ name, tab, locks, link, heirless, inherit, take, catchUp, leave, loggedOut }, tell);
+  const line = new Line(
+    {
+      name,
+      tab: engine.store.makeId(),
+      locks,
+      link,
+      hear: (note) => tabs.hear(note),
+      leads: (isSender) => tabs.leads(isSender),
+      catchUp: (wasAway) => tabs.catchUp(wasAway),
+      tick: () => engine.act(() => engine.store.tick()),
+      leave: () => engine.act(() => engine.store.tellCalls()),
+      loggedOut: async () => (await logouts)?.complete(engine),
+    },
+    tell,
+  );
+  const tabs = new Tabs(engine, line);
+  engine.tabs = tabs;
+  return line;
 }

@@ -1,5 +1,4 @@
 /** @import { News } from "./connector.js" */
-/** @import { Act } from "./core/acts.js" */
 /** @import { Refused, State } from "./core/link-types.js" */
 /** @import { ClientOptions, Connection } from "./types.js" */
 
@@ -48,6 +47,8 @@ export class Engine {
   #promises = new Map();
   /** What leads to the service. @type {import("./line.js").Line | undefined} */
   #line;
+  /** It comes and goes with the line. @type {import("./tabs.js").Tabs | undefined} */
+  tabs;
   /** From `connect` to the end. It settles when the line's code has come, or has failed to. @type {Promise<void> | undefined} */
   #dialing;
   /** It comes with the first line. @type {import("./credentials.js").Login | undefined} */
@@ -83,15 +84,14 @@ export class Engine {
     // Two apps may each have a user with this id. The app of a token is not known yet.
     const app = !options.getToken && options.app !== "main" && options.app;
     this.account = app ? `${shared}:${app}` : shared;
-    this.tab = makeId();
-    this.kept = new Kept(this.#storage(), this.account, this.tab, options.offline);
+    this.kept = new Kept(this.#storage(), this.account, options.offline);
     if (app) this.kept.moveFrom(shared, app);
     this.store = this.#newStore();
   }
 
   #newStore() {
     const { user, positions, epoch, threads } = this.options;
-    return new Store({ user, tab: this.tab, makeId, random: Math.random, positions, epoch, threads });
+    return new Store({ user, makeId, random: Math.random, positions, epoch, threads });
   }
 
   #storage() {
@@ -120,31 +120,14 @@ export class Engine {
   }
 
   #dial() {
-    const catchUp = () => this.#catchUp();
     const dialing = loadDial().then((code) => {
       if (dialing !== this.#dialing) return;
-      this.#line = code?.dial(this, catchUp, (news) => this.#news(news));
+      this.#line = code?.dial(this, (news) => this.#news(news));
       if (this.#line) return this.#line.start();
       this.#news({ state: { status: "recovering", reason: "the client's code did not load" } });
       setTimeout(() => dialing === this.#dialing && this.#dial(), LOAD_AGAIN_MS);
     });
     this.#dialing = dialing;
-  }
-
-  async #catchUp() {
-    const { store } = this;
-    const acts = await this.kept.allActs();
-    if (store !== this.store || !this.#line) return;
-    this.act(() => store.acts.take(acts ?? []));
-    // Some were made before the other tabs could be told.
-    for (const act of store.acts.all) this.#line?.share(act);
-  }
-
-  /** Other tabs hear of it once it is stored, so that none deletes it before that. @param {Act} act */
-  async #keep(act) {
-    const { store } = this;
-    await this.kept.keepAct(act);
-    if (store === this.store) this.#line?.share(act);
   }
 
   close() {
@@ -216,7 +199,7 @@ export class Engine {
   /** Code for files did not come. */
   loadFailed() {
     this.#loadFailures = this.store.online ? this.#loadFailures + 1 : 0;
-    if (this.#loadFailures >= LOAD_FAILURES) this.act(() => this.store.uploads.stalled());
+    if (this.#loadFailures >= LOAD_FAILURES) this.act(() => this.store.uploads?.stalled());
   }
 
   /** Without a network it comes later. The store's timer makes one attempt at a time, and none after the end. */
@@ -248,7 +231,6 @@ export class Engine {
         this.url = news.url;
         this.pushKey = news.up.push_key ?? undefined;
         this.login?.online();
-        this.store.acts.isSender = Boolean(this.#line?.sendsActs);
         this.store.up(news.up, news.resumed);
         this.#tellFiles("wake");
       } else if ("down" in news) this.store.down(news.down && serviceError(news.down));
@@ -282,6 +264,7 @@ export class Engine {
   #hangUp() {
     const line = this.#line;
     this.#line = undefined;
+    this.tabs = undefined;
     this.#dialing = undefined;
     this.#keeping?.abort();
     clearTimeout(this.#timer);
@@ -322,9 +305,10 @@ export class Engine {
   /** @param {import("./core/store.js").Effect} effect */
   #do(effect) {
     if (this.isForgotten && ("save" in effect || "act" in effect)) return;
+    const written = "act" in effect ? this.kept.keepAct(effect.act) : undefined;
+    this.tabs?.tell(effect, written);
     if ("ask" in effect) this.#line?.ask(effect.ask);
     else if ("save" in effect) this.kept.save(effect.save);
-    else if ("act" in effect) this.#keep(effect.act);
     else if ("drop" in effect) {
       this.kept.drop(effect.drop);
       this.#tellFiles("dropped", effect.drop);
@@ -333,7 +317,7 @@ export class Engine {
       this.#tellFiles(effect.files, effect.value);
     } else if ("threads" in effect) this.#loadThreads();
     else if ("emit" in effect) for (const handler of this.handlers.get(effect.emit) ?? []) call(handler, effect.value);
-    else {
+    else if ("settle" in effect) {
       const promise = this.#promises.get(effect.settle);
       this.#promises.delete(effect.settle);
       if (effect.error) promise?.reject(effect.error);

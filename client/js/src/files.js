@@ -26,8 +26,6 @@ export class Files {
   #addresses = new Map();
   /** Addresses of what is here, by the message's id. @type {Map<string, Map<Blob, string>>} */
   #here = new Map();
-  /** Thumbnails of files on their way, by the message's id. @type {Map<string, Blob>} */
-  #reduced = new Map();
   /** The ids of the files of drafts. @type {WeakMap<Blob, string>} */
   #drafted = new WeakMap();
   /** What this tab last read or wrote of each draft, by the files' ids. Other tabs share the storage. @type {Map<string, Map<string, Blob>>} */
@@ -48,7 +46,7 @@ export class Files {
     this.#uploads.set(id, stop);
     /** @param {Parameters<import("./core/uploads.js").Uploads["moved"]>[1]} news */
     const tell = (news) => {
-      if (!signal.aborted) this.#engine.act(() => this.#engine.store.uploads.moved(id, news));
+      if (!signal.aborted) this.#engine.act(() => this.#engine.store.uploads?.moved(id, news));
     };
     try {
       /** @type {Way} */
@@ -58,7 +56,7 @@ export class Files {
         pause: (ms) => this.#pause(ms, signal),
         signal,
         tell,
-        reduced: (thumbnail) => this.#reduced.set(id, thumbnail),
+        reduced: (reduced) => tell({ reduced }),
       };
       const body = stored.file
         ? await this.#send(stored, way)
@@ -213,9 +211,8 @@ export class Files {
     const forget = () => {
       for (const url of this.#here.get(id)?.values() ?? []) URL.revokeObjectURL(url);
       this.#here.delete(id);
-      this.#reduced.delete(id);
     };
-    if (!this.#here.has(id)) return forget();
+    if (!this.#here.has(id)) return;
     const timer = setTimeout(forget, RENEW_MS);
     // Node would wait for it.
     /** @type {any} */ (timer).unref?.();
@@ -226,10 +223,11 @@ export class Files {
     const { store } = this.#engine;
     const { conversation, id } = message;
     const { pending } = store.conversation(conversation);
-    const { file: here, upload } = pending.find(({ stored }) => stored.id === id)?.stored ?? {};
+    const { stored, reduced } = pending.find((one) => one.stored.id === id) ?? {};
+    const { file: here, upload } = stored ?? {};
     const { seq, body } = this.#newest(message);
     // What the service has told everybody may be among what is on its way for a moment more.
-    if (here && !isTold(body)) return this.#local(id, (thumbnail && this.#reduced.get(id)) || here);
+    if (here && !isTold(body)) return this.#local(id, (thumbnail && reduced) || here);
     const place = upload?.from ?? { conversation, seq, ...body };
     const file = (thumbnail && place.thumbnail) || place.file;
     if (!file) throw Object.assign(new Error("This message has no file."), { name: "file_not_found" });

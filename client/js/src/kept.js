@@ -2,43 +2,45 @@
 /** @import { Stored } from "./core/outbox.js" */
 /** @import { KeyValueStorage } from "./types.js" */
 
-/** What outlives the page: waiting changes, and messages on their way, each under the tab that sends it. */
+/** What outlives the page: waiting changes, and messages on their way. */
 export class Kept {
   /** Writes are done one after the other: some storages would mix them up. @type {Promise<unknown>} */
   #written = Promise.resolve();
-  /** Messages whose files are in the storage. @type {Set<string>} */
-  #saved = new Set();
+  /** The ids of the messages in the storage. @type {Set<string>} */
+  messages = new Set();
+  /** Those with a file beside them. @type {Set<string>} */
+  attached = new Set();
   /** The storage, once it encrypts. @type {KeyValueStorage | undefined} */
   sealed;
   #hasTriedSealing = false;
   /** The storage as it was given. */
   #clear;
-  /** Each does a waiting write at once. @type {Set<() => unknown>} */
-  #waiting = new Set();
+  /** Each does a waiting write at once, by its key. @type {Map<string, () => unknown>} */
+  waiting = new Map();
   /** All in one moment, so that a storage can write them together. */
   #writeAll = () => {
-    for (const atOnce of this.#waiting) atOnce();
+    for (const atOnce of this.waiting.values()) atOnce();
   };
 
   /**
    * @param {KeyValueStorage} storage
    * @param {string} account One user of one service.
-   * @param {string} tab
    * @param {boolean} [seals] What the user writes is to be encrypted.
    */
-  constructor(storage, account, tab, seals) {
+  constructor(storage, account, seals) {
     this.account = account;
     this.seals = seals;
     this.copies = `${account}/copy/`;
     this.storage = storage;
     this.#clear = storage;
     this.outbox = `${account}/outbox/`;
+    // Older clients have a folder for each tab, and take this for one.
+    this.queue = `${this.outbox}all/`;
     // Older clients would take them for messages if they were in the outbox.
     this.acts = `${account}/acts/`;
     this.secrets = `${account}/stay/`;
     this.files = `${account}/files/`;
     this.consent = `${account}/consent/agreed`;
-    this.tab = tab;
   }
 
   /** Without a storage that works, everything goes on without it. @template Value @param {() => Promise<Value>} access */
@@ -98,28 +100,31 @@ export class Kept {
   #write(key, value, maySeal) {
     const write = (storage = this.storage) => (value ? storage.set(key, value) : this.storage.delete(key));
     const atOnce = () => write(this.#clear);
-    this.#waiting.add(atOnce);
+    this.waiting.set(key, atOnce);
     globalThis.addEventListener?.("pagehide", this.#writeAll);
-    return this.queued(() => write(), maySeal).then(() => {
-      this.#waiting.delete(atOnce);
-      if (!this.#waiting.size) globalThis.removeEventListener?.("pagehide", this.#writeAll);
+    return this.queued(() => Promise.resolve(write()).then(() => true), maySeal).finally(() => {
+      if (this.waiting.get(key) === atOnce) this.waiting.delete(key);
+      if (!this.waiting.size) globalThis.removeEventListener?.("pagehide", this.#writeAll);
     });
   }
 
   /** A file lies beside its message, so that it is written once. @param {Stored} entry */
   save({ file, ...entry }) {
     const { id } = entry;
-    // The user may be leaving the page: there is no time to look for another client's key first.
-    this.#write(`${this.outbox}${this.tab}/${id}`, entry, !!this.seals);
-    if (!file || this.#saved.has(id)) return;
-    this.#saved.add(id);
+    // The user may be leaving the page: there is no time to look for another client's key before a new message.
+    const maySeal = this.seals || this.messages.has(id);
+    this.#write(this.queue + id, entry, maySeal).then((isStored) => isStored || this.messages.delete(id));
+    this.messages.add(id);
+    if (!file || this.attached.has(id)) return;
+    this.attached.add(id);
     this.queued(() => this.storage.set(this.files + id, file));
   }
 
   /** @param {string} id */
   drop(id) {
-    if (this.#saved.delete(id)) this.queued(() => this.storage.delete(this.files + id));
-    this.#write(`${this.outbox}${this.tab}/${id}`);
+    this.messages.delete(id);
+    this.#write(this.queue + id);
+    if (this.attached.delete(id)) this.#write(this.files + id);
   }
 
   /** @param {Act} act */
@@ -132,33 +137,6 @@ export class Kept {
     return this.queued(async () => {
       const acts = await Promise.all((await this.storage.keys(this.acts)).map((key) => this.storage.get(key)));
       return /** @type {Act[]} */ (acts.filter(Boolean));
-    });
-  }
-
-  /** Tabs that have messages on their way, without this one. */
-  async tabs() {
-    const keys = (await this.queued(() => this.storage.keys(this.outbox))) ?? [];
-    const tabs = new Set(keys.map((key) => key.slice(this.outbox.length).split("/")[0]));
-    tabs.delete(this.tab);
-    return [...tabs];
-  }
-
-  /** Takes over what a tab that is gone left. @param {string} tab */
-  inherit(tab) {
-    return this.queued(async () => {
-      const entries = [];
-      for (const key of await this.storage.keys(`${this.outbox}${tab}/`)) {
-        const entry = /** @type {Stored | undefined} */ (await this.storage.get(key));
-        if (!entry) continue;
-        // In this order nothing is lost on the way; what is there twice is still sent once, as its id is the same.
-        await this.storage.set(`${this.outbox}${this.tab}/${entry.id}`, entry);
-        await this.storage.delete(key);
-        const file = entry.upload && (await this.storage.get(this.files + entry.id));
-        this.#saved.add(entry.id);
-        // Storages that keep JSON have something else in its place.
-        entries.push(file instanceof Blob ? { ...entry, file } : entry);
-      }
-      return entries;
     });
   }
 

@@ -1,6 +1,6 @@
 /** @import { News } from "./connector.js" */
-/** @import { Act } from "./core/acts.js" */
 /** @import { Refused } from "./core/link-types.js" */
+/** @import { QueueNote } from "./tabs.js" */
 /** @import { AskFrame } from "./types.js" */
 import { Connector } from "./connector.js";
 
@@ -11,9 +11,10 @@ const ANSWER_MS = 2_000;
 const LAST_WORD_MS = 1_000;
 
 /**
- * What tabs tell each other. The tab with the connection leads.
+ * What tabs tell each other. The tab with the connection leads. Tabs of older releases read `sendsActs`, and lack `sendsQueue`.
  * @typedef {{ lead: string } | { join: string } | { leave: string } | { check: true } | { wake: true } | { end: Refused }
- *   | { ask: AskFrame, tab: string } | { news: News, to?: string, leader?: string, sendsActs?: true } | { act: Act }} Note
+ *   | { ask: AskFrame, tab: string } | { news: News, to?: string, leader?: string, sendsActs?: true, sendsQueue?: true }
+ *   | QueueNote} Note
  */
 
 /**
@@ -22,12 +23,12 @@ const LAST_WORD_MS = 1_000;
  * @property {string} tab This tab's own id.
  * @property {LockManager | undefined} locks Without them the tab has a connection of its own.
  * @property {ConstructorParameters<typeof Connector>[0]} link
- * @property {(tab: string) => Promise<void>} inherit Takes over what a tab that is gone had not sent.
- * @property {(act: Act) => void} take Another tab has made or ended an act.
- * @property {() => void} catchUp The storage may have acts that this tab has not heard of.
+ * @property {(note: QueueNote) => void} hear Another tab has changed the queue.
+ * @property {(isSender: boolean) => void} leads This tab gets the connection, or loses it.
+ * @property {(wasAway?: boolean) => void} catchUp The storage, this tab and the others may differ in their queues.
+ * @property {() => void} tick Timers may be overdue.
  * @property {() => void} loggedOut Another tab has logged out, perhaps without a token to tell the service with.
  * @property {() => void} leave The page is being left: the last moment to send something.
- * @property {() => Promise<string[]>} heirless Tabs that left something behind, and perhaps live.
  */
 
 /** @param {AbortSignal} signal */
@@ -60,8 +61,7 @@ export class Line {
   #watched = new Set();
   #up = false;
   #heardAt = 0;
-  /** The tab that leads sends the acts of all, unless it is of an older release. */
-  sendsActs = true;
+  #isSeizing = false;
 
   /** @param {LineOptions} options @param {(news: News) => void} tell */
   constructor(options, tell) {
@@ -75,11 +75,14 @@ export class Line {
     this.#tell({ state: { status: "connecting" } });
     this.#followPage();
     if (!locks) return this.#lead();
+    this.#options.leads(false);
+    // Without this lock, a tab of an older release would take the queue's folder for that of a closed tab.
+    this.#lock(" all", () => this.#ended, { mode: "shared" }).catch(() => {});
     // Others see by this lock that the tab lives, so they hear of it after that.
     this.#lock(` ${tab}`, () => {
       this.#channel = new BroadcastChannel(name);
       this.#channel.onmessage = ({ data }) => this.#note(data);
-      this.#options.catchUp();
+      this.#options.catchUp(true);
       this.#timer = setInterval(() => this.#check(), CHECK_MS);
       this.#join();
       return this.#ended;
@@ -105,7 +108,6 @@ export class Line {
     });
   }
 
-  /** The tab keeps its own lock, so that no other one takes over its messages. */
   #sleep = () => {
     this.#awake.abort();
     this.#resign();
@@ -115,8 +117,10 @@ export class Line {
   #rise = () => {
     if (!this.#awake.signal.aborted) return;
     this.#awake = new AbortController();
-    if (this.#channel) this.#join();
-    else if (!this.#options.locks) this.#lead();
+    if (!this.#options.locks) return this.#lead();
+    if (!this.#channel) return;
+    this.#options.catchUp(true);
+    this.#join();
   };
 
   /** @param {AskFrame} frame */
@@ -126,9 +130,9 @@ export class Line {
     else this.#post({ ask: frame, tab });
   }
 
-  /** Tells the other tabs. @param {Act} act */
-  share(act) {
-    this.#post({ act });
+  /** Tells the other tabs. @param {QueueNote} note */
+  share(note) {
+    this.#post(note);
   }
 
   /** The connection may be gone without a word. */
@@ -172,10 +176,10 @@ export class Line {
     tell({ state: { status: "closed", reason: refusal.message ?? "", refusal } });
   }
 
-  /** @param {string} which @param {() => unknown} use @param {LockOptions} how */
-  async #lock(which, use, how = { signal: this.#end.signal }) {
+  /** @param {string} which @param {() => unknown} use @param {LockOptions} [how] */
+  async #lock(which, use, how) {
     const { name, locks } = this.#options;
-    await locks?.request(name + which, how, use);
+    await locks?.request(name + which, how?.steal ? how : { signal: this.#end.signal, ...how }, use);
   }
 
   /** @param {Note} note */
@@ -183,11 +187,19 @@ export class Line {
     this.#channel?.postMessage(note);
   }
 
-  /** Stands in line for the connection, or takes it from a tab that no longer answers. @param {LockOptions} [how] */
+  /** Takes the connection from the tab that has it. */
+  seize() {
+    if (this.#connector || this.#isSeizing || this.#awake.signal.aborted) return;
+    this.#isSeizing = true;
+    this.#stand({ steal: true });
+  }
+
+  /** Stands in line for the connection. @param {LockOptions} [how] */
   #stand(how) {
     const { signal } = this.#awake;
     if (signal.aborted) return;
     const lead = () => {
+      if (how) this.#isSeizing = false;
       if (!signal.aborted) this.#lead();
       return aborted(signal);
     };
@@ -200,18 +212,15 @@ export class Line {
   }
 
   #lead() {
-    const { tab, link, heirless } = this.#options;
+    const { tab, link } = this.#options;
     if (this.#awake.signal.aborted) return;
     this.#fell();
-    this.sendsActs = true;
-    // The login reads the storage after this, so older acts are here before any leaves.
+    this.#options.leads(true);
+    // The login reads the storage after this, so the whole queue is here before any of it leaves.
     this.#options.catchUp();
     this.#post({ lead: tab });
     this.#connector = new Connector(link, (news) => this.#spread(news));
     this.#connector.start();
-    heirless().then((tabs) => {
-      for (const left of tabs) this.#watch(left);
-    });
   }
 
   /** This tab did not answer, and another one has taken the connection. */
@@ -227,6 +236,7 @@ export class Line {
     this.#leader = undefined;
     this.#followers.clear();
     this.#fell();
+    this.#options.leads(false);
   }
 
   /** @param {News} news */
@@ -242,13 +252,13 @@ export class Line {
     if ("end" in note) {
       this.#endAll(note.end);
       this.#options.loggedOut();
-    } else if ("act" in note) this.#options.take(note.act);
+    } else if ("act" in note || "messages" in note || "drop" in note || "upload" in note) this.#options.hear(note);
     else if (this.#connector) this.#serve(this.#connector, note);
     else if ("lead" in note) this.#led(note.lead);
     else if ("news" in note && (!note.to || note.to === this.#options.tab)) {
       this.#leader = note.leader ?? this.#leader;
-      if (note.leader) this.sendsActs = !note.sendsActs;
       this.#heard(note.news);
+      if (note.leader && !note.sendsQueue) this.seize();
     }
   }
 
@@ -261,12 +271,14 @@ export class Line {
     else if ("check" in note) {
       // The browser holds back the timers of a tab that nobody sees.
       connector.tick();
+      this.#options.tick();
       this.#post({ lead: leader });
     } else if ("join" in note) {
       const to = note.join;
       this.#followers.add(to);
       this.#watch(to);
-      this.#post({ news: { state: connector.state }, to, leader, sendsActs: true });
+      this.#options.catchUp();
+      this.#post({ news: { state: connector.state }, to, leader, sendsActs: true, sendsQueue: true });
       const present = connector.link.present();
       if (present) this.#post({ news: present, to });
     }
@@ -278,6 +290,7 @@ export class Line {
     if (this.#leader === leader) return;
     this.#leader = leader;
     this.#fell();
+    this.#options.catchUp();
     this.#post({ join: this.#options.tab });
   }
 
@@ -298,19 +311,27 @@ export class Line {
     if (wasUp) this.#tell({ down: undefined });
   }
 
-  /** Waits until a tab is gone, and takes what it left. @param {string} tab */
+  /** Returns what tells whether a tab is open. If it is, the storage is read again when it has closed. */
+  async openTabs() {
+    const { name, locks } = this.#options;
+    const held = (await locks?.query())?.held ?? [];
+    return (/** @type {string} */ tab) => {
+      const isOpen = held.some((lock) => lock.name === `${name} ${tab}` && lock.mode === "exclusive");
+      if (isOpen) this.#watch(tab);
+      return isOpen;
+    };
+  }
+
+  /** A tab that closes may have stored more than it has told. @param {string} tab */
   #watch(tab) {
-    const { locks, inherit } = this.#options;
-    if (!locks) return inherit(tab);
     if (this.#watched.has(tab)) return;
     this.#watched.add(tab);
     const gone = () => {
       this.#followers.delete(tab);
       this.#watched.delete(tab);
       this.#options.catchUp();
-      if (this.#connector) return inherit(tab);
     };
-    this.#lock(` ${tab}`, gone).catch(() => {});
+    this.#lock(` ${tab}`, gone, { mode: "shared" }).catch(() => {});
   }
 
   /** Whether the tab with the connection answers. If not, this one takes it. */
@@ -319,6 +340,6 @@ export class Line {
     const askedAt = Date.now();
     this.#post({ check: true });
     await new Promise((resolve) => setTimeout(resolve, ANSWER_MS));
-    if (this.#heardAt < askedAt && !this.#connector) this.#stand({ steal: true });
+    if (this.#heardAt < askedAt) this.seize();
   }
 }

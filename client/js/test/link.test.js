@@ -115,7 +115,7 @@ test("a ticket and a second factor are sent once, and later connections use the 
     [{ password: "p", factor: { code: "123456" } }, { password: { app: "main", user: "alice", password: "p" } }],
   ];
   for (const [options, auth] of ways) {
-    const login = new Login({ user: "alice", ...options }, new Kept(stored, "alice", "tab"));
+    const login = new Login({ user: "alice", ...options }, new Kept(stored, "alice"));
     const { link, does, hello } = scripted();
     link.start(0);
     link.credentials(await login.credentials(), 0);

@@ -7,6 +7,7 @@ import { createClient } from "../src/index.js";
 import { Kept } from "../src/kept.js";
 import { sealedStorage } from "../src/offline/sealed.js";
 import { browserStorage, memoryStorage } from "../src/storage.js";
+import { readQueue } from "../src/tabs.js";
 import { startNode, startWay, until } from "./node.js";
 import { loadClient } from "./platforms/app.js";
 import { REACT_NATIVE } from "./platforms/react-native.js";
@@ -21,22 +22,23 @@ test("an unsent message and its file are encrypted, and a client without the opt
   const storage = browserStorage(new IDBFactory());
   const text = "secret".repeat(800_000);
   for (const user of ["alice", "bob"]) {
-    const kept = new Kept(storage, user, "one", true);
+    const kept = new Kept(storage, user, true);
     kept.save({ id: "1", frame: "secret", upload: {}, file: new Blob([text], { type: "text/plain" }) });
-    await kept.tabs();
+    await kept.allActs();
   }
   assert.deepEqual(await storage.keys("alice"), [
     "alice/sealed/files/1",
     "alice/sealed/key",
-    "alice/sealed/outbox/one/1",
+    "alice/sealed/outbox/all/1",
   ]);
   assert.equal((await storage.get("alice/sealed/key")).extractable, false);
   assert.ok(!(await (await storage.get("alice/sealed/files/1")).file.text()).includes("secret"));
-  assert.ok(!Buffer.from((await storage.get("alice/sealed/outbox/one/1")).data).includes("secret"));
+  assert.ok(!Buffer.from((await storage.get("alice/sealed/outbox/all/1")).data).includes("secret"));
 
-  await new Kept(storage, "bob", "two").forget();
+  await new Kept(storage, "bob").forget();
   assert.deepEqual(await storage.keys("bob"), []);
-  const [{ frame, file }] = await new Kept(storage, "alice", "two").inherit("one");
+  const kept = new Kept(storage, "alice");
+  const [{ frame, file }] = (await kept.queued(() => readQueue(kept))).messages;
   assert.deepEqual([frame, file.type, (await file.text()) === text], ["secret", "text/plain", true]);
 });
 
@@ -111,7 +113,7 @@ test("a phone reads offline until another device logs it out", async (t) => {
 
 test("a message is stored without waiting for a read, which a page that is left never gets", async () => {
   const storage = { ...memoryStorage(), get: () => new Promise(() => {}) };
-  new Kept(storage, "alice", "tab").save({ id: "1" });
+  new Kept(storage, "alice").save({ id: "1" });
   await new Promise(setImmediate);
-  assert.deepEqual(await storage.keys(""), ["alice/outbox/tab/1"]);
+  assert.deepEqual(await storage.keys(""), ["alice/outbox/all/1"]);
 });

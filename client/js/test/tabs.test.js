@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import sharp from "sharp";
+import { WebSocket as NodeSocket } from "ws";
+import { createClient } from "../src/index.js";
 import { browserStorage } from "../src/storage.js";
-import { isReady, openTab, send, servePages, shown, startChat, status } from "./browser.js";
+import { drawNoise, isReady, openTab, send, servePages, shown, startChat, status } from "./browser.js";
 import { launch } from "./chromium.js";
 import { startNode, startWay, until } from "./node.js";
 
@@ -201,8 +204,8 @@ test("what was written offline survives a reload and leaves once, and never as a
   await until(() => keptMessages(tab).then((count) => count === 0), "nothing is left");
 });
 
-const keptMessages = (tab) =>
-  tab.evaluate(async () => {
+const keptMessages = (tab, folder = "/outbox/") =>
+  tab.evaluate(async (part) => {
     const database = await new Promise((resolve) => {
       const request = indexedDB.open("campanile");
       request.onsuccess = () => resolve(request.result);
@@ -213,8 +216,202 @@ const keptMessages = (tab) =>
       request.onsuccess = () => resolve(request.result);
     });
     database.close();
-    return keys.filter((key) => key.includes("/outbox/")).length;
+    return keys.filter((key) => key.includes(part)).length;
+  }, folder);
+
+/** Bob, and what he receives from now on. */
+async function newChat(t) {
+  const bob = createClient({
+    url: node.client,
+    user: "bob",
+    getToken: () => node.users.bob.token,
+    WebSocket: NodeSocket,
   });
+  t.after(() => bob.close());
+  t.after(() => way.allow());
+  const heard = [];
+  bob.on("message", (message) => heard.push(message));
+  bob.connect();
+  await until(() => bob.getConnection().status === "online", "bob is online");
+  return {
+    bob,
+    heard,
+    options: { url: way.url, user: "alice", peer: "bob", token: node.users.alice.token },
+    /** The last message shows that no other one follows. */
+    async expect(tab, wanted) {
+      await until(() => wanted.every((text) => heard.some((one) => one.text === text)), `bob has ${wanted}`);
+      await send(tab, "the end");
+      await until(() => heard.at(-1).text === "the end", "the end");
+      assert.deepEqual(
+        heard.map(({ text }) => text),
+        [...wanted, "the end"],
+      );
+      await until(async () => (await keptMessages(tab)) === 0, "nothing is left");
+    },
+  };
+}
+
+const waiting = async (tab) => (await shown(tab)).filter(([, state]) => state !== "sent").map(([text]) => text);
+async function allWait(tabs, wanted) {
+  for (const tab of tabs) await until(async () => String(await waiting(tab)) === String(wanted), `waiting: ${wanted}`);
+}
+async function goOffline(tabs) {
+  way.block();
+  for (const tab of tabs) await until(async () => (await status(tab)) === "recovering", "offline");
+}
+const act = (tab, method, text) =>
+  tab.evaluate(
+    ([name, wanted]) =>
+      window.chat[name](window.chat.getMessages(window.peer).items.findLast((one) => one.text === wanted).id),
+    [method, text],
+  );
+const results = (tab, wanted) =>
+  until(async () => (await tab.evaluate(() => String(window.results))) === String(wanted), `results: ${wanted}`);
+const wake = (tab) => tab.evaluate(() => dispatchEvent(new Event("online")));
+
+/** Two tabs of one browser, the first of which has the connection and can be frozen. */
+async function openPair(t, options) {
+  const tabs = [];
+  for (const _ of [1, 2]) {
+    const command = await openBareTab(t);
+    const evaluate = (action, value) =>
+      command("Runtime.evaluate", {
+        expression: `(${action})(${JSON.stringify(value)})`,
+        returnByValue: true,
+        awaitPromise: true,
+      });
+    const start = async () => {
+      await until(() => evaluate(() => document.title && !window.chat), "the page");
+      await startChat({ evaluate }, options);
+    };
+    const reload = () => command("Page.reload").then(start);
+    tabs.push({ evaluate, reload, become: (state) => command("Page.setWebLifecycleState", { state }) });
+    await start();
+    await until(() => isReady({ evaluate }), "online");
+  }
+  return tabs;
+}
+
+for (const offline of [false, true]) {
+  test(`two tabs show one queue over a reload and a freeze, and it leaves in order${offline ? ", encrypted" : ""}`, async (t) => {
+    const { bob, heard, options, expect } = await newChat(t);
+    const tabs = await openPair(t, { ...options, offline });
+    const [first, second] = tabs;
+    await goOffline(tabs);
+    await drawNoise(first);
+    await first.evaluate(() => void window.chat.send(window.peer, { file: window.noise, name: "noise.png" }));
+    await send(first, "What do you think?", "Never mind");
+    await allWait(tabs, ["noise.png", "What do you think?", "Never mind"]);
+    await send(second, "Third");
+    assert.equal(await act(second, "discard", "Never mind"), true);
+    const written = ["noise.png", "What do you think?", "Third"];
+    await allWait(tabs, written);
+    await results(first, ["refused"]);
+    await until(async () => (await keptMessages(first, "/files/")) === 1, "the picture is stored");
+
+    await first.reload();
+    await allWait(tabs, written);
+    // The second tab has the connection now. The first one sends its message while it is frozen.
+    await second.become("frozen");
+    way.allow();
+    await wake(first);
+    await expect(first, written);
+    assert.equal(
+      (await sharp(await (await fetch(await bob.getFileUrl(heard[0]))).arrayBuffer()).metadata()).width,
+      1200,
+    );
+    await second.become("active");
+    await results(second, ["acked"]);
+    await allWait(tabs, []);
+    await until(async () => (await keptMessages(first, "/files/")) === 0, "no file is left");
+  });
+}
+
+test("a tab without the connection pauses its upload, and hears of its failure, which any tab can mend", async (t) => {
+  const { bob, options, expect } = await newChat(t);
+  const tabs = await openTabs(await newContext(t), 2, "alice", "bob");
+  const [first, second] = tabs;
+  await goOffline(tabs);
+  await second.evaluate(() => void window.chat.send(window.peer, { file: new Blob(["Soup"]), name: "menu.txt" }));
+  await act(second, "pauseUpload", "menu.txt");
+  await send(second, "Hello");
+  await allWait(tabs, ["menu.txt", "Hello"]);
+  await bob.request({ type: "block", user: options.user });
+  way.allow();
+  await wake(second);
+  await results(second, ["refused"]);
+  assert.deepEqual((await shown(second)).slice(-2), [
+    ["menu.txt", "sending"],
+    ["Hello", "failed"],
+  ]);
+  await bob.request({ type: "unblock", user: options.user });
+  await act(first, "resend", "Hello");
+  await allWait(tabs, ["menu.txt"]);
+  await act(second, "continueUpload", "menu.txt");
+  await expect(second, ["Hello", "menu.txt"]);
+});
+
+test("a message of another tab waits for the making of its group", async (t) => {
+  const { expect } = await newChat(t);
+  const [, second] = await openTabs(await newContext(t), 2, "alice", "bob");
+  const outcome = await second.evaluate(async () => {
+    const group = crypto.randomUUID();
+    window.chat.createGroup("Team", ["bob"], { group });
+    return (await window.chat.send({ group }, "Welcome")).status;
+  });
+  assert.equal(outcome, "acked");
+  await expect(second, ["Welcome"]);
+});
+
+test("a closed client does not bring back what another tab has discarded meanwhile", async (t) => {
+  const { expect } = await newChat(t);
+  const tabs = await openTabs(await newContext(t), 2, "alice", "bob");
+  const [first, second] = tabs;
+  await goOffline(tabs);
+  await send(second, "Never mind", "Hello");
+  await allWait(tabs, ["Never mind", "Hello"]);
+  await until(async () => (await keptMessages(first)) === 2, "both are stored");
+  await second.evaluate(() => window.chat.close());
+  await act(first, "discard", "Never mind");
+  await until(async () => (await keptMessages(first)) === 1, "one is stored");
+  await first.close();
+  way.allow();
+  await second.evaluate(() => window.chat.connect());
+  await expect(second, ["Hello"]);
+});
+
+for (const code of ["client-4e84a338", "client-c6e584b8"]) {
+  test(`a tab of ${code} sends its own messages beside the queue, which gets those that it leaves`, async (t) => {
+    const { heard, options, expect } = await newChat(t);
+    const context = await newContext(t);
+    const released = await openTab(context, pages, { ...options, code });
+    await until(() => isReady(released), "online");
+    const today = await openTab(context, pages, options);
+    const tabs = [released, today];
+    for (const [place, tab] of tabs.toReversed().entries()) {
+      await send(tab, `online ${place}`);
+      await results(tab, ["acked"]);
+    }
+    await until(() => heard.length === 2, "bob has both");
+
+    await goOffline(tabs);
+    await send(released, "left behind");
+    await released.evaluate(() => void window.chat.send(window.peer, { file: new Blob(["."]), text: "Never mind" }));
+    await until(async () => (await keptMessages(today)) === 2, "both are stored");
+    // The released tab has the connection again, until the new page takes it.
+    await today.reload();
+    await startChat(today, options);
+    await send(today, "written later");
+    await allWait([today], ["written later"]);
+    await act(released, "discard", "Never mind");
+    await until(async () => (await keptMessages(today)) === 2, "one of each tab is stored");
+    await released.close();
+    await allWait([today], ["left behind", "written later"]);
+    way.allow();
+    await wake(today);
+    await expect(today, ["online 0", "online 1", "left behind", "written later"]);
+  });
+}
 
 test("a logout ends the session in all tabs and forgets what was not sent", async (t) => {
   const context = await newContext(t);

@@ -9,7 +9,7 @@ import { stable } from "./stable.js";
 /** @import { Done } from "./requests.js" */
 /**
  * A whole request, as it is stored and told to other tabs. `epoch` is that of its seq. A `quiet` one is never shown. One that was `tried`
- * may have reached the service, and one that is `over` is no longer kept. `tab` has earlier messages that it waits for.
+ * may have reached the service, and one that is `over` is no longer kept. `tab` is of an older release, and has earlier messages of its own.
  * @typedef {{ id: string, time: number, frame: any, epoch?: number, quiet?: boolean, late?: boolean, refusal?: Refused,
  *   tried?: boolean, over?: boolean, tab?: string }} Act
  */
@@ -50,7 +50,6 @@ export class Acts {
   requests = [];
   /** @type {PendingChange[]} */
   shown = [];
-  isSender = true;
 
   /** @param {import("./store.js").Store} store */
   constructor(store) {
@@ -79,14 +78,13 @@ export class Acts {
 
   /** One that nobody waits for is quiet. @param {any} frame @param {(error?: ServiceError) => void} [done] */
   add(frame, done) {
-    const { makeId, now, epoch, online, outbox, tab } = this.#store;
+    const { makeId, now, epoch, online, outbox } = this.#store;
     const id = makeId();
     const time = Math.max(now, (this.all[this.all.length - 1]?.time ?? 0) + 1);
     if (done) this.#promised.set(id, done);
     /** @type {Act} */
     const act = { id, time, frame, epoch, quiet: !done, late: !online };
     if (followsMessages(act)) act.time = Math.max(time, outbox.lastTime + 1);
-    if (this.#isBehindMessage(act)) act.tab = tab;
     this.#put(act);
   }
 
@@ -173,18 +171,14 @@ export class Acts {
 
   /** Sends the first request of each subject. */
   next() {
-    const { online, out, requests, tab } = this.#store;
+    const { online, isSender, out, requests } = this.#store;
     const held = new Set();
     for (const act of this.all) {
       // A refusal may come at once, and end this one meanwhile.
       if (act.refusal || !this.all.includes(act)) continue;
       const subject = subjectOf(act);
-      if (this.#isBehindMessage(act) || (act.tab && act.tab !== tab)) held.add(subject);
-      else if (act.tab) {
-        act.tab = undefined;
-        out.push({ act });
-      }
-      if (!online || !this.isSender || held.has(subject) || this.#busy.has(subject)) continue;
+      if (act.tab || this.#isBehindMessage(act)) held.add(subject);
+      if (!online || !isSender || held.has(subject) || this.#busy.has(subject)) continue;
       const { epoch, tried: again } = act;
       this.#busy.add(subject);
       act.tried = true;
@@ -214,7 +208,7 @@ export class Acts {
   /** Returns false if it may have left, which another tab that sends tells only a moment later. @param {string} id */
   discard(id) {
     const act = this.all.find((one) => one.id === id);
-    if (!act || (!act.refusal && (act.tried || (this.#store.online && !this.isSender)))) return false;
+    if (!act || (!act.refusal && (act.tried || (this.#store.online && !this.#store.isSender)))) return false;
     this.#put({ ...act, over: true, refusal: DISCARDED });
     return true;
   }

@@ -99,7 +99,7 @@ export class Delivery {
     store.list.event(conversation, event);
     store.timelines.add(conversation, event);
     store.threads.event(conversation, event);
-    store.outbox.seen(conversation, event);
+    store.outbox.seen(event);
     store.outbox.held(conversation);
     if (event.target) store.askUntold?.(store, conversation, event);
     if (/^(recalled|expired|edited|pinned|unpinned)$/.test(event.event))

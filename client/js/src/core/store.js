@@ -14,16 +14,15 @@ import { Quotes } from "./quotes.js";
 import { Requests } from "./requests.js";
 import { Threads } from "./threads.js";
 import { Timelines } from "./timeline.js";
-import { Uploads } from "./uploads.js";
 
 /** @import { ServiceError, Target } from "../types.js" */
 /** @typedef {import("./list.js").Entry} Conversation */
 /** @typedef {typeof import("./items.js") & typeof import("./rows.js")} LateCode */
 /**
  * What the shell is to do. A promise's id is what the action returned.
- * @typedef {{ ask: any } | { save: import("./outbox.js").Stored } | { drop: string } | { settle: string, value?: any, error?: ServiceError }
+ * @typedef {{ ask: any } | { save: import("./outbox.js").Stored } | { drop: string, seq?: number } | { settle: string, value?: any, error?: ServiceError }
  *   | { emit: string, value: any } | { files: "upload" | "stop" | "abandon", value: any } | { threads: true }
- *   | { act: import("./acts.js").Act }} Effect
+ *   | { act: import("./acts.js").Act } | import("./uploads.js").UploadNote} Effect
  */
 
 /** Until `hello` tells them. */
@@ -54,6 +53,8 @@ export class Store {
   /** Grows with everything that a `get…` shows. */
   version = 0;
   online = false;
+  /** This tab sends the messages and acts of all. */
+  isSender = true;
   /** For each `sync` without an answer, the items that were pushed since. @type {Set<any[]>} */
   syncs = new Set();
   /** The user's items are here up to this version. @type {{ epoch?: number, version?: number }} */
@@ -71,6 +72,8 @@ export class Store {
   #lastPromise = 0;
   /** For code that loads later. If that imported it, bundlers would make one more file for the first paint. */
   serviceError = serviceError;
+  /** It comes with the code for the connection. @type {import("./uploads.js").Uploads | undefined} */
+  uploads;
   /** With the option `offline`, once its code is here. @type {import("../offline/copy.js").OfflineCopy | undefined} */
   copy;
   /** Once its code is here. @type {Pick<typeof import("./erased.js"), "forgetUser" | "rereadSoon"> | undefined} */
@@ -85,12 +88,11 @@ export class Store {
   views = this;
 
   /**
-   * @param {{ user: string, tab?: string, makeId: () => string, random?: () => number, outbox?: import("./outbox.js").Stored[],
+   * @param {{ user: string, makeId: () => string, random?: () => number, outbox?: import("./outbox.js").Stored[],
    *   positions?: Record<string, number>, epoch?: number, threads?: boolean }} options `epoch`: that of the positions, as `hello` had it.
    */
-  constructor({ user, tab, makeId, random = Math.random, outbox = [], positions, epoch, threads = false }) {
+  constructor({ user, makeId, random = Math.random, outbox = [], positions, epoch, threads = false }) {
     this.user = user;
-    this.tab = tab;
     this.makeId = makeId;
     this.random = random;
     this.epoch = epoch;
@@ -105,7 +107,6 @@ export class Store {
     this.quotes = new Quotes(this);
     this.drafts = new Drafts(this);
     this.delivery = new Delivery(this);
-    this.uploads = new Uploads(this);
     this.outbox = new Outbox(this, outbox);
     for (const [id, seq] of Object.entries(positions ?? {})) this.conversation(id).held = seq;
   }
@@ -154,7 +155,6 @@ export class Store {
     this.drafts.up();
     this.acts.next();
     this.outbox.up();
-    this.uploads.next();
     this.people.up();
     this.extended(({ sync }) => sync(this));
     this.calls = session.calls;
@@ -170,7 +170,7 @@ export class Store {
     this.requests.lost();
     if (wasOnline) this.drafts.down();
     if (!final) return;
-    this.uploads.end();
+    this.uploads?.end();
     this.outbox.end(final);
     this.acts.end(final);
     this.requests.end(final);
@@ -204,15 +204,6 @@ export class Store {
   /** @returns {Effect[]} */
   effects() {
     return this.out.splice(0);
-  }
-
-  /** Messages of another tab that is gone. @param {import("./outbox.js").Stored[]} entries */
-  adopt(entries, now = this.now) {
-    this.now = now;
-    for (const save of entries) this.out.push({ save });
-    this.outbox.adopt(entries);
-    if (this.online) this.outbox.up();
-    this.uploads.next();
   }
 
   // ---- inside ----
@@ -300,16 +291,6 @@ export class Store {
   /** @param {any} frame @param {false} [repeat] */
   request(frame, repeat) {
     return this.ask(frame, (answer) => answer, repeat);
-  }
-
-  /** @param {string} id */
-  pauseUpload(id) {
-    this.uploads.pause(id, true);
-  }
-
-  /** @param {string} id */
-  continueUpload(id) {
-    this.uploads.pause(id, false);
   }
 
   /** @param {Target} target @param {string} draft */

@@ -221,7 +221,7 @@ export class Timelines {
       timeline.hasEarlier = more && events.length > 0;
     } else this.#later(timeline, conversation.held ?? 0, answer, late);
     for (const event of late) this.#change(timeline, event);
-    for (const event of events) this.#store.outbox.seen(this.#store.find(conversation.id), event);
+    for (const event of events) this.#store.outbox.seen(event);
     this.#store.people.met(conversation);
   }
 

@@ -1,7 +1,6 @@
-import { serviceError } from "./link-error.js";
-import { attachmentOf } from "./message.js";
+// This is loaded with the connection, without which no file can leave.
 
-/** @import { Attachment, ServiceError } from "../types.js" */
+/** @import { ServiceError } from "../types.js" */
 /** @typedef {import("./outbox.js").Pending} Pending */
 /** @typedef {import("./outbox.js").Stored} Stored */
 /**
@@ -14,26 +13,18 @@ import { attachmentOf } from "./message.js";
  * @typedef {{ size: number, address?: string, thumbnail?: string, paused?: boolean, done?: boolean, isReduced?: boolean, again?: boolean, from?: Place }} Upload
  */
 
+/**
+ * What other tabs hear of a file beside what is stored. `paused` is a request to the tab that sends.
+ * @typedef {{ upload: string, progress?: number, reduced?: Blob, isStalled?: true, paused?: boolean }} UploadNote
+ */
+
 /** Browsers have six connections to a host, and pictures to show need some. */
 const AT_ONCE = 3;
 /** Files that wait for an earlier one, such as a film. With their thumbnails they must be fewer than the 100 that the service keeps unsent. */
 const AHEAD = 40;
 
-/** The message cannot leave yet. @param {Stored} stored */
-export const isLoading = ({ upload, error }) => Boolean(upload && !upload.done && !error);
-
-/**
- * The attachment of a message that is not in the timeline yet; with `progress` while its file is on its way.
- * @param {Stored} stored
- * @param {number} [progress]
- * @returns {Attachment | undefined}
- */
-export function attachmentHere({ frame, upload }, progress) {
-  const attachment = attachmentOf(frame.body);
-  if (!attachment || !upload) return attachment;
-  const here = { ...attachment, size: upload.size, hasThumbnail: attachment.hasThumbnail || Boolean(upload.isReduced) };
-  return progress === undefined ? here : { ...here, progress, paused: Boolean(upload.paused) };
-}
+/** @param {Stored} [stored] */
+const isWanted = (stored) => stored?.upload && !stored.upload.done && !stored.upload.paused && !stored.error;
 
 /** Files of messages on their way. The shell brings them to the service, some at once and the oldest first. */
 export class Uploads {
@@ -46,8 +37,11 @@ export class Uploads {
     this.#store = store;
   }
 
+  /** Stops those that nobody waits for any more, and starts others. */
   next() {
-    const { outbox, out } = this.#store;
+    const { outbox, out, isSender, serviceError } = this.#store;
+    if (!isSender) return;
+    for (const id of this.#running) if (!isWanted(outbox.all.get(id)?.stored)) this.#stop(id);
     let isBehind = false;
     let ahead = 0;
     for (const pending of outbox.all.values()) {
@@ -55,7 +49,7 @@ export class Uploads {
       isBehind ||= this.#running.has(stored.id);
       if (isBehind && stored.upload?.done && !stored.error) ahead += 1;
       if (this.#running.size >= AT_ONCE || ahead >= AHEAD) return;
-      if (!isLoading(stored) || stored.upload?.paused || this.#running.has(stored.id)) continue;
+      if (!isWanted(stored) || this.#running.has(stored.id)) continue;
       if (stored.file || stored.upload?.from) {
         this.#running.add(stored.id);
         out.push({ files: "upload", value: { ...stored } });
@@ -66,64 +60,55 @@ export class Uploads {
   /**
    * What the shell says of a file: how much has arrived, what is known now, where it goes to.
    * @param {string} id
-   * @param {{ progress?: number, body?: any, upload?: Partial<Upload>, error?: Error }} news
+   * @param {{ progress?: number, reduced?: Blob, body?: any, upload?: Partial<Upload>, error?: Error }} news
    */
-  moved(id, { progress, body, upload, error }) {
-    const { outbox } = this.#store;
+  moved(id, { body, upload, error, ...shown }) {
+    const { outbox, out, serviceError } = this.#store;
     const pending = this.#running.has(id) && outbox.all.get(id);
     if (!pending) return;
     if (error || upload?.done) this.#running.delete(id);
     if (error) outbox.refuse(pending, serviceError(error));
-    else this.#change(pending, upload, body, progress);
+    else if (body || upload) this.#change(pending, upload, body);
+    else {
+      outbox.draw(Object.assign(pending, shown));
+      out.push({ upload: id, ...shown });
+    }
     this.next();
   }
 
-  /** @param {Pending} pending @param {Partial<Upload>} [upload] @param {any} [body] @param {number} [progress] */
-  #change(pending, upload, body, progress = pending.view.attachment?.progress ?? 0) {
-    const { stored } = pending;
-    const { outbox, out } = this.#store;
-    if (upload) stored.upload = { .../** @type {Upload} */ (stored.upload), ...upload };
-    if (body) stored.frame = { ...stored.frame, body: { ...stored.frame.body, ...body } };
-    if (upload || body) out.push({ save: { ...stored } });
-    const attachment = attachmentHere(stored, stored.upload?.done ? 1 : progress);
-    outbox.show(pending, { body: stored.frame.body, attachment, error: undefined });
+  /** @param {Pending} pending @param {Partial<Upload>} [upload] @param {any} [body] */
+  #change(pending, upload, body) {
+    const { frame, conversation, upload: before } = pending.stored;
+    const { outbox } = this.#store;
+    outbox.change(pending, {
+      upload: { .../** @type {Upload} */ (before), ...upload },
+      frame: { ...frame, body: { ...frame.body, ...body } },
+    });
     // It may leave now, or those behind it.
-    if (upload) outbox.next(this.#store.conversation(stored.conversation));
+    outbox.next(this.#store.conversation(conversation));
   }
 
   /** The code for files does not load. The messages say so, and go on waiting: a new page sends them. */
   stalled() {
-    const { outbox } = this.#store;
     for (const id of this.#running) {
-      const pending = outbox.all.get(id);
-      if (pending && !pending.view.error) outbox.show(pending, { error: serviceError({ name: "reload_needed" }) });
+      this.showStalled(this.#store.outbox.all.get(id));
+      this.#store.out.push({ upload: id, isStalled: true });
     }
   }
 
-  /** @param {string} id @param {boolean} paused */
-  pause(id, paused) {
-    const pending = this.#store.outbox.all.get(id);
-    if (!pending || !isLoading(pending.stored)) return;
-    if (paused) this.#stop(id);
-    this.#change(pending, { paused });
-    this.next();
+  /** @param {Pending} [pending] */
+  showStalled(pending) {
+    const { outbox, serviceError } = this.#store;
+    if (!pending || pending.view.error) return;
+    outbox.show(pending, { error: serviceError({ name: "reload_needed" }) });
+    pending.slowAt = 0;
+    outbox.proceed();
   }
 
   /** @param {string} id */
   #stop(id) {
-    if (this.#running.delete(id)) this.#store.out.push({ files: "stop", value: id });
-  }
-
-  /** Nobody wants the message any more. @param {Stored} stored */
-  dropped({ id, conversation, upload }) {
-    const { out, outbox } = this.#store;
-    if (!upload) return;
-    this.#stop(id);
-    for (const address of [upload.address, upload.thumbnail]) {
-      if (address) out.push({ files: "abandon", value: address });
-    }
-    outbox.next(this.#store.conversation(conversation));
-    this.next();
+    this.#running.delete(id);
+    this.#store.out.push({ files: "stop", value: id });
   }
 
   /** Whether it is brought once more, as the service no longer has it. @param {Pending} pending @param {ServiceError} error */
@@ -131,8 +116,8 @@ export class Uploads {
     const { stored } = pending;
     if (name !== "file_not_found" || !stored.upload || stored.upload.again) return false;
     stored.tried = undefined;
-    const nothing = { file: undefined, thumbnail: undefined };
-    this.#change(pending, { address: undefined, done: false, again: true }, nothing, 0);
+    pending.progress = 0;
+    this.#change(pending, { address: undefined, done: false, again: true }, { file: undefined, thumbnail: undefined });
     this.next();
     return true;
   }

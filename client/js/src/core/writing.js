@@ -65,7 +65,9 @@ export function discard(store, id) {
   const stored = store.outbox.all.get(id)?.stored;
   if (!stored) return store.acts.discard(id);
   if (!store.outbox.discard(id)) return false;
-  store.uploads.dropped(stored);
+  for (const value of [stored.upload?.address, stored.upload?.thumbnail]) {
+    if (value) store.out.push({ files: "abandon", value });
+  }
   return true;
 }
 

@@ -56,7 +56,7 @@ test("the next page sends whole requests, once, and those of one message in thei
 test("one tab sends for both, and the other one gets the result", () => {
   const leader = offline();
   const follower = offline();
-  follower.store.acts.isSender = false;
+  follower.store.isSender = false;
   const promise = writing.edit(follower.store, BOB, 1, "first");
   leader.store.acts.take(follower.take("act"));
   writing.edit(leader.store, BOB, 1, "second");
@@ -169,17 +169,13 @@ test("a mark waits for an earlier message, until that is taken back", () => {
   assert.deepEqual(rounds(talk), ["mark"]);
 });
 
-test("the tab that sends changes waits for the earlier messages of another one", () => {
-  const [leader, follower] = [offline(), offline()];
-  Object.assign(leader.store, { tab: "first" });
-  Object.assign(follower.store, { tab: "second" }).acts.isSender = false;
-  writing.send(follower.store, TEAM, "Goodbye");
-  leave(follower.store, TEAM);
-  leader.store.acts.take(stored(follower));
-  for (const talk of [leader, follower]) talk.up([line(TEAM, 9)]);
-  assert.deepEqual([rounds(leader), rounds(follower)], [[], ["Goodbye"]]);
-  leader.store.acts.take(stored(follower));
-  assert.deepEqual(rounds(leader), ["leave"]);
+test("a change waits for the earlier messages of a tab that sends its own, as released ones do", () => {
+  const talk = nextPage([]);
+  const act = { id: "theirs", time: 1, frame: { type: "leave", group: "team" } };
+  talk.store.acts.take([{ ...act, tab: "released" }]);
+  assert.deepEqual(rounds(talk), []);
+  talk.store.acts.take([act]);
+  assert.deepEqual(rounds(talk), ["leave"]);
 });
 
 test("reading takes back a mark as unread that still waits", () => {

@@ -72,7 +72,7 @@ test("a text that was sent offline is no draft of the next page; a new draft is"
       const next = new Talk({ outbox: isOutboxFirst ? structuredClone(outbox) : [] });
       next.up([line(BOB, 0)]);
       next.say(marks(there));
-      next.store.adopt(structuredClone(outbox));
+      next.store.outbox.take(structuredClone(outbox), true);
       assert.deepEqual([draftOf(next), saved(next)], [shown, asked]);
     }
   }

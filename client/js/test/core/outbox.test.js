@@ -134,22 +134,6 @@ test("what was stored goes out after a restart, in its order, and is not repeate
   assert.equal(late.store.getMessages(BOB).items[0].status, "failed");
 });
 
-test("messages of a tab that is gone are taken over", () => {
-  const [gone, here] = [new Talk(), new Talk()];
-  writing.send(gone.store, BOB, "one");
-  const entries = gone.take("save");
-  here.up([line(BOB, 0)]);
-  here.store.adopt(entries, here.now);
-  assert.deepEqual(texts(here.asked("send")), ["one"]);
-  assert.deepEqual(
-    here
-      .take("save")
-      .map(({ id }) => id)
-      .slice(0, 1),
-    [entries[0].id],
-  );
-});
-
 /** Acknowledges each message at once, for so long. Returns what left, and when. */
 function drain(talk, ms) {
   const left = [];

@@ -31,7 +31,22 @@ const names = (frames) => frames.map(({ body }) => body.text ?? body.name);
 const shown = (talk) =>
   talk.store.getMessages(BOB).items.map(({ text, status, attachment }) => [text, status, attachment?.progress]);
 
-test("a file is shown at once and leaves when it has arrived; texts go past it", () => {
+test("a text waits for an earlier file, however long there was no connection", () => {
+  const talk = online();
+  talk.store.down();
+  const id = writing.send(talk.store, BOB, picture("cat.jpg"));
+  writing.send(talk.store, BOB, "look!");
+  talk.later(60_000);
+  talk.up([line(BOB, 0)]);
+  talk.later(9_999);
+  assert.deepEqual(talk.asked("send"), []);
+  arrived(talk, id);
+  const [file] = talk.asked("send");
+  talk.answer(file, ack(1));
+  assert.deepEqual(names([file, ...talk.asked("send")]), ["cat.jpg", "look!"]);
+});
+
+test("a file is shown at once and leaves when it has arrived; texts go past a slow one", () => {
   const talk = online();
   const id = writing.send(talk.store, BOB, { ...picture("cat.jpg"), text: "my cat" });
   writing.send(talk.store, BOB, "look!");
@@ -40,6 +55,7 @@ test("a file is shown at once and leaves when it has arrived; texts go past it",
     ["look!", "sending", undefined],
   ]);
   assert.deepEqual(uploads(talk), [id]);
+  talk.later(10_000);
   const [text] = talk.asked("send");
   assert.equal(text.body.text, "look!");
   talk.answer(text, ack(1));
@@ -68,7 +84,7 @@ test("files of one conversation keep their order, three come at once, and a paus
   assert.deepEqual(uploads(talk), [four]);
   assert.deepEqual(talk.asked("send"), []);
 
-  talk.store.pauseUpload(one);
+  talk.store.outbox.pause(one, true);
   assert.deepEqual(effects(talk, "stop"), [one]);
   assert.equal(talk.store.getMessages(BOB).items[0].attachment.paused, true);
   const [second] = talk.asked("send");
@@ -81,7 +97,7 @@ test("files of one conversation keep their order, three come at once, and a paus
     "a late word of a stopped upload counts for nothing",
   );
 
-  talk.store.continueUpload(one);
+  talk.store.outbox.pause(one, false);
   assert.deepEqual(uploads(talk), [one]);
   arrived(talk, one);
   assert.deepEqual(names(talk.asked("send")), ["1"]);
