@@ -33,7 +33,7 @@ const reloadLater = () => new Promise(() => setTimeout(() => location.reload(), 
 const elements = import("./kit.js").catch(reloadLater);
 import("#client/dial.js").then(({ finishLogouts }) => {
   // A logout that had no connection must reach the service even if nobody logs in here again.
-  const kept = new Kept(browserStorage(globalThis.indexedDB), "", "");
+  const kept = new Kept(browserStorage(globalThis.indexedDB), "");
   const finish = () => finishLogouts({ kept, options: { url: [], user: "" } });
   addEventListener("online", finish);
   finish();
