@@ -59,7 +59,7 @@ export interface CallsState {
 /** No action rejects: what fails is in the call's `error`. */
 export interface Calls extends Watched<CallsState> {
   /** If that user is calling at this moment, it answers. During another call it does nothing. */
-  start(user: string, options?: { video?: boolean }): void;
+  start(user: string | number, options?: { video?: boolean }): void;
   /** Without `video`, the camera is on in a video call. */
   answer(options?: { video?: boolean }): void;
   /** Declines a call that rings, on all devices. Ends any other. */

@@ -129,7 +129,7 @@ export function createCalls(client) {
     start(user, { video = false } = {}) {
       if (!state.isWatched()) throw new TypeError("subscribe to the calls before you start one");
       const lack = isOnline(client) ? "not_switched_on" : "unavailable";
-      shell.act(() => core.start(user, video, client.supports("calls") ? undefined : callError(lack)));
+      shell.act(() => core.start(`${user}`, video, client.supports("calls") ? undefined : callError(lack)));
     },
     answer: (options) => shell.act(() => core.answer(options?.video)),
     hangUp: () => shell.act(() => core.hangUp()),

@@ -1,6 +1,7 @@
 /** @import { Body, ChatClient, ClientOptions, FileContent } from "./types.js" */
 import * as folders from "./core/folders.js";
 import * as groups from "./core/groups.js";
+import { checkedId, spellIds, userId } from "./core/ids.js";
 import * as marks from "./core/marks.js";
 import * as polls from "./core/polls.js";
 import * as reading from "./core/reading.js";
@@ -9,17 +10,19 @@ import { Engine } from "./engine.js";
 import { checkOptions, checkSendOptions } from "./options.js";
 
 /**
- * @param {ClientOptions} options
+ * @param {ClientOptions} given
  * @returns {ChatClient}
  */
-export function createClient(options) {
+export function createClient(given) {
+  const user = typeof given.user === "number" ? userId(given.user) : given.user;
+  const options = { ...given, user };
   checkOptions(options);
   const engine = new Engine(options);
   // A logout puts another one in its place.
   const store = () => engine.store;
 
   return {
-    user: options.user,
+    user,
     connect: () => engine.connect(),
     close: () => engine.close(),
     logout: () => engine.logout(),
@@ -38,11 +41,11 @@ export function createClient(options) {
     getConversation: (target) => store().views.getConversation(target),
     getMessages: (target) => store().views.getMessages(target),
     getMessage: (target, seq) => store().views.getMessage(target, seq),
-    getProfile: (user) => store().getProfile(user),
-    getPresence: (user) => store().getPresence(user),
+    getProfile: (user) => store().getProfile(`${user}`),
+    getPresence: (user) => store().getPresence(`${user}`),
     getBlocked: () => store().people.blocked,
     getContacts: () => store().people.contacts,
-    getStanding: (user) => store().people.standings.get(user),
+    getStanding: (user) => store().people.standings.get(`${user}`),
     getUnread: () => store().getUnread(),
     getUnreadElsewhere: () => store().views.getUnreadElsewhere(),
     getPositions: () => store().getPositions(),
@@ -55,10 +58,10 @@ export function createClient(options) {
       return once(() => engine.act(() => store().unopen(target)));
     },
     watchPresence(users) {
-      engine.act(() => store().watchPresence(users));
-      return once(() => engine.act(() => store().unwatchPresence(users)));
+      engine.act(() => store().watchPresence([...users].map(userId)));
+      return once(() => engine.act(() => store().unwatchPresence([...users].map(userId))));
     },
-    loadProfiles: (users, options) => engine.act(() => store().loadProfiles(users, options?.fresh)),
+    loadProfiles: (users, options) => engine.act(() => store().loadProfiles([...users].map(userId), options?.fresh)),
     loadEarlier: (target) => engine.settled(() => reading.loadEarlier(store(), target)),
     loadLater: (target) => engine.settled(() => reading.loadLater(store(), target)),
     loadAround: (target, seq) => engine.settled(() => reading.loadAround(store(), target, seq)),
@@ -73,9 +76,10 @@ export function createClient(options) {
 
     send(target, content, options) {
       checkSendOptions(options);
-      return engine.settled(() => writing.send(store(), target, copied(content), plain(options)));
+      return engine.settled(() => writing.send(store(), checkedId(user, target), copied(content), plain(options)));
     },
-    forward: (target, message) => engine.settled(() => writing.forward(store(), target, plain(message))),
+    forward: (target, message) =>
+      engine.settled(() => writing.forward(store(), checkedId(user, target), plain(message))),
     resend: (id) => engine.settled(() => writing.resend(store(), id)),
     discard: (id) => engine.act(() => writing.discard(store(), id)),
     pauseUpload: (id) => engine.act(() => store().outbox.pause(id, true)),
@@ -127,8 +131,8 @@ export function createClient(options) {
     disablePush: async (options) => (await import("./push.js")).disablePush(engine, options),
 
     createGroup: (name, members, more) =>
-      engine.settled(() => groups.createGroup(store(), name, plain(members), plain(more))),
-    invite: (group, users) => engine.settled(() => groups.invite(store(), group, plain(users))),
+      engine.settled(() => groups.createGroup(store(), name, plain({ members }).members, plain(more))),
+    invite: (group, users) => engine.settled(() => groups.invite(store(), group, plain({ users }).users)),
     leave: (group) => engine.settled(() => groups.leave(store(), group)),
     request: (frame, options) => requested(engine, plain(frame), options?.repeat),
     async changePassword(password, next) {
@@ -161,7 +165,7 @@ function copied(content) {
 
 /** As JSON has it, and as it is now: it may wait for a connection. @template Value @param {Value} value @returns {Value} */
 function plain(value) {
-  return value && JSON.parse(JSON.stringify(value));
+  return value && typeof value === "object" ? spellIds(JSON.parse(JSON.stringify(value))) : value;
 }
 
 /** @template Item @param {Set<Item>} set @param {Item} item */

@@ -33,7 +33,8 @@ export class Login {
 
   /** Undefined if the user has to enter a password. @returns {Promise<Credentials | undefined>} */
   async credentials() {
-    const { getToken, user, stay, verifier = "" } = this.#options;
+    const { getToken, stay, verifier = "" } = this.#options;
+    const user = `${this.#options.user}`;
     if (getToken) {
       this.token = { token: await tokenOf(getToken) };
       return this.token;

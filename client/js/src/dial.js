@@ -2,7 +2,7 @@
 
 /** @import { LineOptions } from "./line.js" */
 import { Connector } from "./connector.js";
-import { Uploads } from "./core/uploads.js";
+import { addConnectionCode } from "./core/connected.js";
 import { Login } from "./credentials.js";
 import { Line } from "./line.js";
 import { Tabs } from "./tabs.js";
@@ -37,14 +37,14 @@ async function agreedFeatures(kept) {
 
 /** @param {import("./types.js").ClientOptions} options */
 function wayOf(options) {
-  const { user, platform = "web", deviceName = "" } = options;
+  const { platform = "web", deviceName = "" } = options;
   const WebSocket = /** @type {typeof globalThis.WebSocket} */ (options.WebSocket ?? globalThis.WebSocket);
   /** @type {import("./protocol.js").Device} */
   const device = { id: "", platform, name: deviceName };
   // A class of the app's own may pin a certificate or use a proxy, and `fetch` would go around that.
   return {
     urls: [options.url].flat(),
-    user,
+    user: `${options.user}`,
     device,
     WebSocket,
     longPolling: options.longPolling ?? WebSocket === globalThis.WebSocket,
@@ -66,7 +66,7 @@ export async function finishLogouts(engine) {
  */
 export function dial(engine, tell) {
   engine.login ??= new Login(engine.options, engine.kept);
-  engine.store.uploads ??= new Uploads(engine.store);
+  addConnectionCode(engine.store);
   const { options, kept, login, account: name } = engine;
   const { shareTabs = true } = options;
   const way = wayOf(options);

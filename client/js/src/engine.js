@@ -75,7 +75,7 @@ export class Engine {
   /** Until the next `connect` nothing is stored: views that close after a logout still hand in their drafts. */
   isForgotten = false;
 
-  /** @param {ClientOptions} options */
+  /** @param {ClientOptions & { user: string }} options */
   constructor(options) {
     this.options = options;
     this.since = options.since;

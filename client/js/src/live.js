@@ -118,7 +118,7 @@ function makeRoom(viewer, group) {
 
 /** @param {ChatClient | GuestOptions} viewer @param {string} id @returns {LiveRoom} */
 export function createLiveRoom(viewer, id) {
-  const group = groupOf(`${id}`).toLowerCase();
+  const group = groupOf(id);
   if (!/^[\da-f-]{36}$/.test(group)) throw new TypeError(`a room is named by its group's id, not by "${id}"`);
   if (!("request" in viewer)) checkOptions({ ...viewer, user: "guest" });
   const rooms = roomsOf.get(viewer) ?? new Map();

@@ -49,8 +49,8 @@ export interface ServiceError extends Error {
 export interface ClientOptions {
   /** `wss://chat.example.org/v1/connect`, or several nodes' addresses. */
   url: string | string[];
-  /** Who uses the app. */
-  user: string;
+  /** Who uses the app. Wherever you name a user, a whole number stands for its digits. You always get texts. */
+  user: string | number;
   /** A token for this user from your backend. Called again before each one ends, and when one is refused. An error with `isFinal: true` ends the login. */
   getToken?: () => string | Promise<string>;
   /** Instead of `getToken`, for accounts with passwords. */
@@ -127,7 +127,7 @@ export interface KeyValueStorage {
  * So a `Message` is a target, too: its thread if it is in one, else its conversation.
  */
 export type Target =
-  { user: string } | { group: string } | { conversation: string; thread?: number | undefined } | string;
+  { user: string | number } | { group: string } | { conversation: string; thread?: number | undefined } | string;
 
 /** Of a thread it has the fields of `Thread`, too. */
 export interface Conversation extends Partial<ThreadFields> {
@@ -372,7 +372,7 @@ export interface PendingRequest extends Omit<PendingChange, "request"> {
 export interface SendOptions {
   /** The seq of the message that this one answers. */
   replyTo?: number;
-  mentions?: { users?: string[]; all?: boolean };
+  mentions?: { users?: (string | number)[]; all?: boolean };
   /** Everything else that `send` frames may have: docs/build/send.md. */
   more?: Record<string, unknown>;
 }
@@ -456,8 +456,8 @@ export interface ChatClient {
   getMessages(target: Target): MessageList;
   /** One of `getMessages`, or one that `loadMessage` has loaded while the conversation is open. */
   getMessage(target: Target, seq: number): Message | undefined;
-  getProfile(user: string): Profile | undefined;
-  getPresence(user: string): Presence | undefined;
+  getProfile(user: string | number): Profile | undefined;
+  getPresence(user: string | number): Presence | undefined;
   getUnread(): { messages: number; mentions: number; conversations: number };
   /** The unread conversations that `getUnread` counts and the list has not loaded. An older service names none. */
   getUnreadElsewhere(): readonly UnreadElsewhere[];
@@ -495,7 +495,8 @@ export interface ChatClient {
 
   /**
    * Resolves when it is known what became of the message; the message is in `getMessages` at once. Messages of a conversation leave in
-   * their order, but texts overtake a file that is paused, or takes over 10 seconds.
+   * their order, but texts overtake a file that is paused, or takes over 10 seconds. Rejects with a `TypeError` if the target cannot be
+   * a conversation of this user.
    */
   send(target: Target, content: string | Body | FileContent, options?: SendOptions): Promise<SendResult>;
   /** A failed message once more, as a new one, or never again. */
@@ -568,15 +569,15 @@ export interface ChatClient {
   mark(target: Target, marks: { pinned?: boolean; mutedUntil?: number; unread?: boolean }): Promise<void>;
   setProfile(profile: Partial<Profile>): Promise<void>;
   /** Names and pictures of people who are in no open conversation: `getProfile` has them soon. `fresh` reads known ones again. */
-  loadProfiles(users: string[], options?: { fresh?: boolean }): void;
+  loadProfiles(users: (string | number)[], options?: { fresh?: boolean }): void;
   /** The users whom this one has blocked, on any device. The requests `block` and `unblock` change it. */
   getBlocked(): readonly string[];
   /** With the open requests in both directions. The requests `ask_contact`, `answer_contact` and `remove_contact` change it. */
   getContacts(): readonly Contact[];
   /** Undefined for an ordinary user. It comes with the profile, and only `loadProfiles` with `fresh` learns of a change. */
-  getStanding(user: string): Standing | undefined;
+  getStanding(user: string | number): Standing | undefined;
   /** Whose presence is to be known from now on. Returns the end of it. */
-  watchPresence(users: string[]): () => void;
+  watchPresence(users: (string | number)[]): () => void;
 
   /**
    * Notifications in this browser while the app is closed. Call it when somebody presses a button, and again at each start if they agreed.
@@ -586,8 +587,8 @@ export interface ChatClient {
   disablePush(options?: PushOptions): Promise<void>;
 
   /** Resolves to the conversation's id. Without `{ kind: "work" }` every user who knows that id can join, and read everything. */
-  createGroup(name: string, members: string[], options?: Record<string, unknown>): Promise<string>;
-  invite(group: string, users: string[]): Promise<void>;
+  createGroup(name: string, members: (string | number)[], options?: Record<string, unknown>): Promise<string>;
+  invite(group: string, users: (string | number)[]): Promise<void>;
   leave(group: string): Promise<void>;
   /** All other devices are logged out. Rejects with `weak_password`, or with `bad_credentials` if the old one is wrong. */
   changePassword(password: string, next: string): Promise<void>;

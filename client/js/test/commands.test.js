@@ -246,8 +246,8 @@ test("the files of a draft outlive a restart, but not a logout", async (t) => {
 test("the next start leaves a group after the messages that were written before", async (t) => {
   const scene = await begin(t);
   await scene.service.cut(scene.chat);
-  for (const text of ["one", "two", "three"]) scene.chat.send("g:team", text);
-  give(scene.chat, "leave", ["g:team"]);
+  for (const text of ["one", "two", "three"]) scene.chat.send({ group: GROUP }, text);
+  give(scene.chat, "leave", [GROUP]);
   await until(
     async () => (await scene.service.storage.keys("campanile/chat.example/alice/acts/")).length,
     "it is stored",

@@ -1,6 +1,7 @@
 // Writes types/api.d.ts: what the server API takes and gives, from the service's own description of it.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { typeOf } from "../../js/scripts/protocol-types.js";
+import { USER_FIELDS } from "../src/ids.js";
 
 /** @typedef {Record<string, any>} Described */
 
@@ -8,8 +9,47 @@ import { typeOf } from "../../js/scripts/protocol-types.js";
 const ASKED = `export type Asked<Name extends keyof Api, Said = Api[Name]["parameters"]> =
   object extends Said ? [parameters?: Said] : [parameters: Said];`;
 
+/** Calls `visit` for each object in a schema, and in those that it names. @param {any} part @param {Described} schemas @param {(part: Described) => void} visit */
+function walk(part, schemas, visit, seen = new Set()) {
+  if (!(part instanceof Object) || seen.has(part)) return;
+  seen.add(part);
+  visit(part);
+  for (const inner of [...Object.values(part), schemas[part.$ref?.split("/").pop()]]) walk(inner, schemas, visit, seen);
+}
+
+/** The package takes numbers for users. Schemas that answers have too stay as they are. @param {Described} openapi */
+function admitNumbers({ paths, components: { schemas } }) {
+  const operations = Object.values(paths).flatMap((methods) => Object.values(methods));
+  const answered = new Set();
+  walk(
+    operations.map(({ responses }) => responses),
+    schemas,
+    (part) => answered.add(part),
+  );
+  /** @param {Described} schema @returns {Described} */
+  const orNumber = (schema) => {
+    if (schema.items) return { ...schema, items: orNumber(schema.items) };
+    const isObject = schemas[schema.$ref?.split("/").pop()]?.properties;
+    return isObject ? schema : { description: schema.description, anyOf: [schema, { type: "number" }] };
+  };
+  /** With copies in the place of the schemas that it names. @param {Described} schema */
+  const copied = (schema) =>
+    JSON.parse(JSON.stringify(schema, (_, part) => schemas[part?.$ref?.split("/").pop()] ?? part));
+  walk(operations, schemas, (part) => {
+    if (answered.has(part)) return;
+    for (const name of ["to", "mentions"]) {
+      if (part.properties?.[name]) part.properties[name] = copied(part.properties[name]);
+    }
+    if (part.in && USER_FIELDS.test(part.name)) part.schema = orNumber(part.schema);
+    for (const name of Object.keys(part.properties ?? {}).filter((one) => USER_FIELDS.test(one))) {
+      part.properties[name] = orNumber(part.properties[name]);
+    }
+  });
+}
+
 /** @param {Described} openapi */
 function declarations(openapi) {
+  admitNumbers(openapi);
   const schemas = Object.entries(openapi.components.schemas).map(
     ([name, schema]) => `export type ${name} = ${(schema.allOf ?? [schema]).map(typeOf).join(" & ")};`,
   );

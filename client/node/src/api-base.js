@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { followEvents } from "./events.js";
 import { Files } from "./files.js";
 import { createExchange } from "./http.js";
+import { withIds } from "./ids.js";
 import { Nodes } from "./nodes.js";
 import { isRepeatable, waitMs } from "./repeat.js";
 import { Slots } from "./slots.js";
@@ -109,7 +110,7 @@ export class ApiBase {
 
   /** @param {string} name @param {any} [parameters] @param {AbortSignal} [signal] @returns {Promise<any>} */
   async #request(name, parameters, signal) {
-    const { body, ...rest } = /** @type {Record<string, any>} */ (parameters ?? {});
+    const { body, ...rest } = withIds({ ...parameters });
     const [method, template] = name.split(" ");
     const path = `/v1${filled(template, rest)}`;
     // A request that waits for events says how long, in seconds.

@@ -9,6 +9,7 @@ import { allHits, fullPage } from "./search.js";
 /** @import { FileSource } from "./file-source.js" */
 /** @import { UploadOptions } from "./files.js" */
 
+/** @typedef {Api.NewMessage["mentions"]} Mentions */
 /** @typedef {{ after?: number, before?: number, limit?: number }} Range */
 /**
  * A moment, or what the clocks of a time zone show: `{ local: "2027-03-28T09:00", zone: "Europe/Berlin" }`.
@@ -20,15 +21,15 @@ export class MessageApi extends ApiBase {
   /**
    * Resolves once the message is on the disks of a majority: it will not be lost.
    *
-   * @param {{ user: string } | { group: string }} to
+   * @param {{ user: string | number } | { group: string }} to
    * @param {string | Partial<Api.Content>} content A text, or another body, such as a poll.
    * @param {object} [options]
-   * @param {string} [options.from] A user. The app itself, `system`, if it is missing.
+   * @param {string | number} [options.from] A user. The app itself, `system`, if it is missing.
    * @param {string} [options.clientMsgId] A UUID. Give your own if you may repeat the call: the message is sent once.
    * @param {number} [options.replyTo] The seq of the message that this one answers.
    * @param {number} [options.thread] The seq of a thread's first message: this one is an answer in that thread.
-   * @param {Api.Mentioned} [options.mentions]
-   * @param {string[]} [options.onlyTo] In a group, only these users and the author can read it.
+   * @param {Api.Mentioned | Mentions} [options.mentions]
+   * @param {(string | number)[]} [options.onlyTo] In a group, only these users and the author can read it.
    * @param {number} [options.expiresInMs] It ends after this time.
    * @param {boolean} [options.burn] In a private chat, it ends once it is read.
    * @param {FileSource} [options.file] A path, bytes or a stream. `content` is its caption then, or more fields of its body.
@@ -67,7 +68,7 @@ export class MessageApi extends ApiBase {
    * @param {number} seq
    * @param {string | Partial<Api.Content>} content A text, or another body. The kind stays as it is.
    * @param {object} [options]
-   * @param {string} [options.by] The user who wrote the message. The app itself, if it is missing.
+   * @param {string | number} [options.by] The user who wrote the message. The app itself, if it is missing.
    * @param {string} [options.clientMsgId] A UUID, another one for each edit. Give your own if you may repeat the call.
    * @param {FileSource} [options.file] In the place of the message's file.
    * @param {UploadOptions["name"]} [options.name]
@@ -83,7 +84,7 @@ export class MessageApi extends ApiBase {
     });
   }
 
-  /** As the app itself, or with the rights of the user `by`. @param {string} conversation @param {number} seq @param {{ by?: string }} [options] */
+  /** As the app itself, or with the rights of the user `by`. @param {string} conversation @param {number} seq @param {{ by?: string | number }} [options] */
   recall(conversation, seq, { by } = {}) {
     return this.request("POST /conversations/{conversation}/messages/{seq}/recall", {
       conversation,
@@ -97,7 +98,7 @@ export class MessageApi extends ApiBase {
    * @param {string} conversation
    * @param {number} seq
    * @param {string} reaction
-   * @param {{ by: string, on?: boolean }} options
+   * @param {{ by: string | number, on?: boolean }} options
    */
   react(conversation, seq, reaction, { by, on }) {
     const name = "POST /conversations/{conversation}/messages/{seq}/react";
@@ -108,14 +109,14 @@ export class MessageApi extends ApiBase {
    * As the app itself, or with the rights of the user `by`. `on: false` removes the pin.
    * @param {string} conversation
    * @param {number} seq
-   * @param {{ by?: string, on?: boolean }} [options]
+   * @param {{ by?: string | number, on?: boolean }} [options]
    */
   pin(conversation, seq, { by, on } = {}) {
     const name = "POST /conversations/{conversation}/messages/{seq}/pin";
     return this.request(name, { conversation, seq, body: { by, on } });
   }
 
-  /** The member `by` has read all up to this message. @param {string} conversation @param {number} seq @param {{ by: string }} options */
+  /** The member `by` has read all up to this message. @param {string} conversation @param {number} seq @param {{ by: string | number }} options */
   markRead(conversation, seq, { by }) {
     return this.request("POST /conversations/{conversation}/messages/{seq}/read", { conversation, seq, body: { by } });
   }
@@ -157,13 +158,13 @@ export class MessageApi extends ApiBase {
     return this.request("GET /conversations/{conversation}/threads/{thread}", { conversation, thread, ...range });
   }
 
-  /** The user is notified of the thread's answers from now on. @param {string} conversation @param {number} thread @param {string} user */
+  /** The user is notified of the thread's answers from now on. @param {string} conversation @param {number} thread @param {string | number} user */
   followThread(conversation, thread, user) {
     const name = "PUT /conversations/{conversation}/threads/{thread}/followers/{user}";
     return this.request(name, { conversation, thread, user });
   }
 
-  /** @param {string} conversation @param {number} thread @param {string} user */
+  /** @param {string} conversation @param {number} thread @param {string | number} user */
   leaveThread(conversation, thread, user) {
     const name = "DELETE /conversations/{conversation}/threads/{thread}/followers/{user}";
     return this.request(name, { conversation, thread, user });
@@ -179,7 +180,7 @@ export class MessageApi extends ApiBase {
     return this.request("GET /conversations/{conversation}/messages/{seq}/poll", { conversation, seq, ...page });
   }
 
-  /** As the app itself, or with the rights of the user `by`. @param {string} conversation @param {number} seq @param {{ by?: string }} [options] */
+  /** As the app itself, or with the rights of the user `by`. @param {string} conversation @param {number} seq @param {{ by?: string | number }} [options] */
   closePoll(conversation, seq, { by } = {}) {
     const name = "POST /conversations/{conversation}/messages/{seq}/poll/close";
     return this.request(name, { conversation, seq, body: { by } });
@@ -193,16 +194,16 @@ export class MessageApi extends ApiBase {
   /**
    * Has the service send a message later. The result's `later_id` names it, and becomes the message's `client_msg_id`.
    *
-   * @param {{ user: string } | { group: string }} to
+   * @param {{ user: string | number } | { group: string }} to
    * @param {string | Partial<Api.Content>} content A text, or another body.
    * @param {object} options
    * @param {When} options.when
-   * @param {string} [options.from] A user. The app itself, `system`, if it is missing.
+   * @param {string | number} [options.from] A user. The app itself, `system`, if it is missing.
    * @param {string} [options.laterId] A UUID. Give your own if you may repeat the call: the message is scheduled once.
    * @param {boolean} [options.replace] Changes the waiting message `laterId`. Give all its fields again.
    * @param {number} [options.replyTo]
    * @param {number} [options.thread]
-   * @param {Api.Mentioned} [options.mentions]
+   * @param {Api.Mentioned | Mentions} [options.mentions]
    * @param {FileSource} [options.file] As in `send`.
    * @param {UploadOptions["name"]} [options.name]
    * @param {UploadOptions["thumbnail"]} [options.thumbnail]
@@ -221,7 +222,7 @@ export class MessageApi extends ApiBase {
 
   /**
    * Messages that a backend scheduled, and that wait or failed.
-   * @param {{ from?: string, after?: string, limit?: number }} [options] `from` is their sender: the app itself, if it is missing.
+   * @param {{ from?: string | number, after?: string, limit?: number }} [options] `from` is their sender: the app itself, if it is missing.
    */
   listScheduled({ from = "system", ...page } = {}) {
     return this.request("GET /users/{user}/scheduled", { user: from, ...page });
@@ -230,7 +231,7 @@ export class MessageApi extends ApiBase {
   /**
    * Removes a scheduled message. Rejects with `too_late` if it is sent, or was withdrawn before.
    * @param {string} laterId
-   * @param {{ from?: string }} [options] `from` is its sender: the app itself, if it is missing.
+   * @param {{ from?: string | number }} [options] `from` is its sender: the app itself, if it is missing.
    */
   withdrawScheduled(laterId, { from = "system" } = {}) {
     return this.request("DELETE /users/{user}/scheduled/{later_id}", { user: from, later_id: laterId });

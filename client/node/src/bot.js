@@ -10,6 +10,7 @@ import { describeDevice } from "./device.js";
 import { Files } from "./files.js";
 import { Handling } from "./handling.js";
 import { currentMessage } from "./history.js";
+import { userId } from "./ids.js";
 import { Message } from "./message.js";
 import { Nodes } from "./nodes.js";
 import { isQuestion, settleQuestion } from "./question.js";
@@ -61,7 +62,7 @@ export class Bot {
   /**
    * @param {object} options
    * @param {string | string[]} options.url `wss://chat.example.org/v1/connect`, or several nodes' addresses.
-   * @param {string} options.user Who the bot is.
+   * @param {string | number} options.user Who the bot is.
    * @param {string | Store} options.store The file that remembers what is handled, or an object like it.
    * @param {string | Uint8Array} [options.key] The app's private key: the bot signs its own tokens.
    * @param {string} [options.app] `main` if it is missing.
@@ -78,7 +79,12 @@ export class Bot {
     if (!store) throw new TypeError("store: expected the name of a file");
     // A wrong key is told now.
     if (key) signToken({ key, user, app });
-    this.#options = { ...options, app, url: [options.url].flat().map(clientUrl) };
+    this.#options = {
+      ...options,
+      app,
+      user: /** @type {string} */ (userId(user)),
+      url: [options.url].flat().map(clientUrl),
+    };
     this.#store = typeof store === "string" ? fileStore(store) : store;
   }
 
@@ -109,7 +115,7 @@ export class Bot {
    * Sends a message, and resolves to its seq. The bot has to run. With `reply_to` or `thread`, it inherits the readers
    * and the expiry of that message, as `Message.reply` does.
    *
-   * @param {{ user: string } | { group: string }} to
+   * @param {{ user: string | number } | { group: string }} to
    * @param {string | Partial<Body>} content
    * @param {More} [more] A `file` to send, and further fields of `send`, such as `client_msg_id` or `thread`.
    */

@@ -39,6 +39,24 @@ export const isQuestionId = (id) => /-8\w{3}-b000-0000/.test(id);
 /** @param {string} id @param {string} mark @param {number} seq */
 const marked = (id, mark, seq) => `${id.slice(0, 18)}-${mark}-${seq.toString(16).padStart(12, "0")}`;
 
+/** The fields of requests that name users. */
+export const USER_FIELDS = /^(users?|members|owner|by|from|only_to)$/;
+
+/** A whole number stands for its digits. One that is too large has become another one, so the service is to refuse it. @param {any} user */
+export const userId = (user) => (Number.isSafeInteger(user) ? `${user}` : user);
+
+/**
+ * A request's body with its users as texts, and its groups without `g:`. An app's own data stays as it is.
+ * @param {any} value @param {string} [field] @returns {any}
+ */
+export function withIds(value, field = "") {
+  if (Array.isArray(value)) return value.map((one) => withIds(one, field));
+  if (field === "group" && typeof value === "string") return value.replace(/^g:/, "");
+  if (typeof value !== "object") return USER_FIELDS.test(field) ? userId(value) : value;
+  if (!value || value.toJSON || !/^(|to|mentions|change|permissions|users|body)$/.test(field)) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, withIds(one, name)]));
+}
+
 /** @param {Buffer} bytes @param {number} version */
 function written(bytes, version) {
   bytes[6] = (bytes[6] & 0x0f) | version;

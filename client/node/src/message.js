@@ -116,7 +116,7 @@ export class Message {
    * @param {string} step Names the question among those of this handler, which finds it again after a restart.
    * @param {string} text
    * @param {Button[]} buttons
-   * @param {{ user?: string, timeoutMs?: number } & Restrictions} [options] By default, the author of this message has 15 minutes.
+   * @param {{ user?: string | number, timeoutMs?: number } & Restrictions} [options] By default, the author of this message has 15 minutes.
    * @returns {Promise<string | undefined>}
    */
   async ask(step, text, buttons, { user = this.from, timeoutMs = ASK_TIMEOUT_MS, ...rest } = {}) {
@@ -124,6 +124,7 @@ export class Message {
       throw new TypeError("ask: expected a step, a text and buttons, each with an id and a text");
     if (!(timeoutMs > 0 && timeoutMs <= ASK_TIMEOUT_MS_MAX)) throw new RangeError("timeoutMs: expected 1 ms to 7 days");
     refuseCamelCase(rest);
+    user = `${user}`;
     const { only_to, expires_in_ms, burn } = rest;
     if (burn) throw refusal("invalid_field", "ask: buttons that burn end before the press");
     const more = this.#restricted({ only_to, expires_in_ms, burn }, text, false);

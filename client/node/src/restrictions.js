@@ -7,7 +7,7 @@ import { eventAt } from "./history.js";
 
 /**
  * An answer inherits each of these that is missing or null. `[]`, `0` and `false` lift it.
- * @typedef {{ only_to?: string[] | null, expires_in_ms?: number | null, burn?: boolean | null }} Restrictions
+ * @typedef {{ only_to?: (string | number)[] | null, expires_in_ms?: number | null, burn?: boolean | null }} Restrictions
  */
 
 /** An answer ends after this time if its question has expired, or burns while the answer cannot. */
@@ -51,7 +51,7 @@ export function restricted(question, self, more = {}, content = "", mayBurn = tr
  * As `restricted`, for a message that names its question by `reply_to` or `thread`, if it has one.
  *
  * @param {ChatClient} client
- * @param {{ user: string } | { group: string }} to
+ * @param {{ user: string | number } | { group: string }} to
  * @param {Record<string, unknown>} [more]
  * @param {string | Partial<Body>} [content]
  */
@@ -62,7 +62,7 @@ export async function restrictedBySeq(client, to, more = {}, content = "") {
   const names = more.reply_to ? ["only_to", "expires_in_ms", "burn"] : ["expires_in_ms"];
   const open = names.filter((name) => (more[name] ?? null) === null);
   if (open.length === 0) return restricted({}, client.user, more, content);
-  const conversation = "group" in to ? `g:${to.group}` : `p:${[client.user, to.user].sort().join(":")}`;
+  const conversation = client.conversationId(to);
   const question = await eventAt(client, conversation, seq);
   // Only a group has messages for some of its members, and none of those begins a thread.
   if (open.includes("only_to") && "group" in to && seq !== more.thread && !showsReaders(question))

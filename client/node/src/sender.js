@@ -32,7 +32,7 @@ export class Sender {
   /**
    * Resolves to the message's seq.
    *
-   * @param {{ user: string } | { group: string }} to
+   * @param {{ user: string | number } | { group: string }} to
    * @param {string | Partial<Body>} content
    * @param {More} [more]
    */
@@ -41,7 +41,7 @@ export class Sender {
     const uploaded = file === undefined ? undefined : await this.#upload(file, { name, thumbnail, onProgress });
     const body = withFile(content, uploaded);
     const client_msg_id = idSpelled(more, "clientMsgId") ?? newId();
-    const sent = await this.#client.request({ type: "send", to, client_msg_id, body, ...more });
+    const sent = await this.#client.request(/** @type {any} */ ({ type: "send", to, client_msg_id, body, ...more }));
     return /** @type {{ seq: number }} */ (sent).seq;
   }
 

@@ -61,78 +61,78 @@ export class Server extends MessageApi {
     return this.request("GET /users", page ?? {});
   }
 
-  /** @param {string} user */
+  /** @param {string | number} user */
   getUser(user) {
     return this.request("GET /users/{user}", { user });
   }
 
-  /** Ends the user's sessions, too. @param {string} user */
+  /** Ends the user's sessions, too. @param {string | number} user */
   deactivateUser(user) {
     return this.request("POST /users/{user}/deactivate", { user });
   }
 
-  /** @param {string} user */
+  /** @param {string | number} user */
   activateUser(user) {
     return this.request("POST /users/{user}/activate", { user });
   }
 
-  /** Without a password the user logs in with tokens only. @param {string} user @param {string} [password] */
+  /** Without a password the user logs in with tokens only. @param {string | number} user @param {string} [password] */
   setPassword(user, password) {
     return this.request("PUT /users/{user}/password", { user, body: { password } });
   }
 
   /**
    * Sets a random password that the user has to replace, and ends the user's sessions.
-   * @param {string} user
+   * @param {string | number} user
    * @param {{ mail?: boolean }} [options] `mail` sends the link to the user's mail address.
    */
   resetPassword(user, { mail = false } = {}) {
     return this.request("POST /users/{user}/password/reset", { user, body: { mail } });
   }
 
-  /** The user's authenticator app, passkeys and recovery codes, without their secrets. @param {string} user */
+  /** The user's authenticator app, passkeys and recovery codes, without their secrets. @param {string | number} user */
   listFactors(user) {
     return this.request("GET /users/{user}/factors", { user });
   }
 
-  /** Removes all second factors of a user who has lost them, and ends the user's sessions. @param {string} user */
+  /** Removes all second factors of a user who has lost them, and ends the user's sessions. @param {string | number} user */
   resetFactors(user) {
     return this.request("DELETE /users/{user}/factors", { user });
   }
 
-  /** What others see of a user. @param {string} user */
+  /** What others see of a user. @param {string | number} user */
   getProfile(user) {
     return this.request("GET /users/{user}/profile", { user });
   }
 
-  /** In the place of the profile of before. @param {string} user @param {Partial<Api.NewProfile>} profile */
+  /** In the place of the profile of before. @param {string | number} user @param {Partial<Api.NewProfile>} profile */
   setProfile(user, profile) {
     return this.request("PUT /users/{user}/profile", { user, body: profile });
   }
 
-  /** @param {string} user @param {"person" | "staff" | "bot" | "limited"} kind */
+  /** @param {string | number} user @param {"person" | "staff" | "bot" | "limited"} kind */
   setKind(user, kind) {
     return this.request("PUT /users/{user}/kind", { user, body: { kind } });
   }
 
-  /** @param {string} user */
+  /** @param {string | number} user */
   listDevices(user) {
     return this.request("GET /users/{user}/devices", { user });
   }
 
-  /** Its entries have the user's `role`. @param {string} user @param {{ after?: string, limit?: number }} [page] */
+  /** Its entries have the user's `role`. @param {string | number} user @param {{ after?: string, limit?: number }} [page] */
   listUserGroups(user, page) {
     return this.request("GET /users/{user}/groups", { user, ...page });
   }
 
-  /** Those of the app itself, if the user is `system`. @param {string} user @param {{ after?: string, limit?: number }} [page] */
+  /** Those of the app itself, if the user is `system`. @param {string | number} user @param {{ after?: string, limit?: number }} [page] */
   listUserConversations(user, page) {
     return this.request("GET /users/{user}/conversations", { user, ...page });
   }
 
   /**
    * Archives or hides a conversation in the user's list, or brings it back.
-   * @param {string} user
+   * @param {string | number} user
    * @param {string} conversation
    * @param {"main" | "archive" | "hidden"} shelf
    * @param {{ returnsAfter?: number }} [options] A message with a higher seq than `returnsAfter` brings it back, too.
@@ -144,7 +144,7 @@ export class Server extends MessageApi {
 
   /**
    * Ends the user's sessions on all devices, or on one.
-   * @param {string} user
+   * @param {string | number} user
    * @param {{ device?: string, keepOut?: boolean, keep_out?: boolean }} [options] `keepOut` is for a lost device: it cannot log in until `allowDevice`.
    */
   async revokeLogins(user, { device, keep_out, keepOut = keep_out } = {}) {
@@ -152,13 +152,14 @@ export class Server extends MessageApi {
     return this.request("POST /users/{user}/revoke-logins", { user, body });
   }
 
-  /** Lets a lost device log in again. @param {string} user @param {string} device */
+  /** Lets a lost device log in again. @param {string | number} user @param {string} device */
   allowDevice(user, device) {
     return this.request("POST /users/{user}/allow-device", { user, body: { device } });
   }
 
   /**
-   * Without a `kind` such as `work`, every user who knows the group's id can join and read it.
+   * Without an `owner`, only the backend manages the group. With one, and without a `kind` such as `work`, every user who knows the
+   * group's id can join and read it.
    * Give `group`, a UUID, if you may repeat the call: the group is made once.
    * @param {Api.NewGroup} group
    */
@@ -201,17 +202,17 @@ export class Server extends MessageApi {
     return this.request("GET /groups/{group}/members", { group, ...page });
   }
 
-  /** @param {string} group @param {string[]} users */
+  /** @param {string} group @param {(string | number)[]} users */
   addMembers(group, users) {
     return this.request("POST /groups/{group}/members", { group, body: { users } });
   }
 
-  /** @param {string} group @param {string} user */
+  /** @param {string} group @param {string | number} user */
   removeMember(group, user) {
     return this.request("DELETE /groups/{group}/members/{user}", { group, user });
   }
 
-  /** @param {string} group @param {string} user @param {Api.Rank} role */
+  /** @param {string} group @param {string | number} user @param {Api.Rank} role */
   setRole(group, user, role) {
     return this.request("PUT /groups/{group}/members/{user}/role", { group, user, body: { role } });
   }
@@ -226,17 +227,17 @@ export class Server extends MessageApi {
     return this.request("GET /privacy/requests");
   }
 
-  /** @param {string} user */
+  /** @param {string | number} user */
   listRequests(user) {
     return this.request("GET /users/{user}/requests", { user });
   }
 
-  /** `request` is a UUID of yours: the same again asks for nothing new. @param {string} user @param {Api.Filed} filed */
+  /** `request` is a UUID of yours: the same again asks for nothing new. @param {string | number} user @param {Api.Filed} filed */
   fileRequest(user, filed) {
     return this.request("POST /users/{user}/requests", { user, body: filed });
   }
 
-  /** @param {string} user @param {string} request @param {Api.Next} next */
+  /** @param {string | number} user @param {string} request @param {Api.Next} next */
   moveRequest(user, request, next) {
     return this.request("PUT /users/{user}/requests/{request}", { user, request, body: next });
   }

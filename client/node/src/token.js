@@ -1,9 +1,10 @@
 import { createPrivateKey, sign } from "node:crypto";
+import { userId } from "./ids.js";
 
 /** The service takes tokens that end at most a day ahead. */
 const DAY_SECONDS = 86_400;
 const USER = /^[!$()*+\-.0-9;=?A-Z[\\\]^_`a-z{|}~]{1,64}$/;
-const USER_RULE = `a string of 1 to 64 ASCII characters, without spaces or any of "#%&',/:<>@`;
+const USER_RULE = `a whole number, or a string of 1 to 64 ASCII characters, without spaces or any of "#%&',/:<>@`;
 const GROUP = /^(g:)?[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 const GUEST_ROOMS = 16;
 const APP = /^[a-z0-9_-]{1,64}$/;
@@ -17,7 +18,7 @@ const PKCS8_BEGINNING = Buffer.from("302e020100300506032b657004220420", "hex");
  * @param {object} options
  * @param {string | Uint8Array} options.key The app's private key: the text of the PEM file that `campanile` made.
  * @param {string} options.app The app's id, such as `main`.
- * @param {string} options.user Who logs in. The first login makes the account.
+ * @param {string | number} options.user Who logs in. The first login makes the account.
  * @param {string} [options.kid] The key's id, if the app has several.
  * @param {number} [options.validForSeconds] An hour if it is missing, at most a day.
  * @param {string} [options.deviceJti] A unique name, for a token that only one device uses.
@@ -25,6 +26,7 @@ const PKCS8_BEGINNING = Buffer.from("302e020100300506032b657004220420", "hex");
  * @returns {string}
  */
 export function signToken({ key, app, user, kid, validForSeconds, deviceJti, companion }) {
+  user = userId(user);
   if (typeof user !== "string" || !USER.test(user))
     throw new TypeError(`user: ${JSON.stringify(user)} cannot be a user's id: expected ${USER_RULE}`);
   return signClaims({ sub: user, device_jti: deviceJti, companion }, { key, app, kid, validForSeconds });

@@ -57,8 +57,10 @@ test("a key with the public key behind it is read, which OpenSSL refuses", () =>
   read(signToken({ key: text, app: "main", user: "alice" }));
 });
 
-test("a number as the user is refused with the rule for ids", () => {
-  assert.throws(() => signToken({ key: "", app: "main", user: 1001 }), /expected a string/);
+test("a whole number as the user stands for its digits, and another one is refused with the rule for ids", () => {
+  assert.equal(read(signToken({ key: pem, app: "main", user: 1001 }))[1].sub, "1001");
+  for (const user of [10.01, 2 ** 53])
+    assert.throws(() => signToken({ key: pem, app: "main", user }), /a whole number/);
 });
 
 test("what is no key of an app is told", () => {

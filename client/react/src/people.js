@@ -9,7 +9,7 @@ import { useChat, useClientValue } from "./provider.js";
 /**
  * Whether somebody is online. `undefined` until it is known.
  *
- * @param {string} user
+ * @param {string | number} user
  * @returns {Presence | undefined}
  */
 export function usePresence(user) {
@@ -21,7 +21,7 @@ export function usePresence(user) {
 /**
  * Somebody's name and picture. `undefined` until they are known.
  *
- * @param {string} user
+ * @param {string | number} user
  * @returns {Profile | undefined}
  */
 export function useProfile(user) {

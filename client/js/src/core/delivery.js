@@ -1,5 +1,3 @@
-import { shown } from "./message.js";
-
 /** @typedef {import("./list.js").Entry} Conversation */
 
 /** Events that wait for a hole before them. Those beyond are read again. */
@@ -105,6 +103,6 @@ export class Delivery {
     if (/^(recalled|expired|edited|pinned|unpinned)$/.test(event.event))
       store.outdated(conversation, event.target, event.target, /^(recalled|expired)$/.test(event.event));
     if (event.event !== "message" || event.from === store.user || !event.body || !store.threads.belongs(event)) return;
-    if (!event.imported) store.out.push({ emit: "message", value: shown(event, store.user) });
+    if (!event.imported) store.out.push({ emit: "message", value: store.shown(event, store.user) });
   }
 }

@@ -1,16 +1,60 @@
 /** @import { Target } from "../types.js" */
 
+/** How the id of a thread begins. The id of its conversation follows. */
+export const THREAD = /^t:(\d+):/;
+const USER = /^[!$(-+\-.0-9;=?A-~]{1,64}$/;
+/** Each form of a UUID that the service reads. */
+const UUID = /^(?:urn:uuid:|\{)?(\w{8})-?(\w{4})-?(\w{4})-?(\w{4})-?(\w{12})\}?$/;
+
+/** Empty for what names nobody: a number that is too large has become another one. @param {unknown} user */
+export const userId = (user) => (typeof user === "number" && !Number.isSafeInteger(user) ? "" : `${user ?? ""}`.trim());
+
 /**
- * The id of a conversation. The users of a private one stand in byte order, which is the order of strings, as ids are ASCII.
+ * The id of a conversation, as the service spells it. The users of a private one stand in byte order, which is the order of strings,
+ * as ids are ASCII. `test/targets.json` has the cases.
  * @param {string} user
  * @param {Target} target
+ * @returns {string}
  */
 export function conversationId(user, target) {
-  if (typeof target === "string") return target;
+  if (typeof target === "string") {
+    // The thread stands first, so that no user's name can look like one.
+    return target.replace(/(^(?:t:\d+:)?([pg]):)(.*)/, (_, start, kind, rest) =>
+      kind === "g" ? start + groupOf(rest) : start + rest.split(":").map(userId).sort().join(":"),
+    );
+  }
   if ("group" in target) return `g:${groupOf(target.group)}`;
-  // The thread stands first, so that no user's name can look like one.
-  if (!("user" in target)) return target.thread ? `t:${target.thread}:${target.conversation}` : target.conversation;
-  return user <= target.user ? `p:${user}:${target.user}` : `p:${target.user}:${user}`;
+  if ("user" in target) return conversationId(user, `p:${user}:${userId(target.user)}`);
+  return conversationId(user, target.thread ? `t:${target.thread}:${target.conversation}` : `${target.conversation}`);
+}
+
+/**
+ * The same for a message, which throws unless it can be one of the user's conversations. Views of others are only empty, because apps
+ * draw them before they know their target.
+ * @param {string} user @param {Target} target
+ */
+export function checkedId(user, target) {
+  const id = conversationId(user, target);
+  const place = id.replace(THREAD, "");
+  const peer = peerOf(user, place) ?? "";
+  if (/^g:[\da-f-]{36}$/.test(place) || (USER.test(peer) && place === conversationId(user, { user: peer }))) return id;
+  throw new TypeError(`${id} is no conversation of ${user}`);
+}
+
+/**
+ * Makes texts of the users in a request that are numbers. Other numbers stay, such as those in an app's own data.
+ * @param {any} fields It is changed.
+ */
+export function spellIds(fields) {
+  for (const name in fields) {
+    const value = fields[name];
+    const spelled = (/** @type {unknown} */ id) => (Number.isSafeInteger(id) ? `${id}` : id);
+    if (/^(users?|members|only_to|from)$/.test(name)) fields[name] = value?.map?.(spelled) ?? spelled(value);
+    else if (name === "group") fields.group &&= groupOf(value);
+    else if (name === "conversation") fields.conversation &&= conversationId("", value);
+    else if (/^(to|of|mentions|message|more|change|permissions)$/.test(name)) spellIds(value);
+  }
+  return fields;
 }
 
 /**
@@ -29,7 +73,7 @@ export function peerOf(user, conversation) {
  * @param {string} group
  */
 export function groupOf(group) {
-  return group.startsWith("g:") ? group.slice(2) : group;
+  return `${group}`.replace(/^g:/, "").replace(UUID, (id) => id.replace(UUID, "$1-$2-$3-$4-$5").toLowerCase());
 }
 
 /**

@@ -1,5 +1,5 @@
 // Scheduled messages, reminders and saved messages: what is asked of the service, and what an app sees of the answers.
-import { conversationId, groupOf, peerOf } from "./ids.js";
+import { checkedId, conversationId, groupOf, peerOf } from "./ids.js";
 import { serviceError } from "./link-error.js";
 import { shown } from "./message.js";
 
@@ -17,7 +17,7 @@ export function wireTime(when, deviceZone) {
 
 /** The `to` of a message. @param {string} user @param {string} conversation */
 export function recipientOf(user, conversation) {
-  const peer = peerOf(user, conversation);
+  const peer = peerOf(user, checkedId(user, conversation));
   return peer === undefined ? { group: groupOf(conversation) } : { user: peer };
 }
 

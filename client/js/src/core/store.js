@@ -2,11 +2,11 @@
 // Most of what an app does is a function of the store, in writing.js, reading.js, marks.js and groups.js. These have the names and
 // parameters of types.d.ts. What returns a promise there returns its id here.
 import { Acts } from "./acts.js";
-import { Delivery } from "./delivery.js";
 import { Drafts } from "./drafts.js";
-import { conversationId } from "./ids.js";
+import { conversationId, THREAD } from "./ids.js";
 import { serviceError } from "./link-error.js";
 import { List } from "./list.js";
+import { shown } from "./message.js";
 import { Outbox } from "./outbox.js";
 import { People } from "./people.js";
 import { PUSHED } from "./pushed.js";
@@ -40,8 +40,6 @@ const LIMITS = {
 const ABSENCE_MS = 600_000;
 /** Repeating these late, or twice, would mislead. */
 const ONCE = /^((call_)?signal|stream|typing|logout|refresh|change_factors|(start|answer)_call)$/;
-/** How the id of a thread begins. The id of its conversation follows. */
-const THREAD = /^t:(\d+):/;
 /** @type {import("../types.js").UnreadElsewhere[]} */
 const NO_COUNTS = [];
 
@@ -70,10 +68,13 @@ export class Store {
   /** @type {Map<unknown, { at: number, action: () => void }>} */
   timers = new Map();
   #lastPromise = 0;
-  /** For code that loads later. If that imported it, bundlers would make one more file for the first paint. */
+  /** For code that loads later. If that imported them, bundlers would make one more file for the first paint. */
   serviceError = serviceError;
+  shown = shown;
   /** It comes with the code for the connection. @type {import("./uploads.js").Uploads | undefined} */
   uploads;
+  /** The same, and so before any frame. */
+  delivery = /** @type {import("./delivery.js").Delivery} */ (/** @type {unknown} */ (undefined));
   /** With the option `offline`, once its code is here. @type {import("../offline/copy.js").OfflineCopy | undefined} */
   copy;
   /** Once its code is here. @type {Pick<typeof import("./erased.js"), "forgetUser" | "rereadSoon"> | undefined} */
@@ -106,7 +107,6 @@ export class Store {
     this.threads = new Threads(this, threads);
     this.quotes = new Quotes(this);
     this.drafts = new Drafts(this);
-    this.delivery = new Delivery(this);
     this.outbox = new Outbox(this, outbox);
     for (const [id, seq] of Object.entries(positions ?? {})) this.conversation(id).held = seq;
   }

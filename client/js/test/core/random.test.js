@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { addConnectionCode } from "../../src/core/connected.js";
 import { addLateCode } from "../../src/core/extras.js";
 import * as reading from "../../src/core/reading.js";
 import { Store } from "../../src/core/store.js";
@@ -20,6 +21,7 @@ class World {
     let ids = 0;
     const makeId = () => `id-${++ids}`;
     this.store = new Store({ user: USER, makeId, random: this.random, positions: everyEvent ? {} : undefined });
+    addConnectionCode(this.store);
     addLateCode(this.store);
     this.now = 1;
     this.online = false;

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
+import { addConnectionCode } from "../../src/core/connected.js";
 import { Store } from "../../src/core/store.js";
 import * as writing from "../../src/core/writing.js";
 
@@ -39,6 +40,7 @@ class Play {
   get store() {
     const makeId = () => `id-${++this.ids}`;
     this.started ??= new Store({ user: "alice", makeId, random: () => 0, positions: this.positions });
+    addConnectionCode(this.started);
     return this.started;
   }
 

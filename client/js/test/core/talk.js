@@ -1,14 +1,14 @@
+import { addConnectionCode } from "../../src/core/connected.js";
 import { forgetErased } from "../../src/core/erased.js";
 import { addLateCode } from "../../src/core/extras.js";
 import { Store } from "../../src/core/store.js";
-import { Uploads } from "../../src/core/uploads.js";
 
 /** A store, and what the node would hear of it. */
 export class Talk {
   constructor(options = {}) {
     let ids = 0;
     this.store = new Store({ user: "alice", makeId: () => `id-${++ids}`, random: () => 0.5, ...options });
-    this.store.uploads = new Uploads(this.store);
+    addConnectionCode(this.store);
     forgetErased(this.store);
     addLateCode(this.store);
     this.now = 1_000;

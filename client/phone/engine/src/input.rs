@@ -58,8 +58,9 @@ pub(crate) fn without_nulls(mut object: Value) -> Value {
 pub(crate) fn with_target(fields: Map<String, Value>, user: &UserId) -> Result<Value, ChatError> {
     let mut object = without_nulls(Value::Object(fields));
     let Some(name) = field::<Option<String>>(&object, "conversation")? else { return Ok(object) };
-    let id = match name.strip_prefix("u:") {
-        Some(peer) => peer.parse().map(|peer| ConversationId::private(user.clone(), peer)),
+    let pair = name.strip_prefix("p:").and_then(|users| users.split_once(':'));
+    let id = match pair.or_else(|| Some((user.as_str(), name.strip_prefix("u:")?))) {
+        Some((one, other)) => one.parse().and_then(|one| Ok(ConversationId::private(one, other.parse()?))),
         None => name.parse(),
     };
     let id = id.map_err(|why| invalid_input(format!("conversation must be an id or u:USER: {why}")))?;

@@ -20,6 +20,7 @@ from .exchange import Connections, Exchange
 from .file_source import FileSource
 from .file_target import Downloaded, Target
 from .files import Files, Progress, Thumbnail
+from .ids import with_ids
 from .repeat import is_repeatable, wait_seconds
 from .store import FileStore, Store
 
@@ -73,7 +74,8 @@ class ApiBase:
     def request(self, name: str, /, *, body: Any = None, **parameters: Any) -> Any:
         """Any request of the API: ``server.request("PUT /users/{user}/child", user="alice", body={"child": True})``."""
         method, _, template = name.partition(" ")
-        path = filled(template, parameters)
+        path = filled(template, with_ids(parameters))
+        body = with_ids(body)
         # A request that waits for events says how long, in seconds.
         timeout = _IMPORT_SECONDS_MAX if template == "/users/import" else _ANSWER_SECONDS_MAX
         quiet = float(parameters.get("wait") or 0)
@@ -182,7 +184,7 @@ class ApiBase:
         )
 
 
-def listed(name: str, values: Sequence[str]) -> list[str]:
+def listed(name: str, values: Sequence[Any]) -> list[Any]:
     """A string is a sequence, too: the user "12" would become the users "1" and "2", who would read the group."""
     if isinstance(values, str) and len(values) > 1:
         raise TypeError(f"{name}: expected a list, such as [{values!r}]")

@@ -27,12 +27,12 @@ class MessageApi(ApiBase):
         name: str | None = None,
         thumbnail: Thumbnail = None,
         on_progress: Progress = None,
-        from_: str = "system",
+        from_: str | int = "system",
         client_msg_id: str | None = None,
         reply_to: int | None = None,
         thread: int | None = None,
         mentions: t.Mentioned | None = None,
-        only_to: Sequence[str] | None = None,
+        only_to: Sequence[str] | Sequence[int] | None = None,
         expires_in_ms: int | None = None,
         burn: bool = False,
     ) -> t.Sent:
@@ -87,7 +87,7 @@ class MessageApi(ApiBase):
         name: str | None = None,
         thumbnail: Thumbnail = None,
         on_progress: Progress = None,
-        by: str | None = None,
+        by: str | int | None = None,
         client_msg_id: str | None = None,
     ) -> t.Done:
         """Gives a message another content, within the app's time for edits. Its kind stays as it is.
@@ -100,23 +100,23 @@ class MessageApi(ApiBase):
         path = "POST /conversations/{conversation}/messages/{seq}/edit"
         return cast(t.Done, self.request(path, conversation=conversation, seq=seq, body=edit))
 
-    def recall(self, conversation: str, seq: int, *, by: str | None = None) -> t.Done:
+    def recall(self, conversation: str, seq: int, *, by: str | int | None = None) -> t.Done:
         """As the app itself, or with the rights of the user ``by``."""
         name = "POST /conversations/{conversation}/messages/{seq}/recall"
         return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body=there(by=by)))
 
-    def react(self, conversation: str, seq: int, reaction: str, *, by: str, on: bool = True) -> t.Done:
+    def react(self, conversation: str, seq: int, reaction: str, *, by: str | int, on: bool = True) -> t.Done:
         """Sets the reaction of the member ``by``, or removes it with ``on=False``."""
         name = "POST /conversations/{conversation}/messages/{seq}/react"
         body = {"by": by, "reaction": reaction, "on": on}
         return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body=body))
 
-    def pin(self, conversation: str, seq: int, *, by: str | None = None, on: bool = True) -> t.Done:
+    def pin(self, conversation: str, seq: int, *, by: str | int | None = None, on: bool = True) -> t.Done:
         """As the app itself, or with the rights of the user ``by``. ``on=False`` removes the pin."""
         name = "POST /conversations/{conversation}/messages/{seq}/pin"
         return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body=there(by=by, on=on)))
 
-    def mark_read(self, conversation: str, seq: int, *, by: str) -> t.Done:
+    def mark_read(self, conversation: str, seq: int, *, by: str | int) -> t.Done:
         """The member ``by`` has read all up to this message."""
         name = "POST /conversations/{conversation}/messages/{seq}/read"
         return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body={"by": by}))
@@ -125,9 +125,9 @@ class MessageApi(ApiBase):
         self,
         text: str = "",
         *,
-        user: str | None = None,
+        user: str | int | None = None,
         conversation: str | None = None,
-        from_: str | None = None,
+        from_: str | int | None = None,
         since_ms: int | None = None,
         before_ms: int | None = None,
         files: bool = False,
@@ -149,9 +149,9 @@ class MessageApi(ApiBase):
         self,
         text: str = "",
         *,
-        user: str | None = None,
+        user: str | int | None = None,
         conversation: str | None = None,
-        from_: str | None = None,
+        from_: str | int | None = None,
         since_ms: int | None = None,
         before_ms: int | None = None,
         files: bool = False,
@@ -181,12 +181,12 @@ class MessageApi(ApiBase):
         page = self.request(name, conversation=conversation, thread=thread, after=after, before=before, limit=limit)
         return cast(t.ThreadHistory, page)
 
-    def follow_thread(self, conversation: str, thread: int, user: str) -> t.Done:
+    def follow_thread(self, conversation: str, thread: int, user: str | int) -> t.Done:
         """The user is notified of the thread's answers from now on."""
         name = "PUT /conversations/{conversation}/threads/{thread}/followers/{user}"
         return cast(t.Done, self.request(name, conversation=conversation, thread=thread, user=user))
 
-    def leave_thread(self, conversation: str, thread: int, user: str) -> t.Done:
+    def leave_thread(self, conversation: str, thread: int, user: str | int) -> t.Done:
         name = "DELETE /conversations/{conversation}/threads/{thread}/followers/{user}"
         return cast(t.Done, self.request(name, conversation=conversation, thread=thread, user=user))
 
@@ -197,7 +197,7 @@ class MessageApi(ApiBase):
         name = "GET /conversations/{conversation}/messages/{seq}/poll"
         return cast(t.PollResult, self.request(name, conversation=conversation, seq=seq, after=after, limit=limit))
 
-    def close_poll(self, conversation: str, seq: int, *, by: str | None = None) -> t.Done:
+    def close_poll(self, conversation: str, seq: int, *, by: str | int | None = None) -> t.Done:
         """As the app itself, or with the rights of the user ``by``."""
         name = "POST /conversations/{conversation}/messages/{seq}/poll/close"
         return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body=there(by=by)))
@@ -217,7 +217,7 @@ class MessageApi(ApiBase):
         name: str | None = None,
         thumbnail: Thumbnail = None,
         on_progress: Progress = None,
-        from_: str = "system",
+        from_: str | int = "system",
         later_id: str | None = None,
         replace: bool = False,
         reply_to: int | None = None,
@@ -243,12 +243,12 @@ class MessageApi(ApiBase):
         return cast(t.ScheduledForm, self.request(path, user=from_, later_id=later_id or new_id(), body=message))
 
     def list_scheduled(
-        self, *, from_: str = "system", after: str | None = None, limit: int | None = None
+        self, *, from_: str | int = "system", after: str | None = None, limit: int | None = None
     ) -> t.ScheduledPage:
         """Messages of ``from_`` that a backend scheduled, and that wait or failed."""
         return cast(t.ScheduledPage, self.request("GET /users/{user}/scheduled", user=from_, after=after, limit=limit))
 
-    def withdraw_scheduled(self, later_id: str, *, from_: str = "system") -> t.Done:
+    def withdraw_scheduled(self, later_id: str, *, from_: str | int = "system") -> t.Done:
         """Removes a scheduled message of ``from_``. Raises ``too_late`` if it is sent, or was withdrawn before."""
         return cast(t.Done, self.request("DELETE /users/{user}/scheduled/{later_id}", user=from_, later_id=later_id))
 

@@ -28,7 +28,7 @@ from .files import Files, Thumbnail
 from .files import Progress as FileProgress
 from .following import Following
 from .history import current_message
-from .ids import new_id
+from .ids import new_id, with_ids
 from .link import Link
 from .message import Awaited, Message, read_message
 from .progress import Event
@@ -66,7 +66,7 @@ class Bot:
     def __init__(
         self,
         url: str | Sequence[str],
-        user: str,
+        user: str | int,
         *,
         store: str | os.PathLike[str] | Store,
         key: str | bytes | None = None,
@@ -78,7 +78,7 @@ class Bot:
         concurrency: int = 100,
         chain_max: int | None = None,
     ) -> None:
-        self.user = user
+        self.user: str = with_ids(user, "user")
         self._urls = [client_url(one) for one in ([url] if isinstance(url, str) else url)]
         self._tls = ssl.create_default_context(cafile=ca_file)
         if (key is None) == (get_token is None):
@@ -166,7 +166,7 @@ class Bot:
 
     async def send(
         self,
-        to: Mapping[str, str],
+        to: Mapping[str, str] | Mapping[str, int],
         content: str | Mapping[str, Any] = "",
         *,
         file: FileSource | None = None,
@@ -188,7 +188,7 @@ class Bot:
         upload = {"file": file, "name": name, "thumbnail": thumbnail, "on_progress": on_progress}
         return await self._send(to, content, client_msg_id=client_msg_id, **upload, **fields)
 
-    async def _send(self, to: Mapping[str, str], content: str | Mapping[str, Any], **more: Any) -> int:
+    async def _send(self, to: Mapping[str, Any], content: str | Mapping[str, Any], **more: Any) -> int:
         file, name, thumbnail, on_progress, client_msg_id = (
             more.pop(option, None) for option in ("file", "name", "thumbnail", "on_progress", "client_msg_id")
         )
@@ -203,7 +203,7 @@ class Bot:
         text: str = "",
         *,
         conversation: str | None = None,
-        from_: str | None = None,
+        from_: str | int | None = None,
         since_ms: int | None = None,
         before_ms: int | None = None,
         files: bool = False,

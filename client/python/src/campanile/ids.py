@@ -1,15 +1,21 @@
-"""Ids that make repeating safe."""
+"""Ids that make repeating safe, and those of users and conversations as the service spells them."""
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import json
 import os
 import re
 import time
 import uuid
+from collections.abc import Mapping
+from typing import Any
 
 _STEP_DIGITS = 4
+_USER_FIELDS = {"user", "users", "members", "owner", "by", "from", "only_to"}
+# Only these have ids inside. Others may have an app's own data.
+_NESTING_FIELDS = {"", "to", "of", "mentions", "message", "change", "permissions", "users"}
 
 
 def new_id() -> str:
@@ -48,6 +54,32 @@ def is_other_version(one: str, other: str) -> bool:
 def is_question_id(client_msg_id: str) -> bool:
     """The zeros of the seq keep other derived ids from matching by chance."""
     return re.search(r"-8\w{3}-b000-0000", client_msg_id) is not None
+
+
+def conversation_id(user: str, target: str | Mapping[str, Any]) -> str:
+    """client/js/test/targets.json has the cases. What cannot be a conversation is left for the service to refuse."""
+    if not isinstance(target, str):
+        to = with_ids(target)
+        target = f"g:{to['group']}" if "group" in to else f"p:{user}:{to['user']}"
+    kind, _, rest = target.partition(":")
+    if kind == "p":
+        return "p:" + ":".join(sorted(one.strip() for one in rest.split(":")))
+    with contextlib.suppress(ValueError):
+        return f"{kind}:{uuid.UUID(rest)}"
+    return target
+
+
+def with_ids(value: Any, field: str = "") -> Any:
+    """A request with its ids as the service spells them. A whole number stands for its digits."""
+    if isinstance(value, Mapping) and field in _NESTING_FIELDS:
+        return {name: with_ids(one, name) for name, one in value.items()}
+    if field in _USER_FIELDS and isinstance(value, (list, tuple)):
+        return [with_ids(one, field) for one in value]
+    if field in _USER_FIELDS and isinstance(value, int) and not isinstance(value, bool):
+        return f"{value:d}"
+    if field == "group" and isinstance(value, str):
+        return value.removeprefix("g:")
+    return conversation_id("", value) if field == "conversation" and isinstance(value, str) else value
 
 
 def _written(data: bytes, version: int) -> str:

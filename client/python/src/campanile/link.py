@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 
 from .connection import Connection, Frame
 from .errors import ServiceError
+from .ids import with_ids
 from .patience import Patience
 
 _log = logging.getLogger("campanile")
@@ -77,6 +78,7 @@ class Link:
     async def request(self, frame: Frame) -> Frame:
         """Waits for the connection, and repeats what can succeed later."""
         attempt = 1
+        frame = with_ids(frame)
         while True:
             connection = await asyncio.shield(self._online)
             try:

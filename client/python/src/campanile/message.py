@@ -122,7 +122,7 @@ class Message:
         text: str,
         buttons: Sequence[Mapping[str, str]],
         *,
-        user: str | None = None,
+        user: str | int | None = None,
         timeout_seconds: float = 15 * 60,
         only_to: Sequence[str] | None = None,
         expires_in_ms: int | None = None,
@@ -138,7 +138,7 @@ class Message:
             raise TypeError("ask: expected a step, a text and buttons, each with an id and a text")
         if not 0 < timeout_seconds <= _ASK_SECONDS_MAX:
             raise ValueError("timeout_seconds: expected more than 0, and at most 7 days")
-        user = user or self.from_
+        user = self.from_ if user in (None, "") else str(user)
         if burn:
             raise refusal("invalid_field", "ask: buttons that burn end before the press")
         more = self._restricted({"only_to": only_to, "expires_in_ms": expires_in_ms, "burn": burn}, may_burn=False)

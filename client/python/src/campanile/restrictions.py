@@ -7,6 +7,7 @@ from typing import Any
 
 from .errors import ServiceError
 from .history import event_at
+from .ids import conversation_id
 from .link import Link
 
 _NAMES = ("only_to", "expires_in_ms", "burn")
@@ -47,7 +48,7 @@ def restricted(
 
 
 async def restricted_by_seq(
-    link: Link, to: Mapping[str, str], more: Mapping[str, Any], content: object
+    link: Link, to: Mapping[str, Any], more: Mapping[str, Any], content: object
 ) -> Mapping[str, Any]:
     """As :func:`restricted`, for a message that names its question by ``reply_to`` or ``thread``, if it has one."""
     seq = more.get("reply_to") or more.get("thread")
@@ -57,8 +58,7 @@ async def restricted_by_seq(
     unchosen = [name for name in (_NAMES if more.get("reply_to") else ["expires_in_ms"]) if more.get(name) is None]
     if not unchosen:
         return restricted({}, link.user, more, content)
-    conversation = f"g:{to['group']}" if "group" in to else "p:" + ":".join(sorted([link.user, to["user"]]))
-    question = await event_at(link, conversation, seq) or {"event": "hidden"}
+    question = await event_at(link, conversation_id(link.user, to), seq) or {"event": "hidden"}
     # Only a group has messages for some of its members, and none of those begins a thread.
     if "only_to" in unchosen and "group" in to and seq != more.get("thread") and not _shows_readers(question):
         raise refusal("event_not_found", f"message {seq} cannot be read, so its answer needs its own only_to, or []")

@@ -76,21 +76,21 @@ class Server(MessageApi):
         """With ``search``, those whose name, id or mail address fits, the best match first."""
         return cast(t.UserPage, self.request("GET /users", search=search, after=after, limit=limit))
 
-    def get_user(self, user: str) -> t.User:
+    def get_user(self, user: str | int) -> t.User:
         return cast(t.User, self.request("GET /users/{user}", user=user))
 
-    def deactivate_user(self, user: str) -> t.Done:
+    def deactivate_user(self, user: str | int) -> t.Done:
         """Ends the user's sessions, too."""
         return cast(t.Done, self.request("POST /users/{user}/deactivate", user=user))
 
-    def activate_user(self, user: str) -> t.Done:
+    def activate_user(self, user: str | int) -> t.Done:
         return cast(t.Done, self.request("POST /users/{user}/activate", user=user))
 
-    def set_password(self, user: str, password: str | None = None) -> t.Done:
+    def set_password(self, user: str | int, password: str | None = None) -> t.Done:
         """Without a password the user logs in with tokens only."""
         return cast(t.Done, self.request("PUT /users/{user}/password", user=user, body=there(password=password)))
 
-    def reset_password(self, user: str, *, mail: bool = False) -> t.FirstPassword:
+    def reset_password(self, user: str | int, *, mail: bool = False) -> t.FirstPassword:
         """Sets a random password that the user has to replace, and ends the user's sessions.
 
         ``mail`` sends the link to the user's mail address.
@@ -98,44 +98,44 @@ class Server(MessageApi):
         answer = self.request("POST /users/{user}/password/reset", user=user, body={"mail": mail})
         return cast(t.FirstPassword, answer)
 
-    def list_factors(self, user: str) -> t.UserFactors:
+    def list_factors(self, user: str | int) -> t.UserFactors:
         """The user's authenticator app, passkeys and recovery codes, without their secrets."""
         return cast(t.UserFactors, self.request("GET /users/{user}/factors", user=user))
 
-    def reset_factors(self, user: str) -> t.Done:
+    def reset_factors(self, user: str | int) -> t.Done:
         """Removes all second factors of a user who has lost them, and ends the user's sessions."""
         return cast(t.Done, self.request("DELETE /users/{user}/factors", user=user))
 
-    def get_profile(self, user: str) -> t.UserProfile:
+    def get_profile(self, user: str | int) -> t.UserProfile:
         """What others see of a user."""
         return cast(t.UserProfile, self.request("GET /users/{user}/profile", user=user))
 
     def set_profile(
-        self, user: str, *, name: str = "", avatar: str = "", fields: Mapping[str, str] | None = None
+        self, user: str | int, *, name: str = "", avatar: str = "", fields: Mapping[str, str] | None = None
     ) -> t.Done:
         """In the place of the profile of before."""
         profile = {"name": name, "avatar": avatar, "fields": dict(fields or {})}
         return cast(t.Done, self.request("PUT /users/{user}/profile", user=user, body=profile))
 
-    def set_kind(self, user: str, kind: str) -> t.Done:
+    def set_kind(self, user: str | int, kind: str) -> t.Done:
         """``person``, ``staff``, ``bot`` or ``limited``."""
         return cast(t.Done, self.request("PUT /users/{user}/kind", user=user, body={"kind": kind}))
 
-    def list_devices(self, user: str) -> t.Devices:
+    def list_devices(self, user: str | int) -> t.Devices:
         return cast(t.Devices, self.request("GET /users/{user}/devices", user=user))
 
-    def list_user_groups(self, user: str, *, after: str | None = None, limit: int | None = None) -> t.UserGroups:
+    def list_user_groups(self, user: str | int, *, after: str | None = None, limit: int | None = None) -> t.UserGroups:
         """Its entries have the user's ``role``."""
         return cast(t.UserGroups, self.request("GET /users/{user}/groups", user=user, after=after, limit=limit))
 
     def list_user_conversations(
-        self, user: str, *, after: str | None = None, limit: int | None = None
+        self, user: str | int, *, after: str | None = None, limit: int | None = None
     ) -> t.UserConversations:
         """Those of the app itself, if the user is ``system``."""
         page = self.request("GET /users/{user}/conversations", user=user, after=after, limit=limit)
         return cast(t.UserConversations, page)
 
-    def set_shelf(self, user: str, conversation: str, shelf: str, *, returns_after: int | None = None) -> t.Done:
+    def set_shelf(self, user: str | int, conversation: str, shelf: str, *, returns_after: int | None = None) -> t.Done:
         """Moves a conversation in the user's list to ``archive``, ``hidden`` or ``main``.
 
         A message with a higher seq than ``returns_after`` brings it back to ``main``.
@@ -144,7 +144,7 @@ class Server(MessageApi):
         body = there(shelf=shelf, returns_after=returns_after)
         return cast(t.Done, self.request(name, user=user, conversation=conversation, body=body))
 
-    def revoke_logins(self, user: str, *, device: str | None = None, keep_out: bool = False) -> t.Done:
+    def revoke_logins(self, user: str | int, *, device: str | None = None, keep_out: bool = False) -> t.Done:
         """Ends the user's sessions on all devices, or on one.
 
         ``keep_out`` is for a lost device: it cannot log in until ``allow_device``.
@@ -152,19 +152,36 @@ class Server(MessageApi):
         body = there(device=device, keep_out=keep_out or None)
         return cast(t.Done, self.request("POST /users/{user}/revoke-logins", user=user, body=body))
 
-    def allow_device(self, user: str, device: str) -> t.Done:
+    def allow_device(self, user: str | int, device: str) -> t.Done:
         """Lets a lost device log in again."""
         return cast(t.Done, self.request("POST /users/{user}/allow-device", user=user, body={"device": device}))
 
     def create_group(
-        self, *, owner: str, name: str, members: Sequence[str] = (), kind: str | None = None, group: str | None = None
+        self,
+        *,
+        name: str,
+        owner: str | int | None = None,
+        members: Sequence[str] | Sequence[int] = (),
+        kind: str | None = None,
+        group: str | None = None,
+        attributes: Mapping[str, str] | None = None,
+        rights: Mapping[str, str] | None = None,
+        join: str | None = None,
+        history: str | None = None,
+        findable: bool | None = None,
     ) -> t.CreatedGroup:
         """Give ``group``, a UUID, if you may repeat the call: the group is made once.
 
-        Without a ``kind`` such as ``work``, every user who knows the group's id can join and read it.
+        Without an ``owner``, only the backend manages the group. With one, and without a ``kind`` such as ``work``,
+        every user who knows the group's id can join and read it.
         """
-        members = listed("members", members)
-        new = {"group": group or new_id(), "owner": owner, "name": name, "members": members, **there(kind=kind)}
+        new = {
+            "group": group or new_id(),
+            "name": name,
+            "members": listed("members", members),
+            **there(owner=owner, kind=kind, join=join, history=history, findable=findable),
+            **there(attributes=dict(attributes or {}) or None, rights=dict(rights or {}) or None),
+        }
         return cast(t.CreatedGroup, self.request("POST /groups", body=new))
 
     def list_groups(self, *, after: str | None = None, limit: int | None = None) -> t.GroupPage:
@@ -191,14 +208,14 @@ class Server(MessageApi):
     def list_members(self, group: str, *, after: str | None = None, limit: int | None = None) -> t.Members:
         return cast(t.Members, self.request("GET /groups/{group}/members", group=group, after=after, limit=limit))
 
-    def add_members(self, group: str, users: Sequence[str]) -> t.Done:
+    def add_members(self, group: str, users: Sequence[str] | Sequence[int]) -> t.Done:
         body = {"users": listed("users", users)}
         return cast(t.Done, self.request("POST /groups/{group}/members", group=group, body=body))
 
-    def remove_member(self, group: str, user: str) -> t.Done:
+    def remove_member(self, group: str, user: str | int) -> t.Done:
         return cast(t.Done, self.request("DELETE /groups/{group}/members/{user}", group=group, user=user))
 
-    def set_role(self, group: str, user: str, role: str) -> t.Done:
+    def set_role(self, group: str, user: str | int, role: str) -> t.Done:
         """``member``, ``admin`` or ``owner``."""
         name = "PUT /groups/{group}/members/{user}/role"
         return cast(t.Done, self.request(name, group=group, user=user, body={"role": role}))
@@ -210,15 +227,15 @@ class Server(MessageApi):
         """Requests of all users about their data that wait for an answer."""
         return cast(t.AllDue, self.request("GET /privacy/requests"))
 
-    def list_requests(self, user: str) -> t.Requests:
+    def list_requests(self, user: str | int) -> t.Requests:
         return cast(t.Requests, self.request("GET /users/{user}/requests", user=user))
 
-    def file_request(self, user: str, *, request: str, right: str | Mapping[str, Any]) -> t.Answer:
+    def file_request(self, user: str | int, *, request: str, right: str | Mapping[str, Any]) -> t.Answer:
         """``request`` is a UUID of yours: the same again asks for nothing new."""
         filed = {"request": request, "right": right}
         return cast(t.Answer, self.request("POST /users/{user}/requests", user=user, body=filed))
 
-    def move_request(self, user: str, request: str, *, state: str, reason: str = "") -> t.Answer:
+    def move_request(self, user: str | int, request: str, *, state: str, reason: str = "") -> t.Answer:
         """``verified``, ``running``, ``delivered``, ``refused`` or ``closed``. A refusal needs a reason."""
         name = "PUT /users/{user}/requests/{request}"
         moved = self.request(name, user=user, request=request, body={"state": state, "reason": reason})

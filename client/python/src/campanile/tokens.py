@@ -11,10 +11,12 @@ from typing import Any
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
+from .ids import with_ids
+
 # The service takes tokens that end at most a day ahead.
 _DAY_SECONDS = 86_400
 _USER = re.compile(r"[!$()*+\-.0-9;=?A-Z\[\\\]^_`a-z{|}~]{1,64}")
-_USER_RULE = "a string of 1 to 64 ASCII characters, without spaces or any of \"#%&',/:<>@"
+_USER_RULE = "a whole number, or a string of 1 to 64 ASCII characters, without spaces or any of \"#%&',/:<>@"
 _GROUP = re.compile(r"(g:)?[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
 _GUEST_ROOMS = 16
 _APP = re.compile(r"[a-z0-9_-]{1,64}")
@@ -28,7 +30,7 @@ def sign_token(
     *,
     key: str | bytes,
     app: str,
-    user: str,
+    user: str | int,
     kid: str | None = None,
     valid_for_seconds: float = 3_600,
     device_jti: str | None = None,
@@ -40,6 +42,7 @@ def sign_token(
     A token is good for a day at most. ``device_jti`` is a unique name, for a token that only one device uses.
     ``companion`` exempts the session from the app's login policy, as the MCP server needs.
     """
+    user = with_ids(user, "user")
     if not isinstance(user, str) or not _USER.fullmatch(user):
         raise ValueError(f"user: {user!r} cannot be a user's id: expected {_USER_RULE}")
     bearer = {"sub": user, "device_jti": device_jti, "companion": companion or None}

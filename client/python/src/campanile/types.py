@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, TypedDict
+from typing import Any, TypedDict, Union
 
 # `{"user": "bob"}`, or `{"group": "…"}` with its UUID.
-To = Mapping[str, str]
+To = Union[Mapping[str, str], Mapping[str, int]]
 
 
 class Due(TypedDict):

@@ -15,4 +15,5 @@ mod queue;
 mod requests;
 mod seqs;
 mod table;
+mod targets;
 mod watches;

@@ -1,5 +1,6 @@
 // Runs the JavaScript client's core, and writes down each input, what the core asks and tells, and the views that change.
 import { createHash } from "node:crypto";
+import { addConnectionCode } from "../../../../../js/src/core/connected.js";
 import * as erased from "../../../../../js/src/core/erased.js";
 import { addLateCode } from "../../../../../js/src/core/extras.js";
 import * as reading from "../../../../../js/src/core/reading.js";
@@ -93,6 +94,7 @@ export class Recorder {
       this.#asks.push({ ...ask, frame: { ...frame, users: frame.users?.toSorted() } });
     };
     this.store.threads.loaded(ThreadViews);
+    addConnectionCode(this.store);
     addLateCode(this.store);
     this.store.erasure = erased;
     this.store.askUntold = askMentions;

@@ -1,0 +1,53 @@
+// @ts-check
+// targets.json has ways to name a conversation, each with its id or with null. The other packages and the phone core run them too.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { createClient, createLater } from "../src/index.js";
+import { until } from "./node.js";
+import { pretendService } from "./pretended.js";
+
+const { user, cases } = JSON.parse(readFileSync(new URL("targets.json", import.meta.url), "utf8"));
+const UNSAFE = { target: { user: 2 ** 53 }, id: null };
+
+for (const { target, id } of [...cases, UNSAFE]) {
+  test(`${JSON.stringify(target)} names ${id ?? "no conversation"}`, async (t) => {
+    const chat = createClient({ url: "wss://chat.example", user, getToken: () => "" });
+    t.after(() => chat.close());
+    const sent = chat.send(target, "Hello");
+    const listed = chat.getConversations().items.map((row) => row.id);
+    assert.deepEqual(listed, id ? [id] : []);
+    // A view does not throw, because apps draw it before they know its target.
+    assert.equal(chat.getMessages(target).items.length, listed.length);
+    if (id) {
+      const thread = { conversation: typeof target === "string" ? target : id, thread: 5 };
+      assert.deepEqual([chat.conversationId(target), chat.conversationId(thread)], [id, `t:5:${id}`]);
+    } else {
+      await assert.rejects(sent, TypeError);
+      await assert.rejects(async () => createLater(chat).schedule(target, "Hello", 1), TypeError);
+    }
+  });
+}
+
+test("users that are given as numbers reach the service as texts, and an app's own numbers stay", async (t) => {
+  const service = pretendService(t);
+  service.profiles.push({ user: "7", name: "Seven" });
+  const chat = await service.client({ user });
+  const body = { kind: "custom", data: { user: 7 } };
+  const group = await chat.createGroup("Team", [7]);
+  await chat.invite(group, [8]);
+  await chat.send(group, body, { mentions: { users: [7] }, more: { only_to: [7] } });
+  await chat.request({ type: "block", user: 7 });
+  await chat.request({ type: "set_push", push: { quiet: { from: 7, to: 8 } } });
+  const heard = (/** @type {string} */ type) => service.heard.find((frame) => frame.type === type);
+  const { mentions, only_to, body: sent } = heard("send");
+  assert.deepEqual(
+    [chat.user, heard("create_group").members, heard("invite").users, mentions.users, only_to, heard("block").user],
+    ["900", ["7"], ["8"], ["7"], ["7"], "7"],
+  );
+  assert.deepEqual([sent, heard("set_push").push.quiet], [body, { from: 7, to: 8 }]);
+
+  chat.loadProfiles([7]);
+  await until(() => chat.getProfile(7)?.name === "Seven", "the profile");
+  assert.ok(service.heard.some(({ type, users }) => type === "profiles" && users.includes("7")));
+});
