@@ -24,10 +24,10 @@ HEADER = '''"""What the server API takes and gives. `just generate` writes this 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, TypedDict, Union
+from typing import Any, TypedDict
 
 # `{"user": "bob"}`, or `{"group": "…"}` with its UUID.
-To = Union[Mapping[str, str], Mapping[str, int]]'''
+To = Mapping[str, str]'''
 
 
 def annotation(schema: dict[str, Any], classes: dict[str, str]) -> str:

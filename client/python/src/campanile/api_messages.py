@@ -20,7 +20,7 @@ class MessageApi(ApiBase):
 
     def send(
         self,
-        to: t.To,
+        to: t.To | Mapping[str, int],
         content: str | Mapping[str, Any] = "",
         *,
         file: FileSource | None = None,
@@ -209,7 +209,7 @@ class MessageApi(ApiBase):
 
     def schedule(
         self,
-        to: t.To,
+        to: t.To | Mapping[str, int],
         content: str | Mapping[str, Any] = "",
         *,
         when: datetime | t.When,

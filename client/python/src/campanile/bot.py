@@ -13,7 +13,7 @@ import signal
 import ssl
 import threading
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from typing import Any
+from typing import Any, cast
 
 from . import types as t
 from .bot_files import BotFiles
@@ -78,7 +78,7 @@ class Bot:
         concurrency: int = 100,
         chain_max: int | None = None,
     ) -> None:
-        self.user: str = with_ids(user, "user")
+        self.user = cast(str, with_ids(user, "user"))
         self._urls = [client_url(one) for one in ([url] if isinstance(url, str) else url)]
         self._tls = ssl.create_default_context(cafile=ca_file)
         if (key is None) == (get_token is None):

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, TypedDict, Union
+from typing import Any, TypedDict
 
 # `{"user": "bob"}`, or `{"group": "…"}` with its UUID.
-To = Union[Mapping[str, str], Mapping[str, int]]
+To = Mapping[str, str]
 
 
 class Due(TypedDict):
