@@ -351,6 +351,19 @@ test("a tab without the connection pauses its upload, and hears of its failure, 
   await expect(second, ["Hello", "menu.txt"]);
 });
 
+test("a newer page takes the connection from one whose code for files is gone", async (t) => {
+  const { expect } = await newChat(t);
+  const [first, second] = await openTabs(await newContext(t), 2, "alice", "bob");
+  await first.route("**/files.js", (route) => route.abort());
+  await first.evaluate(() => {
+    // The pause between two attempts to load it.
+    const usual = setTimeout;
+    window.setTimeout = (action, ms) => usual(action, ms === 5_000 ? 20 : ms);
+  });
+  await second.evaluate(() => void window.chat.send(window.peer, { file: new Blob(["Soup"]), name: "menu.txt" }));
+  await expect(second, ["menu.txt"]);
+});
+
 test("a message of another tab waits for the making of its group", async (t) => {
   const { expect } = await newChat(t);
   const [, second] = await openTabs(await newContext(t), 2, "alice", "bob");
