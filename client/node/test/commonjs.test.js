@@ -1,12 +1,9 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
-
-const client = fileURLToPath(new URL("../../", import.meta.url));
+import { installPacked, TYPESCRIPT } from "./packed.js";
 
 const app = `
 import { Server, type Message } from "@campanile/server";
@@ -26,18 +23,7 @@ server.nothing();
 `;
 
 test("Jest, require and TypeScript without modules load the packages", (t) => {
-  const directory = mkdtempSync(join(tmpdir(), "campanile-commonjs-"));
-  t.after(() => rmSync(directory, { recursive: true }));
-  for (const [name, folder] of Object.entries({ client: "js", server: "node" })) {
-    const installed = join(directory, "node_modules/@campanile", name);
-    mkdirSync(installed, { recursive: true });
-    const pack = ["pack", "--json", "--pack-destination", directory];
-    const packed = execFileSync("npm", pack, { cwd: join(client, folder), encoding: "utf8", stdio: "pipe" });
-    // Scripts of the package print before it.
-    const [{ filename }] = JSON.parse(packed.slice(packed.indexOf("[\n")));
-    execFileSync("tar", ["-xzf", join(directory, filename), "-C", installed, "--strip-components", "1"]);
-  }
-  symlinkSync(join(client, "node_modules/@types"), join(directory, "node_modules/@types"));
+  const directory = installPacked(t);
   writeFileSync(join(directory, "package.json"), "{}");
   writeFileSync(join(directory, "app.ts"), app);
   const program =
@@ -45,9 +31,8 @@ test("Jest, require and TypeScript without modules load the packages", (t) => {
   // Jest has the same conditions, and no `import` of modules either.
   const said = execFileSync(process.execPath, ["-e", program], { cwd: directory, encoding: "utf8" });
   assert.equal(said, "function function\n");
-  const typescript = join(client, "node_modules/typescript/bin/tsc");
   const strict = ["--strict", "--noEmit", "--target", "es2022", "--types", "node", "--module", "node16"];
-  execFileSync(process.execPath, [typescript, ...strict, "app.ts"], { cwd: directory, stdio: "inherit" });
+  execFileSync(process.execPath, [TYPESCRIPT, ...strict, "app.ts"], { cwd: directory, stdio: "inherit" });
   // Before `exports`, TypeScript read these.
   for (const name of ["client", "server"]) {
     const installed = join(directory, "node_modules/@campanile", name);

@@ -42,6 +42,14 @@ class Shop(unittest.TestCase):
             with self.subTest(step.__name__):
                 step()
 
+    def test_a_group_without_an_owner_has_its_first_settings(self) -> None:
+        rights = {"send": "member", "invite": "admin", "change_info": "owner"}
+        settings: dict[str, Any] = {"attributes": {"listing": "17"}, "rights": rights, "join": "open", "findable": True}
+        created = self.server.create_group(name="Red bike", members=["bob", "carol"], history="all", **settings)
+        group: dict[str, Any] = dict(self.server.get_group(created["group"]))
+        self.assertEqual({name: group[name] for name in settings}, settings)
+        self.assertEqual((group.get("owner"), group["history"]), (None, "all"))
+
     def search(self) -> None:
         (hit,) = self.server.search("4711", conversation=self.conversation)["hits"]
         self.assertEqual(marked_parts(hit), [("📦 Where is order A-", False), ("4711", True), ("?", False)])
