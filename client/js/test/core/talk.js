@@ -1,3 +1,4 @@
+import { addConnectionCode } from "../../src/core/connected.js";
 import { forgetErased } from "../../src/core/erased.js";
 import { addLateCode } from "../../src/core/extras.js";
 import { Store } from "../../src/core/store.js";
@@ -7,6 +8,7 @@ export class Talk {
   constructor(options = {}) {
     let ids = 0;
     this.store = new Store({ user: "alice", makeId: () => `id-${++ids}`, random: () => 0.5, ...options });
+    addConnectionCode(this.store);
     forgetErased(this.store);
     addLateCode(this.store);
     this.now = 1_000;
