@@ -1,31 +1,74 @@
-//! A mail server that takes its time, as those do that check addresses and look for viruses (RFC 5321, section 4.5.3.2).
-//! It accepts addresses beyond ASCII only after `SMTPUTF8` (RFC 6531).
+//! A mail server that takes its time, as those do that check addresses and look for viruses (RFC 5321, section 4.5.3.2),
+//! and that fails where a test wants it to. It accepts addresses beyond ASCII only after `SMTPUTF8` (RFC 6531).
 
-use std::sync::{Arc, Mutex};
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 /// The server pauses before it accepts this recipient. For all others it pauses before it accepts the mail.
 pub const SLOW_RECIPIENT: &str = "slow@example.org";
 
-/// Speaks SMTP without TLS.
+/// What a server answers to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SmtpStep {
+    Greeting,
+    Hello,
+    Login,
+    Sender,
+    Recipient,
+    Data,
+    EndOfData,
+}
+
+impl SmtpStep {
+    pub const ALL: [Self; 7] =
+        [Self::Greeting, Self::Hello, Self::Login, Self::Sender, Self::Recipient, Self::Data, Self::EndOfData];
+}
+
+/// What a server does instead of accepting a step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SmtpFault {
+    Temporary,
+    Permanent,
+    /// At the end of the data, the server keeps the mail.
+    Cut,
+    Silence,
+}
+
+#[derive(Default)]
+struct MailState {
+    recipients: Vec<String>,
+    texts: Vec<(String, String)>,
+    planned: VecDeque<(SmtpStep, SmtpFault)>,
+    met: Vec<(SmtpStep, SmtpFault, String)>,
+    turned_away: usize,
+}
+
+/// Speaks SMTP without TLS, and accepts any login.
 #[derive(Clone)]
 pub struct SlowMailServer {
     pub port: u16,
     pause: Duration,
-    recipients: Arc<Mutex<Vec<String>>>,
-    texts: Arc<Mutex<Vec<(String, String)>>>,
+    places: Arc<Semaphore>,
+    state: Arc<Mutex<MailState>>,
 }
 
 impl SlowMailServer {
     pub async fn start(pause: Duration) -> Result<Self> {
+        Self::taking_at_once(Semaphore::MAX_PERMITS, pause).await
+    }
+
+    /// It answers 432 to further connections, as Microsoft 365 does.
+    pub async fn taking_at_once(mails: usize, pause: Duration) -> Result<Self> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
-        let server =
-            Self { port: listener.local_addr()?.port(), pause, recipients: Arc::default(), texts: Arc::default() };
+        let places = Arc::new(Semaphore::new(mails));
+        let server = Self { port: listener.local_addr()?.port(), pause, places, state: Arc::default() };
         let serving = server.clone();
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
@@ -35,9 +78,14 @@ impl SlowMailServer {
         Ok(server)
     }
 
+    /// The section with which nodes send their mail here. More of its settings may follow.
+    pub fn settings(&self) -> String {
+        format!("\n[notify.mail]\nserver = \"127.0.0.1:{}\"\nfrom = \"chat@bell.example\"\ntls = false\n", self.port)
+    }
+
     /// The recipient of each mail whose sender waited for the last answer.
     pub fn recipients(&self) -> Vec<String> {
-        self.recipients.lock().map(|recipients| recipients.clone()).unwrap_or_default()
+        self.state().recipients.clone()
     }
 
     /// Each mail with its headers, as it came but for the line ends.
@@ -47,53 +95,101 @@ impl SlowMailServer {
 
     /// The same, each behind its recipient.
     pub fn addressed_texts(&self) -> Vec<(String, String)> {
-        self.texts.lock().map(|texts| texts.clone()).unwrap_or_default()
+        self.state().texts.clone()
     }
 
-    async fn serve(self, stream: TcpStream) -> Result<()> {
-        let (read, mut write) = stream.into_split();
+    /// Each of the next connections meets one of these faults. This replaces those that none has met yet.
+    pub fn plan(&self, faults: &[(SmtpStep, SmtpFault)]) {
+        self.state().planned = faults.iter().copied().collect();
+    }
+
+    /// The faults so far, each with the recipient if the connection got that far.
+    pub fn faults(&self) -> Vec<(SmtpStep, SmtpFault, String)> {
+        self.state().met.clone()
+    }
+
+    /// The number of connections for which it had no place.
+    pub fn turned_away(&self) -> usize {
+        self.state().turned_away
+    }
+
+    fn state(&self) -> MutexGuard<'_, MailState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn serve(self, mut stream: TcpStream) -> Result<()> {
+        // The place is free before the client learns that its turn is over.
+        let last_words = match self.places.try_acquire() {
+            Ok(_place) => self.converse(&mut stream).await?,
+            Err(_) => {
+                self.state().turned_away += 1;
+                "432 4.3.2 too many connections\r\n"
+            }
+        };
+        Ok(stream.write_all(last_words.as_bytes()).await?)
+    }
+
+    /// Returns the last answer, without sending it.
+    async fn converse(&self, stream: &mut TcpStream) -> Result<&'static str> {
+        let planned = self.state().planned.pop_front();
+        let (read, mut write) = stream.split();
         let mut lines = BufReader::new(read).lines();
         let mut is_international = false;
         let mut recipient = String::new();
-        write.write_all(b"220 ready\r\n").await?;
-        while let Some(line) = lines.next_line().await? {
-            let answer = match line.split(' ').next().unwrap_or_default() {
-                "EHLO" => "250-hello\r\n250 SMTPUTF8",
+        let mut step = Some(SmtpStep::Greeting);
+        let mut answer = "220 ready";
+        loop {
+            if let Some((at, fault)) = planned.filter(|(at, _)| Some(*at) == step) {
+                self.state().met.push((at, fault, recipient));
+                return Ok(match fault {
+                    SmtpFault::Temporary => "451 4.3.0 try again later\r\n",
+                    SmtpFault::Permanent => "550 5.7.1 refused\r\n",
+                    SmtpFault::Cut => "",
+                    SmtpFault::Silence => lines.next_line().await.map(|_| "")?,
+                });
+            }
+            write.write_all(format!("{answer}\r\n").as_bytes()).await?;
+            if step == Some(SmtpStep::Data) {
+                let mut text = Vec::new();
+                loop {
+                    match lines.next_line().await?.context("the mail is cut short")? {
+                        line if line == "." => break,
+                        line => text.push(line),
+                    }
+                }
+                if !matches!(planned, Some((_, SmtpFault::Temporary | SmtpFault::Permanent))) {
+                    self.state().texts.push((recipient.clone(), text.join("\n")));
+                }
+                if recipient != SLOW_RECIPIENT {
+                    sleep(self.pause).await;
+                }
+                step = Some(SmtpStep::EndOfData);
+                answer = "250 accepted";
+                continue;
+            }
+            let line = lines.next_line().await?.context("the client has left")?;
+            (step, answer) = match line.split(' ').next().unwrap_or_default() {
+                "EHLO" => (Some(SmtpStep::Hello), "250-hello\r\n250-AUTH PLAIN\r\n250 SMTPUTF8"),
+                "AUTH" => (Some(SmtpStep::Login), "235 welcome"),
                 "MAIL" => {
                     is_international = line.ends_with(" SMTPUTF8");
-                    "250 ok"
+                    (Some(SmtpStep::Sender), "250 ok")
                 }
-                "RCPT" if !line.is_ascii() && !is_international => "553 5.6.7 this address needs SMTPUTF8",
+                "RCPT" if !line.is_ascii() && !is_international => (None, "553 5.6.7 this address needs SMTPUTF8"),
                 "RCPT" => {
                     line.split(['<', '>']).nth(1).context("an address")?.clone_into(&mut recipient);
                     if recipient == SLOW_RECIPIENT {
                         sleep(self.pause).await;
                     }
-                    "250 ok"
+                    (Some(SmtpStep::Recipient), "250 ok")
                 }
-                "DATA" => {
-                    write.write_all(b"354 go on\r\n").await?;
-                    let mut text = Vec::new();
-                    loop {
-                        match lines.next_line().await?.context("the mail is cut short")? {
-                            line if line == "." => break,
-                            line => text.push(line),
-                        }
-                    }
-                    self.texts.lock().ok().context("a test failed")?.push((recipient.clone(), text.join("\n")));
-                    if recipient != SLOW_RECIPIENT {
-                        sleep(self.pause).await;
-                    }
-                    "250 accepted"
-                }
+                "DATA" => (Some(SmtpStep::Data), "354 go on"),
                 "QUIT" => {
-                    self.recipients.lock().ok().context("a test failed")?.push(std::mem::take(&mut recipient));
-                    "221 bye"
+                    self.state().recipients.push(recipient);
+                    return Ok("221 bye\r\n");
                 }
-                _ => "502 unknown command",
+                _ => (None, "502 unknown command"),
             };
-            write.write_all(format!("{answer}\r\n").as_bytes()).await?;
         }
-        Ok(())
     }
 }

@@ -111,9 +111,11 @@ mod operators {
     mod dev;
     mod doctor;
     mod kubernetes;
+    mod mail_faults;
     mod manual;
     mod metrics;
     mod monitoring;
+    mod outages;
     mod output;
     mod staff;
     mod unmatched;

@@ -17,9 +17,11 @@ mod services {
     mod notices;
     mod off_site;
     mod old_tls;
+    mod outages;
     mod reader;
     mod restored;
     mod shell;
+    mod syslog;
     mod virus_scan;
 }
 

@@ -32,7 +32,7 @@ fn secret_in(link: &str) -> Result<String> {
 }
 
 /// Solves the proof of work, if one is asked for.
-async fn post(visitor: &HttpBackend, path: &str, mut form: Value) -> Result<HttpAnswer> {
+pub(crate) async fn post(visitor: &HttpBackend, path: &str, mut form: Value) -> Result<HttpAnswer> {
     form["app"] = "main".into();
     let answer = visitor.ask("POST", path, Some(form.clone())).await?;
     let Ok(challenge) = serde_json::from_value::<Challenge>(answer.body["challenge"].clone()) else {

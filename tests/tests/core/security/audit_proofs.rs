@@ -364,9 +364,6 @@ async fn a_collector_gets_every_record_over_tls() -> Result<()> {
     let login = login.await.context("no login at the collector")??;
     ensure!(login.starts_with("<110>1 2") && login.contains("[campanile@32473 log=\"login\" seq=\""), "{login}");
     ensure!(login.contains("tenant=\"main\"") && !login.contains("alice") && !login.contains("127.0.0.1"), "{login}");
-    let cursor = audit_dir(&stage, 1)?.join("syslog.cursor");
-    until("the cursor is kept", async || Ok(fs::read_to_string(&cursor).is_ok_and(|text| text.contains("login "))))
-        .await?;
     collector.abort();
     Ok(())
 }

@@ -14,6 +14,7 @@ use chat::limits;
 use chat::push::AwayMail;
 use chat::wire::{Body, EventContent, PresenceState, Target};
 use node_control::apps::AddApiKey;
+use node_control::client::AdminClient;
 use node_control::incidents::NewIncident;
 use node_control::local::LocalCluster;
 use node_control::notices::ManualStep;
@@ -90,7 +91,7 @@ mail = ["controller@bell.example"]
     Ok(Town { stage: TestStage::of(cluster, dir).await?, mail, webhook })
 }
 
-async fn declare(stage: &TestStage, drill: bool) -> Result<u64> {
+async fn declare(admin: &AdminClient, drill: bool) -> Result<u64> {
     let new = NewIncident {
         id: Uuid::now_v7(),
         category: Category::DataSecurity,
@@ -102,7 +103,13 @@ async fn declare(stage: &TestStage, drill: bool) -> Result<u64> {
         drill,
         playbook: None,
     };
-    Ok(stage.cluster.admin(1)?.call(&new).await?.incident.id)
+    Ok(admin.call(&new).await?.incident.id)
+}
+
+/// Declares an incident, and tells those on call.
+pub(super) async fn page(admin: AdminClient) -> Result<()> {
+    admin.notify(declare(&admin, false).await?, &ask(Verb::Page, &[], &["webhook", "email"])).await?;
+    Ok(())
 }
 
 impl Town {
@@ -162,7 +169,7 @@ async fn people_are_told_once_by_mail_webhook_and_in_the_app_whichever_node_is_a
     let address = json!({ "address": "alice@example.org" });
     backend.done("PUT", "/v1/users/alice/mail-address", Some(address)).await?;
 
-    let incident = declare(&town.stage, false).await?;
+    let incident = declare(&town.stage.cluster.admin(1)?, false).await?;
     let notes = town.twice(incident, &ask(Verb::NotifyUser, &["alice", "nobody"], &["email", "push", "app"])).await?;
     println!("{notes:?}");
     let history = town.stage.cluster.admin(1)?.get::<Value>(&format!("/v1/incidents/{incident}")).await?.to_string();
@@ -217,10 +224,7 @@ mail = ["{SLOW_RECIPIENT}", "{INTERNATIONAL}"]
     let file = node.join("campanile.toml");
     std::fs::write(&file, std::fs::read_to_string(&file)? + &config)?;
     let stage = TestStage::of(cluster, dir).await?;
-    let incident = declare(&stage, false).await?;
-    let admin = stage.cluster.admin(1)?;
-    let paging =
-        tokio::spawn(async move { admin.notify(incident, &ask(Verb::Page, &[], &["webhook", "email"])).await });
+    let paging = tokio::spawn(page(stage.cluster.admin(1)?));
 
     until("the pager is called again with the same id", async || {
         let calls = pager.calls();
@@ -262,7 +266,7 @@ async fn no_user_gets_a_mail_twice_though_the_node_that_sends_them_is_killed() -
         let address = json!({ "address": format!("{name}@example.org") });
         backend.done("PUT", &format!("/v1/users/{name}/mail-address"), Some(address)).await?;
     }
-    let incident = declare(&town.stage, false).await?;
+    let incident = declare(&town.stage.cluster.admin(1)?, false).await?;
     let asked = ask(Verb::NotifyUser, &names.iter().map(String::as_str).collect::<Vec<_>>(), &["email"]);
     let second = town.stage.cluster.admin(2)?;
     let again = asked.clone();
@@ -286,7 +290,7 @@ async fn no_user_gets_a_mail_twice_though_the_node_that_sends_them_is_killed() -
 async fn a_drill_reaches_only_those_named_for_drills() -> Result<()> {
     let town = town(0).await?;
     let (_alice, mut events) = town.stage.connect("alice", &[1]).await?;
-    let incident = declare(&town.stage, true).await?;
+    let incident = declare(&town.stage.cluster.admin(1)?, true).await?;
     for asked in [
         ask(Verb::NotifyUser, &["alice"], &["email", "push", "app"]),
         ask(Verb::NotifyController, &["main"], &[]),
@@ -307,7 +311,7 @@ async fn a_drill_reaches_only_those_named_for_drills() -> Result<()> {
     let drills = town.mails_to("drills@bell.example")?.len();
     ensure!(all >= 3 && all == drills, "{drills} of {all}");
     // What the app says to alice next is the first that she hears.
-    let real = declare(&town.stage, false).await?;
+    let real = declare(&town.stage.cluster.admin(1)?, false).await?;
     town.stage.cluster.admin(2)?.notify(real, &ask(Verb::NotifyUser, &["alice"], &["app"])).await?;
     let (_, text) = notice(&mut events).await?;
     ensure!(!text.contains("DRILL"), "{text}");
@@ -317,7 +321,7 @@ async fn a_drill_reaches_only_those_named_for_drills() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reports_are_drafted_in_both_languages_and_wait_in_the_cluster() -> Result<()> {
     let mut town = town(0).await?;
-    let incident = declare(&town.stage, false).await?;
+    let incident = declare(&town.stage.cluster.admin(1)?, false).await?;
     let all = ManualStep { args: Default::default(), ..ask(Verb::ReportDraft, &[], &[]) };
     town.stage.cluster.admin(1)?.notify(incident, &all).await?;
     assert!(town.stage.cluster.stop(1, DEADLINE).await?);

@@ -1,0 +1,273 @@
+//! Each kind of mail meets each fault at each step of SMTP, on a server that takes three mails at once. The mail arrives
+//! afterwards, unless its recipient or its text was refused for good.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use chat::app::AppChange;
+use chat::incident::{Category, Level};
+use chat::push::AwayMail;
+use node_control::incidents::NewIncident;
+use node_control::notices::ManualStep;
+use node_control::push::PushMail;
+use security::playbook::Verb;
+use serde_json::{Value, json};
+use tests::attachments::ask;
+use tests::http::HttpBackend;
+use tests::outside::HookReceiver;
+use tests::slow_mail::{SlowMailServer, SmtpFault, SmtpStep};
+use tests::{TestStage, app, secret, until};
+use uuid::Uuid;
+
+use crate::accounts::invitations::{post, staff};
+use crate::accounts::password_reset::proved_wish;
+
+/// A kind of mail that is sent in a way of its own.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum MailKind {
+    Invitation,
+    SignUpCode,
+    FirstPassword,
+    ResetLink,
+    AccountNotice,
+    Reminder,
+    Away,
+    Incident,
+}
+
+/// The first template of a row is sent. The same code sends the others, whose causes would each take seconds.
+const KINDS: [(MailKind, &str); 8] = [
+    (MailKind::Invitation, "invitation"),
+    (MailKind::SignUpCode, "sign_up_code"),
+    (MailKind::FirstPassword, "first_password"),
+    (MailKind::ResetLink, "reset_link"),
+    (
+        MailKind::AccountNotice,
+        "confirm_address address_changed password_changed staff_change restricted grants_ended false_alarm account_secured",
+    ),
+    (MailKind::Reminder, "webhook_off requests login_question"),
+    (MailKind::Away, "away"),
+    (MailKind::Incident, "user_notice page controller gdpr34 pipl57"),
+];
+/// Reports to authorities, and tasks of the staff.
+const NEVER_MAILED: &str = "cac_initial cac_continuation cac_30d gdpr33 cra review fix restore verify_authority";
+
+const FINAL: [(SmtpStep, SmtpFault); 3] = [
+    (SmtpStep::Recipient, SmtpFault::Permanent),
+    (SmtpStep::Data, SmtpFault::Permanent),
+    (SmtpStep::EndOfData, SmtpFault::Permanent),
+];
+const UNANSWERED: (SmtpStep, SmtpFault) = (SmtpStep::EndOfData, SmtpFault::Cut);
+/// Exactly so many mails to absent users are accepted, so one is missing if a refused one counts.
+const AWAY_PER_DAY: usize = 40;
+
+/// The final faults come first, so that first attempts meet them.
+fn all_faults() -> Vec<(SmtpStep, SmtpFault)> {
+    let at = |step| [SmtpFault::Temporary, SmtpFault::Permanent, SmtpFault::Cut].map(|fault| (step, fault));
+    FINAL.into_iter().chain(SmtpStep::ALL.into_iter().flat_map(at).filter(|fault| !FINAL.contains(fault))).collect()
+}
+
+fn address(user: &str) -> String {
+    format!("{user}@home.example")
+}
+
+impl MailKind {
+    /// Where possible there is one for each fault, because the pauses of a mail that meets several grow.
+    fn users(self) -> Vec<String> {
+        let count = match self {
+            Self::Reminder => chat::limits::NOTIFY_RECIPIENTS,
+            Self::Away => AWAY_PER_DAY + FINAL.len(),
+            _ => all_faults().len(),
+        };
+        (0..count).map(|number| format!("{self:?}{number}").to_lowercase()).collect()
+    }
+
+    /// The words with which the caller learns of a final refusal.
+    fn refusal(self) -> Option<&'static str> {
+        match self {
+            Self::Invitation | Self::SignUpCode => Some(r#""name":"invalid_field""#),
+            Self::FirstPassword => Some(r#""mail_problem":"the mail server"#),
+            _ => None,
+        }
+    }
+}
+
+struct PostOffice {
+    stage: TestStage,
+    backend: HttpBackend,
+    mail: SlowMailServer,
+}
+
+impl PostOffice {
+    async fn open() -> Result<Self> {
+        let mail = SlowMailServer::taking_at_once(3, Duration::ZERO).await?;
+        let dir = tempfile::tempdir()?;
+        let password = dir.path().join("smtp.secret");
+        secret(&password, "the password of the sender")?;
+        let reminded: Vec<String> = MailKind::Reminder.users().iter().map(|user| address(user)).collect();
+        let settings = format!(
+            "\n[notify]\nprivate = [\"127.0.0.0/8\"]\n[[notify.apps]]\nid = \"main\"\nmail = {reminded:?}\n{}\
+             user = \"chat\"\npassword_file = {password:?}\naway_after = \"1s\"\naway_per_day = {AWAY_PER_DAY}\n",
+            mail.settings()
+        );
+        let stage = TestStage::configured(1, 1, &settings).await?;
+        staff(&stage, "app set main --password-reset on --sign-up-domains home.example").await?;
+        stage.cluster.admin(1)?.set_app(&app(), vec![AppChange::OwnMailAddress(true)]).await?;
+        Ok(Self { backend: HttpBackend::of(&stage, 1).await?, stage, mail })
+    }
+
+    /// Causes one mail to each user of this kind. Returns the answers, if each has its own request.
+    async fn cause(&self, kind: MailKind) -> Result<Vec<Value>> {
+        let users = kind.users();
+        if !matches!(kind, MailKind::Invitation | MailKind::SignUpCode | MailKind::Reminder) {
+            let account = |user: &String| {
+                let address = (kind != MailKind::AccountNotice).then(|| address(user));
+                let password = (kind == MailKind::ResetLink).then_some("correct horse");
+                json!({"user": user, "mail_address": address, "password": password})
+            };
+            let accounts: Vec<Value> = users.iter().map(account).collect();
+            self.backend.done("POST", "/v1/users/import", Some(json!({"users": accounts}))).await?;
+        }
+        let mut answers = Vec::new();
+        match kind {
+            MailKind::Reminder => self.end_a_webhook().await?,
+            MailKind::Away => self.write_to_the_absent(&users).await?,
+            MailKind::Incident => self.warn(users).await?,
+            _ => {
+                for (user, number) in users.iter().zip(1..) {
+                    let visitor = self.backend.with_key("").from([127, 1, kind as u8, number].into());
+                    answers.push(self.request(kind, user, &visitor).await?);
+                }
+            }
+        }
+        Ok(answers)
+    }
+
+    async fn request(&self, kind: MailKind, user: &str, visitor: &HttpBackend) -> Result<Value> {
+        let call = async |path: &str, body| self.backend.ask("POST", path, Some(body)).await;
+        let address = address(user);
+        Ok(match kind {
+            MailKind::Invitation => call("/v1/invitations", json!({"mail_address": address})).await?.body,
+            MailKind::SignUpCode => post(visitor, "/v1/account/sign-up-code", json!({"address": address})).await?.body,
+            MailKind::FirstPassword => {
+                call(&format!("/v1/users/{user}/password/reset"), json!({"mail": true})).await?.body
+            }
+            MailKind::ResetLink => {
+                visitor.done("POST", "/v1/account/forgot-password", Some(proved_wish(visitor, user).await?)).await?
+            }
+            _ => {
+                let auth = json!({"token": self.stage.token(user)?});
+                let wish = json!({"type": "set_mail_address", "address": address, "auth": auth});
+                ask(&mut self.stage.logged_in(user, "phone", 1).await?, 2, wish).await?
+            }
+        })
+    }
+
+    async fn write_to(&self, users: &[String]) -> Result<()> {
+        self.backend.done("POST", "/v1/users/import", Some(json!({"users": [{"user": "writer"}]}))).await?;
+        let group = json!({"name": "All", "owner": "writer", "members": users});
+        let group = self.backend.done("POST", "/v1/groups", Some(group)).await?["group"].take();
+        let body = json!({"kind": "text", "text": "Hello"});
+        let message = json!({"from": "writer", "to": {"group": group}, "client_msg_id": Uuid::now_v7(), "body": body});
+        self.backend.done("POST", "/v1/messages", Some(message)).await.map(drop)
+    }
+
+    async fn end_a_webhook(&self) -> Result<()> {
+        let receiver = HookReceiver::plain(0).await?;
+        receiver.say(Some("410 Gone"))?;
+        staff(&self.stage, &format!("hooks add main orders http://127.0.0.1:{}/", receiver.port)).await?;
+        self.write_to(&[]).await
+    }
+
+    async fn write_to_the_absent(&self, users: &[String]) -> Result<()> {
+        self.set_away_mail(Some(AwayMail { after_ms: 1_000, link: String::new() })).await?;
+        self.write_to(users).await
+    }
+
+    async fn set_away_mail(&self, mail: Option<AwayMail>) -> Result<()> {
+        self.stage.cluster.admin(1)?.post::<Value>("/v1/apps/main/push/mail", &PushMail { mail }).await?;
+        Ok(())
+    }
+
+    async fn warn(&self, users: Vec<String>) -> Result<()> {
+        // Users whose mail is refused are told in the app, which must cause no further mail.
+        self.set_away_mail(None).await?;
+        let admin = self.stage.cluster.admin(1)?;
+        let new = NewIncident {
+            id: Uuid::now_v7(),
+            category: Category::DataSecurity,
+            level: Level::III,
+            reason: "somebody called".to_owned(),
+            app: Some("main".to_owned()),
+            subjects: 1,
+            users: Vec::new(),
+            drill: false,
+            playbook: None,
+        };
+        let step = ManualStep {
+            id: Uuid::now_v7(),
+            action: Verb::NotifyUser,
+            app: new.app.clone(),
+            targets: users,
+            args: [("channels".to_owned(), vec!["email".to_owned()])].into(),
+            texts: Default::default(),
+        };
+        admin.notify(admin.call(&new).await?.incident.id, &step).await?;
+        Ok(())
+    }
+
+    /// The addresses whose mails have not arrived as often as they should, or with different ids.
+    fn wrong(&self, kind: MailKind) -> Vec<String> {
+        let faults = self.mail.faults();
+        let texts = self.mail.addressed_texts();
+        let is_wrong = |address: &String| {
+            let met = |wanted| faults.iter().any(|(step, fault, to)| (*step, *fault) == wanted && to == address);
+            // Two security warnings would look like fraud.
+            let is_repeated = met(UNANSWERED) && kind != MailKind::Incident;
+            let copies = if FINAL.into_iter().any(met) { 0 } else { 1 + usize::from(is_repeated) };
+            let own = texts.iter().filter(|(to, _)| to == address);
+            let ids: Vec<_> = own.map(|(_, text)| text.lines().find(|line| line.starts_with("Message-ID"))).collect();
+            ids.len() != copies || ids.iter().any(|id| id.is_none() || *id != ids[0])
+        };
+        kind.users().iter().map(|user| address(user)).filter(is_wrong).collect()
+    }
+
+    /// Only mails of this kind are under way, so they meet all faults.
+    async fn send_through_all_faults(&self, kind: MailKind) -> Result<()> {
+        let faults = all_faults();
+        let before = self.mail.faults().len();
+        self.mail.plan(&faults);
+        let answers = self.cause(kind).await?;
+        let is_refusal = |answer: &&Value| kind.refusal().is_some_and(|words| answer.to_string().contains(words));
+        let (refused, others): (Vec<_>, Vec<_>) = answers.iter().partition(is_refusal);
+        ensure!(others.iter().all(|answer| answer["retryable"].is_null()), "{others:?}");
+        ensure!(
+            kind.refusal().is_none() || refused == answers[..FINAL.len()].iter().collect::<Vec<_>>(),
+            "{answers:?}"
+        );
+        let is_over = async || Ok(self.mail.faults().len() == before + faults.len() && self.wrong(kind).is_empty());
+        let arrived = until("the mails arrive", is_over).await;
+        arrived.with_context(|| format!("{:?} after {:?}", self.wrong(kind), &self.mail.faults()[before..]))
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_kind_of_mail_outlasts_each_fault_but_a_final_refusal() -> Result<()> {
+    let office = PostOffice::open().await?;
+    for (kind, _) in KINDS {
+        Box::pin(office.send_through_all_faults(kind)).await.with_context(|| format!("{kind:?}"))?;
+    }
+    // A mail that was wrongly repeated has had the time of the later kinds.
+    assert_eq!(KINDS.map(|(kind, _)| office.wrong(kind)).concat(), [""; 0]);
+    assert_eq!(office.mail.turned_away(), 0);
+    Ok(())
+}
+
+#[test]
+fn every_template_has_its_kind_of_mail() {
+    let templates = tidy::read("node/security/src/data/templates/en.toml");
+    let names = templates.lines().filter_map(|line| line.strip_prefix("name = \"")?.strip_suffix('"'));
+    let listed = KINDS.iter().map(|(_, names)| *names).chain([NEVER_MAILED]).flat_map(str::split_whitespace);
+    assert_eq!(names.collect::<BTreeSet<_>>(), listed.collect());
+}
