@@ -17,7 +17,7 @@ use tests::attachments::ask;
 use tests::http::HttpBackend;
 use tests::outside::HookReceiver;
 use tests::slow_mail::{SlowMailServer, SmtpFault, SmtpStep};
-use tests::{TestStage, app, secret, until};
+use tests::{TestStage, app, sample, secret, until};
 use uuid::Uuid;
 
 use crate::accounts::invitations::{post, staff};
@@ -62,23 +62,26 @@ const UNANSWERED: (SmtpStep, SmtpFault) = (SmtpStep::EndOfData, SmtpFault::Cut);
 /// Exactly so many mails to absent users are accepted, so one is missing if a refused one counts.
 const AWAY_PER_DAY: usize = 40;
 
-/// The final faults come first, so that first attempts meet them.
-fn all_faults() -> Vec<(SmtpStep, SmtpFault)> {
-    let at = |step| [SmtpFault::Temporary, SmtpFault::Permanent, SmtpFault::Cut].map(|fault| (step, fault));
-    FINAL.into_iter().chain(SmtpStep::ALL.into_iter().flat_map(at).filter(|fault| !FINAL.contains(fault))).collect()
-}
-
 fn address(user: &str) -> String {
     format!("{user}@home.example")
 }
 
 impl MailKind {
+    /// The final faults come first, so that first attempts meet them.
+    fn faults(self) -> Vec<(SmtpStep, SmtpFault)> {
+        let at = |step| [SmtpFault::Temporary, SmtpFault::Permanent, SmtpFault::Cut].map(|fault| (step, fault));
+        let passing = SmtpStep::ALL.into_iter().flat_map(at).filter(|fault| !FINAL.contains(fault));
+        // Each of these mails costs a proof of work. The sample has a temporary refusal of the recipient.
+        let step = if matches!(self, Self::SignUpCode | Self::ResetLink) { 4 } else { 1 };
+        FINAL.into_iter().chain(sample(passing, step)).collect()
+    }
+
     /// Where possible there is one for each fault, because the pauses of a mail that meets several grow.
     fn users(self) -> Vec<String> {
         let count = match self {
             Self::Reminder => chat::limits::NOTIFY_RECIPIENTS,
             Self::Away => AWAY_PER_DAY + FINAL.len(),
-            _ => all_faults().len(),
+            _ => self.faults().len(),
         };
         (0..count).map(|number| format!("{self:?}{number}").to_lowercase()).collect()
     }
@@ -233,9 +236,9 @@ impl PostOffice {
         kind.users().iter().map(|user| address(user)).filter(is_wrong).collect()
     }
 
-    /// Only mails of this kind are under way, so they meet all faults.
+    /// Only mails of this kind are under way, so they meet all planned faults.
     async fn send_through_all_faults(&self, kind: MailKind) -> Result<()> {
-        let faults = all_faults();
+        let faults = kind.faults();
         let before = self.mail.faults().len();
         self.mail.plan(&faults);
         let answers = self.cause(kind).await?;

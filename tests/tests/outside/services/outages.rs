@@ -208,12 +208,12 @@ async fn services_that_hang_are_named_and_get_what_waited_when_they_are_back() -
         failing.iter().all(|purpose| ["relay for calls", "files of messages"].contains(&&**purpose)),
         "{failing:?}"
     );
+    let calls = node.receiver.calls();
     for path in ["webhook", "filter", "push", "provider", "page", "acme", "twirp", "files", "site"] {
-        let calls = node.receiver.calls();
-        let own: Vec<_> = calls.iter().filter(|call| call.head.split([' ', '/']).nth(2) == Some(path)).collect();
-        let is_named = own.iter().all(|call| call.header("user-agent").contains("Campanile"));
-        ensure!(!own.is_empty() && is_named, "{path}: {:#?}", own.iter().map(|call| &call.head).collect::<Vec<_>>());
+        ensure!(calls.iter().any(|call| call.head.split([' ', '/']).nth(2) == Some(path)), "no call of {path}");
     }
+    let unnamed = calls.iter().filter(|call| !call.header("user-agent").contains("Campanile"));
+    assert_eq!(unnamed.map(|call| call.head.as_str()).collect::<Vec<_>>(), [""; 0]);
     Ok(())
 }
 
