@@ -166,10 +166,21 @@ impl Sink {
             }
             if is_stopping || records_left == 0 || first_sent.is_some_and(|at| at.elapsed() >= CONFIRM_AFTER) {
                 within_deadline(write.shutdown()).await?;
-                within_deadline(closed(&mut read)).await?;
+                self.await_end(&mut read).await?;
                 return self.save_cursor(&sent).map_err(|error| error.to_string());
             }
         }
+    }
+
+    /// Succeeds if the collector has read to the end of the connection.
+    async fn await_end(&self, read: &mut ReadHalf<TlsStream<TcpStream>>) -> Result<(), String> {
+        if let Ok(end) = timeout(DEADLINE, closed(read)).await {
+            return end.map_err(|error| error.to_string());
+        }
+        // Some collectors never close. One that hangs makes no handshake, and a new process has reset the old connection.
+        self.connect().await?;
+        let end = timeout(Duration::from_millis(limits::SYSLOG_SETTLE_MS), closed(read)).await;
+        end.unwrap_or(Ok(())).map_err(|error| error.to_string())
     }
 
     async fn connect(&self) -> Result<(ReadHalf<TlsStream<TcpStream>>, WriteHalf<TlsStream<TcpStream>>), String> {

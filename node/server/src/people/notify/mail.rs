@@ -33,7 +33,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_millis(limits::MAIL_ANSWER_MS);
 /// The time for which another node may be sending the same notice.
 const OTHER_NODE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Microsoft 365 accepts no more from one account.
-const CONNECTIONS: usize = 3;
+pub(super) const CONNECTIONS: usize = 3;
 
 /// One mail to one recipient.
 #[derive(Debug, Clone)]
@@ -93,19 +93,18 @@ impl Mailer {
         mark: &NoticeMark,
     ) -> Result<SendOutcome, SendError> {
         let _turn = self.connections.acquire().await;
-        let mut of_mail = self.jobs.round_of_part(Job::Mail, &mark.key);
+        let mut of_recipient = self.jobs.round_of_part(Job::Mail, &mail.to.to_string());
         let result = Box::pin(self.converse(mail, once, mark)).await;
-        // One wrong address is no trouble, but a server that refuses mail after mail is.
         let mut of_server = self.jobs.round_of_part(Job::Mail, &self.host);
-        match &result {
-            Ok(SendOutcome::Sent | SendOutcome::SentBefore) => {}
-            Ok(SendOutcome::Unknown) => of_server.fail(&"the mail server does not confirm mails"),
-            Err(SendError { reason, retry }) => {
-                of_server.fail(reason);
-                if *retry {
-                    of_mail.fail(reason);
-                }
-            }
+        // A wrong address is no trouble of the operator.
+        let trouble = match &result {
+            Ok(SendOutcome::Unknown) => Some("the mail server does not confirm mails"),
+            Err(SendError { reason, retry: true }) => Some(reason.as_str()),
+            _ => None,
+        };
+        if let Some(trouble) = trouble {
+            of_recipient.fail(&trouble);
+            of_server.fail(&trouble);
         }
         result
     }
@@ -269,7 +268,8 @@ impl Mailer {
 
     /// Only a permanent refusal of the recipient or of the text is final.
     fn refusal(&self, error: &smtp::Error) -> SendError {
-        SendError { retry: !error.is_permanent(), ..self.send_error(error) }
+        let SendError { reason, .. } = self.send_error(error);
+        SendError { retry: !error.is_permanent() || is_about_sender(&reason), reason }
     }
 
     /// The server's operator can mend any other error, such as a refused login, while the mail waits.
@@ -283,6 +283,13 @@ impl Mailer {
         };
         SendError::retryable(reason)
     }
+}
+
+/// Postfix and others report a missing login or a refused sender only when the recipient is named.
+fn is_about_sender(answer: &str) -> bool {
+    let causes =
+        ["answers 530", "relay access denied", "unable to relay", "sender address rejected", "client host rejected"];
+    causes.iter().any(|cause| answer.to_lowercase().contains(cause))
 }
 
 /// True if the server said that it refuses.

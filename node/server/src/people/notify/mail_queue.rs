@@ -82,6 +82,13 @@ impl NotifierInner {
         let mut pause = FIRST_PAUSE;
         let mut unanswered = 0;
         loop {
+            let turn = self.mail_turns.acquire().await;
+            if unix_ms() > until_ms {
+                return Err(SendError::retryable("the mail has waited too long for the mail server"));
+            }
+            if user.as_ref().is_some_and(|it| Texts::new(self.vault.clone()).is_erased(&it.app, &it.user)) {
+                return Err(SendError::permanent("the recipient was erased"));
+            }
             let why = match mailer.send(mail, &self.once, &mark).await {
                 Ok(SendOutcome::Sent | SendOutcome::SentBefore) => return Ok(()),
                 Ok(SendOutcome::Unknown) => {
@@ -91,6 +98,7 @@ impl NotifierInner {
                 Err(SendError { reason, retry: true }) => reason,
                 Err(refusal) => return Err(refusal),
             };
+            drop(turn);
             if unanswered == UNANSWERED_ATTEMPTS {
                 return Err(SendError::permanent(why));
             }
@@ -105,9 +113,6 @@ impl NotifierInner {
             }
             sleep(pause).await;
             pause = (pause * 2).min(LONGEST_PAUSE);
-            if user.as_ref().is_some_and(|it| Texts::new(self.vault.clone()).is_erased(&it.app, &it.user)) {
-                return Err(SendError::permanent("the recipient was erased"));
-            }
         }
     }
 }

@@ -154,6 +154,8 @@ struct NotifierInner {
     mail: Option<Mailer>,
     /// A permit for each mail in the queue.
     mail_places: Semaphore,
+    /// Only as many queued mails as there are connections ask for one, so that a page does not wait behind the rest.
+    mail_turns: Semaphore,
     webhooks: Option<Webhooks>,
     /// Notices that are still being retried after their step has ended.
     retrying: Mutex<HashSet<[u8; 16]>>,
@@ -198,6 +200,7 @@ impl Notifier {
             app_notices: AppNotices::new(router),
             mail: notify.mail.as_ref().map(|mail| Mailer::new(&notify, mail, cluster.jobs().clone())).transpose()?,
             mail_places: Semaphore::new(mail_queue::WAITING_MAILS),
+            mail_turns: Semaphore::new(mail::CONNECTIONS),
             webhooks: Webhooks::new(&notify, outbound.for_purpose(CallPurpose::Notices))?,
             retrying: Mutex::default(),
             steps: Semaphore::new(limits::NOTIFY_STEPS),

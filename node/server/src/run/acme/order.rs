@@ -39,7 +39,9 @@ impl HttpClient for Calls {
     ) -> Pin<Box<dyn Future<Output = Result<BytesResponse, Error>> + Send>> {
         let outbound = self.0.clone();
         Box::pin(async move {
-            let (head, body) = request.into_parts();
+            let (mut head, body) = request.into_parts();
+            // The library would name itself instead of the program.
+            head.headers.remove(hyper::header::USER_AGENT);
             let Ok(body) = body.collect().await;
             let url = head.uri.to_string();
             let response = outbound.exchange(head.method, &url, head.headers, body.to_bytes()).await;
