@@ -1,6 +1,7 @@
 //! The core on real processes: these tests need no other program, no root and no quiet machine.
 
 mod accounts {
+    mod colleagues;
     mod directory;
     mod find_people;
     mod impostors;
@@ -13,6 +14,7 @@ mod accounts {
     pub(crate) mod second_factor;
     mod shared_addresses;
     mod staff_list;
+    mod unclaimed;
     mod ways_in;
     mod web_views;
 }
@@ -23,6 +25,8 @@ mod backends {
     mod filters;
     mod incoming_hooks;
     mod lock_screens;
+    mod marketplace;
+    mod notifications;
     mod push;
     mod server_api;
     mod sleeping_phones;
@@ -159,7 +163,7 @@ mod security {
     mod officers;
     mod one_attack;
     mod places;
-    mod side_doors;
+    pub(crate) mod side_doors;
     mod signals;
 }
 

@@ -17,8 +17,16 @@ use uuid::Uuid;
 use super::password_reset::body_of;
 use super::second_factor::text;
 
-const PASSWORD: &str = "correct horse";
+pub(super) const PASSWORD: &str = "correct horse";
 const SIGN_UP: &str = "/v1/account/sign-up";
+
+/// One node that sends mail.
+pub(super) async fn with_mail() -> Result<(TestStage, SlowMailServer)> {
+    let mail = SlowMailServer::start(Duration::ZERO).await?;
+    let settings =
+        format!("\n[notify.mail]\nserver = \"127.0.0.1:{}\"\nfrom = \"chat@bell.example\"\ntls = false\n", mail.port);
+    Ok((TestStage::configured(1, 2, &settings).await?, mail))
+}
 
 pub(crate) async fn staff(stage: &TestStage, command: &str) -> Result<Value> {
     let config = stage.config_file(1);
@@ -27,7 +35,7 @@ pub(crate) async fn staff(stage: &TestStage, command: &str) -> Result<Value> {
     )?)
 }
 
-fn secret_in(link: &str) -> Result<String> {
+pub(super) fn secret_in(link: &str) -> Result<String> {
     Ok(link.split_once("#invitation=").context("a link")?.1.split(['&', '\n']).next().context("a secret")?.to_owned())
 }
 
@@ -43,7 +51,7 @@ async fn post(visitor: &HttpBackend, path: &str, mut form: Value) -> Result<Http
 }
 
 /// Asks for a code, and signs up with it. Returns the first refusal.
-async fn sign_up(
+pub(super) async fn sign_up(
     visitor: &HttpBackend,
     mail: &SlowMailServer,
     invitation: Option<&str>,
@@ -54,8 +62,9 @@ async fn sign_up(
     if asked.status != 200 {
         return Ok(asked);
     }
-    let body = body_of(&mail.texts().pop().context("a mail")?)?;
-    let code = body.lines().find(|line| line.len() == 9 && line.contains('-')).with_context(|| body.clone())?;
+    // A notice about an account may arrive after the code.
+    let bodies = mail.texts().iter().map(|mail| Ok(body_of(mail)? + "\n")).collect::<Result<String>>()?;
+    let code = bodies.lines().rfind(|line| line.len() == 9 && line.contains('-')).with_context(|| bodies.clone())?;
     form["name"] = "New Comer".into();
     form["password"] = PASSWORD.into();
     form["code"] = "AAAA-AAAA".into();
@@ -65,7 +74,7 @@ async fn sign_up(
 }
 
 /// Logs the user in, and returns the names of the groups.
-async fn groups_after_login(stage: &TestStage, backend: &HttpBackend, user: &str) -> Result<Vec<String>> {
+pub(super) async fn groups_after_login(stage: &TestStage, backend: &HttpBackend, user: &str) -> Result<Vec<String>> {
     let (_, hello) = login(stage, 1, &Uuid::now_v7().to_string(), password(user, PASSWORD)).await?;
     let user = text(&hello["user"]).with_context(|| hello.to_string())?;
     until("the device is noted", async || {
@@ -82,10 +91,7 @@ async fn groups_after_login(stage: &TestStage, backend: &HttpBackend, user: &str
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn colleagues_and_a_client_come_in_with_confirmed_addresses() -> Result<()> {
-    let mail = SlowMailServer::start(Duration::ZERO).await?;
-    let settings =
-        format!("\n[notify.mail]\nserver = \"127.0.0.1:{}\"\nfrom = \"chat@bell.example\"\ntls = false\n", mail.port);
-    let stage = TestStage::configured(1, 2, &settings).await?;
+    let (stage, mail) = with_mail().await?;
     let backend = HttpBackend::of(&stage, 1).await?;
     let visitor = backend.with_key("");
     let boss = json!({"user": "boss", "password": PASSWORD, "mail_address": "boss@bell.example"});

@@ -65,6 +65,7 @@ async fn story(scene: &mut Scene) -> Result<()> {
         accounts::forgotten_password,
         talk::pictures,
         talk::live_room,
+        talk::reports,
         talk::deferred_by_backend,
         calls::make,
         office::level_7,

@@ -162,6 +162,7 @@ pub(super) async fn team(scene: &Scene) -> Result<()> {
     scene.run(&format!("hooks incoming add main {group} --name Monitor")).await;
     scene.run(&format!("invitation add --limited --group {group} --uses 2")).await;
     scene.run("app set shop --title Shop --logo= --meeting-url https://meet.bell.example/{room}").await;
+    scene.run("app set main --show-emails on --members-add-guests off").await;
     Ok(())
 }
 

@@ -35,6 +35,11 @@ pub(super) async fn copy(scene: &Scene) -> Result<()> {
         let foreign = scene.words_of(HELD.name).into_iter().filter(|word| word.is_in(&copy));
         scene.check_none(format_args!("the copy of {name} has words of a stranger"), foreign);
     }
+    let of_reporter = own_copy(scene, WITNESS).await?.text();
+    for word in scene.words_of(MEMBER.name).iter().filter(|word| word.is_reported()) {
+        scene.check(word.is_in(&shown), "moderators do not see what was reported");
+        scene.check(!word.is_in(&of_reporter), "a reporter's copy has a recalled message");
+    }
     Ok(())
 }
 
@@ -93,7 +98,10 @@ pub(super) async fn hold(scene: &mut Scene) -> Result<()> {
     all_is_there(scene, "the user").await?;
     Box::pin(destroy_as_others(scene, &HELD)).await?;
     all_is_there(scene, "the owner, the backend and retention").await?;
-    scene.note(calls::are_in(scene, &disclosure(scene, name).await?));
+    let disclosed = disclosure(scene, name).await?;
+    scene.note(calls::are_in(scene, &disclosed));
+    let lost = scene.words_of(name).into_iter().filter(|word| word.is_reported() && !word.is_in(&disclosed.text()));
+    scene.check_none("gone under a hold, with its report", lost);
     let mut user = scene.user(name).await?;
     let request = json!({"type": "ask_right", "request": Uuid::now_v7(), "right": "deletion", "auth": user.auth()?});
     user.does(request).await?;

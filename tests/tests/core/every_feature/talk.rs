@@ -74,6 +74,19 @@ pub(super) async fn live_room(scene: &Scene) -> Result<()> {
     Ok(())
 }
 
+/// It needs feature level 9. After the recall, only the report has the word.
+pub(super) async fn reports(scene: &Scene) -> Result<()> {
+    let mut witness = scene.user(WITNESS).await?;
+    for party in &PARTIES {
+        let mut author = scene.user(party.name).await?;
+        let at = format!("g:{}", party.group);
+        let seq = author.sends(json!({"to": {"group": party.group}, "body": plain("<ReportedMessage>")})).await?;
+        witness.does(json!({"type": "report", "conversation": at, "seq": seq})).await?;
+        author.does(json!({"type": "recall", "conversation": at, "seq": seq})).await?;
+    }
+    Ok(())
+}
+
 pub(super) async fn parties(scene: &Scene) -> Result<()> {
     for party in &PARTIES {
         let consent = json!({

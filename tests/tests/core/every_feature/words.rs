@@ -34,6 +34,10 @@ impl MarkedWord {
         self.field == "thumbnail"
     }
 
+    pub(super) fn is_reported(&self) -> bool {
+        self.kept_by == "ReportedMessage"
+    }
+
     /// Lists name these types for what others wrote, which is no excuse for a user's own messages.
     pub(super) fn is_own_content(&self) -> bool {
         self.is_own && CONTENT.contains(&self.kept_by.as_str())

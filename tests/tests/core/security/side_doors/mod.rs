@@ -17,21 +17,21 @@ use uuid::Uuid;
 const SETTINGS: &str = "\n[calls]\nrelay_only = \"never\"\n";
 
 /// A connected user, who keeps all that the service has pushed.
-struct DoorUser {
+pub(crate) struct DoorUser {
     name: String,
     raw: Raw,
     pushed: Vec<Value>,
 }
 
 impl DoorUser {
-    async fn new(stage: &TestStage, name: &str) -> Result<Self> {
+    pub(crate) async fn new(stage: &TestStage, name: &str) -> Result<Self> {
         let raw = stage.logged_in(name, "phone", 1).await?;
         let mut user = Self { name: name.to_owned(), raw, pushed: Vec::new() };
         user.does(json!({"type": "resume"})).await?;
         Ok(user)
     }
 
-    async fn asks(&mut self, mut request: Value) -> Result<Value> {
+    pub(crate) async fn asks(&mut self, mut request: Value) -> Result<Value> {
         request["id"] = 7.into();
         self.raw.text(request.to_string()).await?;
         loop {
@@ -43,19 +43,19 @@ impl DoorUser {
         }
     }
 
-    async fn does(&mut self, request: Value) -> Result<Value> {
+    pub(crate) async fn does(&mut self, request: Value) -> Result<Value> {
         let answer = self.asks(request.clone()).await?;
         ensure!(answer["type"] != "error", "{} asks {request}: {answer}", self.name);
         Ok(answer)
     }
 
-    async fn says(&mut self, to: &Value, text: &str) -> Result<Value> {
+    pub(crate) async fn says(&mut self, to: &Value, text: &str) -> Result<Value> {
         let body = json!({"kind": "text", "text": text});
         Ok(self.does(json!({"type": "send", "to": to, "client_msg_id": Uuid::now_v7(), "body": body})).await?["seq"]
             .take())
     }
 
-    async fn creates(&mut self, kind: &str, members: &[&str]) -> Result<Uuid> {
+    pub(crate) async fn creates(&mut self, kind: &str, members: &[&str]) -> Result<Uuid> {
         let group = Uuid::now_v7();
         self.does(json!({"type": "create_group", "group": group, "name": "Bells", "kind": kind, "members": members}))
             .await?;
