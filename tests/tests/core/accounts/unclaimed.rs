@@ -110,22 +110,20 @@ async fn no_account_with_another_way_in_or_a_doubtful_address_is_claimed() -> Re
 
     let link = secret_in(text(&staff(&stage, "invitation add --uses 20").await?["link"])?)?;
     let config = stage.config_file(1);
-    let mailboxes = "used password deactivated blocked bot staff changed unvouched typed shared linked".split(' ');
-    for (number, mailbox) in (1..).zip(mailboxes) {
-        let visitor = backend.with_key("").from([127, 0, 1, number].into());
+    for mailbox in "used password deactivated blocked bot staff changed unvouched typed shared linked".split(' ') {
+        let advice =
+            if mailbox == "deactivated" { "reactivate that account" } else { "add that account to the groups" };
+        refused(&["invitation", "add", "--mail", &address(mailbox), "--config", &config], 5, advice).await?;
+    }
+    // A sign-up asks the same function, and costs a proof of work.
+    let visitor = backend.with_key("");
+    for (mailbox, advice) in [("unvouched", "log in with it"), ("deactivated", "is deactivated")] {
         let answer = sign_up(&visitor, &mail, Some(&link), &address(mailbox)).await?;
-        let (to_visitor, to_staff) = match mailbox {
-            "deactivated" => ("is deactivated", "reactivate that account"),
-            _ => ("log in with it", "add that account to the groups"),
-        };
-        let is_refused = answer.name() == "account_exists" && text(&answer.body["message"])?.contains(to_visitor);
-        ensure!(is_refused, "{mailbox}: {answer:?}");
-        refused(&["invitation", "add", "--mail", &address(mailbox), "--config", &config], 5, to_staff).await?;
+        ensure!(answer.name() == "account_exists" && text(&answer.body["message"])?.contains(advice), "{answer:?}");
     }
     let accounts = backend.get("/v1/users").await?;
     let with_password = accounts["users"].as_array().context("users")?.iter().filter(|it| it["has_password"] == true);
     assert_eq!(with_password.map(|account| &account["user"]).collect::<Vec<_>>(), ["password"]);
-    let claimed = sign_up(&backend.with_key(""), &mail, Some(&link), &address("free")).await?;
-    assert_eq!(claimed.body["user"], "free", "{claimed:?}");
+    assert_eq!(staff(&stage, "invitation add --mail free@acme.example").await?["claims"], "free");
     Ok(())
 }

@@ -47,7 +47,7 @@ async fn moderators_read_what_was_reported_until_the_review_ends_or_the_author_i
     seller.does(burning).await?;
     let change = |kind: &str, seq: u64| json!({"type": kind, "conversation": CHAT, "seq": seq});
     let edit = |seq: u64, text: &str| json!({"type": "edit", "conversation": CHAT, "seq": seq, "client_msg_id": Uuid::now_v7(), "body": plain(text)});
-    seller.does(edit(4, "secret demand")).await?;
+    seller.does(edit(4, "a demand")).await?;
     for seq in 1..=5 {
         buyer.does(change("report", seq)).await?;
     }
@@ -64,7 +64,7 @@ async fn moderators_read_what_was_reported_until_the_review_ends_or_the_author_i
         json!(["rude", null, null, null]),
         json!(["thanks", "secret fraud", true, null]),
         json!([null, "secret threat", null, true]),
-        json!(["sorry", "secret demand", true, null]),
+        json!(["sorry", "a demand", true, null]),
         json!([null, "secret insult", null, true]),
     ];
     assert_eq!(reports(&backend).await?, expected);
@@ -86,6 +86,7 @@ async fn moderators_read_what_was_reported_until_the_review_ends_or_the_author_i
     assert_eq!(reports(&backend).await?, expected);
 
     erase(&stage, &backend, "seller").await?;
+    until("the node has destroyed his key", async || Ok(reports(&backend).await?[0][0].is_null())).await?;
     let left = reports(&backend).await?;
     ensure!(left.len() == 5 && left.iter().all(|row| row[0].is_null() && row[1].is_null()), "{left:?}");
     Ok(())
