@@ -8,7 +8,7 @@ use super::progress::ImportProgress;
 use crate::app::{is_reserved, is_system, system_user};
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
-use crate::group::{GroupChange, GroupSettings};
+use crate::group::{GroupChange, GroupSettings, PINS_ATTRIBUTE};
 use crate::ids::{ClientMsgId, UserId};
 use crate::import::{ImportContent, ImportItem, item_id};
 use crate::level::{LATE_MEMBERS, since};
@@ -62,6 +62,9 @@ fn create<V: View>(
     settings: &GroupSettings,
 ) -> ApplyResult<(), V> {
     require(text::check_name(name).is_ok() && is_valid(settings), ErrorCode::InvalidField)?;
+    // Earlier releases refuse this key.
+    let is_known = overlay.level >= crate::level::GROUP_SETUP || !settings.attributes.contains_key(PINS_ATTRIBUTE);
+    require(is_known, ErrorCode::InvalidField)?;
     let mut settings = settings.clone();
     settings.admins.clear();
     settings.permissions.clear();

@@ -26,6 +26,7 @@ pub(crate) fn register<V: View>(
     let stored: Option<PushRegistration> = work.load(&key)?;
     let Some(target) = target else {
         if stored.is_some() {
+            remove_replaced(work, app, user, device)?;
             remove(work, app, user, key)?;
         }
         return Ok(done(stored.is_none()));
@@ -107,43 +108,41 @@ pub(crate) fn remove_revoked<V: View>(
     which: &Revoked,
 ) -> ApplyResult<(), V> {
     let prefix = key::pushes(app, user);
-    let mut staying = Vec::new();
-    let mut ended = Vec::new();
-    for (key, value) in work.scan(&prefix, limits::USER_DEVICES)? {
-        let device = key.get(prefix.len()..).and_then(|id| DeviceId::new(std::str::from_utf8(id).ok()?).ok());
-        match device {
-            Some(device) if !which.ends(&device) => {
-                staying.push((device, PushRegistration::from_bytes(&value).since_ms))
-            }
-            device => ended.push((key, device)),
+    for (key, _) in work.scan(&prefix, limits::USER_DEVICES)? {
+        let device = device_of(&key, &prefix);
+        if device.as_ref().is_none_or(|device| which.ends(device)) {
+            device.iter().try_for_each(|device| remove_replaced(work, app, user, device))?;
+            remove(work, app, user, key)?;
         }
-    }
-    for (key, device) in ended {
-        if let Some(device) = device.filter(|_| work.level >= since::REINSTALLED_APPS) {
-            remove_replaced(work, app, user, &device, &staying)?;
-        }
-        remove(work, app, user, key)?;
     }
     Ok(())
 }
 
+fn device_of(key: &[u8], prefix: &[u8]) -> Option<DeviceId> {
+    DeviceId::new(std::str::from_utf8(key.get(prefix.len()..)?).ok()?).ok()
+}
+
 /// Removes the registrations of earlier installations of the device's app: they have the same addresses, and were not
-/// used since the device first appeared. `others` has the devices with the times of their registrations.
+/// used since the device first appeared.
 fn remove_replaced<V: View>(
     work: &mut Overlay<'_, V>,
     app: &AppId,
     user: &UserId,
     device: &DeviceId,
-    others: &[(DeviceId, u64)],
 ) -> ApplyResult<(), V> {
+    if work.level < since::REINSTALLED_APPS {
+        return Ok(());
+    }
     let addresses_key = |device: &DeviceId| key::push_addresses(app, user, device.as_str().as_bytes());
     let Some(addresses) = work.load::<PushAddresses>(&addresses_key(device))? else { return Ok(()) };
     let Some(Device { first_seen_ms, .. }) = work.load(&key::device(app, user, device))? else { return Ok(()) };
-    for (other, registered_ms) in others {
-        let login_ms = work.load::<Device>(&key::device(app, user, other))?.map_or(0, |known| known.last_login_ms);
-        let is_same = work.load::<PushAddresses>(&addresses_key(other))?.as_ref() == Some(&addresses);
-        if is_same && login_ms.max(*registered_ms) <= first_seen_ms {
-            remove(work, app, user, key::push(app, user, other))?;
+    let prefix = key::pushes(app, user);
+    for (key, value) in work.scan(&prefix, limits::USER_DEVICES)? {
+        let Some(other) = device_of(&key, &prefix).filter(|other| other != device) else { continue };
+        let login_ms = work.load::<Device>(&key::device(app, user, &other))?.map_or(0, |known| known.last_login_ms);
+        let is_same = work.load::<PushAddresses>(&addresses_key(&other))?.as_ref() == Some(&addresses);
+        if is_same && login_ms.max(PushRegistration::from_bytes(&value).since_ms) <= first_seen_ms {
+            remove(work, app, user, key)?;
         }
     }
     Ok(())

@@ -559,6 +559,7 @@ impl SessionContext {
             caller: identity.clone(),
             ip: self.connection.client.ip,
             device: device.clone(),
+            platform: self.visitor.borrow().device.as_ref().map(|device| device.platform.clone()).unwrap_or_default(),
             token: token.get(),
             device_flags: *device_flags,
             since_ms: *since_ms,

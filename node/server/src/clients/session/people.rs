@@ -43,7 +43,8 @@ pub(super) fn find(text: String, group: Option<GroupId>, limit: Option<usize>) -
             // Everybody is found by a complete id, also a stranger.
             let by_id: Vec<UserId> =
                 users.iter().filter(|user| user.as_str().eq_ignore_ascii_case(text.trim())).cloned().collect();
-            let UserStandings { limited, apps, addresses } = reader.standings(&users, &reader.strangers(&by_id)?)?;
+            let (strangers, unchecked) = reader.strangers_and_unchecked(&by_id)?;
+            let UserStandings { limited, apps, addresses } = reader.standings(&users, &strangers, &unchecked)?;
             Ok(encode(&ServerFrame::People { re, people, more, limited, apps, addresses }))
         };
         reader.gather(read).await

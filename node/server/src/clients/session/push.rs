@@ -90,15 +90,10 @@ async fn take_over(reader: &SessionReader, target: &Value) -> Result<Option<Vec<
     let Identity { app, user } = &*reader.caller;
     let cluster = &reader.cluster;
     let addresses = owners::address_hashes(target);
-    let own = |home: &ShardView| {
-        let device = query::device(home, app, user, &reader.device);
-        Ok((query::push_addresses(home, app, user, &reader.device)?, device?))
-    };
-    let (known, device) = read_fresh(cluster, cluster.home_shard(app, user), own).await?;
-    let platform =
-        device.map(|it| reader.services.texts.open(app, user, TextKind::Platform(&reader.device), &it.platform));
+    let own = |home: &ShardView| query::push_addresses(home, app, user, &reader.device);
+    let known = read_fresh(cluster, cluster.home_shard(app, user), own).await?;
     let mut indexed = addresses.clone();
-    indexed.extend(owners::address_on_platform(target, &platform.unwrap_or_default()));
+    indexed.extend(owners::address_on_platform(target, &reader.platform));
     let is_repeated = known == indexed;
     let owners = |view: &ShardView| {
         addresses.iter().map(|address| query::push_owners(view, app, address)).collect::<Result<Vec<_>, _>>()

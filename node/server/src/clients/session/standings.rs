@@ -19,8 +19,14 @@ pub(super) struct UserStandings {
 }
 
 impl SessionReader {
-    /// `strangers` are left out, unless everybody can find them in the app's directory.
-    pub(super) fn standings(&self, users: &[UserId], strangers: &[UserId]) -> Result<UserStandings, ErrorCode> {
+    /// Unless everybody can be found in the app's directory, `strangers` are left out, and so are the addresses of the
+    /// `unchecked`, who may be strangers.
+    pub(super) fn standings(
+        &self,
+        users: &[UserId],
+        strangers: &[UserId],
+        unchecked: &[UserId],
+    ) -> Result<UserStandings, ErrorCode> {
         let app = &self.caller.app;
         let meta = self.view(ShardId::META)?;
         let has_directory = apps::has_directory(&meta, app).map_err(internal)?;
@@ -30,7 +36,7 @@ impl SessionReader {
             let home = self.view(self.cluster.home_shard(app, user))?;
             let kind = query::account_kind(&home, app, user);
             let mut address = None;
-            if shows_addresses {
+            if shows_addresses && (has_directory || !unchecked.contains(user)) {
                 let erasure = query::erasure(&home, app, user);
                 let stored = query::mail_address(&home, app, user).map_err(internal)?;
                 // The profile is hidden too while an erasure can be cancelled.

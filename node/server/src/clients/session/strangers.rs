@@ -6,18 +6,18 @@ use chat::limits;
 
 /// Returns those of `users` with whom `reader` shares no conversation. `listed` are the reader's conversations, and
 /// `is_member` checks the membership in a group. Users of one group are mostly requested together, so each of them
-/// costs one check. If there are too many checks, the remaining users do not count as strangers.
+/// costs one check. Returns the users who were not checked, because there were too many checks, after the strangers.
 pub(super) fn strangers<E>(
     reader: &UserId,
     users: &[UserId],
     listed: Vec<ConversationId>,
     mut is_member: impl FnMut(&ConversationId, &UserId) -> Result<bool, E>,
-) -> Result<Vec<UserId>, E> {
+) -> Result<(Vec<UserId>, Vec<UserId>), E> {
     let (mut groups, private): (Vec<_>, Vec<_>) =
         listed.into_iter().partition(|conversation| matches!(conversation, ConversationId::Group(_)));
     let mut strangers = Vec::new();
     let mut checks = 0;
-    for user in users.iter().filter(|user| *user != reader) {
+    for (place, user) in users.iter().enumerate().filter(|(_, user)| *user != reader) {
         if private.iter().any(|conversation| conversation.peer_of(reader) == Some(user)) {
             continue;
         }
@@ -25,7 +25,7 @@ pub(super) fn strangers<E>(
         for (index, group) in groups.iter().enumerate() {
             checks += 1;
             if checks > limits::STRANGER_LOOKS {
-                return Ok(strangers);
+                return Ok((strangers, users[place..].to_vec()));
             }
             if is_member(group, user)? {
                 common = Some(index);
@@ -38,7 +38,7 @@ pub(super) fn strangers<E>(
             None => strangers.push(user.clone()),
         }
     }
-    Ok(strangers)
+    Ok((strangers, Vec::new()))
 }
 
 #[cfg(test)]
@@ -68,7 +68,7 @@ mod tests {
             looks += 1;
             Ok::<_, Infallible>(*group_of == group(2) && *who != user("mallory"))
         };
-        assert_eq!(strangers(&alice, &users, listed, in_second), Ok(vec![user("mallory")]));
+        assert_eq!(strangers(&alice, &users, listed, in_second), Ok((vec![user("mallory")], vec![])));
         assert_eq!(looks, 2 + 1 + 1 + 2, "the group of the first user is checked first for the others");
     }
 
@@ -77,6 +77,6 @@ mod tests {
         let listed = (0..limits::STRANGER_LOOKS as u128 / 2).map(group).collect();
         let users: Vec<UserId> = (0..10).map(|n| user(&format!("u{n}"))).collect();
         let found = strangers(&user("alice"), &users, listed, |_, _| Ok::<_, Infallible>(false)).unwrap();
-        assert_eq!(found, users[..2]);
+        assert_eq!(found, (users[..2].to_vec(), users[2..].to_vec()));
     }
 }

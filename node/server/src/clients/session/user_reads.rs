@@ -72,9 +72,9 @@ impl SessionReader {
                 apps::is_deactivated(&reader.view(reader.cluster.home_shard(app, user))?, app, user).map_err(internal)
             });
             // Detection ignores strangers that cannot be determined.
-            let strangers = reader.strangers(&users);
-            let standings = reader.standings(&users, strangers.as_deref().unwrap_or(&users));
-            let strangers = strangers.unwrap_or_default();
+            let (strangers, unchecked) =
+                reader.strangers_and_unchecked(&users).unwrap_or_else(|_| (Vec::new(), users.clone()));
+            let standings = reader.standings(&users, &strangers, &unchecked);
             let deactivated = users.iter().zip(states?).filter(|(user, is_so)| *is_so && !strangers.contains(user));
             let deactivated = deactivated.map(|(user, _)| user.clone()).collect();
             let profiles = profiles?.into_iter().flatten().collect();
@@ -112,6 +112,10 @@ impl SessionReader {
     /// Those of `users` who are neither contacts of the reader nor share a conversation with the reader, as far as this
     /// node knows.
     pub(super) fn strangers(&self, users: &[UserId]) -> Result<Vec<UserId>, ErrorCode> {
+        Ok(self.strangers_and_unchecked(users)?.0)
+    }
+
+    pub(super) fn strangers_and_unchecked(&self, users: &[UserId]) -> Result<(Vec<UserId>, Vec<UserId>), ErrorCode> {
         let Identity { app, user: reader } = &*self.caller;
         let home = self.view(self.cluster.home_shard(app, reader))?;
         let others = read_all(users.iter().filter(|user| *user != reader), |user| {
@@ -123,7 +127,7 @@ impl SessionReader {
         })?;
         let others: Vec<UserId> = others.into_iter().flatten().collect();
         if others.is_empty() {
-            return Ok(others);
+            return Ok(Default::default());
         }
         let listed = query::conversations(&home, app, reader, None, limits::LISTED_AT_ONCE).map_err(internal)?;
         let mut missed = None;
