@@ -16,22 +16,23 @@ pub(crate) fn id_or_address(text: &str) -> Result<UserId, Error> {
     UserId::deserialize_login(text.into_deserializer())
 }
 
-/// An address that several accounts have means the only active one.
+/// An address that several accounts have names none of them: a leaver and a successor must not be mixed up.
 pub(crate) async fn find_user(at: &AdminTarget, app: &AppId, named: UserId) -> Result<UserId, CommandFailure> {
     let Some(address) = named.as_mail_address() else { return Ok(named) };
     let page = at.client()?.list_users(app, &json!({ "limit": limits::API_USERS, "search": address })).await?;
     let has_address = |user: &&Value| user["mail_address"].as_str().is_some_and(|own| own.to_lowercase() == address);
-    let mut holders: Vec<&Value> = page["users"].as_array().into_iter().flatten().filter(has_address).collect();
-    let is_shared = holders.len() > 1;
-    holders.retain(|user| !is_shared || user["active"] == true);
-    if let [one] = holders[..]
-        && let Some(user) = one["user"].as_str().and_then(|id| UserId::new(id).ok())
-    {
-        return Ok(user);
-    }
-    let message = match is_shared {
-        true => format!("several users have the address {address}: name one by its id"),
-        false => format!("no user of app {app} has the address {address}"),
+    let found = page["users"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let holders: Vec<&str> = found.iter().filter(has_address).filter_map(|user| user["user"].as_str()).collect();
+    let message = match holders[..] {
+        [one] => {
+            return UserId::new(one)
+                .map_err(|error| CommandFailure::new(Code::Argument, Exit::Failed, error.to_string()));
+        }
+        [] if found.iter().any(|user| user["whole"] == true) => {
+            format!("it is not certain who has the address {address}: name the user by id")
+        }
+        [] => format!("no user of app {app} has the address {address}"),
+        _ => format!("several users have the address {address}: name one by its id ({})", holders.join(", ")),
     };
     let list = format!("campanile user list{} --app {app} --search {}", at.options(), shell_quoted(address));
     Err(CommandFailure::new(Code::Argument, Exit::Usage, message).next(list))

@@ -21,6 +21,9 @@ use super::services::Services;
 use crate::messaging::conversation::{ActionFailure, RequestOrder, new_backend_session};
 use crate::messaging::router::ConversationRequest;
 
+/// The beginning of the ids that sign-up chooses.
+pub(super) const NEWCOMER_PREFIX: &str = "u-";
+
 /// `may_be_first`: the user has not used the device before.
 pub(super) async fn join_first_groups(
     services: &Services,
@@ -85,8 +88,11 @@ async fn first_groups(cluster: &Cluster, Identity { app, user }: &Identity) -> R
     let invitations = read_fresh(cluster, ShardId::META, |meta| team::invitations(meta, app)).await?;
     let mark = newcomer_mark(user);
     // An attempt with another invitation may have failed after it took a use. Its groups are not for this account.
+    // A claimed account keeps its kind. Only a link for any colleague does not let such a guest in.
+    let is_claimed = !user.as_str().starts_with(NEWCOMER_PREFIX);
     let own = invitations.into_iter().map(|(_, invitation)| invitation).filter(|invitation| {
-        invitation.taken.contains(&mark) && invitation.is_limited == (kind == AccountKind::Limited)
+        let is_meant = is_claimed && (invitation.is_limited || invitation.address.is_some());
+        invitation.taken.contains(&mark) && (is_meant || invitation.is_limited == (kind == AccountKind::Limited))
     });
     let welcome = settings.welcome_groups.into_iter().filter(|_| kind == AccountKind::Person);
     Ok(own.flat_map(|invitation| invitation.groups).chain(welcome).collect())

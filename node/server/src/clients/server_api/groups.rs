@@ -499,7 +499,7 @@ pub(super) async fn list_members(
             let nickname = nickname(&call.services().texts, &view, (app, &conversation, &user))?;
             let muted_until_ms = (member.muted_until_ms > now_ms).then_some(member.muted_until_ms);
             let name = profile_name(call, cluster, &user);
-            let account = if call.staff.is_some() { User::find(call, cluster, &user)? } else { None };
+            let account = if call.staff.is_some() { User::find(call, cluster, &user, "")? } else { None };
             Ok::<_, StorageError>(Member {
                 user,
                 role: member.role,

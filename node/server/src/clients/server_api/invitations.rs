@@ -13,6 +13,7 @@ use chat::state::{apps, query, team};
 use chat::team::{
     INVITATION_USES, INVITATIONS, Invitation, InvitationMaker, NEWCOMER_GROUPS, TeamCommand, newcomer_mark,
 };
+use chat::user::AccountKind;
 use chat::{limits, text};
 use cluster::ShardView;
 use node_base::apps::quota;
@@ -29,12 +30,10 @@ use super::call::{ApiCall, read_all, storage_problem, view};
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use super::unclaimed::{self, AddressAccount};
-use crate::clients::newcomers::first_missing_group;
+use crate::clients::newcomers::{NEWCOMER_PREFIX, first_missing_group};
 use crate::people::access::makers::GrantMakers;
 use crate::people::notify::SendError;
 
-/// The beginning of the ids that sign-up chooses.
-pub(super) const NEWCOMER_PREFIX: &str = "u-";
 /// In apps up to this size, the list of invitations also names the imported accounts that were claimed.
 const READ_ACCOUNTS: u64 = 20_000;
 const DAY_MS: u64 = 24 * 3_600 * 1_000;
@@ -209,12 +208,13 @@ pub(super) async fn add_invitation(
     let address = new.mail_address.as_deref().map(|text| mail_address::read(text.trim())).transpose();
     let address = address.map_err(|reason| invalid(reason.replacen("address", "mail_address", 1)))?;
     let written = address.as_ref().map(ToString::to_string);
-    let claims = match &written {
-        Some(address) => Box::pin(claimed_account(&call, address)).await?,
-        None => None,
+    let (claims, kind) = match &written {
+        Some(address) => Box::pin(claimed_account(&call, address)).await?.unzip(),
+        None => (None, None),
     };
+    let is_guest = kind.map_or(new.limited, |kind| kind == AccountKind::Limited);
     let groups = NewcomerGroups::for_staff(&call, new.groups.iter().copied().collect()).await?;
-    let leads_into = groups.map(|groups| groups.of(&new.groups, new.limited));
+    let leads_into = groups.map(|groups| groups.of(&new.groups, is_guest));
     let secret = ApiSecret::generate().map_err(|_| ErrorCode::Internal)?;
     let id = secret.id.clone();
     let expires_ms = unix_ms() + new.lifetime_ms.unwrap_or(USUAL_LIFETIME_MS);
@@ -249,10 +249,10 @@ pub(super) async fn add_invitation(
 }
 
 /// The imported account that the invited person will get. Other accounts of the address refuse the invitation.
-async fn claimed_account(call: &ApiCall, address: &str) -> Result<Option<UserId>, ApiProblem> {
+async fn claimed_account(call: &ApiCall, address: &str) -> Result<Option<(UserId, AccountKind)>, ApiProblem> {
     let message = match unclaimed::account_of(call.services(), &call.app, address).await? {
         AddressAccount::None => return Ok(None),
-        AddressAccount::Unclaimed(user) => return Ok(Some(user)),
+        AddressAccount::Unclaimed(user, kind) => return Ok(Some((user, kind))),
         AddressAccount::Deactivated(user) => {
             format!("user {user} has this mail address, and is deactivated: reactivate that account")
         }

@@ -6,7 +6,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use chat::app::system_user;
 use chat::command::{Command, ConversationCommand, Outcome};
 use chat::errors::ErrorCode;
-use chat::event::ReportedMessage;
+use chat::event::{Event, ReportedMessage};
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::query::{self, ReviewPosition, StoredReview};
@@ -77,7 +77,7 @@ pub(crate) struct Review {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     edited: bool,
-    /// The reported message was recalled, or has expired.
+    /// The reported message was recalled, has expired, or is deleted.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     recalled: bool,
@@ -215,20 +215,18 @@ fn to_review(
             }
         }
         StoredReview::Reported((conversation, by, seq), report) => {
-            let span = history.events(app, &conversation, seq, 1, usize::MAX).map_err(history_problem)?;
+            let shown = reported_event(history, app, &conversation, seq)?;
+            let edited = shown.as_ref().and_then(ShownEvent::annotation).is_some_and(|it| !it.edits.is_empty());
             let reader = system_user();
-            let now_ms = unix_ms();
-            let event = span.events.first().filter(|event| event.seq() == seq);
-            let annotation = event.and_then(ShownEvent::annotation);
-            let edited = annotation.is_some_and(|annotation| !annotation.edits.is_empty());
-            let recalled = event.is_none() || annotation.is_some_and(|annotation| annotation.recalled.is_some());
-            let event = event.map(|event| history.encoder().show(event, &Viewer::backend(&reader, now_ms)));
+            let event = shown.as_ref().map(|event| history.encoder().show(event, &Viewer::backend(&reader, unix_ms())));
             let (author, body) = match event.transpose().map_err(history_problem)?.map(|event| event.content) {
                 Some(EventContent::Message { from, body, .. }) => (Some(from), body),
                 _ => (None, None),
             };
-            let (reported_author, reported_body) = reported_message(history, app, &conversation, &by, seq)?.unzip();
-            let reported_body = reported_body.filter(|reported| Some(reported) != body.as_ref());
+            let recalled = body.is_none();
+            let current = shown.as_ref().and_then(ShownEvent::as_reported).filter(|_| !recalled).map(|it| it.id);
+            let (reported_author, reported_body) =
+                changed_message(history, app, (&conversation, &by, seq), current)?.unzip();
             let author = author.or(reported_author);
             let text = history.encoder().join_text(app, &conversation, &by, &report.text);
             let key = ReviewKey::Reported(conversation.clone(), by.clone(), seq);
@@ -247,7 +245,7 @@ fn to_review(
                 reported_body,
                 edited,
                 recalled,
-                seq: Some(seq),
+                seq: Some(shown.as_ref().map_or(seq, ShownEvent::seq)),
                 by: Some(by),
                 text,
             }
@@ -255,18 +253,35 @@ fn to_review(
     })
 }
 
-/// The author and the body that a report has kept. `None` once the author is erased. Blocks on storage.
-fn reported_message(
+/// The message that a report is about. A report of an edit is about the edited message. Blocks on storage.
+fn reported_event(
     history: &HistoryReader,
     app: &AppId,
     conversation: &ConversationId,
-    by: &UserId,
     seq: u64,
+) -> Result<Option<ShownEvent>, ApiProblem> {
+    let span = history.events(app, conversation, seq, 1, usize::MAX).map_err(history_problem)?;
+    let shown = span.events.into_iter().next().filter(|shown| shown.seq() == seq);
+    match shown.as_ref().map(|shown| &shown.event.event) {
+        Some(Event::Edited { target, .. }) => reported_event(history, app, conversation, *target),
+        _ => Ok(shown),
+    }
+}
+
+/// The author and the body that a report has kept, unless the message still has that body, whose id is `current`. `None`
+/// once the author is erased. Blocks on storage.
+fn changed_message(
+    history: &HistoryReader,
+    app: &AppId,
+    (conversation, by, seq): (&ConversationId, &UserId, u64),
+    current: Option<ClientMsgId>,
 ) -> Result<Option<(UserId, Body)>, ApiProblem> {
     let cluster = history.cluster();
     let view = view(cluster, cluster.conversation_shard(app, conversation)).map_err(storage_problem)?;
     let kept = query::reported_message(&view, app, conversation, by, seq).map_err(storage_problem)?;
-    let Some(ReportedMessage { author, id, body, .. }) = kept else { return Ok(None) };
+    let Some(ReportedMessage { author, id, body, .. }) = kept.filter(|kept| Some(kept.id) != current) else {
+        return Ok(None);
+    };
     let body = history.encoder().held_body(app, conversation, (&author, id), &body).map_err(history_problem)?;
     Ok(body.map(|body| (author, body)))
 }

@@ -40,10 +40,11 @@ use storage::TextKind;
 use uuid::Uuid;
 
 use super::call::Api;
-use super::invitations::{NEWCOMER_PREFIX, address_hash};
+use super::invitations::address_hash;
 use super::sessionless::{self, attempt_error, login_error, plain_error, respond};
 use super::unclaimed::{self, AddressAccount};
 use crate::clients::credentials::{self, AttemptRefusal, StatelessChallenge};
+use crate::clients::newcomers::NEWCOMER_PREFIX;
 use crate::clients::services::Services;
 use crate::people::access::makers::GrantMakers;
 use crate::people::containment::in_force;
@@ -301,7 +302,12 @@ async fn make_account(services: &Services, visitor: &Visitor, form: &SignUpForm)
     if let Some(address) = &address {
         match Box::pin(unclaimed::account_of(services, &form.app, address)).await.map_err(plain_error)? {
             AddressAccount::None => {}
-            AddressAccount::Unclaimed(user) => return Box::pin(claim(services, visitor, form, right, user)).await,
+            AddressAccount::Unclaimed(user, _) => {
+                if right.invitation.is_none() {
+                    Box::pin(require_not_banned(services, &form.app, address)).await?;
+                }
+                return Box::pin(claim(services, visitor, form, right, user)).await;
+            }
             AddressAccount::Deactivated(_) => return Err(login_error((ErrorCode::AccountExists, IS_DEACTIVATED))),
             AddressAccount::InUse(_) => return Err(login_error((ErrorCode::AccountExists, HAS_ACCOUNT))),
         }

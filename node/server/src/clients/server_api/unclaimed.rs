@@ -1,12 +1,13 @@
 //! Imported accounts that nobody has used yet. Their owners claim them by signing up with a proved mail address.
 
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, UserId};
+use chat::ids::{AppId, ShardId, UserId};
 use chat::state::query;
 use chat::user::AccountKind;
 use cluster::ShardView;
 use node_auth::Identity;
 use node_auth::directory::AppAccounts;
+use node_auth::identity::is_in_domains;
 use node_base::fresh_read::read_fresh;
 
 use crate::clients::services::Services;
@@ -14,7 +15,7 @@ use crate::clients::services::Services;
 /// The account that a mail address has.
 pub(super) enum AddressAccount {
     None,
-    Unclaimed(UserId),
+    Unclaimed(UserId, AccountKind),
     Deactivated(UserId),
     InUse(UserId),
 }
@@ -37,18 +38,30 @@ pub(super) async fn account_of(services: &Services, app: &AppId, address: &str) 
     // An address that somebody only typed in opens no account, and neither does one that has another way in.
     let has_no_login = !first.has_password && !first.has_factor && first.directory.is_none();
     let is_claimable = active.len() == 1 && first.has_vouched_address(address) && has_no_login;
-    let is_unclaimed = is_claimable && is_unused(services, Identity { app: app.clone(), user: user.clone() }).await?;
-    Ok(if is_unclaimed { AddressAccount::Unclaimed(user) } else { AddressAccount::InUse(user) })
+    let identity = Identity { app: app.clone(), user: user.clone() };
+    let kind = if is_claimable && is_imported(services, app, address).await? {
+        kind_if_unused(services, identity).await?
+    } else {
+        None
+    };
+    Ok(kind.map_or(AddressAccount::InUse(user.clone()), |kind| AddressAccount::Unclaimed(user, kind)))
 }
 
-async fn is_unused(services: &Services, identity: Identity) -> Result<bool, ErrorCode> {
+/// Outside the app's named domains, only an import vouches for an address. Inside, a directory or a provider is the way in.
+async fn is_imported(services: &Services, app: &AppId, address: &str) -> Result<bool, ErrorCode> {
+    let domains = read_fresh(&services.cluster, ShardId::META, |meta| query::app_domains(meta, app)).await?;
+    Ok(!is_in_domains(address, &domains))
+}
+
+async fn kind_if_unused(services: &Services, identity: Identity) -> Result<Option<AccountKind>, ErrorCode> {
     let Identity { app, user } = &identity;
     let read = |home: &ShardView| {
         let kind = query::account_kind(home, app, user);
         let last_seen = query::last_seen(home, app, user);
         let has_no_device = query::devices(home, app, user)?.is_empty();
-        Ok(has_no_device && last_seen?.is_none() && matches!(kind?, AccountKind::Person | AccountKind::Limited))
+        let is_unused = has_no_device && last_seen?.is_none();
+        Ok(Some(kind?).filter(|kind| is_unused && matches!(kind, AccountKind::Person | AccountKind::Limited)))
     };
-    let is_unused = read_fresh(&services.cluster, services.cluster.home_shard(app, user), read).await?;
-    Ok(is_unused && !services.containments.keeps_out(&identity))
+    let kind = read_fresh(&services.cluster, services.cluster.home_shard(app, user), read).await?;
+    Ok(kind.filter(|_| !services.containments.keeps_out(&identity)))
 }

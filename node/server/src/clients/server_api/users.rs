@@ -300,7 +300,7 @@ pub(crate) struct User {
     pub(super) kind: AccountKind,
     /// The address itself is not returned.
     has_mail_address: bool,
-    /// Only for staff.
+    /// Only for the app's admins, and for other staff who have searched for this very address.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(ignore)]
     pub(super) mail_address: Option<String>,
@@ -319,14 +319,25 @@ pub(crate) struct User {
 
 impl User {
     /// Returns `None` for a user without an account.
-    pub(super) fn find(call: &ApiCall, cluster: &Cluster, user: &UserId) -> Result<Option<Self>, StorageError> {
+    pub(super) fn find(
+        call: &ApiCall,
+        cluster: &Cluster,
+        user: &UserId,
+        searched: &str,
+    ) -> Result<Option<Self>, StorageError> {
         let home = view(cluster, cluster.home_shard(&call.app, user))?;
         let account = query::account(&home, &call.app, user)?;
-        account.map(|account| Self::read(call, &home, user.clone(), &account)).transpose()
+        account.map(|account| Self::read(call, &home, user.clone(), &account, searched)).transpose()
     }
 
     /// Reads the rest of the account in the user's home shard.
-    fn read(call: &ApiCall, home: &ShardView, user: UserId, account: &Account) -> Result<Self, StorageError> {
+    fn read(
+        call: &ApiCall,
+        home: &ShardView,
+        user: UserId,
+        account: &Account,
+        searched: &str,
+    ) -> Result<Self, StorageError> {
         let app: &AppId = &call.app;
         let texts = &call.services().texts;
         let name = texts.profile_name(home, app, &user);
@@ -338,6 +349,7 @@ impl User {
         let mail_address = mail_address?;
         let shown_address = mail_address.as_ref().filter(|_| call.staff.is_some());
         let shown_address = shown_address.map(|sealed| texts.open(app, &user, TextKind::MailAddress, sealed));
+        let is_admin = call.staff.as_ref().is_some_and(|staff| staff.reads_messages);
         Ok(Self {
             name: name?,
             user,
@@ -346,7 +358,8 @@ impl User {
             has_password: account.password.is_some(),
             kind: kind?,
             has_mail_address: mail_address.is_some(),
-            mail_address: shown_address.filter(|address| !address.is_empty()),
+            mail_address: shown_address
+                .filter(|address| !address.is_empty() && (is_admin || address.to_lowercase() == searched)),
             last_seen_ms: last_seen_ms?,
             directory: link?.map(|link| link.directory.to_string()),
             whole: false,
@@ -360,7 +373,7 @@ impl User {
 pub(super) async fn get_user(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<User>, ApiProblem> {
     let read = |home: &ShardView| {
         let account = query::account(home, &call.app, &user)?;
-        account.map(|account| User::read(&call, home, user.clone(), &account)).transpose()
+        account.map(|account| User::read(&call, home, user.clone(), &account, "")).transpose()
     };
     Ok(web::Json(call.read_home(&user, read).await?.ok_or(ErrorCode::UserNotFound)?))
 }
@@ -433,7 +446,7 @@ async fn read_page(call: &ApiCall, after: Option<UserId>, limit: usize) -> Resul
         accounts.truncate(limit);
         let users = read_all(accounts, |(user, account)| {
             let home = view(cluster, cluster.home_shard(&call.app, &user))?;
-            User::read(call, &home, user, &account)
+            User::read(call, &home, user, &account, "")
         })?;
         Ok(UserPage { users, more })
     });
@@ -442,11 +455,12 @@ async fn read_page(call: &ApiCall, after: Option<UserId>, limit: usize) -> Resul
 
 /// Finds users by name, id or mail address.
 async fn find_users(call: &ApiCall, text: String, skip: usize, limit: usize) -> Result<UserPage, ApiProblem> {
+    let searched = text.trim().to_lowercase();
     let query = SearchQuery { text, scope: SearchScope::Staff, limit: skip + limit };
     let FoundUsers { users, more } = call.services().user_search.find(&call.app, query).await?;
     let page = call.gather(move |call, cluster| {
         let found = read_all(users.iter().skip(skip), |FoundUser { user, fit, .. }| {
-            let found = User::find(call, cluster, user)?;
+            let found = User::find(call, cluster, user, &searched)?;
             Ok::<_, StorageError>(found.map(|found| User { whole: *fit == Match::Whole, ..found }))
         })?;
         Ok(UserPage { users: found.into_iter().flatten().collect(), more })

@@ -93,7 +93,11 @@ async fn take_over(reader: &SessionReader, target: &Value) -> Result<Option<Vec<
     let own = |home: &ShardView| query::push_addresses(home, app, user, &reader.device);
     let known = read_fresh(cluster, cluster.home_shard(app, user), own).await?;
     let mut indexed = addresses.clone();
-    indexed.extend(owners::address_on_platform(target, &reader.platform));
+    if let Some(on_platform) = owners::address_on_platform(target, &reader.platform)
+        && !is_connected_elsewhere(reader, &on_platform).await?
+    {
+        indexed.push(on_platform);
+    }
     let is_repeated = known == indexed;
     let owners = |view: &ShardView| {
         addresses.iter().map(|address| query::push_owners(view, app, address)).collect::<Result<Vec<_>, _>>()
@@ -115,4 +119,17 @@ async fn take_over(reader: &SessionReader, target: &Value) -> Result<Option<Vec<
         }
     }
     Ok((!is_repeated).then_some(indexed))
+}
+
+/// Returns true if another device of the user with this address is connected. It is no earlier installation then.
+async fn is_connected_elsewhere(reader: &SessionReader, address: &[u8; 16]) -> Result<bool, ErrorCode> {
+    let Identity { app, user } = &*reader.caller;
+    let owners = |home: &ShardView| query::push_owners(home, app, address);
+    let mut others = read_fresh(&reader.cluster, reader.cluster.home_shard(app, user), owners).await?;
+    others.retain(|owner| owner.user == *user && owner.device != *reader.device);
+    if others.is_empty() {
+        return Ok(false);
+    }
+    let connected = reader.services.connected_devices.devices_of(app, std::slice::from_ref(user)).await;
+    Ok(connected.get(user).is_some_and(|devices| others.iter().any(|other| devices.contains(&other.device))))
 }

@@ -127,7 +127,9 @@ impl MessagePreparer {
             return PreparedRequest::Answer(reply, self.find_sent(&actor, id).ok_or(failure));
         }
         if let ConversationAction::Report { seq, text } = action {
-            action = match Box::pin(super::target::with_reported_message(&self.history, &self.key, seq, text)).await {
+            action = match Box::pin(super::target::with_reported_message(&self.history, &self.key, &actor, seq, text))
+                .await
+            {
                 Ok(action) => action,
                 Err(failure) => return PreparedRequest::Answer(reply, Err(failure)),
             };

@@ -127,6 +127,7 @@ impl TargetEvent {
 pub(super) async fn with_reported_message(
     history: &HistoryReader,
     key: &ConversationKey,
+    actor: &UserId,
     seq: u64,
     text: String,
 ) -> Result<ConversationAction, ActionFailure> {
@@ -135,10 +136,21 @@ pub(super) async fn with_reported_message(
     }
     let history = history.clone();
     let ConversationKey { app, conversation } = key.clone();
-    let read = tokio::task::spawn_blocking(move || history.events(&app, &conversation, seq, 1, usize::MAX));
-    let span = read.await.map_err(|_| ActionFailure::Internal)?.map_err(|_| ActionFailure::Unavailable)?;
-    Ok(match span.events.first().filter(|shown| shown.seq() == seq).and_then(ShownEvent::as_reported) {
-        Some(message) => ConversationAction::ReportWith { seq, text, message: Box::new(message) },
+    let actor = actor.clone();
+    let read = tokio::task::spawn_blocking(move || {
+        let span = history.events(&app, &conversation, seq, 1, usize::MAX)?;
+        let shown = span.events.first().filter(|shown| shown.seq() == seq);
+        let Some(message) = shown.and_then(ShownEvent::as_reported) else { return Ok(None) };
+        let cluster = history.cluster();
+        let view = cluster.view(cluster.conversation_shard(&app, &conversation)).ok_or(HistoryError::NoShard)?;
+        // The author has edited the message since the user's first report. So this is a report of that edit.
+        let earlier = query::reported_message(&view, &app, &conversation, &actor, seq)?;
+        let edit = shown.and_then(|shown| shown.annotation()?.edits.last());
+        let edit = edit.filter(|_| earlier.is_some_and(|earlier| earlier.id != message.id));
+        Ok::<_, HistoryError>(Some((edit.map_or(seq, |edit| edit.seq), Box::new(message))))
+    });
+    Ok(match read.await.map_err(|_| ActionFailure::Internal)?.map_err(|_| ActionFailure::Unavailable)? {
+        Some((seq, message)) => ConversationAction::ReportWith { seq, text, message },
         None => ConversationAction::Report { seq, text },
     })
 }

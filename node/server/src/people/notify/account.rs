@@ -12,7 +12,7 @@ use security::incident::Draft;
 use uuid::Uuid;
 
 use super::mail::OutgoingMail;
-use super::mail_queue::{MailState, QueuedMail};
+use super::mail_queue::{Addressee, MailState, QueuedMail};
 use super::tell::Reader;
 use super::{Notifier, NotifierInner, SendError};
 
@@ -80,7 +80,9 @@ impl Notifier {
         let draft = self
             .draft(app, &Reader::default(), template, texts)
             .map_err(|code| SendError::retryable(code.message()))?;
-        self.0.send_mail(QueuedMail { mail: OutgoingMail::new(to, draft), until_ms, user: None }).await
+        self.0
+            .send_mail(QueuedMail { mail: OutgoingMail::new(to, draft), until_ms, addressee: Addressee::Anybody })
+            .await
     }
 
     fn draft(
@@ -113,7 +115,7 @@ impl AccountNotice {
                     let queued = QueuedMail {
                         mail: OutgoingMail::new(address, draft),
                         until_ms: u64::MAX,
-                        user: Some(identity),
+                        addressee: Addressee::User(identity),
                     };
                     inner.deliver_mail(&queued, &mut None).await.is_ok()
                 }

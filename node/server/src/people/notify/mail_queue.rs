@@ -18,8 +18,8 @@ use super::{NotifierInner, SendError, SendOutcome};
 pub(super) const WAITING_MAILS: usize = 10_000;
 /// The time for which a mail is kept at most.
 pub(super) const MAIL_LIFE_MS: u64 = 24 * 3_600 * 1_000;
-/// The time for which a caller waits for the first attempt.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// The time for which a caller waits for the first attempt. It ends before the deadline of the caller's request.
+const PATIENCE: Duration = Duration::from_secs(10);
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// A mail whose last answer is missing may have arrived. Its copies have one id, but not every mailbox drops them.
@@ -29,8 +29,16 @@ pub(super) struct QueuedMail {
     pub(super) mail: OutgoingMail,
     /// It is of no use after this time, for example because its link has expired.
     pub(super) until_ms: u64,
-    /// The mail ends with this user's erasure.
-    pub(super) user: Option<Identity>,
+    pub(super) addressee: Addressee,
+}
+
+/// Decides whether a mail that has waited may still be sent.
+pub(super) enum Addressee {
+    Anybody,
+    /// The mail ends with the user's erasure.
+    User(Identity),
+    /// It opens the account, so it also ends when the account gets another address.
+    Mailbox(Identity),
 }
 
 /// A mail after its first attempt.
@@ -69,10 +77,21 @@ impl NotifierInner {
         }
     }
 
+    async fn is_still_for(&self, addressee: &Addressee, mail: &OutgoingMail) -> bool {
+        match addressee {
+            Addressee::Anybody => true,
+            Addressee::User(Identity { app, user }) => !Texts::new(self.vault.clone()).is_erased(app, user),
+            Addressee::Mailbox(Identity { app, user }) => {
+                let reader = self.reader(app, user).await.ok().flatten();
+                reader.is_some_and(|reader| reader.address.as_ref() == Some(&mail.to))
+            }
+        }
+    }
+
     /// Ends when the mail leaves the queue. `first` is told if the first attempt fails, and another will follow.
     pub(super) async fn deliver_mail(
         &self,
-        QueuedMail { mail, until_ms, user }: &QueuedMail,
+        QueuedMail { mail, until_ms, addressee }: &QueuedMail,
         first: &mut Option<FirstAttempt>,
     ) -> Result<(), SendError> {
         let mailer = self.mail.as_ref().ok_or_else(|| SendError::permanent("there is no mail server"))?;
@@ -84,10 +103,11 @@ impl NotifierInner {
         loop {
             let turn = self.mail_turns.acquire().await;
             if unix_ms() > until_ms {
-                return Err(SendError::retryable("the mail has waited too long for the mail server"));
+                let reason = "the mail has waited too long for the mail server".to_owned();
+                return Err(SendError { reason, retry: unanswered == 0 });
             }
-            if user.as_ref().is_some_and(|it| Texts::new(self.vault.clone()).is_erased(&it.app, &it.user)) {
-                return Err(SendError::permanent("the recipient was erased"));
+            if !self.is_still_for(addressee, mail).await {
+                return Err(SendError::permanent("the recipient was erased, or has another address"));
             }
             let why = match mailer.send(mail, &self.once, &mark).await {
                 Ok(SendOutcome::Sent | SendOutcome::SentBefore) => return Ok(()),
@@ -103,7 +123,7 @@ impl NotifierInner {
                 return Err(SendError::permanent(why));
             }
             if unix_ms() + pause.as_millis() as u64 > until_ms {
-                return Err(SendError::retryable(why));
+                return Err(SendError { reason: why, retry: unanswered == 0 });
             }
             if pause == FIRST_PAUSE {
                 tracing::warn!(event = "mail_missed", why, "cannot send a mail, will retry");

@@ -22,7 +22,7 @@ use super::audience::addresses;
 use super::away::{AwayMailer, MissedMessages};
 use super::drafts::LANGUAGES;
 use super::mail::OutgoingMail;
-use super::mail_queue::{MailState, QueuedMail};
+use super::mail_queue::{Addressee, MailState, QueuedMail};
 use super::once::NoticeMark;
 use super::tell::Reader;
 use super::{Notifier, NotifierInner, SendError};
@@ -43,8 +43,11 @@ impl NotifierInner {
         for to in to {
             for address in addresses(to) {
                 if self.mail.is_some() {
-                    let queued =
-                        QueuedMail { mail: OutgoingMail::new(address, draft.clone()), until_ms: u64::MAX, user: None };
+                    let queued = QueuedMail {
+                        mail: OutgoingMail::new(address, draft.clone()),
+                        until_ms: u64::MAX,
+                        addressee: Addressee::Anybody,
+                    };
                     sent.push(self.send_mail(queued).await.map(drop));
                 }
             }
@@ -81,8 +84,8 @@ impl Notifier {
             }
         };
         let mail = OutgoingMail { to: address, draft, unsubscribe };
-        let user = Some(Identity { app: missed.app.clone(), user: missed.user.clone() });
-        let queued = QueuedMail { mail, until_ms: unix_ms() + AWAY_MAIL_LIFE_MS, user };
+        let addressee = Addressee::User(Identity { app: missed.app.clone(), user: missed.user.clone() });
+        let queued = QueuedMail { mail, until_ms: unix_ms() + AWAY_MAIL_LIFE_MS, addressee };
         inner.deliver_mail(&queued, &mut None).await.inspect_err(|SendError { reason, retry }| {
             tracing::warn!(event = "away_mail_missed", app = %missed.app, why = reason, again = retry, "cannot send the mail about missed messages");
         })
@@ -176,7 +179,11 @@ impl Notifier {
             vec![("app", inner.app_name(&identity.app)), ("link", link.to_owned()), ("until", display_utc(until_ms))];
         let draft = inner.render_for(&reader, template, texts)?;
         let Some(address) = reader.address.filter(|_| inner.mail.is_some()) else { return Ok(None) };
-        let queued = QueuedMail { mail: OutgoingMail::new(address, draft), until_ms, user: Some(identity.clone()) };
+        let queued = QueuedMail {
+            mail: OutgoingMail::new(address, draft),
+            until_ms,
+            addressee: Addressee::Mailbox(identity.clone()),
+        };
         inner.send_mail(queued).await.map(Some).map_err(|error| error.reason)
     }
 
@@ -211,9 +218,9 @@ impl Notifier {
         let draft = inner.render_for(&reader, "login_question", texts)?;
         let sent = match reader.address.filter(|_| inner.mail.is_some()) {
             Some(address) => {
-                let user = Some(Identity { app: app.clone(), user: user.clone() });
+                let addressee = Addressee::User(Identity { app: app.clone(), user: user.clone() });
                 inner
-                    .send_mail(QueuedMail { mail: OutgoingMail::new(address, draft), until_ms: u64::MAX, user })
+                    .send_mail(QueuedMail { mail: OutgoingMail::new(address, draft), until_ms: u64::MAX, addressee })
                     .await
                     .map(drop)
             }

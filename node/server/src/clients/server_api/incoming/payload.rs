@@ -30,7 +30,8 @@ pub(super) fn read(body: &[u8]) -> Result<(String, Mentions), &'static str> {
     uncolour(&mut record);
     let plain = (record["mrkdwn"] == false).then(|| record["text"].take());
     // Slack's tools ask for this with `link_names`. Those of Mattermost get it there without asking.
-    let finds_calls = record["link_names"] != false && record["link_names"].number() != Some(0);
+    let finds_calls = ![Value::from(false), "false".into()].contains(&record["link_names"])
+        && record["link_names"].number() != Some(0);
     let mut content =
         SlackText::new(record["text"].text(), &HashMap::new(), &mut OwnIds).posted(finds_calls).message(&record);
     if let Some(plain) = plain {
@@ -83,9 +84,9 @@ fn fit(mut text: String) -> String {
         let closing = format!("\n{}", markup::FENCE);
         text.truncate(text.floor_char_boundary(limits::TEXT_BYTES - CUT.len() - closing.len()));
         // A part of an address would lead to another page.
-        let word = text.trim_end_matches(|sign: char| !sign.is_whitespace()).len();
-        if text[word..].contains("://") {
-            text.truncate(word);
+        let word = text.trim_end_matches(|sign: char| sign.is_ascii_graphic() && sign != '"').len();
+        if let Some(scheme_end) = text[word..].rfind("://") {
+            text.truncate(text[..word + scheme_end].trim_end_matches(|sign: char| sign.is_ascii_alphabetic()).len());
         }
         if !text.matches(markup::FENCE).count().is_multiple_of(2) {
             text += &closing;
@@ -292,6 +293,8 @@ mod tests {
 
     #[test]
     fn a_long_text_is_cut_visibly() {
+        let without_spaces = format!("见http://a.example/{}", "错误".repeat(9_000));
+        assert!(text_of(json!({ "text": without_spaces }).to_string()).len() > limits::TEXT_BYTES / 2);
         let text = text_of(json!({ "text": format!("```{}```", "ü log\n".repeat(9_000)) }).to_string());
         assert!(text.len() <= limits::TEXT_BYTES && text.ends_with(&format!("```{CUT}")));
         let text = format!("See https://a.example/{}", "1".repeat(limits::TEXT_BYTES));
