@@ -1,9 +1,7 @@
 // @ts-check
-// A form of the console sends only what it shows, and keeps no choice for the next use.
+// Pickers keep their choices on the screen, and invitations name their groups. forms.test.js submits every form twice.
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { launch } from "../chromium.js";
 import { inspect, newPage } from "../page/browser.js";
@@ -34,7 +32,7 @@ async function api(method, path, data) {
 }
 
 before(async () => {
-  cluster = await startCluster(process.env.CAMPANILE_BIN ?? "", 1, 'private = ["127.0.0.1/32"]');
+  cluster = await startCluster(process.env.CAMPANILE_BIN ?? "", 1);
   browser = await launch();
   await browser.newContext({ ignoreHTTPSErrors: true });
   await api("POST", "/users/import", { users: ["ann", "bo", "cy"].map((user) => ({ user })) });
@@ -64,13 +62,15 @@ async function open(t, place, { options } = DESKS[0]) {
 async function pick(form, name) {
   await form.getByRole("searchbox").fill(name);
   await form.getByRole("searchbox").press("Enter");
-  await form.locator("fieldset label.box:not(:has(:checked))").nth(1).waitFor({ state: "detached" });
+  await form.locator("fieldset .side label.box:not(:has(:checked))").nth(1).waitFor({ state: "detached" });
   await form.getByRole("checkbox", { name }).check();
 }
 
 /** The names beside the ticked boxes of a picker. @param {Locator} form */
 const ticked = (form) =>
-  form.locator("fieldset :checked + span").evaluateAll((all) => all.map((span) => span.firstChild?.textContent));
+  form
+    .locator("fieldset .side :checked + span")
+    .evaluateAll((all) => all.map((span) => span.firstChild?.firstChild?.textContent));
 
 /** What a form would send, and the command below it. @param {Locator} part */
 const contents = (part) =>
@@ -90,9 +90,9 @@ for (const desk of DESKS.slice(0, 2)) {
     for (const [name, history] of Object.entries({ Acme: ALL, Birch: FROM_NOW })) {
       const note = `${name}-${desk.options.locale}`;
       notes.push(note);
-      await form.getByLabel(say("For clients: limited accounts")).check();
+      await form.getByLabel(say("Invite as guests")).check();
       await pick(form, name);
-      await submit(form, { "Note for the list": note, "Days in which it works": "3" }, "Make the invitation");
+      await submit(form, { Note: note, "Expires after (days)": "3" }, "Invite");
       const row = page.getByRole("row", { name: note });
       await row.waitFor();
       const { invitations } = await api("GET", "/invitations");
@@ -106,23 +106,23 @@ for (const desk of DESKS.slice(0, 2)) {
     await inspect(page, "two invitations");
 
     await page.getByRole("row", { name: notes[0] }).getByRole("link", { name: "Acme" }).click();
-    const into = desk.part(page, "Invitations of new people");
+    const into = desk.part(page, "Invitations for new people");
     const row = into.getByRole("row", { name: notes[0] });
     await row.waitFor();
     assert.equal(await into.getByRole("row", { name: notes[1] }).count(), 0);
-    await submit(await unfold(row, "Revoke"), {}, "Revoke the link");
+    await submit(await unfold(row, "Revoke"), {}, "Revoke link");
     await row.waitFor({ state: "detached" });
     assert.deepEqual(flaws, []);
   });
 }
 
-const { unfold, submit } = DESKS[0];
+const { go, unfold, submit } = DESKS[0];
 
 test("each picker shows its choices beside the results of another search", async (t) => {
   /** @type {[string, string, string[]][]} */
   const pickers = [
     ["people", "Invite people", ["Acme", "Birch"]],
-    ["people", "Sign-up and first groups", ["Acme", "Birch"]],
+    ["settings", "Sign-up and default groups", ["Acme", "Birch"]],
     ["groups", "New group", ["bo", "cy"]],
     [`groups/main/${ids.Acme}`, "Add members", ["bo", "cy"]],
   ];
@@ -130,7 +130,7 @@ test("each picker shows its choices beside the results of another search", async
     const form = await unfold(await open(t, place), title);
     for (const name of names) await pick(form, name);
     await form.getByRole("searchbox").fill("nothing");
-    await form.getByText(/^No \w+ was found/).waitFor();
+    await form.getByText(/^No \w+ found/).waitFor();
     assert.deepEqual(await ticked(form), names, title);
   }
 });
@@ -138,8 +138,8 @@ test("each picker shows its choices beside the results of another search", async
 test("the saved groups for newcomers are shown, also those that a search would not find", async (t) => {
   cluster.run(["app", "set", "main", ...["Acme", "Cedar", "Dune"].flatMap((name) => ["--welcome-group", name])]);
   await api("DELETE", `/groups/${ids.Dune}`);
-  const page = await open(t, "people");
-  const form = await unfold(page, "Sign-up and first groups");
+  const page = await open(t, "settings");
+  const form = await unfold(page, "Sign-up and default groups");
   await form.getByRole("checkbox", { name: "Case 0" }).waitFor();
   assert.deepEqual(await ticked(form), ["Acme", "Cedar"]);
   await form.getByRole("checkbox", { name: "Acme" }).uncheck();
@@ -147,38 +147,18 @@ test("the saved groups for newcomers are shown, also those that a search would n
   await page.getByText("Saved").waitFor();
   assert.deepEqual((await api("GET", "")).settings.team.welcome_groups, [ids.Cedar]);
 
+  await go(page, "People");
   const inviting = await unfold(page, "Invite people");
-  await submit(inviting, {}, "Make the invitation");
+  await submit(inviting, {}, "Invite");
   assert.equal(await inviting.locator(".secret li").innerText(), `Cedar ${ALL}`);
 });
 
-test("the forms that stay on the screen with a secret are empty afterwards", async (t) => {
-  const backend = createServer((_, response) => response.end()).listen(0, "127.0.0.1");
-  t.after(() => backend.close().closeAllConnections());
-  await once(backend, "listening");
-  /** @type {[string, string, Record<string, string>, string][]} */
-  const forms = [
-    ["apps/main", "Add an API key", { Name: "shop" }, "Make a key"],
-    ["apps/main", "Add a webhook", { Id: "crm", Address: `http://127.0.0.1:${Object(backend.address()).port}` }, "Add"],
-    [`groups/main/${ids.Acme}`, "Let a tool post here", { "Name of its messages' author": "CI" }, "Make the address"],
-    ["people", "Add a person", { "Full name": "Di Roy" }, "Add the person"],
-  ];
-  for (const [place, title, fields, verb] of forms) {
-    const form = await unfold(await open(t, place), title);
-    const empty = await contents(form);
-    for (const box of await form.getByRole("checkbox").all()) await box.check();
-    await submit(form, fields, verb);
-    await form.locator(".secret").waitFor();
-    assert.deepEqual(await contents(form), empty, title);
-  }
-});
-
 test("a logo is saved once, and the chat's name stays in its field", async (t) => {
-  const page = await open(t, "people");
+  const page = await open(t, "settings");
   const form = await unfold(page, "Name and logo");
   const buffer = await page.locator(".home svg").screenshot();
   await form.getByLabel("Logo", { exact: true }).setInputFiles({ name: "bell.png", mimeType: "image/png", buffer });
-  await submit(form, { "Name of the chat": "Bells" }, "Save");
+  await submit(form, { "Team name": "Bells" }, "Save");
   await page.getByText("Saved").waitFor();
   assert.equal((await contents(form)).command, "campanile app set main --title Bells");
 });

@@ -105,12 +105,12 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
   const { options, say, button, go, look, part, unfold, submit } = desk;
   const root = await signIn(cluster.token, options);
   await go(root.page, "Staff");
-  await unfold(root.page, "Add a staff member");
+  await unfold(root.page, "Add staff member");
   for (const role of ["security", "privacy"])
     await root.page.getByRole("checkbox", { name: new RegExp(`^${say(role)}`) }).check();
-  await submit(root.page, { Name: "ann" }, "Make the account");
+  await submit(root.page, { Name: "ann" }, "Create account");
   const token = await root.page.locator(".secret code").textContent();
-  await root.page.getByRole("button", { name: say("Sign out {name}", { name: "root" }) }).click();
+  await root.page.getByRole("button", { name: say("Log out {name}", { name: "root" }) }).click();
 
   // One of the attacker's stolen passwords is bob's.
   assert.equal(await tryPassword(cluster.clients, "127.0.0.9", "bob", PASSWORD), "hello");
@@ -118,7 +118,7 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
     await tryPassword(cluster.clients, "127.0.0.9", `stranger-${number}`, `guess ${number}`);
 
   const { page, problems } = await signIn(token ?? "", options);
-  const waiting = page.getByRole("link", { name: say("{name} waits for a decision", { name: "" }).trim() });
+  const waiting = page.getByRole("link", { name: say("{name} needs a decision", { name: "" }).trim() });
   await waiting.waitFor();
   await look(page, "the overview");
   await waiting.click();
@@ -129,13 +129,13 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
   await submit(decision, { Reason: "bob's password is known to others" }, "Approve");
   await decision.waitFor({ state: "detached" });
 
-  const notice = await unfold(page, "Write to them");
+  const notice = await unfold(page, "Write notice");
   assert.match(await notice.getByLabel(say("Users")).inputValue(), /bob/);
   const text = await notice.locator("textarea[name=body_en]").elementHandle();
   await page.waitForFunction((area) => area && "value" in area && area.value, text);
-  for (const way of ["Mail", "Notification"]) await notice.getByRole("checkbox", { name: say(way) }).uncheck();
+  for (const way of ["Email", "Push notification"]) await notice.getByRole("checkbox", { name: say(way) }).uncheck();
   await notice.locator("input[name=subject_en]").fill("Your password is known to others");
-  await submit(notice, {}, "Tell them");
+  await submit(notice, {}, "Send notice");
   await page
     .getByRole("status")
     .getByText(say(desk.options.locale === "en" ? "1 notices were sent" : "{1} notices were sent", { 1: 1 }))
@@ -144,10 +144,10 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
 
   await submit(page, {}, "Draft all reports");
   const report = await unfold(page, "gdpr33");
-  await report.getByText(say("Words are missing here:")).waitFor();
+  await report.getByText(say("Still to fill in:")).waitFor();
   assert.match(await report.getByRole("textbox", { name: say("Text") }).inputValue(), /DRAFT|草稿/);
 
-  const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download the evidence")]);
+  const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download evidence")]);
   const file = join(cluster.dir, download.suggestedFilename());
   await download.saveAs(file);
   execFileSync(/** @type {string} */ (binary), ["evidence", "verify", file]);
@@ -155,17 +155,17 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
   await page.reload();
   const moveTo = async (/** @type {string} */ stage) => {
     await page.getByLabel(say("Next stage")).selectOption(stage);
-    await submit(page, { Reason: "done" }, "Go on");
+    await submit(page, { Reason: "done" }, "Change stage");
     await page.locator(".title .badge", { hasText: say(stage) }).waitFor();
   };
   for (const stage of ["eradicated", "recovered", "reviewed"]) await moveTo(stage);
-  const owed = part(page, "Owed");
+  const owed = part(page, "Obligations");
   for (let left = await owed.locator("tbody tr").count(); left > 0; left--) {
-    await submit(await unfold(owed, "It is done"), { "What proves it": "letter of today" }, "It is done");
+    await submit(await unfold(owed, "Mark as done"), { Reference: "letter of today" }, "Mark as done");
     await page.waitForFunction((count) => document.querySelectorAll('input[name="reference"]').length < count, left);
   }
   await moveTo("closed");
-  await button(page, "Go on").waitFor({ state: "detached" });
+  await button(page, "Change stage").waitFor({ state: "detached" });
   await look(page, "a closed incident");
   assert.deepEqual(problems, []);
 });
@@ -175,7 +175,7 @@ task("who logged in is found, and a correction is answered", async (desk) => {
   const person = await browser.newPage({ ignoreHTTPSErrors: true, locale: "en" });
   person.setDefaultTimeout(PATIENCE_MS);
   const enter = async () => {
-    await person.getByLabel("User or mail address").fill("carol");
+    await person.locator("input[name=user]").first().fill("carol");
     await person.getByLabel("Password").fill(PASSWORD);
     await person.getByRole("button", { name: "Show my data" }).click();
   };
@@ -190,22 +190,22 @@ task("who logged in is found, and a correction is answered", async (desk) => {
     .waitFor();
 
   const { page, problems } = await signIn(hire("pia", "privacy", "security"), options);
-  await go(page, "Logs");
+  await go(page, "Audit log");
   await submit(page, { Person: "carol", Reason: "she asked who was here" }, "Search");
   const login = `${say("{who} logged in", { who: "carol (main)" })} ${say("from {place}", { place: "127.0.0.1" })}`;
   await page.getByText(login).first().waitFor();
   await look(page, "records of a person");
 
-  await go(page, "People");
+  await go(page, "Privacy");
   const request = page.locator("tr", { hasText: "I am called Carola" });
   // The present name comes late, and would overwrite what is typed meanwhile.
   const asked = new Promise((resolve) => page.route("**/person", resolve, { times: 1 }));
-  const correction = await unfold(request, "Correct it");
+  const correction = await unfold(request, "Correct data");
   const held = await asked;
   assert.ok(await correction.locator("input[name=name]").isDisabled());
   await held.fallback();
-  await correction.getByLabel(say("What {user} reads", { user: "carol" })).fill("It is Carola now");
-  await submit(correction, { Name: "Carola Ñuñez" }, "Correct it and answer");
+  await correction.getByLabel(say("Message to the user")).fill("It is Carola now");
+  await submit(correction, { Name: "Carola Ñuñez" }, "Save and respond");
   await request.waitFor({ state: "detached" });
   await person.reload();
   await enter();
@@ -217,43 +217,44 @@ task("an officer finds a person by name, holds an address back, answers a court 
   const { options, say, go, look, unfold, submit } = desk;
   const { page, problems } = await signIn(hire("olga", "security", "privacy"), options);
   await go(page, "People");
-  await submit(page, { "Name, mail address or id": "nuñez" }, "Find");
-  await desk.part(page, "Users").getByRole("link", { name: "bob" }).waitFor({ state: "detached" });
+  await submit(page, { "Name or email": "nuñez" }, "Search");
+  await desk.part(page, "All people").getByRole("link", { name: "bob" }).waitFor({ state: "detached" });
   await page.getByRole("link", { name: /Carola Ñuñez/ }).click();
   await page.getByRole("heading", { name: "Carola Ñuñez" }).waitFor();
-  await submit(await unfold(page, "Reset the password"), {}, "Reset the password");
+  await submit(await unfold(page, "Reset password"), {}, "Reset password");
   // These roles read no messages, so they get no way into the account.
   await page.getByRole("alert").getByText("app_admin").waitFor();
   await look(page, "a refused reset");
   assert.match(problems.pop(), /^403 .*password\/reset$/);
   assert.equal(await page.locator(".secret code").count(), 0);
 
-  await go(page, "Held back");
-  const block = { "Address or net": "203.0.113.7", Reason: "guesses passwords" };
-  await submit(await unfold(page, "Hold something back"), block, "Hold back");
+  await go(page, "Restrictions");
+  const block = { "IP address or range": "203.0.113.7", Reason: "guesses passwords" };
+  await submit(await unfold(page, "Add restriction"), block, "Restrict");
   const row = page.locator("tr", { hasText: "203.0.113.7" });
   await row.getByText("guesses passwords").waitFor();
-  await submit(await unfold(row, "End now"), {}, "End now");
+  await submit(await unfold(row, "Lift"), {}, "Lift");
   await row.waitFor({ state: "detached" });
 
-  await go(page, "People");
-  const copy = await unfold(page, "Ask for a copy");
+  await go(page, "Privacy");
+  const copy = await unfold(page, "Request disclosure");
   await copy.locator("select[name=to]").selectOption("authority");
   await copy.getByRole("textbox", { name: say("Authority"), exact: true }).fill("District Court");
   await copy.getByRole("checkbox", { name: say("messages") }).check();
+  await copy.locator("input[name=user]").fill("carola ñuñez");
   const order = {
-    "Law that entitles it": "StPO 100j",
-    "Whose data": "carola ñuñez",
-    Case: "12 Js 34/26",
+    "Legal basis": "StPO 100j",
+
+    "Case number": "12 Js 34/26",
     Reason: "a court order",
-    "Who is to open it": "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p",
+    "Recipient's public key": "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p",
   };
-  await submit(copy, order, "Ask for a copy");
+  await submit(copy, order, "Request disclosure");
   await page.getByRole("cell", { name: /District Court.+StPO 100j/ }).waitFor();
   await look(page, "a court's request");
 
-  await go(page, "Promises");
-  const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download the evidence")]);
+  await go(page, "Compliance");
+  const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download evidence")]);
   const file = join(cluster.dir, download.suggestedFilename());
   await download.saveAs(file);
   assert.match(String(execFileSync(/** @type {string} */ (binary), ["evidence", "verify", file])), /records hold/);
@@ -271,17 +272,17 @@ task("a vulnerability is reported, a false alarm ends a block, and a group is ha
 
   const { page, problems } = await signIn(hire("vera", "security", "privacy"), options);
   await go(page, "Incidents");
-  const report = await unfold(page, "Report a vulnerability");
+  const report = await unfold(page, "Report vulnerability");
   await report.getByLabel(say("CVSS score, 0 to 10")).fill("9.8");
-  await report.getByText(say("It has to be repaired within {days} days.", { days: 7 })).waitFor();
-  await submit(report, { "Name of the advisory": "CVE-2026-1234" }, "Report it");
-  await page.getByText(say("Reported. It appears among the open incidents in a moment.")).waitFor();
+  await report.getByText(say("It must be fixed within {days} days.", { days: 7 })).waitFor();
+  await submit(report, { "Advisory ID": "CVE-2026-1234" }, "Submit report");
+  await page.getByText(say("Reported. It will appear under open incidents shortly.")).waitFor();
 
   await go(page, "Groups");
   await page.getByRole("link", { name: "Night shift" }).click();
-  const handOver = await unfold(page, "Give the group to another member");
+  const handOver = await unfold(page, "Transfer ownership");
   await handOver.getByLabel(say("New owner")).selectOption("bob");
-  await submit(handOver, {}, "Make this person the owner");
+  await submit(handOver, {}, "Make owner");
   await part(page, "Owner").getByRole("link", { name: "bob" }).waitFor();
 
   await go(page, "Incidents");
@@ -294,16 +295,16 @@ task("a vulnerability is reported, a false alarm ends a block, and a group is ha
 
   await go(page, "Incidents");
   await page.locator("tr", { hasText: office }).getByRole("link").click();
-  const held = part(page, "Held back").locator("tr", { hasText: office });
+  const held = part(page, "Restrictions").locator("tr", { hasText: office });
   await held.getByRole("cell", { name: say("net_blocked") }).waitFor();
   assert.notEqual(await tryPassword(cluster.clients, office, "dora", PASSWORD, "new-pc"), "hello");
-  await submit(await unfold(page, "False alarm"), { Reason: "old passwords of our office" }, "It was a false alarm");
+  await submit(await unfold(page, "False alarm"), { Reason: "old passwords of our office" }, "Mark as false alarm");
   await page.locator(".title .badge", { hasText: say("false_positive") }).waitFor();
   await held.waitFor({ state: "detached" });
-  await go(page, "Held back");
-  await part(page, "Believed").getByText(office).first().waitFor();
+  await go(page, "Restrictions");
+  await part(page, "Muted alerts").getByText(office).first().waitFor();
   await look(page, "after a false alarm");
-  assert.equal(await part(page, "Now").getByText(office).count(), 0);
+  assert.equal(await part(page, "Active").getByText(office).count(), 0);
   assert.equal(await tryPassword(cluster.clients, office, "dora", PASSWORD, "new-pc"), "hello");
   assert.deepEqual(problems, []);
 });
@@ -313,18 +314,19 @@ task("a leak pauses a copy that waited, and users get the notice that two office
   const dora = await logIn(cluster.clients, "dora", PASSWORD);
   await dora.ask({ type: "ask_right", request: crypto.randomUUID(), right: "access", auth: dora.auth });
   const { page, problems } = await signIn(hire("nina", "security", "privacy"), options);
+  await go(page, "Privacy");
+  await page.getByText(say("No open requests.")).waitFor();
   await go(page, "People");
-  await page.getByText(say("No request waits for an answer.")).waitFor();
-  await submit(page, { "Name, mail address or id": "dora" }, "Find");
-  await desk.part(page, "Users").getByRole("link", { name: "bob" }).waitFor({ state: "detached" });
+  await submit(page, { "Name or email": "dora" }, "Search");
+  await desk.part(page, "All people").getByRole("link", { name: "bob" }).waitFor({ state: "detached" });
   await page.getByRole("link", { name: "dora" }).click();
-  await page.getByText(say("waits for the user to fetch it")).waitFor();
+  await page.getByText(say("ready for the user to download")).waitFor();
 
   await go(page, "Incidents");
-  const leak = { "App, if one is concerned": "main", "What happened": "A laptop with profiles was stolen" };
-  await submit(await unfold(page, "Declare an incident"), leak, "Declare");
+  const leak = { "Affected app (optional)": "main", Description: "A laptop with profiles was stolen" };
+  await submit(await unfold(page, "Declare incident"), leak, "Declare incident");
   const notice = part(page, "notify.announce");
-  await notice.getByText(say("It can be approved once the text has no gaps.")).waitFor();
+  await notice.getByText(say("Complete the text before you approve it.")).waitFor();
   // All users read English, so there is one text.
   const text = {
     Subject: "A laptop was stolen",
@@ -333,11 +335,11 @@ task("a leak pauses a copy that waited, and users get the notice that two office
   await submit(await unfold(notice, "Edit"), text, "Save");
   await notice.getByRole("heading", { name: text.Subject }).waitFor();
   await submit(notice, { Reason: "I wrote it" }, "Approve");
-  await notice.getByText(say("You have approved. Another officer has to approve, too.")).waitFor();
+  await notice.getByText(say("You have approved. A second approval is needed.")).waitFor();
   assert.equal(await button(notice, "Approve").count(), 0);
 
   const second = await signIn(hire("sam", "security"), options);
-  await second.page.getByRole("link", { name: leak["What happened"] }).click();
+  await second.page.getByRole("link", { name: leak.Description }).click();
   const read = part(second.page, "notify.announce");
   await read.getByRole("paragraph").getByText(text.Text).waitFor();
   await look(second.page, "the text to approve");
@@ -346,15 +348,15 @@ task("a leak pauses a copy that waited, and users get the notice that two office
   dora.close();
   assert.equal(body.text, `${text.Subject}\n\n${text.Text}`);
 
-  await go(page, "People");
-  const paused = page.getByText(say("waits until copies are no longer paused"));
+  await go(page, "Privacy");
+  const paused = page.getByText(say("on hold while data exports are paused"));
   await page.locator("tr", { has: paused }).getByRole("link", { name: "dora" }).click();
   await page.getByRole("heading", { name: "dora" }).waitFor();
   await paused.waitFor();
   await look(page, "a paused copy");
-  await go(page, "Logs");
-  await submit(await unfold(page, "Agree"), { "Colleague who needs more": "sam", Reason: "the leak" }, "Agree");
-  await page.getByText(say("Your colleague can read more records on this node for an hour.")).waitFor();
+  await go(page, "Audit log");
+  await submit(await unfold(page, "Approve"), { "Staff member": "sam", Reason: "the leak" }, "Approve");
+  await page.getByText(say("Your colleague has extended access on this node for an hour.")).waitFor();
   assert.deepEqual([...problems, ...second.problems], []);
 });
 
@@ -373,10 +375,10 @@ task("a role requires a second factor, which is set up, used, lost and reset", a
   const token = hire("uma", "auditor");
   const root = (await signIn(cluster.token, options)).page;
   await go(root, "Staff");
-  const roles = await unfold(root, "Require it for roles");
+  const roles = await unfold(root, "Require for roles");
   await roles.getByRole("checkbox", { name: say("auditor") }).check();
   await submit(roles, {}, "Save");
-  await root.getByText(say("These roles require one: {roles}", { roles: say("auditor") })).waitFor();
+  await root.getByText(say("Required for these roles: {roles}", { roles: say("auditor") })).waitFor();
 
   // Browsers make no passkeys for an address without a name.
   const context = await browser.newContext({ ignoreHTTPSErrors: true, colorScheme: "dark", ...options });
@@ -386,21 +388,20 @@ task("a role requires a second factor, which is set up, used, lost and reset", a
   await devTools.send("WebAuthn.enable");
   await devTools.send("WebAuthn.addVirtualAuthenticator", { options: { protocol: "ctap2", transport: "usb" } });
   await page.goto(cluster.console(2).replace("127.0.0.1", "localhost"));
-  const enter = () => submit(page, { "Your token": token }, "Sign in");
-  const signOut = () => page.getByRole("button", { name: say("Sign out {name}", { name: "uma" }) }).click();
-  const confirm = (/** @type {string} */ code) =>
-    submit(page, { "Code from your app, or a recovery code": code }, "Confirm");
+  const enter = () => submit(page, { Token: token }, "Log in");
+  const signOut = () => page.getByRole("button", { name: say("Log out {name}", { name: "uma" }) }).click();
+  const confirm = (/** @type {string} */ code) => submit(page, { "Authenticator or recovery code": code }, "Confirm");
   await enter();
-  await submit(page, {}, "Set up an app");
+  await submit(page, {}, "Set up authenticator app");
   await page.locator("img.qr").waitFor();
   const key = (await part(page, "Authenticator app").locator("code").textContent()) ?? "";
-  await submit(page, { "First code of the app": oneTimeCode(key) }, "Turn it on");
+  await submit(page, { "Code from the app": oneTimeCode(key) }, "Enable");
   await page.locator(".codes").waitFor();
   const recovery = await page.locator(".codes code").allTextContents();
   await look(page, "recovery codes");
   await button(page, "I have saved them").click();
-  await page.getByRole("link", { name: say("Second factor") }).click();
-  await submit(page, { "Name of the device": "Key" }, "Add a passkey");
+  await page.getByRole("link", { name: say("Two-factor authentication") }).click();
+  await submit(page, { "Device name": "Key" }, "Add passkey");
   await page.getByRole("cell", { name: /Key$/ }).waitFor();
   await look(page, "own factors");
 
@@ -410,15 +411,15 @@ task("a role requires a second factor, which is set up, used, lost and reset", a
   await signOut();
   await enter();
   await confirm(oneTimeCode(key, 9));
-  await page.getByText(say("That is wrong, or was used before. Try the next code.")).waitFor();
+  await page.getByText(say("That code is wrong or already used. Try the next one.")).waitFor();
   await confirm(recovery[0]);
   await page.getByText(say("Unused codes: {n}", { n: 9 })).waitFor();
 
   await root.reload();
-  await submit(await unfold(root, "Reset the second factor"), {}, "Reset the second factor");
-  await root.getByText(say("These accounts must set one up: {names}", { names: "uma" })).waitFor();
+  await submit(await unfold(root, "Reset two-factor authentication"), {}, "Reset two-factor authentication");
+  await root.getByText(say("Still to set it up: {names}", { names: "uma" })).waitFor();
   await page.reload();
-  await page.getByText(say("Your role requires a second factor. Set one up to go on.")).waitFor();
+  await page.getByText(say("Your role requires two-factor authentication. Set it up to continue.")).waitFor();
   cluster.run(["staff", "factor", "require", "--none"]);
 });
 
@@ -441,12 +442,13 @@ for (let day = 0; day < days; day++) {
   });
 }
 
+const OF_PEOPLE = ["People", "Groups", "Privacy", "Incidents"];
 const PAGES = {
-  operator: ["Overview", "Incidents", "Promises", "Apps", "Cluster"],
-  security: ["Overview", "Incidents", "Held back", "Logs", "People", "Groups", "Promises", "Apps", "Staff"],
-  privacy: ["Overview", "Incidents", "People", "Groups", "Promises", "Apps"],
-  auditor: ["Overview", "Incidents", "Held back", "Logs", "People", "Groups", "Promises", "Apps", "Cluster", "Staff"],
-  app_admin: ["Incidents", "People", "Groups", "Apps"],
+  operator: ["Overview", "Settings", "Incidents", "Compliance", "Apps", "Cluster"],
+  security: ["Overview", ...OF_PEOPLE, "Restrictions", "Audit log", "Compliance", "Apps", "Staff"],
+  privacy: ["Overview", ...OF_PEOPLE, "Compliance", "Apps"],
+  auditor: ["Overview", ...OF_PEOPLE, "Restrictions", "Audit log", "Compliance", "Apps", "Cluster", "Staff"],
+  app_admin: ["People", "Groups", "Settings", "Privacy", "Incidents", "Apps"],
 };
 
 for (const [role, expected] of Object.entries(PAGES)) {
@@ -484,6 +486,9 @@ for (const [round, options] of SCREENS.slice(0, isFullSize ? 2 : 1).entries()) {
       "people",
       "people/main/carol",
       "groups",
+      "settings",
+      "setup",
+      "privacy",
       "promises",
       "apps",
       "apps/main",
@@ -498,9 +503,8 @@ for (const [round, options] of SCREENS.slice(0, isFullSize ? 2 : 1).entries()) {
       if (options.viewport) assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390, path);
       // @ts-expect-error: what the script defines
       const { violations } = await page.evaluate(() => axe.run({ resultTypes: ["violations"] }));
-      const found = violations.filter((/** @type {any} */ one) => ["serious", "critical"].includes(one.impact));
       assert.deepEqual(
-        found.map(
+        violations.map(
           (/** @type {any} */ one) => `${one.id}: ${one.nodes.map((/** @type {any} */ node) => node.html).join("\n")}`,
         ),
         [],
@@ -513,9 +517,9 @@ for (const [round, options] of SCREENS.slice(0, isFullSize ? 2 : 1).entries()) {
 test("with a node dead, the others' console says so at once", async (t) => {
   cluster.nodes[2].kill("SIGKILL");
   const { page } = await signIn(cluster.token);
-  await page.getByText("Node 3 does not answer").waitFor();
-  await page.getByText("Something is wrong.").waitFor();
-  await page.getByText("No further node may fail now.").waitFor();
+  await page.getByText("Node 3 is not responding").waitFor();
+  await page.getByText("Action required").waitFor();
+  await page.getByText("The cluster cannot tolerate another node failure.").waitFor();
   await page.reload();
   await page.locator("main h1").waitFor();
   const paint = await page.evaluate(() => performance.getEntriesByName("first-contentful-paint")[0]?.startTime);

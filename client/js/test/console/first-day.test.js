@@ -27,19 +27,21 @@ const STAFF = [
 ];
 
 /** @param {Day} day @returns {Promise<Record<string, string>>} The passwords. */
-async function addPeople({ page, say, part, unfold, submit, check }) {
-  await page.getByRole("link", { name: say("Add people") }).click();
-  const one = await unfold(page, "Add a person");
-  const ann = { "Full name": "Berg, Ann", "Mail address": "ann@bell.example" };
-  await submit(one, ann, "Add the person");
-  await one.getByText(say("{who} can log in", { who: "Ann Berg (ann)" })).waitFor();
+async function addPeople({ page, say, go, part, unfold, submit, check }) {
+  await go(page, "People");
+  const one = await unfold(page, "Create account");
+  const ann = { "Full name": "Berg, Ann", Email: "ann@bell.example" };
+  await submit(one, ann, "Create account");
+  await one
+    .getByText(say("{name} can now log in as {login}", { name: "Ann Berg", login: "ann@bell.example" }))
+    .waitFor();
   // A second press must not reset her password.
-  await submit(one, ann, "Add the person");
+  await submit(one, ann, "Create account");
   await one.getByRole("alert").getByText("ann").waitFor();
   assert.equal(await one.locator(".secret").count(), 1);
-  assert.equal(await one.locator(".secret").getByTitle(say("Copy the command")).count(), 0);
+  assert.equal(await one.locator(".secret").getByTitle(say("Copy command")).count(), 0);
 
-  const many = await unfold(page, "Add people from a spreadsheet");
+  const many = await unfold(page, "Import from a spreadsheet");
   const buffer = Buffer.from(STAFF.join("\r\n"), "latin1");
   await many.locator("[type=file]").setInputFiles({ name: "staff.csv", mimeType: "text/csv", buffer });
   await submit(many, {}, "Preview");
@@ -47,18 +49,17 @@ async function addPeople({ page, say, part, unfold, submit, check }) {
   await check("a preview");
   const add = many.getByRole("button", { name: say("Add {n} people", { n: 4 }) });
   const [download] = await Promise.all([page.waitForEvent("download"), add.click()]);
-  await part(page, "Users").getByRole("link", { name: "Jürgen Müller" }).waitFor();
+  await part(page, "All people").getByRole("link", { name: "Jürgen Müller" }).waitFor();
   await submit(many, {}, "Preview");
   await many.getByText(say("There are no new people in this file.")).waitFor();
 
-  await submit(await unfold(page, "Let colleagues find each other"), {}, "Switch on");
-  await page.getByText(say("People can find each other by name.")).waitFor();
+  await go(page, "Settings");
   await submit(
-    await unfold(page, "Notify people while the chat is closed"),
-    { "Your mail address": "it@bell.example" },
-    "Switch on",
+    await unfold(page, "Push notifications"),
+    { "Contact email": "it@bell.example" },
+    "Enable push notifications",
   );
-  await page.getByText(say("Web Push is on. Each person allows notifications on the chat page.")).waitFor();
+  await page.getByText(say("Push notifications are enabled. Each person turns them on in the chat.")).waitFor();
   const rows = (await readFile(await download.path(), "utf8"))
     .replaceAll('"', "")
     .split("\n")
@@ -72,19 +73,19 @@ async function makeGroup({ page, cluster, say, go, unfold, submit, check }) {
   const form = await unfold(page, "New group");
   for (const name of ["Bo Lind", "Cy Tan"]) await form.getByRole("checkbox", { name }).check();
   await check("a new group");
-  await submit(form, { "Name of the group": "Sale" }, "Make the group");
+  await submit(form, { "Group name": "Sale" }, "Create group");
   const adding = await unfold(page, "Add members");
   await adding.getByRole("checkbox", { name: "Jürgen" }).check();
   await check("members");
-  await submit(adding, {}, "Add to the group");
+  await submit(adding, {}, "Add to group");
   const row = (/** @type {string} */ hasText) => page.locator("tr", { hasText });
-  await submit(await unfold(row("Jürgen"), "Change or remove"), {}, "Make an admin");
+  await submit(await unfold(row("Jürgen"), "Manage"), {}, "Make group admin");
   await row("Jürgen").getByText(say("group admin"), { exact: true }).waitFor();
-  await submit(await unfold(row("Cy Tan"), "Change or remove"), {}, "Remove from the group");
+  await submit(await unfold(row("Cy Tan"), "Manage"), {}, "Remove from group");
   await row("Cy Tan").waitFor({ state: "detached" });
-  await submit(await unfold(page, "Rename the group"), { "Name of the group": "Sales" }, "Save");
+  await submit(await unfold(page, "Rename group"), { "Group name": "Sales" }, "Save");
   await page.getByRole("heading", { name: "Sales" }).waitFor();
-  assert.match(cluster.run(["group", "members", "sales"]), /ROLE\nbo .* owner\njm .* admin\n$/);
+  assert.match(cluster.run(["group", "members", "sales"]), /\nbo .* owner.*\njm .* admin.*\n$/);
   return page.url().slice(-36);
 }
 
@@ -176,13 +177,13 @@ for (const desk of DESKS.slice(0, 2)) {
       checkCounts(cluster);
       await page.goto(`${cluster.console(1)}/#/apps/main`);
       await page.getByRole("img", { name: desk.say("Active users") }).waitFor();
-      await desk.unfold(page, "Show the numbers");
+      await desk.unfold(page, "Show as table");
       await check("usage");
       await page.goBack();
-      const ending = await desk.unfold(page, "Dissolve the group");
+      const ending = await desk.unfold(page, "Archive group");
       await ending.getByRole("textbox").fill("Sales");
-      await desk.submit(ending, {}, "Dissolve the group");
-      await page.getByText(desk.say("dissolved"), { exact: true }).waitFor();
+      await desk.submit(ending, {}, "Archive group");
+      await page.getByText(desk.say("archived"), { exact: true }).waitFor();
       await page.close();
       await restart(cluster);
       checkCounts(cluster);

@@ -10,7 +10,7 @@ import { startCluster } from "./cluster.js";
 import { DESKS } from "./officer.js";
 
 const COLLEAGUES = ["Ann Berg", "Bo Lind", "Cy Tan", "Di Roy", "Eli Novak"];
-const { go, look, say, submit, unfold, flaws } = DESKS[0];
+const { go, look, submit, unfold, flaws } = DESKS[0];
 
 const press = (place, name) => place.getByRole("button", { name, exact: true }).click();
 
@@ -18,7 +18,7 @@ async function invite(desk, fields, boxes = []) {
   await go(desk, "People");
   const form = await unfold(desk, "Invite people");
   for (const name of boxes) await form.getByRole("checkbox", { name }).check();
-  await submit(form, fields, "Make the invitation");
+  await submit(form, fields, "Invite");
   return form.locator(".secret code").innerText();
 }
 
@@ -26,12 +26,12 @@ async function signUp({ browser, mails }, link, name, context) {
   const address = `${name.split(" ")[0].toLowerCase()}@bell.example`;
   const page = await newPage(browser, { ignoreHTTPSErrors: true, permissions: ["microphone"], ...context });
   await page.goto(link);
-  await page.getByLabel("Mail address", { exact: true }).fill(address);
-  await press(page, "Send me a code");
+  await page.locator("input[autocomplete=email]:visible").fill(address);
+  await page.keyboard.press("Enter");
   await page.getByLabel("Your name").fill(name);
   await page.getByLabel("Code").fill(/^\w{4}-\w{4}$/m.exec(mails.findLast(({ to }) => to === address).text)[0]);
   await page.getByLabel("New password").fill("seven bells at noon");
-  await press(page, "Create the account");
+  await page.keyboard.press("Enter");
   await page.locator("#me", { hasText: name }).waitFor();
   return page;
 }
@@ -40,20 +40,8 @@ async function makeGroup(desk, name, members) {
   await go(desk, "Groups");
   const form = await unfold(desk, "New group");
   for (const member of members) await form.getByRole("checkbox", { name: member }).check();
-  await submit(form, { "Name of the group": name }, "Make the group");
+  await submit(form, { "Group name": name }, "Create group");
   await desk.getByRole("heading", { name }).waitFor();
-}
-
-async function setUp(desk) {
-  await desk.getByRole("link", { name: say("Add people") }).click();
-  for (const step of ["Let colleagues find each other", "Let colleagues call each other"]) {
-    const form = await unfold(desk, step);
-    await submit(form, {}, "Switch on");
-    await desk.getByText(step).waitFor({ state: "detached" });
-  }
-
-  await submit(await unfold(desk, "Name and logo"), { "Name of the chat": "Bell & Partners" }, "Save");
-  await desk.getByText("Saved").waitFor();
 }
 
 test("one link brings in five colleagues, two call, an alert arrives, and a client finds nobody else", async (t) => {
@@ -66,9 +54,11 @@ test("one link brings in five colleagues, two call, an alert arrives, and a clie
   t.after(() => browser.close());
   const desk = await newPage(browser, { ignoreHTTPSErrors: true });
   await desk.goto(`${cluster.console(1)}/#token=${cluster.token}`);
-  await setUp(desk);
+  const team = { "Team name": "Bell & Partners", "Your name": "Ada Roth", "Your email": "ada@bell.example" };
+  await submit(desk, team, "Set up team");
+  await desk.getByRole("heading", { name: "Your team is ready" }).waitFor();
 
-  const link = await invite(desk, { "Number of people": "5" });
+  const link = await invite(desk, { "Max number of uses": "5" });
   await inspect(desk, "an invitation");
   const pages = [];
   for (const name of COLLEAGUES) pages.push(await signUp({ browser, mails }, link, name));
@@ -83,8 +73,8 @@ test("one link brings in five colleagues, two call, an alert arrives, and a clie
   await press(eli.locator("#call"), "Hang up");
 
   await makeGroup(desk, "Operations", ["Ann Berg", "Bo Lind"]);
-  const tool = await unfold(desk, "Let a tool post here");
-  await submit(tool, { "Name of its messages' author": "Alerts" }, "Make the address");
+  const tool = await unfold(desk, "Add incoming webhook");
+  await submit(tool, { "Display name": "Alerts" }, "Create webhook");
   const data = { attachments: [{ title: "Disk full", title_link: "https://alerts.example/1" }] };
   assert.equal(await (await desk.request.post(await tool.locator(".secret code").innerText(), { data })).text(), "ok");
   await look(desk, "an incoming webhook");
@@ -95,7 +85,7 @@ test("one link brings in five colleagues, two call, an alert arrives, and a clie
   await ann.locator('#messages a[href="https://alerts.example/1"]', { hasText: "Disk full" }).waitFor();
 
   await makeGroup(desk, "Case 17", ["Ann Berg"]);
-  const forClient = await invite(desk, {}, ["For clients", "Case 17"]);
+  const forClient = await invite(desk, {}, ["Invite as guests", "Case 17"]);
   const client = await signUp({ browser, mails }, forClient, "Carol Client", PHONE);
   await row(client, "Case 17").click();
   await client.getByRole("textbox", { name: "Message" }).fill("Good morning");

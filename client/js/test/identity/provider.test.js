@@ -247,20 +247,20 @@ journeyTest("staff sign in to the console with a button, and out at the provider
   page.setDefaultTimeout(120_000);
   /** @param {string} account */
   async function signIn(account) {
-    await page.getByRole("button", { name: "Sign in with Acme" }).click();
+    await page.getByRole("button", { name: "Log in with Acme" }).click();
     await page.locator("input[name=login]").fill(account);
-    await page.getByRole("button", { name: "Log in" }).click();
+    await page.getByRole("button", { name: "Log in", exact: true }).click();
   }
   await page.goto(`${office.cluster.console(1)}/#/staff`);
   await signIn("");
   await page.getByText("has refused the login: access_denied").waitFor();
   await signIn("2");
-  const signOut = page.getByRole("button", { name: "Sign out ann" });
+  const signOut = page.getByRole("button", { name: "Log out ann" });
   await signOut.waitFor();
   assert.equal(new URL(page.url()).hash, "#/staff");
   await signOut.click();
   await page.locator("button[name=logout]").click();
-  await page.getByRole("button", { name: "Sign in with Acme" }).click();
+  await page.getByRole("button", { name: "Log in with Acme" }).click();
   await page.locator("input[name=login]").waitFor();
 });
 

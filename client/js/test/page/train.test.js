@@ -29,17 +29,18 @@ const tick = (tab, label) => tab.see("label:has([type=checkbox])", label, (node)
 /** Returns the first passwords. */
 async function administer(tab) {
   const passwords = {};
-  await tab.press("a", "Add people");
-  await tab.press("summary", "Add a person");
+  await tab.press("#pages a", "People");
+  await tab.press("summary", "Create account");
   for (const name of PEOPLE) {
     const user = name.split(" ")[0].toLowerCase();
-    await tab.see("button:enabled", "Add the person");
+    await tab.see("button:enabled", "Create account");
     await fill(tab, { name, user });
     passwords[user] = await tab.see(".secret", name, (node) => node.querySelector("code").textContent);
   }
-  await tab.press("summary", "Notify people while the chat is closed");
+  await tab.press("#pages a", "Settings");
+  await tab.press("summary", "Push notifications");
   await fill(tab, { contact: "it@bell.example" });
-  await tab.see("p", "Web Push is on.");
+  await tab.see("p", "Push notifications are enabled.");
   await tab.press("#pages a", "Groups");
   await tab.press("summary", "New group");
   for (const name of PEOPLE) await tick(tab, name);

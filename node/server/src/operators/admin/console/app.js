@@ -11,9 +11,13 @@ import * as incident from "./incident.js";
 import * as incidents from "./incidents.js";
 import * as logs from "./logs.js";
 import * as overview from "./overview.js";
+import { forgetAccounts } from "./people/label.js";
 import * as people from "./people.js";
+import * as privacy from "./privacy.js";
 import * as promises from "./promises.js";
 import { endProviderLogin } from "./providers.js";
+import * as settings from "./settings.js";
+import * as setup from "./setup.js";
 import { signIn, signInByLink } from "./sign-in.js";
 import * as staff from "./staff.js";
 import { choose, language, t } from "./words.js";
@@ -28,7 +32,22 @@ import { choose, language, t } from "./words.js";
  */
 
 /** @type {Record<string, Page>} */
-const PAGES = { "": overview, incidents, blocks, logs, people, groups, promises, apps, cluster, staff, factor };
+const PAGES = {
+  "": overview,
+  people,
+  groups,
+  settings,
+  privacy,
+  incidents,
+  blocks,
+  logs,
+  promises,
+  apps,
+  cluster,
+  staff,
+  factor,
+  setup,
+};
 
 const allowed = () => Object.entries(PAGES).filter(([, page]) => may(...page.needs));
 
@@ -56,6 +75,7 @@ async function draw(why = "new") {
     else link.removeAttribute("aria-current");
   }
   document.title = `${page.title()} · Campanile`;
+  if (why !== "later") forgetAccounts();
   let nodes;
   try {
     nodes = await page.draw(rest, () => draw("done"));
@@ -91,7 +111,7 @@ async function signOut() {
 
 function frame() {
   const links = allowed()
-    .filter(([, page]) => page !== factor)
+    .filter(([, page]) => page !== factor && page !== setup)
     .map(([path, page]) => make("a", { href: `#/${path}` }, page.title()));
   at("pages").replaceChildren(...links);
   at("pages").setAttribute("aria-label", t("Pages"));
@@ -107,7 +127,7 @@ function frame() {
       },
       other,
     ),
-    make("button", { className: "plain", onclick: signOut }, t("Sign out {name}", { name: who().name })),
+    make("button", { className: "plain", onclick: signOut }, t("Log out {name}", { name: who().name })),
   );
   at("bar").hidden = false;
 }
@@ -124,6 +144,8 @@ async function begin() {
     timer = window.setTimeout(begin, 2_000);
     return;
   }
+  const isAtStart = () => /^(#\/?)?$/.test(location.hash);
+  if (isAtStart() && (await setup.isDue()) && isAtStart()) history.replaceState(null, "", "#/setup");
   frame();
   await draw();
 }
@@ -134,14 +156,14 @@ async function setUpFactor() {
   clearTimeout(timer);
   const turn = ++drawn;
   const nodes = await factor.draw([], begin);
-  const leave = make("button", { className: "link", onclick: signOut }, t("Sign out"));
+  const leave = make("button", { className: "link", onclick: signOut }, t("Log out"));
   if (turn !== drawn) return;
   at("main").replaceChildren(...nodes, make("p", null, leave));
   at("main").setAttribute("aria-busy", "false");
 }
 
 document.documentElement.lang = language;
-at("skip").textContent = t("Skip to the page");
+at("skip").textContent = t("Skip to content");
 addEventListener("signed-out", () => {
   at("bar").hidden = true;
   clearTimeout(timer);

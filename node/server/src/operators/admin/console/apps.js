@@ -1,9 +1,8 @@
-// Apps: what there is of each, and everything that one sets.
+// Apps: what there is of each, and how its programs connect.
 
 import { ask, get, may, part, who } from "./api.js";
 import { connections } from "./apps/connections.js";
 import { reviews } from "./apps/reviews.js";
-import { settings } from "./apps/settings.js";
 import { usage } from "./apps/usage.js";
 import { badge, make, section, table } from "./dom.js";
 import { deed, field, fold, quoted } from "./forms.js";
@@ -20,12 +19,12 @@ async function all(redraw) {
     make("a", { href: `#/apps/${part(one.app)}` }, one.name, one.name !== one.app && ` (${one.app})`),
     number(one.users),
     number(one.groups),
-    one.frozen ? badge(t("locked"), "bad") : badge(t("open"), "good"),
+    one.frozen ? badge(t("locked"), "bad") : badge(t("active"), "good"),
     time(one.created_ms),
   ]);
   const add = deed(
     {
-      verb: t("Make the app"),
+      verb: t("Create app"),
       run: ({ app, name }) => ask("POST", "/apps", { app, name: name || app }),
       command: ({ app, name }) => `campanile app create ${app || "ID"}${name ? ` --name ${quoted(name)}` : ""}`,
     },
@@ -34,9 +33,9 @@ async function all(redraw) {
         "div",
         { className: "side" },
         field(
-          t("Id"),
+          t("ID"),
           { name: "app", required: true, pattern: "[a-z0-9][a-z0-9._\\-]*" },
-          t("Small letters and digits"),
+          t("Lowercase letters and digits"),
         ),
         field(t("Name"), { name: "name" }),
       ),
@@ -47,8 +46,8 @@ async function all(redraw) {
     make("h1", null, t("Apps")),
     section(
       t("All apps"),
-      table(t("Apps"), [t("App"), t("Users"), t("Groups"), t("State"), t("Since")], rows),
-      may("POST", "/apps") && fold(t("Add an app"), add),
+      table(t("Apps"), [t("App"), t("Users"), t("Groups"), t("Status"), t("Created")], rows),
+      may("POST", "/apps") && fold(t("Create app"), add),
     ),
   ];
 }
@@ -56,9 +55,9 @@ async function all(redraw) {
 /** @param {any} app @param {() => Promise<void>} redraw */
 function lock(app, redraw) {
   const words = app.frozen
-    ? t("People are let in again at once.")
-    : t("All users are logged out and cannot log in any more. Nothing is deleted.");
-  const verb = app.frozen ? t("Unlock the app") : t("Lock the app");
+    ? t("People can log in again immediately.")
+    : t("All users are logged out, and cannot log in until you unlock the app. Nothing is deleted.");
+  const verb = app.frozen ? t("Unlock app") : t("Lock app");
   const run = () => ask(app.frozen ? "DELETE" : "POST", `/apps/${part(app.app)}/freeze`);
   const command = () => `campanile app ${app.frozen ? "thaw" : "freeze"} ${app.app}`;
   return fold(verb, make("p", null, words), deed({ verb, danger: !app.frozen, run, command }, [], redraw));
@@ -74,20 +73,24 @@ export async function draw([id], redraw) {
   const figures = [
     [linked("people", t("Users")), number(app.users)],
     [linked("groups", t("Groups")), number(app.groups)],
-    [t("Made"), ago(app.created_ms)],
+    [t("Created"), ago(app.created_ms)],
   ].map(([name, value]) => make("div", null, make("dt", null, name), make("dd", null, value)));
   const nodes = [
     make(
       "div",
       { className: "title" },
       make("h1", null, app.name),
-      badge(app.frozen ? t("locked") : t("open"), app.frozen ? "bad" : "good"),
+      badge(app.frozen ? t("locked") : t("active"), app.frozen ? "bad" : "good"),
     ),
-    section(t("Figures"), make("dl", { className: "figures" }, ...figures)),
+    section(
+      t("Summary"),
+      make("dl", { className: "figures" }, ...figures),
+      may("PATCH", "/apps/{app}") && make("a", { href: `#/settings/${part(app.app)}` }, t("Change settings")),
+    ),
     await usage(app.app),
   ];
   if (may("GET", "/apps/{app}/reviews")) nodes.push(await reviews(app.app, redraw));
-  nodes.push(await connections(app, redraw), settings(app, redraw));
-  if (may("POST", "/apps/{app}/freeze")) nodes.push(section(t("In an emergency"), lock(app, redraw)));
+  nodes.push(await connections(app, redraw));
+  if (may("POST", "/apps/{app}/freeze")) nodes.push(section(t("Danger zone"), lock(app, redraw)));
   return nodes;
 }

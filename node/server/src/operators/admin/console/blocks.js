@@ -4,11 +4,12 @@ import { ask, get, may } from "./api.js";
 import { make, section, table } from "./dom.js";
 import { deed, field, fold, quoted, reason } from "./forms.js";
 import { blockOptions, held, openEnd, unblock } from "./incident/actions.js";
-import { appField, apps, findGroups, groupLink, isSame, onePerson, personLink } from "./people/find.js";
+import { appField, apps, findGroups, groupLink, isSame, onePerson } from "./people/find.js";
+import { personLabel } from "./people/label.js";
 import { said } from "./said.js";
 import { ago, listed, span, t, time } from "./words.js";
 
-export const title = () => t("Held back");
+export const title = () => t("Restrictions");
 /** @type {[string, string]} */
 export const needs = ["GET", "/containments"];
 
@@ -19,24 +20,24 @@ const HOUR_MS = 3_600_000;
 
 /** What one holds back: its name in the API, the sentence, and the kind of target. @type {[string, string, Target][]} */
 const KINDS = [
-  ["net_blocked", "Block an address", "net"],
-  ["net_challenged", "Make logins from an address slow", "net"],
-  ["net_throttled", "Slow an address down", "net"],
+  ["net_blocked", "Block an IP address", "net"],
+  ["net_challenged", "Slow down logins from an IP address", "net"],
+  ["net_throttled", "Rate-limit an IP address", "net"],
   ["account_locked", "Lock an account", "user"],
-  ["account_muted", "Let a person read, but not write", "user"],
-  ["account_throttled", "Slow a person down", "user"],
+  ["account_muted", "Mute an account (read-only)", "user"],
+  ["account_throttled", "Rate-limit an account", "user"],
   ["group_quarantined", "Quarantine a group", "group"],
-  ["group_slowed", "Slow a group down", "group"],
+  ["group_slowed", "Put a group in slow mode", "group"],
   ["link_blocked", "Block links to a site", "link"],
-  ["app_closed", "Refuse all logins to an app", "app"],
+  ["app_closed", "Block all logins to an app", "app"],
   ["app_read_only", "Make an app read-only", "app"],
 ];
 
 /** @type {Record<Target, [string, string]>} */
 const TARGETS = {
-  net: ["Address or net", "203.0.113.9"],
-  user: ["Name, mail address or id", ""],
-  group: ["Name or id of the group", ""],
+  net: ["IP address or range", "203.0.113.9"],
+  user: ["Name, email or user ID", ""],
+  group: ["Group name or ID", ""],
   link: ["Host name", "evil.example"],
   app: ["", ""],
 };
@@ -58,9 +59,9 @@ async function oneGroup(app, text) {
   const { groups } = await findGroups(app, wanted);
   const exact = groups.filter(({ group, name }) => isSame(group, wanted) || isSame(name, wanted));
   if (exact.length === 1) return exact[0];
-  if (!groups.length) throw new Error(t("No group was found: {name}", { name: wanted }));
+  if (!groups.length) throw new Error(t("No group found: {name}", { name: wanted }));
   const found = groups.map(({ group, name }) => `${name} (${group})`).join(", ");
-  throw new Error(t("Which group do you mean? Enter the id: {groups}", { groups: found }));
+  throw new Error(t("Which group do you mean? Enter its ID: {groups}", { groups: found }));
 }
 
 /** What is held back, as the API names it. @param {string} kind @param {string} app @param {string} text */
@@ -94,23 +95,23 @@ function holdBack(all, [kind = KINDS[0][0], app, ...rest], redraw) {
   };
   const form = deed(
     {
-      verb: t("Hold back"),
+      verb: t("Restrict"),
       run: async ({ kind, app, text, for_ms, reason }) => {
         const what = { [kind]: await target(kind, app, text ?? "") };
         const { changed } = await ask("POST", "/containments", { what, for_ms: Number(for_ms), reason });
-        if (!changed) throw new Error(t("It is held back already, for at least as long."));
+        if (!changed) throw new Error(t("This restriction already applies for at least that long."));
       },
       command,
-      done: t("It is held back."),
+      done: t("Restriction added"),
     },
     [
       make(
         "div",
         { className: "side" },
-        field(t("What"), { name: "kind", options: KINDS.map(([name, words]) => [name, t(words)]), value: kind }),
+        field(t("Action"), { name: "kind", options: KINDS.map(([name, words]) => [name, t(words)]), value: kind }),
         scope,
         text,
-        field(t("For how long"), { name: "for_ms", options: TIMES.map(([ms, words]) => [String(ms), t(words)]) }),
+        field(t("Duration"), { name: "for_ms", options: TIMES.map(([ms, words]) => [String(ms), t(words)]) }),
       ),
       reason(),
     ],
@@ -134,7 +135,7 @@ function author({ by, reason }) {
 /** @param {any} block */
 function whom({ what, name }) {
   const [, about] = /** @type {[string, any]} */ (Object.entries(what)[0]);
-  if (about.app && about.user) return personLink(about.app, { user: about.user, name });
+  if (about.app && about.user) return personLabel(about.app, { user: about.user, name });
   const group = /^g:(.+)/.exec(about.conversation ?? "")?.[1];
   if (group) return groupLink(about.app, group, name);
   return held(what)[1];
@@ -154,12 +155,12 @@ export function blocks(all, redraw) {
     const measures = own.map(({ what }) => what);
     const [who, why] = author(own[0]);
     const end = {
-      verb: t("End now"),
+      verb: t("Lift"),
       run: async () => {
         for (const { what } of own) await ask("POST", "/containments/release", { what });
       },
       command: () => own.map(({ what }) => unblock(what)).join("; "),
-      done: t("It is over."),
+      done: t("Restriction lifted"),
     };
     return [
       whom(own[0]),
@@ -169,10 +170,14 @@ export function blocks(all, redraw) {
       make("span", { title: time(since) }, ago(since)),
       openEnd(measures, until) ??
         make("span", { title: time(until) }, t("in {span}", { span: span(Math.max(0, until - Date.now())) })),
-      may("POST", "/containments/release") && fold(t("End now"), deed(end, [], redraw)),
+      may("POST", "/containments/release") && fold(t("Lift"), deed(end, [], redraw)),
     ];
   });
-  return table(t("Held back"), [t("Whom"), t("How"), t("Why"), t("Who"), t("Since"), t("Ends"), ""], rows);
+  return table(
+    t("Restrictions"),
+    [t("Target"), t("Restriction"), t("Reason"), t("Added by"), t("Added"), t("Expires"), t("Actions")],
+    rows,
+  );
 }
 
 /**
@@ -181,10 +186,10 @@ export function blocks(all, redraw) {
  */
 export function blocksOf(all, isAbout, chosen, redraw) {
   const own = all.filter(({ what }) => isAbout(Object.values(what)[0]));
-  const add = may("POST", "/containments") && make("a", { href: `#/blocks/${chosen}` }, t("Hold back"));
+  const add = may("POST", "/containments") && make("a", { href: `#/blocks/${chosen}` }, t("Restrict"));
   if (!own.length && !add) return null;
-  const shown = own.length ? blocks(own, redraw) : make("p", { className: "faint" }, t("Nothing is held back."));
-  return section(t("Held back"), shown, add);
+  const shown = own.length ? blocks(own, redraw) : make("p", { className: "faint" }, t("No restrictions."));
+  return section(t("Restrictions"), shown, add);
 }
 
 /** One rule by its id, or all rules about a kind of attack. @param {string} rule */
@@ -194,23 +199,23 @@ const ruleName = (rule) => t(`attack.${rule}`).replace(/^attack\./, "");
 function believed(mutes, redraw) {
   const rows = mutes.map(({ rule, value, owner, reason, until_ms }) => {
     const end = {
-      verb: t("End now"),
+      verb: t("Lift"),
       run: () => ask("POST", "/security/mutes/end", { rule, ...(value ? { value } : {}) }),
       command: () => `campanile security unmute ${rule}${value ? ` --value ${quoted(value)}` : ""}`,
     };
     return [
-      value ?? t("everybody"),
+      value ?? t("everyone"),
       ruleName(rule),
       reason.startsWith("incident ") ? said(reason) : reason,
       owner,
       time(until_ms),
-      may("POST", "/security/mutes/end") && fold(t("End now"), deed(end, [], redraw)),
+      may("POST", "/security/mutes/end") && fold(t("Lift"), deed(end, [], redraw)),
     ];
   });
   return section(
-    t("Believed"),
-    make("p", null, t("Rules raise no alarm about these, because staff said that an alarm was false.")),
-    table(t("Believed"), [t("Whom"), t("Rule"), t("Why"), t("Who"), t("Until"), ""], rows),
+    t("Muted alerts"),
+    make("p", null, t("These raise no alerts, because staff marked an incident as a false alarm.")),
+    table(t("Muted alerts"), [t("Target"), t("Rule"), t("Reason"), t("Added by"), t("Expires"), t("Actions")], rows),
   );
 }
 
@@ -222,13 +227,13 @@ export async function draw(chosen, redraw) {
     may("POST", "/containments") ? apps() : [],
   ]);
   const newest = [...all].sort((one, other) => other.since_ms - one.since_ms);
-  const add = known.length > 0 && fold(t("Hold something back"), holdBack(known, chosen, redraw));
+  const add = known.length > 0 && fold(t("Add restriction"), holdBack(known, chosen, redraw));
   if (add && chosen.length) add.open = true;
   return [
-    make("h1", null, t("Held back")),
+    make("h1", null, t("Restrictions")),
     section(
-      t("Now"),
-      all.length ? blocks(newest, redraw) : make("p", { className: "faint" }, t("Nothing is held back.")),
+      t("Active"),
+      all.length ? blocks(newest, redraw) : make("p", { className: "faint" }, t("No restrictions.")),
       add,
     ),
     rules.mutes.length > 0 && believed(rules.mutes, redraw),

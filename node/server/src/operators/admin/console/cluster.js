@@ -18,8 +18,8 @@ function shards(status) {
       shard.failed || shard.diverged
         ? badge(t("damaged"), "bad")
         : shard.leader === null
-          ? badge(t("stands still"), "bad")
-          : badge(t("works"), "good");
+          ? badge(t("unavailable"), "bad")
+          : badge(t("healthy"), "good");
     const lags = (shard.lag ?? []).map((/** @type {any} */ lag) => lag.entries ?? 0);
     return [
       shard.shard === 0 ? t("metadata") : String(shard.shard),
@@ -29,7 +29,7 @@ function shards(status) {
       number(Math.max(shard.last - shard.applied, ...lags)),
     ];
   });
-  return table(t("Shards"), [t("Shard"), t("State"), t("Leader"), t("Nodes that decide"), t("Behind by")], rows);
+  return table(t("Shards"), [t("Shard"), t("Status"), t("Leader"), t("Voters"), t("Lag")], rows);
 }
 
 /** @param {string[]} _rest @param {() => Promise<void>} redraw */
@@ -49,7 +49,7 @@ export async function draw(_rest, redraw) {
   return [
     make("h1", null, t("Cluster")),
     section(t("Nodes"), make("p", null, survives(status, nodes)), nodesTable(nodes)),
-    section(t("What do you want to do?"), ...steps),
+    section(t("Maintenance"), ...steps),
     section(t("Shards"), fold(counted(status.shards.length, "{n} shard", "{n} shards"), shards(status))),
   ];
 }

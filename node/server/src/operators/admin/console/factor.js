@@ -8,7 +8,7 @@ import { ago, listed, t } from "./words.js";
 
 /** @typedef {(result: any) => Promise<void>} Changed */
 
-export const title = () => t("Second factor");
+export const title = () => t("Two-factor authentication");
 /** @type {[string, string]} */
 export const needs = ["GET", "/me/factors"];
 
@@ -26,14 +26,14 @@ function firstCode({ secret, qr }, changed) {
       return await send({ add_code: { secret, code } });
     } catch (error) {
       if (/** @type {any} */ (error).problem?.name !== "invalid_field") throw error;
-      throw new Error(t("The code is wrong. Check the clock of the phone, and try again."));
+      throw new Error(t("The code is wrong. Check your phone's clock, and try again."));
     }
   }
   const fields = [
     make("p", null, t("Scan this with an authenticator app, or type the key into it.")),
     make("img", { className: "qr", src: qr, alt: t("QR code with the key") }),
     command(secret, t("Copy")),
-    field(t("First code of the app"), {
+    field(t("Code from the app"), {
       name: "code",
       required: true,
       maxLength: 64,
@@ -41,24 +41,28 @@ function firstCode({ secret, qr }, changed) {
       autocomplete: "one-time-code",
     }),
   ];
-  return deed({ verb: t("Turn it on"), run }, fields, changed);
+  return deed({ verb: t("Enable"), run }, fields, changed);
 }
 
 /** @param {boolean} hasApp @param {Changed} changed */
 function authenticatorApp(hasApp, changed) {
   const begin = deed(
     {
-      verb: hasApp ? t("Move to a new phone") : t("Set up an app"),
+      verb: hasApp ? t("Move to a new phone") : t("Set up authenticator app"),
       run: () => ask("POST", "/me/factors/setup", { kind: "code" }),
     },
-    [make("p", null, hasApp ? t("An app gives you a new code every 30 seconds.") : t("You have no app yet."))],
+    [make("p", null, hasApp ? t("Your app shows a new code every 30 seconds.") : t("No authenticator app is set up."))],
     (setup) => {
       const form = firstCode(/** @type {any} */ (setup).code, changed);
       begin.replaceWith(form);
       form.querySelector("input")?.focus();
     },
   );
-  return section(t("Authenticator app"), begin, hasApp && removal(t("Remove the app"), "remove_code", changed));
+  return section(
+    t("Authenticator app"),
+    begin,
+    hasApp && removal(t("Remove authenticator app"), "remove_code", changed),
+  );
 }
 
 /** @param {any} factors @param {Changed} changed */
@@ -73,14 +77,14 @@ function passkeys({ passkeys: all, may_add_passkey }, changed) {
     const { passkey } = await ask("POST", "/me/factors/setup", { kind: "passkey" });
     return send({ add_passkey: await makePasskey(passkey, name) });
   }
-  const hint = t("It works only at this address of the console.");
-  const name = field(t("Name of the device"), { name: "name", required: true, maxLength: 32 }, hint);
-  const needsName = t("Passkeys need an address with a name and a certificate that the browser trusts.");
+  const hint = t("The passkey works only at this console URL.");
+  const name = field(t("Device name"), { name: "name", required: true, maxLength: 32 }, hint);
+  const needsName = t("Passkeys require a host name, and a certificate that the browser trusts.");
   return section(
     t("Passkeys"),
-    rows.length > 0 && table(t("Passkeys"), [t("Name"), t("Address"), t("Last used"), ""], rows),
+    rows.length > 0 && table(t("Passkeys"), [t("Name"), t("URL"), t("Last used"), t("Actions")], rows),
     may_add_passkey && hasPasskeys()
-      ? deed({ verb: t("Add a passkey"), run }, [name], changed)
+      ? deed({ verb: t("Add passkey"), run }, [name], changed)
       : make("p", { className: "faint" }, needsName),
   );
 }
@@ -91,10 +95,10 @@ const recoveryCodes = (left, changed) =>
     t("Recovery codes"),
     make("p", { className: left < 3 ? "problem" : "" }, t("Unused codes: {n}", { n: left })),
     fold(
-      t("Make new codes"),
+      t("Create new codes"),
       deed(
-        { verb: t("Make new codes"), run: () => send("renew_recovery_codes") },
-        [make("p", null, t("The old ones stop working."))],
+        { verb: t("Create new codes"), run: () => send("renew_recovery_codes") },
+        [make("p", null, t("Your old codes will stop working."))],
         changed,
       ),
     ),
@@ -105,13 +109,13 @@ function newCodes(codes, then) {
   const save = () => saveAs(new Blob([`${codes.join("\n")}\n`]), "campanile-recovery-codes.txt");
   return section(
     t("Recovery codes"),
-    make("p", null, t("Each of these lets you in once if you lose your phone. They are not shown again.")),
+    make("p", null, t("If you lose your phone, each code lets you log in once. They are shown only once.")),
     make("ul", { className: "secret codes" }, ...codes.map((code) => make("li", null, make("code", null, code)))),
     make(
       "div",
       { className: "row" },
       make("button", { className: "main", onclick: then }, t("I have saved them")),
-      make("button", { className: "link", onclick: save }, t("Save as a file")),
+      make("button", { className: "link", onclick: save }, t("Download")),
     ),
   );
 }
@@ -130,8 +134,8 @@ export async function draw(_rest, redraw) {
   const isSet = factors.code || factors.passkeys.length > 0;
   const about =
     required && !isSet
-      ? t("Your role requires a second factor. Set one up to go on.")
-      : t("With a second factor, your token alone opens neither the console nor the command line.");
+      ? t("Your role requires two-factor authentication. Set it up to continue.")
+      : t("With two-factor authentication, your token alone is not enough for the console or the command line.");
   return [
     heading,
     make("p", null, about),
@@ -155,17 +159,17 @@ export function requiredRoles({ roles, waiting }, all, redraw) {
       command: (values) => `campanile staff factor require ${options(chosen(values))}`,
     },
     [
-      make("p", null, t("An account with such a role can do nothing until it has one. This stops scripts, too.")),
+      make("p", null, t("Accounts with these roles are blocked until they set it up. This also affects scripts.")),
       ...all.map((role) => field(t(role), { name: role, type: "checkbox", checked: roles.includes(role) })),
     ],
     redraw,
   );
-  const required = t("These roles require one: {roles}", { roles: listed(roles.map((role) => t(role))) });
+  const required = t("Required for these roles: {roles}", { roles: listed(roles.map((role) => t(role))) });
   return section(
-    t("Second factor"),
-    make("p", null, roles.length ? required : t("No role requires one.")),
-    waiting.length > 0 && make("p", null, t("These accounts must set one up: {names}", { names: listed(waiting) })),
-    may("PUT", "/security/factors") && fold(t("Require it for roles"), form),
+    t("Two-factor authentication"),
+    make("p", null, roles.length ? required : t("Not required for any role.")),
+    waiting.length > 0 && make("p", null, t("Still to set it up: {names}", { names: listed(waiting) })),
+    may("PUT", "/security/factors") && fold(t("Require for roles"), form),
   );
 }
 
@@ -174,8 +178,8 @@ export function requiredRoles({ roles, waiting }, all, redraw) {
  * @param {string} path @param {string} line The command that does the same. @param {() => Promise<void>} redraw
  */
 export function resetFactors(path, line, redraw) {
-  const verb = t("Reset the second factor");
-  const warning = make("p", null, t("Make sure first that it is this person who asks."));
+  const verb = t("Reset two-factor authentication");
+  const warning = make("p", null, t("Verify the person's identity first."));
   return fold(
     verb,
     deed({ verb, danger: true, run: () => ask("DELETE", path), command: () => line }, [warning], redraw),

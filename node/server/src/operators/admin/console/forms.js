@@ -12,7 +12,7 @@ export const quoted = (text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text
  * The command that does the same, to copy.
  * @param {string} text @param {string} [label] Of the button, if the text is no command.
  */
-export function command(text, label = t("Copy the command")) {
+export function command(text, label = t("Copy command")) {
   const copy = async () => {
     await navigator.clipboard.writeText(text);
     tell(t("Copied"));
@@ -28,7 +28,7 @@ export function command(text, label = t("Copy the command")) {
 }
 
 /**
- * @param {string} label
+ * @param {Child} label
  * @param {Record<string, unknown>} [properties] Of the input; with `options`, it is a choice; with `rows`, it has several lines.
  * @param {string} [hint]
  */
@@ -45,7 +45,7 @@ export function field(label, properties = {}, hint) {
       "rows" in others
         ? make("textarea", others)
         : make("input", { autocomplete: "off", spellcheck: false, ...others });
-  const isBox = others.type === "checkbox";
+  const isBox = others.type === "checkbox" || others.type === "radio";
   const small = hint && make("small", null, hint);
   return isBox
     ? make("label", { className: "box" }, input, make("span", null, label, small))
@@ -105,7 +105,7 @@ export function deed({ verb, run, command: write, done, danger, empties }, field
       const result = await run(values(), form);
       if (empties) {
         form.reset();
-        draw();
+        form.dispatchEvent(new Event("input"));
       }
       if (done) tell(done);
       await then?.(result);

@@ -30,27 +30,25 @@ function alarms(view) {
 /** @param {any} view @param {() => Promise<void>} redraw */
 function head(view, redraw) {
   const known = Math.max(view.subjects, concerned(view).users.length);
-  const people = known
-    ? counted(known, "{n} person is concerned", "{n} people are concerned")
-    : t("no user is known to be concerned");
-  const since = t("Noticed {ago} ({time})", { ago: ago(view.opened_ms), time: time(view.opened_ms) });
+  const people = known ? counted(known, "{n} person affected", "{n} people affected") : t("no affected users known");
+  const since = t("Detected {ago} ({time})", { ago: ago(view.opened_ms), time: time(view.opened_ms) });
   return make(
     "section",
-    { "aria-label": t("What it is") },
+    { "aria-label": t("Summary") },
     make(
       "div",
       { className: "title" },
       make("h1", null, t("Incident {id}", { id: view.id })),
       level(view),
       badge(t(view.stage), view.contained_ms ? "good" : "warn"),
-      view.statutory && badge(t("by the law level {level}", { level: view.statutory })),
+      view.statutory && badge(t("statutory level {level}", { level: view.statutory })),
       view.drill && badge(t("drill")),
     ),
     make("h2", null, titled(view)),
     about(view) && make("p", null, about(view)),
     alarms(view),
-    make("p", { className: "faint" }, `${since} · ${people} · ${counted(view.alarms, "{n} alarm", "{n} alarms")}`),
-    view.into && make("a", { href: `#/incidents/${view.into}` }, t("It is part of incident {id}", { id: view.into })),
+    make("p", { className: "faint" }, `${since} · ${people} · ${counted(view.alarms, "{n} alert", "{n} alerts")}`),
+    view.into && make("a", { href: `#/incidents/${view.into}` }, t("Merged into incident {id}", { id: view.into })),
     may("POST", "/incidents/{id}/move") && falseAlarm(view, redraw),
   );
 }
@@ -79,7 +77,7 @@ function steps(view) {
       ];
     }),
   );
-  return table(t("What Campanile did"), [t("What"), t("State"), t("Result"), t("Ends")], rows);
+  return table(t("Automatic response"), [t("Action"), t("Status"), t("Result"), t("Expires")], rows);
 }
 
 /** @param {string[]} rest @param {() => Promise<void>} redraw */
@@ -102,7 +100,7 @@ export async function draw([id], redraw) {
   return [
     head(view, redraw),
     ...parts.filter((one) => one instanceof Node),
-    view.runs.length > 0 && section(t("What Campanile did"), steps(view)),
-    section(t("What happened"), history(view)),
+    view.runs.length > 0 && section(t("Automatic response"), steps(view)),
+    section(t("Timeline"), history(view)),
   ].filter((one) => one instanceof Node);
 }

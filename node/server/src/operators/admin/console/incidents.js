@@ -22,12 +22,12 @@ const CATEGORIES = [
   ["NA", "Network attack"],
   ["MW", "Malware"],
   ["IC", "Illegal content"],
-  ["EF", "Failure of equipment"],
+  ["EF", "Equipment failure"],
   ["VO", "Violation of operating rules"],
-  ["HZ", "Hidden danger"],
+  ["HZ", "Security weakness"],
   ["AB", "Abnormal behaviour"],
   ["FM", "Force majeure"],
-  ["OT", "Something else"],
+  ["OT", "Other"],
 ];
 
 export const categories = () => CATEGORIES.map(([id, name]) => [id, t(name)]);
@@ -39,7 +39,7 @@ export const titled = ({ title, advisory }) => (advisory ? `${t(title)} (${advis
 function due(incident) {
   if (!incident.due_ms) return "";
   const left = incident.due_ms - Date.now();
-  return left < 0 ? badge(t("late by {span}", { span: span(-left) }), "bad") : t("in {span}", { span: span(left) });
+  return left < 0 ? badge(t("overdue by {span}", { span: span(-left) }), "bad") : t("in {span}", { span: span(left) });
 }
 
 /** The first names, and how many there are. @param {string[]} first @param {number} count */
@@ -50,7 +50,7 @@ const some = (first, count) =>
 export function about({ addresses = [], address_count, people = [], people_count, app }) {
   const parts = [
     address_count > 0 &&
-      explained(counted(address_count, "{n} address", "{n} addresses"), some(addresses, address_count)),
+      explained(counted(address_count, "{n} IP address", "{n} IP addresses"), some(addresses, address_count)),
     people_count > 0 &&
       explained(counted(people_count, "{n} account name", "{n} account names"), some(people, people_count)),
     app && t("app {app}", { app }),
@@ -78,7 +78,7 @@ function merge(open, redraw) {
       .sort((one, other) => one - other);
   const run = async (/** @type {Record<string, string>} */ values) => {
     const [into, ...incidents] = chosen(values);
-    if (!incidents.length) throw new Error(t("Choose at least two."));
+    if (!incidents.length) throw new Error(t("Select at least two incidents."));
     return ask("POST", `/incidents/${into}/take`, { incidents, reason: values.reason });
   };
   const command = (/** @type {Record<string, string>} */ values) => {
@@ -88,11 +88,7 @@ function merge(open, redraw) {
       .map((one) => `campanile incident merge ${one} ${into ?? "INTO"} --reason ${quoted(values.reason || "WHY")}`)
       .join("; ");
   };
-  return deed(
-    { verb: t("Make them one incident"), run, command, done: t("They are one incident now.") },
-    [...boxes, reason()],
-    redraw,
-  );
+  return deed({ verb: t("Merge incidents"), run, command, done: t("Incidents merged") }, [...boxes, reason()], redraw);
 }
 
 /** @param {() => Promise<void>} redraw */
@@ -102,13 +98,13 @@ function declare(redraw) {
     make(
       "div",
       { className: "side" },
-      field(t("Kind"), { name: "category", options: categories() }),
-      field(t("How grave"), { name: "level", options: levels, value: "III" }, t("Level I is the gravest")),
-      field(t("App, if one is concerned"), { name: "app" }),
-      field(t("How many people are concerned"), { name: "subjects", type: "number", min: 0 }),
+      field(t("Category"), { name: "category", options: categories() }),
+      field(t("Level"), { name: "level", options: levels, value: "III" }, t("Level I is the most severe.")),
+      field(t("Affected app (optional)"), { name: "app" }),
+      field(t("Number of people affected"), { name: "subjects", type: "number", min: 0 }),
     ),
-    field(t("What happened"), { name: "reason", rows: 3, required: true, maxLength: 500 }),
-    field(t("It is a drill"), { name: "drill", type: "checkbox" }),
+    field(t("Description"), { name: "reason", rows: 3, required: true, maxLength: 500 }),
+    field(t("This is a drill"), { name: "drill", type: "checkbox" }),
   ];
   const once = oneEffect();
   const run = (/** @type {Record<string, string>} */ { category, level, app, subjects, reason, drill }) =>
@@ -134,7 +130,7 @@ function declare(redraw) {
     ];
     return words.filter(Boolean).join(" ");
   };
-  return deed({ verb: t("Declare"), run, command, done: t("It is an incident now.") }, fields, async (done) => {
+  return deed({ verb: t("Declare incident"), run, command, done: t("Incident declared") }, fields, async (done) => {
     location.hash = `#/incidents/${/** @type {any} */ (done).incident.id}`;
     await redraw();
   });
@@ -147,7 +143,7 @@ export async function draw(_rest, redraw) {
   const rows = (/** @type {any[]} */ incidents) =>
     table(
       t("Incidents"),
-      [t("Incident"), t("About"), t("Level"), t("Stage"), t("Noticed"), t("Next deadline"), t("Waits for")],
+      [t("Incident"), t("Involves"), t("Level"), t("Stage"), t("Detected"), t("Next deadline"), t("Pending")],
       incidents.map((incident) => [
         make(
           "a",
@@ -167,16 +163,16 @@ export async function draw(_rest, redraw) {
   const over = all.filter(isOver);
   const nodes = [
     make("h1", null, t("Incidents")),
-    section(t("Open"), open.length ? rows(open) : make("p", { className: "faint" }, t("Nothing is open."))),
+    section(t("Open"), open.length ? rows(open) : make("p", { className: "faint" }, t("No open incidents."))),
   ];
   const real = open.filter((/** @type {any} */ one) => !one.drill);
   if (real.length > 1 && may("POST", "/incidents/{id}/take"))
-    nodes.push(section(t("Are some of them the same attack?"), fold(t("Make them one incident"), merge(real, redraw))));
+    nodes.push(section(t("Duplicate incidents"), fold(t("Merge incidents"), merge(real, redraw))));
   const reports = [
-    may("POST", "/incidents") && fold(t("Declare an incident"), declare(redraw)),
-    may("POST", "/incidents/vulnerabilities") && fold(t("Report a vulnerability"), reportVulnerability(redraw)),
+    may("POST", "/incidents") && fold(t("Declare incident"), declare(redraw)),
+    may("POST", "/incidents/vulnerabilities") && fold(t("Report vulnerability"), reportVulnerability(redraw)),
   ];
-  if (reports.some(Boolean)) nodes.push(section(t("Something happened that no rule has seen?"), reports));
-  if (over.length) nodes.push(section(t("Over"), rows(over)));
+  if (reports.some(Boolean)) nodes.push(section(t("Report manually"), reports));
+  if (over.length) nodes.push(section(t("Closed"), rows(over)));
   return nodes;
 }

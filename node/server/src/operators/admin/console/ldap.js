@@ -17,15 +17,15 @@ export function directoryForm(then) {
   const draw = (/** @type {{ directory: string | null }} */ { directory }) => {
     if (!directory) return;
     const fields = [
-      field(t("Your login name"), { name: "user", required: true, autocomplete: "username", autocapitalize: "none" }),
-      field(t("Your password"), {
+      field(t("Username"), { name: "user", required: true, autocomplete: "username", autocapitalize: "none" }),
+      field(t("Password"), {
         name: "password",
         type: "password",
         required: true,
         autocomplete: "current-password",
       }),
     ];
-    shown.append(deed({ verb: t("Sign in with {name}", { name: directory }), run: signIn }, fields, then));
+    shown.append(deed({ verb: t("Log in with {name}", { name: directory }), run: signIn }, fields, then));
   };
   // Signing in with a token works without it.
   get("/login/ldap").then(draw, () => {});

@@ -10,26 +10,26 @@ import { sentence } from "./logs/sentences.js";
 import { appField, apps, onePerson } from "./people/find.js";
 import { counted, number, t, time } from "./words.js";
 
-export const title = () => t("Logs");
+export const title = () => t("Audit log");
 /** @type {[string, string]} */
 export const needs = ["GET", "/security/records"];
 
 const HOUR_MS = 3_600_000;
 /** @type {[string, string][]} */
 const PERIODS = [
-  [String(HOUR_MS), "the last hour"],
-  [String(24 * HOUR_MS), "the last day"],
-  [String(7 * 24 * HOUR_MS), "the last week"],
-  [String(30 * 24 * HOUR_MS), "the last month"],
-  ["0", "all of it"],
+  [String(HOUR_MS), "Last hour"],
+  [String(24 * HOUR_MS), "Last 24 hours"],
+  [String(7 * 24 * HOUR_MS), "Last 7 days"],
+  [String(30 * 24 * HOUR_MS), "Last 30 days"],
+  ["0", "All time"],
 ];
 
 /** @type {[string, string][]} */
 const LOGS = [
   ["login", "Logins"],
-  ["usage", "What people did"],
-  ["admin", "What staff did"],
-  ["incident", "What rules found"],
+  ["usage", "User activity"],
+  ["admin", "Staff activity"],
+  ["incident", "Security alerts"],
 ];
 
 /** Fields of the search, by their names. @typedef {Record<string, string>} Filter */
@@ -88,7 +88,7 @@ function list({ records, gaps }, search) {
       shown: [...linked(what, targets(event), search), more, badge ? " · " : "", badge],
     };
   });
-  const found = lines.length ? timeline(lines) : make("p", { className: "faint" }, t("Nothing was found."));
+  const found = lines.length ? timeline(lines) : make("p", { className: "faint" }, t("No results."));
   return [...gapWarnings(gaps), found];
 }
 
@@ -136,12 +136,12 @@ const fields = (all, chosen) => [
   make(
     "div",
     { className: "side" },
-    field(t("Person"), { name: "user", value: chosen.user ?? "" }, t("Name, mail address or id")),
+    field(t("Person"), { name: "user", value: chosen.user ?? "" }, t("Name, email or user ID")),
     appField(all, chosen.app),
-    field(t("Address"), { name: "ip", placeholder: "203.0.113.9" }),
+    field(t("IP address"), { name: "ip", placeholder: "203.0.113.9" }),
     field(t("Staff member"), { name: "staff" }),
-    field(t("Kind"), { name: "log", options: [["", t("all")], ...LOGS.map(([log, words]) => [log, t(words)])] }),
-    field(t("Time"), {
+    field(t("Type"), { name: "log", options: [["", t("All")], ...LOGS.map(([log, words]) => [log, t(words)])] }),
+    field(t("Period"), {
       name: "period",
       options: PERIODS.map(([ms, words]) => [ms, t(words)]),
       value: String(24 * HOUR_MS),
@@ -150,7 +150,7 @@ const fields = (all, chosen) => [
   field(
     t("Reason"),
     { name: "reason", maxLength: 300 },
-    t("Records say whom they are about only with a reason. It is on record with your name."),
+    t("Required to see who the records are about. It is logged with your name."),
   ),
 ];
 
@@ -162,7 +162,7 @@ async function refusals() {
   const all = past.map((minute) => minute.refused_logins);
   const last = all.slice(-60).reduce((sum, one) => sum + one, 0);
   const words = t("{n} in the last hour", { n: number(last) });
-  const label = t("Failed logins of the last hours");
+  const label = t("Recent failed logins");
   const figure = make(
     "div",
     null,
@@ -176,14 +176,14 @@ async function refusals() {
 const agreement = () =>
   deed(
     {
-      verb: t("Agree"),
+      verb: t("Approve"),
       run: ({ reader, reason }) => ask("POST", "/security/log/agree", { reader: reader.trim(), reason }),
       command: ({ reader, reason }) =>
         `campanile audit agree ${quoted(reader || "NAME")} --reason ${quoted(reason || "WHY")}`,
-      done: t("Your colleague can read more records on this node for an hour."),
+      done: t("Your colleague has extended access on this node for an hour."),
       empties: true,
     },
-    [field(t("Colleague who needs more"), { name: "reader", required: true }), reason()],
+    [field(t("Staff member"), { name: "reader", required: true }), reason()],
   );
 
 /** @param {string[]} rest `user`, an app and a user, if a link names one. */
@@ -217,12 +217,17 @@ export async function draw([, app, user]) {
     form.scrollIntoView({ block: "nearest" });
   }
   found.replaceChildren(...list(newest, search));
-  const nodes = [make("h1", null, t("Logs")), ...refused, section(t("Search"), form), section(t("Records"), found)];
+  const nodes = [
+    make("h1", null, t("Audit log")),
+    ...refused,
+    section(t("Search"), form),
+    section(t("Records"), found),
+  ];
   if (isPerson() && may("POST", "/security/log/agree")) {
     const about = t(
-      "One person opens records of at most 100 people an hour. For more, a second person agrees in the console of the same node.",
+      "Each staff member can view the records of up to 100 people an hour. For more, a colleague must approve it in the console of the same node.",
     );
-    nodes.push(section(t("More than 100 people"), make("p", null, about), fold(t("Agree"), agreement())));
+    nodes.push(section(t("Extended access"), make("p", null, about), fold(t("Approve"), agreement())));
   }
   return nodes;
 }

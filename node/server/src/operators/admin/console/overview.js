@@ -1,12 +1,13 @@
 // Is everything well? What the cluster survives, what it does now, and what is due.
 
 import { get, may, scoped, text } from "./api.js";
-import { welcome } from "./apps/setup.js";
 import { curve } from "./charts.js";
 import { badge, make, section, table } from "./dom.js";
 import { mayRead, minutes } from "./history.js";
 import { byUrgency, titled } from "./incidents.js";
 import { buckets, of, quantile, read, sum } from "./metrics.js";
+import { called, lookUp } from "./people/label.js";
+import { welcome } from "./setup.js";
 import { ago, counted, explained, number, size, span, t } from "./words.js";
 
 export const title = () => t("Overview");
@@ -15,6 +16,7 @@ export const needs = ["GET", "/status"];
 export const every = 5_000;
 
 const DAY_MS = 86_400_000;
+const DUE_SHOWN = 12;
 /** A node that takes longer is drawn as one that does not answer yet. */
 const PATIENCE_MS = 600;
 
@@ -54,11 +56,11 @@ const lacking = (nodes) => nodes.reduce((all, { status }) => all + (status?.file
 
 /** Why a node is unfit, by the name of the cause. @param {number} node @returns {Record<string, string>} */
 const unfitBy = (node) => ({
-  other_history: t("The data of node {node} has another history than that of other nodes", { node }),
+  other_history: t("The data of node {node} has diverged from the other nodes", { node }),
   lost_data: t("Node {node} has lost data, and does not vote", { node }),
-  disk: t("The disk of node {node} does not answer", { node }),
+  disk: t("The disk of node {node} is not responding", { node }),
   cut_off: t("Node {node} is cut off from the other nodes", { node }),
-  behind: t("Node {node} is behind the other nodes", { node }),
+  behind: t("Node {node} is lagging behind the other nodes", { node }),
 });
 
 /** @param {any} status @param {SeenNode[]} nodes @returns {Complaint[]} */
@@ -70,15 +72,15 @@ function ofCluster(status, nodes) {
   for (const { peer, status: seen } of nodes) {
     const node = peer.node;
     if (peer.unfit) say("bad", unfitBy(node)[peer.unfit.cause] ?? peer.unfit.what);
-    for (const other of peer.unreached ?? []) say("bad", t("Node {node} does not reach node {other}", { node, other }));
-    if (!seen) say("bad", t("Node {node} does not answer", { node }));
+    for (const other of peer.unreached ?? []) say("bad", t("Node {node} cannot reach node {other}", { node, other }));
+    if (!seen) say("bad", t("Node {node} is not responding", { node }));
     else {
       if (seen.storage.failed)
         say("bad", t("Node {node} cannot store anything: {why}", { node, why: seen.storage.failed }));
       if (seen.storage.room !== "ample") say("bad", t("The disk of node {node} is nearly full", { node }));
       if (seen.clock?.state && seen.clock.state !== "right")
         say("warn", t("The clock of node {node} may be wrong", { node }));
-      if (seen.draining) say("warn", t("Node {node} is drained: it serves no clients", { node }));
+      if (seen.draining) say("warn", t("Node {node} is drained, and serves no clients", { node }));
       const broken = seen.shards.filter(
         (/** @type {any} */ one) => one.failed || one.diverged || one.integrity.quarantined,
       );
@@ -86,9 +88,9 @@ function ofCluster(status, nodes) {
     }
   }
   const still = status.shards.filter((/** @type {any} */ shard) => shard.leader === null);
-  if (still.length) say("bad", counted(still.length, "{n} shard stands still", "{n} shards stand still"));
+  if (still.length) say("bad", counted(still.length, "{n} shard is unavailable", "{n} shards are unavailable"));
   const files = lacking(nodes);
-  if (files) say("warn", counted(files, "{n} file lacks a copy", "{n} files lack a copy"));
+  if (files) say("warn", counted(files, "{n} file is under-replicated", "{n} files are under-replicated"));
   return found;
 }
 
@@ -103,18 +105,18 @@ function ofCare(nodes) {
     newest.set(labels.shard, Math.max(newest.get(labels.shard) ?? 0, value * 1_000));
   }
   const href = "#/cluster";
-  if (!newest.size) found.push({ kind: "warn", text: t("Since the nodes started, no backup was made"), href });
+  if (!newest.size) found.push({ kind: "warn", text: t("No backup since the nodes started"), href });
   else {
     const oldest = Math.min(...newest.values());
     if (Date.now() - oldest > 2 * DAY_MS)
-      found.push({ kind: "warn", text: t("The last whole backup was made {ago}", { ago: ago(oldest) }), href });
+      found.push({ kind: "warn", text: t("The last full backup was {ago}", { ago: ago(oldest) }), href });
   }
   const ends = of(samples, "campanile_certificate_end_timestamp_seconds").map(({ value }) => value * 1_000);
   const left = Math.min(...ends) - Date.now();
   if (left < 14 * DAY_MS)
     found.push({
       kind: left < 2 * DAY_MS ? "bad" : "warn",
-      text: t("A certificate ends in {span}", { span: span(left) }),
+      text: t("A certificate expires in {span}", { span: span(left) }),
       href,
     });
   return found;
@@ -137,10 +139,8 @@ function ofIncidents(open) {
     const [{ id, title, asking, level }] = all;
     const name = explained(t("Incident {id}", { id }), titled(all[0]));
     const several = { n: number(all.length), title: t(title) };
-    const one = asking ? t("{name} waits for a decision", { name }) : name;
-    const many = asking
-      ? t("{n} incidents wait for a decision: {title}", several)
-      : t("{n} incidents: {title}", several);
+    const one = asking ? t("{name} needs a decision", { name }) : name;
+    const many = asking ? t("{n} incidents need a decision: {title}", several) : t("{n} incidents: {title}", several);
     return {
       kind: ["I", "II"].includes(level) ? "bad" : "warn",
       text: all.length === 1 ? one : many,
@@ -167,13 +167,17 @@ async function due() {
     }
   }
   if (may("GET", "/privacy/requests")) {
-    for (const { app, user, due_ms, right } of await get(scoped("/privacy/requests"))) {
-      const what = t("{user} of {app} asked for {right}", {
-        user,
+    /** @type {any[]} */
+    const requests = await get(scoped("/privacy/requests"));
+    const soonest = requests.sort((one, other) => one.due_ms - other.due_ms).slice(0, DUE_SHOWN);
+    const people = await Promise.all(soonest.map(({ app, user }) => soon(lookUp(app, { user }))));
+    for (const [place, { app, user, due_ms, right }] of soonest.entries()) {
+      const what = t("Request from {user} ({app}): {right}", {
+        user: called(people[place] ?? { user }),
         app,
         right: t(typeof right === "string" ? right : Object.keys(right)[0]),
       });
-      all.push({ at: due_ms, what, href: "#/people" });
+      all.push({ at: due_ms, what, href: "#/privacy" });
     }
   }
   return { urgent, all: all.sort((one, other) => one.at - other.at) };
@@ -211,14 +215,14 @@ function figures(nodes, past) {
   const perSecond = (/** @type {number | undefined} */ value) =>
     value === undefined ? "–" : number(Math.round(value));
   const names = {
-    sends: t("Messages a second"),
-    deliveries: t("Deliveries a second"),
-    ack: t("99 % acknowledged"),
-    refused: t("Failed logins of the last hours"),
+    sends: t("Messages per second"),
+    deliveries: t("Deliveries per second"),
+    ack: t("Latency (p99)"),
+    refused: t("Recent failed logins"),
   };
   const refused = past.map((minute) => minute.refused_logins);
   const all = [
-    [t("Connected"), number(sum(samples, "campanile_sessions"))],
+    [t("Connections"), number(sum(samples, "campanile_sessions"))],
     [
       names.sends,
       perSecond(last?.sends),
@@ -253,26 +257,27 @@ function figures(nodes, past) {
 /** What the cluster survives, in a sentence. @param {any} status @param {SeenNode[]} nodes */
 export function survives(status, nodes) {
   const left = spare(status);
-  if (status.peers.length === 1) return t("There is one node. With three, any one of them may fail.");
-  if (left < 0) return t("Some people cannot write: more nodes are needed.");
-  if (left === 0 || lacking(nodes) > 0) return t("No further node may fail now.");
-  return counted(left, "Any {n} node may fail, and no data is lost.", "Any {n} nodes may fail, and no data is lost.");
+  if (status.peers.length === 1)
+    return t("This is a single node. With three, the service survives the failure of one.");
+  if (left < 0) return t("Too few nodes are up, so some people cannot send messages.");
+  if (left === 0 || lacking(nodes) > 0) return t("The cluster cannot tolerate another node failure.");
+  return counted(left, "Any {n} node can fail without data loss.", "Any {n} nodes can fail without data loss.");
 }
 
 /** @param {Complaint[]} complaints @param {any} status @param {SeenNode[]} nodes */
 function verdict(complaints, status, nodes) {
   const worst = complaints.some(({ kind }) => kind === "bad") ? "bad" : complaints.length ? "warn" : "good";
   const words = {
-    good: t("Everything is well."),
-    warn: t("It works. Something needs a look."),
-    bad: t("Something is wrong."),
+    good: t("All systems operational"),
+    warn: counted(complaints.length, "Running, with {n} warning", "Running, with {n} warnings"),
+    bad: t("Action required"),
   };
   const list = complaints.map(({ kind, text, href }) =>
-    make("li", null, badge(kind === "bad" ? t("now") : t("soon"), kind), " ", make("a", { href }, text)),
+    make("li", null, badge(kind === "bad" ? t("critical") : t("warning"), kind), " ", make("a", { href }, text)),
   );
   return make(
     "section",
-    { className: `verdict ${worst}`, "aria-label": t("Verdict") },
+    { className: `verdict ${worst}`, "aria-label": t("Summary") },
     make("p", null, words[worst]),
     make("p", null, survives(status, nodes)),
     list.length > 0 && make("ul", null, ...list),
@@ -281,17 +286,26 @@ function verdict(complaints, status, nodes) {
 
 /** @param {Omit<SeenNode, "samples">} node */
 function stateBadge({ peer, status }) {
-  if (peer.unfit) return badge(t("unfit"), "bad");
-  if (!status) return badge(t("does not answer"), "bad");
+  if (peer.unfit) return badge(t("unhealthy"), "bad");
+  if (!status) return badge(t("not responding"), "bad");
   if (status.draining) return badge(t("drained"), "warn");
-  return peer.catching_up ? badge(t("catches up"), "warn") : badge(t(peer.state), "good");
+  return peer.catching_up ? badge(t("catching up"), "warn") : badge(t(peer.state), "good");
 }
 
 /** @param {SeenNode[]} nodes */
 export const nodesTable = (nodes) =>
   table(
     t("Nodes"),
-    [t("Node"), t("State"), t("Connected"), t("Leads"), t("Disk"), t("Free"), t("Up for"), t("Release")],
+    [
+      t("Node"),
+      t("Status"),
+      t("Connections"),
+      t("Shards led"),
+      t("Disk used"),
+      t("Disk free"),
+      t("Uptime"),
+      t("Version"),
+    ],
     nodes.map(({ peer, status }) => {
       const state = stateBadge({ peer, status });
       const name = [String(peer.node), peer.zone && make("small", null, ` ${peer.zone}`)];
@@ -315,21 +329,21 @@ export async function draw() {
   const [{ status, nodes }, { urgent, all }, firstSteps] = await Promise.all([cluster(), due(), welcome()]);
   const past = mayRead() ? await minutes(nodes.filter(({ status }) => status).map(({ peer }) => peer.node)) : [];
   const complaints = [...ofCluster(status, nodes), ...urgent, ...ofCare(nodes)];
-  const soonest = all.slice(0, 12).map(({ at, what, href }) => {
+  const soonest = all.slice(0, DUE_SHOWN).map(({ at, what, href }) => {
     const left = at - Date.now();
     const kind = left < 0 ? "bad" : left < DAY_MS ? "warn" : "";
-    const words = left < 0 ? t("late by {span}", { span: span(-left) }) : t("in {span}", { span: span(left) });
+    const words = left < 0 ? t("overdue by {span}", { span: span(-left) }) : t("in {span}", { span: span(left) });
     return [badge(words, kind), make("a", { href }, what)];
   });
   const owed = soonest.length
-    ? table(t("Due"), [t("When"), t("What")], soonest)
-    : make("p", { className: "faint" }, t("Nothing is due."));
+    ? table(t("Deadlines"), [t("Due"), t("Task")], soonest)
+    : make("p", { className: "faint" }, t("No upcoming deadlines."));
   return [
     make("h1", null, t("Overview")),
     verdict(complaints, status, nodes),
     firstSteps,
-    may("GET", "/nodes/{node}/metrics") && section(t("Now"), figures(nodes, past)),
-    section(t("Due"), owed),
+    may("GET", "/nodes/{node}/metrics") && section(t("Activity"), figures(nodes, past)),
+    section(t("Deadlines"), owed),
     section(t("Nodes"), nodesTable(nodes)),
   ].filter((node) => node instanceof Node);
 }

@@ -1,4 +1,4 @@
-// A table that grows by a page with each press of "More".
+// A table that grows by a page with each press of "Show more".
 
 import { make } from "./dom.js";
 import { deed } from "./forms.js";
@@ -6,7 +6,7 @@ import { t } from "./words.js";
 
 /**
  * @template T
- * @param {(last?: T) => Promise<{ items: T[], more: boolean }>} read The page behind an item.
+ * @param {(before: T[]) => Promise<{ items: T[], more: boolean }>} read The page that follows the items so far.
  * @param {(items: T[]) => HTMLElement} draw
  */
 export async function paged(read, draw) {
@@ -15,9 +15,9 @@ export async function paged(read, draw) {
   const all = [];
   async function run() {
     const before = all.length;
-    const { items, more } = await read(all.at(-1));
+    const { items, more } = await read(all);
     all.push(...items);
-    shown.replaceChildren(draw(all), more ? deed({ verb: t("More"), run }, []) : "");
+    shown.replaceChildren(draw(all), more ? deed({ verb: t("Show more"), run }, []) : "");
     if (before) shown.querySelectorAll("tbody tr")[before]?.querySelector("a")?.focus();
   }
   await run();

@@ -3,10 +3,11 @@
 
 import { make } from "./dom.js";
 import { field, fold } from "./forms.js";
-import { called, findGroups, findPeople, historyText } from "./people/find.js";
+import { accessBadge, findGroups, findPeople, historyText } from "./people/find.js";
+import { personLabel } from "./people/label.js";
 import { t } from "./words.js";
 
-/** @typedef {{ id: string, label: string, hint?: string }} Offer */
+/** @typedef {{ id: string, label: Node, hint?: string, person?: import("./people/label.js").Person }} Offer */
 /** @typedef {(text: string) => Promise<{ offers: Offer[], more: boolean }>} Find */
 
 const TYPING_PAUSE_MS = 300;
@@ -38,7 +39,7 @@ function picker({ title, searchLabel, none }, find) {
       if (asked !== text) return;
       for (const box of boxes.querySelectorAll("label:not(:has(:checked))")) box.remove();
       add(offers);
-      status.textContent = more ? t("There are more. Enter more of the name.") : offers.length ? "" : none;
+      status.textContent = more ? t("There are more results. Refine your search.") : offers.length ? "" : none;
     } catch (error) {
       status.textContent = Object(error).message;
     }
@@ -59,7 +60,7 @@ function picker({ title, searchLabel, none }, find) {
   });
   return {
     element: make("fieldset", { className: "stack" }, make("legend", null, title), search, boxes, status),
-    chosen,
+    people: () => chosen().flatMap(({ person }) => person ?? []),
     ids,
     /** Shows what an earlier choice had. @param {Offer[]} offers */
     tick: (offers) => add(offers, true),
@@ -79,19 +80,30 @@ function picker({ title, searchLabel, none }, find) {
 
 /** @param {string} app @param {string[]} [members] They are not offered. */
 export const peoplePicker = (app, members = []) =>
-  picker({ title: t("Members"), searchLabel: t("Find people"), none: t("No user was found.") }, async (text) => {
+  picker({ title: t("Members"), searchLabel: t("Search people"), none: t("No people found.") }, async (text) => {
     const { users, more } = await findPeople(app, text);
-    const offered = users.filter(({ user, active }) => active && !members.includes(user));
-    return { offers: offered.map((one) => ({ id: one.user, label: called(one) })), more };
+    const offered = users.filter(({ user, active, kind }) => active && kind !== "webhook" && !members.includes(user));
+    const offers = offered.map((person) => ({
+      id: person.user,
+      label: personLabel(app, person, { link: false }),
+      person,
+    }));
+    return { offers, more };
   });
 
 /** A dissolved group takes nobody. @param {any[]} groups @returns {Offer[]} */
 export const groupOffers = (groups) =>
-  groups.filter((one) => !one.dissolved).map((one) => ({ id: one.group, label: one.name, hint: historyText(one) }));
+  groups
+    .filter((one) => !one.dissolved)
+    .map((one) => ({
+      id: one.group,
+      label: make("span", null, make("span", null, one.name), " ", accessBadge(one)),
+      hint: historyText(one),
+    }));
 
 /** @param {string} app @param {string} title */
 export const groupPicker = (app, title) =>
-  picker({ title, searchLabel: t("Find a group"), none: t("No group was found.") }, async (text) => {
+  picker({ title, searchLabel: t("Search groups"), none: t("No groups found.") }, async (text) => {
     const { groups, more } = await findGroups(app, text);
     return { offers: groupOffers(groups), more };
   });

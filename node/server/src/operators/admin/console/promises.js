@@ -6,7 +6,7 @@ import { command, deed, field } from "./forms.js";
 import { said } from "./said.js";
 import { counted, t } from "./words.js";
 
-export const title = () => t("Promises");
+export const title = () => t("Compliance");
 /** @type {[string, string]} */
 export const needs = ["GET", "/privacy/claims"];
 
@@ -26,7 +26,7 @@ function evidence() {
   const hash = make("div", { role: "status" });
   const form = deed(
     {
-      verb: t("Download the evidence"),
+      verb: t("Download evidence"),
       run: async ({ since, until, reader }) => {
         const readers = reader ? `&for=${part(reader.trim())}` : "";
         const name = `evidence-${since}-${until}.tar.gz${reader ? ".age" : ""}`;
@@ -35,7 +35,7 @@ function evidence() {
         const missing = headers.get("x-evidence-missing");
         hash.replaceChildren(
           make("p", { className: "faint" }, `SHA-256 ${headers.get("x-evidence-sha256")}`),
-          missing ? make("p", { className: "problem" }, t("Missing in it: {what}", { what: missing })) : "",
+          missing ? make("p", { className: "problem" }, t("Not included: {what}", { what: missing })) : "",
           command(`campanile evidence verify ${name.replace(/\.age$/, "")}`),
         );
       },
@@ -48,23 +48,23 @@ function evidence() {
       make(
         "div",
         { className: "side" },
-        field(t("First day"), { name: "since", type: "date", required: true, value: day(Date.now() - 365 * DAY_MS) }),
-        field(t("Last day"), { name: "until", type: "date", required: true, value: day(Date.now()) }),
+        field(t("From"), { name: "since", type: "date", required: true, value: day(Date.now() - 365 * DAY_MS) }),
+        field(t("To"), { name: "until", type: "date", required: true, value: day(Date.now()) }),
       ),
       field(
-        t("Who is to open it"),
+        t("Recipient's public key"),
         { name: "reader", pattern: "\\s*age1[a-z0-9]{20,}\\s*", placeholder: "age1…" },
-        t("A public key for the encryption tool age. Without one, anyone who has the file can open it."),
+        t("An age public key. Without one, the file is not encrypted."),
       ),
     ],
   );
   return section(
-    t("For an auditor"),
+    t("Audit evidence"),
     make(
       "p",
       null,
       t(
-        "One signed file: the promises, the controls of ISO/IEC 27001 and GB/T 22239 with their proofs, the incidents of the period, what staff did, and the signed logs of all nodes. The recipient verifies it without this service.",
+        "One signed file with these checks, the ISO/IEC 27001 and GB/T 22239 controls and their proofs, the period's incidents and staff activity, and the signed logs of all nodes. The recipient can verify it offline.",
       ),
     ),
     form,
@@ -74,12 +74,12 @@ function evidence() {
 
 /** What all nodes say of a promise together: one that breaks it is enough. @param {{ node: number, holds: boolean | null }[]} seen */
 function verdict(seen) {
-  if (seen.some((one) => one.holds === false)) return "broken";
-  return seen.some((one) => one.holds) ? "kept" : "nothing to see yet";
+  if (seen.some((one) => one.holds === false)) return "failing";
+  return seen.some((one) => one.holds) ? "passing" : "no data yet";
 }
 
 /** @type {Record<string, string>} */
-const COLOURS = { broken: "bad", kept: "good" };
+const COLOURS = { failing: "bad", passing: "good" };
 
 export async function draw() {
   const status = await get("/status");
@@ -90,7 +90,7 @@ export async function draw() {
   const silent = nodes.filter((/** @type {number} */ _, /** @type {number} */ place) => !answers[place]);
   const first = answers.find(Boolean) ?? [];
   /** @type {Record<string, number>} */
-  const counts = { broken: 0, kept: 0, "nothing to see yet": 0 };
+  const counts = { failing: 0, passing: 0, "no data yet": 0 };
   const rows = first.map(({ claim, promise }) => {
     const seen = answers.flatMap((claims, place) =>
       (claims ?? []).filter((one) => one.claim === claim).map((one) => ({ node: nodes[place], ...one })),
@@ -102,36 +102,36 @@ export async function draw() {
     const where = not.length ? ` ${t("node {node}", { node: not.map((one) => one.node).join(", ") })}` : "";
     return [badge(t(state), COLOURS[state]), t(promise), [said(shown.evidence), make("small", null, where)]];
   });
-  const unseen = counts["nothing to see yet"];
-  const kind = counts.broken ? "bad" : silent.length ? "warn" : "good";
-  const words = counts.broken
-    ? counted(counts.broken, "{n} promise is broken.", "{n} promises are broken.")
-    : counted(counts.kept, "{n} promise is kept.", "{n} promises are kept.");
+  const unseen = counts["no data yet"];
+  const kind = counts.failing ? "bad" : silent.length ? "warn" : "good";
+  const words = counts.failing
+    ? counted(counts.failing, "{n} check is failing.", "{n} checks are failing.")
+    : counted(counts.passing, "{n} check is passing.", "{n} checks are passing.");
   const open =
     unseen > 0 &&
     counted(
       unseen,
-      "Of {n} there is nothing to see yet: what it is about has not happened, or is not set up.",
-      "Of {n} there is nothing to see yet: what they are about has not happened, or is not set up.",
+      "{n} check has no data yet, because its feature is unused or not set up.",
+      "{n} checks have no data yet, because their features are unused or not set up.",
     );
   return [
-    make("h1", null, t("Promises")),
+    make("h1", null, t("Compliance")),
     make(
       "section",
-      { className: `verdict ${kind}`, "aria-label": t("Verdict") },
+      { className: `verdict ${kind}`, "aria-label": t("Summary") },
       make("p", null, words),
       open && make("p", null, open),
       make(
         "p",
         null,
         silent.length
-          ? t("Nodes that did not answer: {nodes}", { nodes: silent.join(", ") })
-          : t("Every node was asked just now."),
+          ? t("Nodes that did not respond: {nodes}", { nodes: silent.join(", ") })
+          : t("All nodes were checked just now."),
       ),
     ),
     section(
-      t("What the privacy policy promises"),
-      table(t("Promises"), [t("State"), t("Promise"), t("Evidence")], rows),
+      t("Privacy policy commitments"),
+      table(t("Compliance"), [t("Status"), t("Commitment"), t("Evidence")], rows),
     ),
     may("GET", "/evidence") && evidence(),
   ].filter((one) => one instanceof Node);

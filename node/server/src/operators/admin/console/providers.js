@@ -53,7 +53,7 @@ export function providerButtons() {
     if (problem) shown.append(make("p", { className: "problem", role: "alert" }, problem));
     problem = "";
     for (const { id, name } of providers)
-      shown.append(deed({ verb: t("Sign in with {name}", { name }), run: () => visit(id) }, []));
+      shown.append(deed({ verb: t("Log in with {name}", { name }), run: () => visit(id) }, []));
   };
   // Signing in with a token works without them.
   get("/login/providers").then(draw, () => {});

@@ -18,13 +18,13 @@ export async function signInByLink() {
 
 /** @param {() => Promise<void>} then */
 export function signIn(then) {
-  const token = field(t("Your token"), {
+  const token = field(t("Token"), {
     name: "token",
     type: "password",
     required: true,
     autocomplete: "current-password",
   });
-  const form = deed({ verb: t("Sign in"), run: ({ token }) => begin(token) }, [token], then);
+  const form = deed({ verb: t("Log in"), run: ({ token }) => begin(token) }, [token], then);
   const card = make(
     "div",
     { className: "card" },
@@ -34,9 +34,9 @@ export function signIn(then) {
     form,
     fold(
       t("No token yet?"),
-      make("p", null, t("The holder of the root account makes one for you:")),
+      make("p", null, t("Ask whoever has the root account to create one:")),
       command("campanile staff add YOUR-NAME --role security"),
-      make("p", null, t("The root account's own token is in the file that [admin] token_file names.")),
+      make("p", null, t("The root token is in the file set by [admin] token_file.")),
     ),
   );
   return make("div", { id: "sign-in" }, card);

@@ -12,10 +12,10 @@ export const needs = ["GET", "/staff"];
 
 /** @type {[string, string][]} */
 const ROLES = [
-  ["operator", "Nodes, shards, backups, apps. Nothing of people."],
-  ["security", "Incidents, rules, and what is held back."],
-  ["privacy", "What people ask about their data, and how long messages are kept."],
-  ["auditor", "Sees and verifies. Changes nothing."],
+  ["operator", "Nodes, shards, backups and apps. No personal data."],
+  ["security", "Incidents, detection rules and restrictions."],
+  ["privacy", "Data requests and message retention."],
+  ["auditor", "Read-only access, for audits."],
   ["app_admin", "One app: its users, keys and settings."],
 ];
 const DAY_MS = 86_400_000;
@@ -37,17 +37,17 @@ export async function draw(_rest, redraw) {
       one.name,
       [...one.roles.map((role) => badge(t(role))), one.app && ` ${one.app}`],
       one.seen_ms ? ago(one.seen_ms) : t("never"),
-      one.expires_ms < Date.now() ? badge(t("over"), "warn") : time(one.expires_ms),
-      hasFactor && [badge(t("set up"), "good"), mayReset && reset()],
+      one.expires_ms < Date.now() ? badge(t("expired"), "warn") : time(one.expires_ms),
+      hasFactor && [badge(t("enabled"), "good"), mayReset && reset()],
       may("DELETE", "/staff/{name}") && fold(t("Revoke"), deed(revoke, [], redraw)),
     ];
   });
   const made = make("div", { "aria-live": "polite" });
-  const ofApp = field(t("App of an app admin"), { name: "of_app", value: "main" });
+  const ofApp = field(t("App to administer"), { name: "of_app", value: "main" });
   ofApp.hidden = true;
   const add = deed(
     {
-      verb: t("Make the account"),
+      verb: t("Create account"),
       run: ({ name, of_app, days, ...roles }) =>
         ask("POST", "/staff", {
           name,
@@ -65,7 +65,7 @@ export async function draw(_rest, redraw) {
         "div",
         { className: "side" },
         field(t("Name"), { name: "name", required: true, pattern: "[a-z0-9][a-z0-9._\\-]*" }),
-        field(t("Valid for so many days"), { name: "days", type: "number", min: 1, max: 365, value: 90 }),
+        field(t("Expires after (days)"), { name: "days", type: "number", min: 1, max: 365, value: 90 }),
       ),
       ...ROLES.map(([role, about]) => field(t(role), { name: role, type: "checkbox" }, t(about))),
       ofApp,
@@ -78,11 +78,11 @@ export async function draw(_rest, redraw) {
         make(
           "p",
           { className: "secret" },
-          t("The token of {name}. It is shown this once:", { name }),
+          t("The token for {name} is shown only once:", { name }),
           " ",
           make("code", null, token),
         ),
-        make("p", null, t("This link signs in with it:")),
+        make("p", null, t("Or log in with this link:")),
         command(`${location.origin}/#token=${token}`, t("Copy")),
       );
       shown?.scrollIntoView({ block: "center" });
@@ -98,15 +98,27 @@ export async function draw(_rest, redraw) {
     section(
       t("Accounts"),
       rows.length
-        ? table(t("Accounts"), [t("Name"), t("Roles"), t("Last seen"), t("Valid until"), t("Second factor"), ""], rows)
-        : make("p", { className: "faint" }, t("There is only the root account.")),
+        ? table(
+            t("Accounts"),
+            [t("Name"), t("Roles"), t("Last seen"), t("Expires"), t("Two-factor authentication"), t("Actions")],
+            rows,
+          )
+        : make("p", { className: "faint" }, t("No staff accounts yet, apart from root.")),
     ),
   );
   nodes.push(
     section(
-      t("One account for each person"),
-      make("p", null, t("So logs name who did something, and two can approve what takes two.")),
-      may("POST", "/staff") ? fold(t("Add a staff member"), add) : make("p", null, t("The root account adds people.")),
+      t("Add staff"),
+      make(
+        "p",
+        null,
+        t(
+          "Give each person their own account, so that the audit log shows who did what, and two-person approvals work.",
+        ),
+      ),
+      may("POST", "/staff")
+        ? fold(t("Add staff member"), add)
+        : make("p", null, t("Only the root account can add staff.")),
     ),
   );
   const roles = ROLES.map(([role]) => role);

@@ -42,7 +42,7 @@ function apiKeys(app, redraw) {
     return [
       key.reads_all ? `${key.name} (${key.reads_all})` : key.name,
       key.posts_to ? t("Incoming webhooks") : key.scopes.join(", "),
-      key.expires_ms ? time(key.expires_ms) : t("for ever"),
+      key.expires_ms ? time(key.expires_ms) : t("never"),
       may("DELETE", "/apps/{app}/api-keys/{key}") &&
         fold(t("Revoke"), deed(revoke, [], redraw), deed(retire, [], redraw)),
     ];
@@ -50,7 +50,7 @@ function apiKeys(app, redraw) {
   const shown = make("div", { "aria-live": "polite" });
   const add = deed(
     {
-      verb: t("Make a key"),
+      verb: t("Create key"),
       run: ({ name, ...boxes }) => ask("POST", at, { name, scopes: SCOPES.filter((scope) => boxes[scope]) }),
       command: ({ name, ...boxes }) =>
         `campanile app api-key create ${app.app} --name ${quoted(name || "NAME")} ${SCOPES.filter(
@@ -64,14 +64,14 @@ function apiKeys(app, redraw) {
       field(t("Name"), { name: "name", required: true }),
       make("div", { className: "side" }, ...SCOPES.map((scope) => field(scope, { name: scope, type: "checkbox" }))),
     ],
-    (made) => shown.replaceChildren(shownOnce(t("The key. It is shown this once:"), /** @type {any} */ (made).key)),
+    (made) => shown.replaceChildren(shownOnce(t("The API key is shown only once:"), /** @type {any} */ (made).key)),
   );
   return [
-    make("h3", null, t("API keys for the app's backend")),
+    make("h3", null, t("API keys")),
     rows.length
-      ? table(t("API keys"), [t("Name"), t("Good for"), t("Until"), ""], rows)
-      : make("p", { className: "faint" }, t("There are none.")),
-    may("POST", "/apps/{app}/api-keys") && fold(t("Add an API key"), add, shown),
+      ? table(t("API keys"), [t("Name"), t("Scopes"), t("Expires"), t("Actions")], rows)
+      : make("p", { className: "faint" }, t("No API keys.")),
+    may("POST", "/apps/{app}/api-keys") && fold(t("Create API key"), add, shown),
   ];
 }
 
@@ -85,7 +85,7 @@ function clientList(app, named, redraw) {
     };
     return [client, may("DELETE", "/apps/{app}/clients") && fold(t("Remove"), deed(remove, [], redraw))];
   });
-  return table(t("Pages and apps"), [t("Name"), ""], rows);
+  return table(t("Allowed websites and apps"), [t("Name"), t("Actions")], rows);
 }
 
 /** Pages and installed apps are two lists: an empty one lets in all of its kind. @param {any} app @param {Redraw} redraw */
@@ -103,7 +103,7 @@ function clients(app, redraw) {
       command: ({ client }) => `campanile app client add ${app.app} ${quoted(client || "https://chat.example.org")}`,
     },
     [
-      field(t("Where the page is, or what the app is called"), {
+      field(t("Website origin or app ID"), {
         name: "client",
         required: true,
         placeholder: "https://chat.example.org",
@@ -111,13 +111,15 @@ function clients(app, redraw) {
     ],
     redraw,
   );
-  const all = (/** @type {string} */ words) => make("p", null, badge(t("all are let in"), "warn"), " ", words);
+  const all = (/** @type {string} */ words) => make("p", null, badge(t("all allowed"), "warn"), " ", words);
   return [
-    make("h3", null, t("Pages that may connect")),
-    pages.length ? clientList(app, pages, redraw) : all(t("Name one page, and only those that are named may.")),
-    make("h3", null, t("Installed apps that may connect")),
-    installed.length ? clientList(app, installed, redraw) : all(t("Name one app, and only those that are named may.")),
-    may("POST", "/apps/{app}/clients") && fold(t("Add a page or app"), add),
+    make("h3", null, t("Allowed websites")),
+    pages.length ? clientList(app, pages, redraw) : all(t("Once you add a website, only the listed ones can connect.")),
+    make("h3", null, t("Allowed installed apps")),
+    installed.length
+      ? clientList(app, installed, redraw)
+      : all(t("Once you add an app, only the listed ones can connect.")),
+    may("POST", "/apps/{app}/clients") && fold(t("Allow a website or app"), add),
   ];
 }
 
@@ -143,38 +145,38 @@ function webhook(app, hook, redraw) {
     ]);
     list.replaceChildren(
       rows.length
-        ? table(t("Deliveries"), [t("When"), t("What"), t("Where"), t("State")], rows)
-        : make("p", { className: "faint" }, t("There were none.")),
+        ? table(t("Deliveries"), [t("Time"), t("Event"), t("Message"), t("Status")], rows)
+        : make("p", { className: "faint" }, t("No deliveries yet.")),
     );
   });
   const answer = make("p", { role: "status" });
   const test = simple(
-    t("Send a test"),
+    t("Send test event"),
     "test",
     () => ask("POST", `${at}/test`),
     ({ taken, answer: said }) => {
-      answer.textContent = `${taken ? t("Taken") : t("Not taken")}: ${said}`;
+      answer.textContent = `${taken ? t("Delivered") : t("Failed")}: ${said}`;
     },
   );
   const state = hook.off
-    ? badge(t("off"), "bad")
+    ? badge(t("disabled"), "bad")
     : hook.failing_since_ms
-      ? badge(t("fails since {ago}", { ago: ago(hook.failing_since_ms) }), "warn")
-      : badge(t("works"), "good");
+      ? badge(t("started failing {ago}", { ago: ago(hook.failing_since_ms) }), "warn")
+      : badge(t("healthy"), "good");
   const onOff = hook.off
-    ? simple(t("Switch on"), "on", () => ask("POST", `${at}/on`))
-    : simple(t("Switch off"), "off", () => ask("DELETE", `${at}/on`));
-  const replay = simple(t("Send the last hour again"), "replay", () =>
+    ? simple(t("Enable"), "on", () => ask("POST", `${at}/on`))
+    : simple(t("Disable"), "off", () => ask("DELETE", `${at}/on`));
+  const replay = simple(t("Resend the last hour"), "replay", () =>
     ask("POST", `${at}/replay`, { since_ms: Date.now() - 3_600_000 }),
   );
   const remove = simple(t("Remove"), "remove", () => ask("DELETE", at));
   const move = deed(
     {
-      verb: t("Change the address"),
+      verb: t("Change URL"),
       run: ({ url }) => ask("PUT", `${at}/url`, { url: url.trim() }),
       command: ({ url }) => `campanile hooks move ${app.app} ${hook.id} ${quoted(url)}`,
     },
-    [field(t("New address"), { name: "url", type: "url", required: true, value: hook.url })],
+    [field(t("New URL"), { name: "url", type: "url", required: true, value: hook.url })],
     redraw,
   );
   const title = make(
@@ -182,7 +184,7 @@ function webhook(app, hook, redraw) {
     { className: "title" },
     make("h3", null, hook.id),
     state,
-    hook.waiting > 0 && badge(t("{n} conversations wait", { n: number(hook.waiting) })),
+    hook.waiting > 0 && badge(t("Conversations queued: {n}", { n: number(hook.waiting) })),
   );
   return make(
     "section",
@@ -191,8 +193,8 @@ function webhook(app, hook, redraw) {
     make("code", null, hook.url),
     may("GET", "/apps/{app}/webhooks/{id}/deliveries") && deliveries,
     fold(t("Test"), test, answer),
-    may("PUT", "/apps/{app}/webhooks/{id}/url") && fold(t("Change the address"), move),
-    fold(t("Change"), onOff, may("POST", "/apps/{app}/webhooks/{id}/replay") && replay, remove),
+    may("PUT", "/apps/{app}/webhooks/{id}/url") && fold(t("Change URL"), move),
+    fold(t("Manage"), onOff, may("POST", "/apps/{app}/webhooks/{id}/replay") && replay, remove),
   );
 }
 
@@ -216,21 +218,23 @@ async function webhooks(app, redraw) {
       make(
         "div",
         { className: "side" },
-        field(t("Id"), { name: "id", required: true }),
-        field(t("Address"), { name: "url", type: "url", required: true, placeholder: "https://…" }),
+        field(t("ID"), { name: "id", required: true }),
+        field(t("URL"), { name: "url", type: "url", required: true, placeholder: "https://…" }),
       ),
-      field(t("With what people say"), { name: "texts", type: "checkbox" }, t("Each reading is then on record.")),
-      field(t("With messages that the app's backend sent"), { name: "own", type: "checkbox" }),
+      field(
+        t("Include message text"),
+        { name: "texts", type: "checkbox" },
+        t("Each delivery is then recorded in the audit log."),
+      ),
+      field(t("Include messages sent by the app's backend"), { name: "own", type: "checkbox" }),
     ],
     (made) =>
-      shown.replaceChildren(
-        shownOnce(t("The calls are signed with this. It is shown this once:"), /** @type {any} */ (made).secret),
-      ),
+      shown.replaceChildren(shownOnce(t("The signing secret is shown only once:"), /** @type {any} */ (made).secret)),
   );
   return [
-    make("h3", null, t("Webhooks")),
+    make("h3", null, t("Outgoing webhooks")),
     ...all.map((/** @type {any} */ hook) => webhook(app, hook, redraw)),
-    may("POST", "/apps/{app}/webhooks") && fold(t("Add a webhook"), add, shown),
+    may("POST", "/apps/{app}/webhooks") && fold(t("Add outgoing webhook"), add, shown),
   ];
 }
 
@@ -238,11 +242,11 @@ async function webhooks(app, redraw) {
 export async function connections(app, redraw) {
   const keys = app.token_keys.map((/** @type {any} */ key) => [key.id, time(key.added_ms)]);
   const tokens = [
-    make("h3", null, t("Keys that sign tokens")),
-    table(t("Keys that sign tokens"), [t("Id"), t("Since")], keys),
+    make("h3", null, t("Token signing keys")),
+    table(t("Token signing keys"), [t("ID"), t("Created")], keys),
   ];
   return section(
-    t("Connections"),
+    t("Integrations"),
     ...tokens,
     ...apiKeys(app, redraw),
     ...clients(app, redraw),

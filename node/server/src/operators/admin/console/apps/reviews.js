@@ -1,36 +1,52 @@
 // Messages that staff has to look at.
 
 import { ask, get, part } from "../api.js";
-import { make, section, table } from "../dom.js";
+import { badge, make, section, table } from "../dom.js";
 import { deed } from "../forms.js";
-import { personLink } from "../people/find.js";
+import { personLabel } from "../people/label.js";
 import { ago, t } from "../words.js";
 
 /** @typedef {() => Promise<void>} Redraw */
+
+/** @param {any} [body] */
+const textOf = (body) => body?.text ?? (body ? t(body.kind) : t("The message was deleted."));
+
+/** What the reporter saw comes first, because the author may have changed it since. @param {any} review */
+function message({ body, reported_body, edited, recalled }) {
+  const reported = make("p", null, textOf(reported_body ?? body));
+  if (recalled) return [reported, make("p", null, badge(t("Deleted after the report"), "warn"))];
+  if (!edited) return [reported];
+  if (!reported_body) return [reported, make("p", null, badge(t("Edited")))];
+  return [reported, make("p", null, badge(t("Edited after the report"), "warn"), ` ${textOf(body)}`)];
+}
 
 /** @param {string} app @param {Redraw} redraw @param {string} [after] @returns {Promise<HTMLElement>} */
 export async function reviews(app, redraw, after) {
   const { reviews: all, more } = await get(`/apps/${part(app)}/reviews${after ? `?after=${part(after)}` : ""}`);
   const one = (/** @type {any} */ review) => {
     const at = `/apps/${part(app)}/reviews/${part(review.id)}`;
-    const said = review.body?.text ?? (review.body ? t(review.body.kind) : t("The message is gone."));
     const isHeld = review.kind === "held";
     const why = isHeld
-      ? t("Filter {filter} held it", { filter: review.filter })
-      : t("{by} reported it: {text}", { by: review.by, text: review.text || "–" });
+      ? t("Held by filter {filter}", { filter: review.filter })
+      : [
+          t("Reported by"),
+          " ",
+          review.by && personLabel(app, { user: review.by }, { address: false }),
+          review.text && `: ${review.text}`,
+        ];
     const api = `/v1/reviews/${review.id.slice(0, 8)}…`;
     const acts = make(
       "div",
       { className: "row" },
       isHeld &&
         deed(
-          { verb: t("Send it"), run: () => ask("POST", `${at}/approve`), command: () => `POST ${api}/approve` },
+          { verb: t("Approve"), run: () => ask("POST", `${at}/approve`), command: () => `POST ${api}/approve` },
           [],
           redraw,
         ),
       deed(
         {
-          verb: isHeld ? t("Drop it") : t("It is settled"),
+          verb: isHeld ? t("Reject") : t("Resolve"),
           run: () => ask("DELETE", at),
           command: () => `DELETE ${api}`,
         },
@@ -40,17 +56,17 @@ export async function reviews(app, redraw, after) {
     );
     return [
       ago(review.time_ms),
-      review.author ? personLink(app, { user: review.author }) : "",
-      [make("p", null, said), make("small", null, why)],
+      review.author ? personLabel(app, { user: review.author }) : "",
+      [...message(review), make("p", { className: "faint" }, why)],
       acts,
     ];
   };
   const shown = all.length
-    ? table(t("Messages to look at"), [t("Since"), t("Author"), t("Message"), ""], all.map(one))
-    : make("p", { className: "faint" }, t("Nothing was held or reported."));
+    ? table(t("Reported and held messages"), [t("Time"), t("Author"), t("Message"), t("Actions")], all.map(one))
+    : make("p", { className: "faint" }, t("No messages to review."));
   const showNext = async () => page.replaceWith(await reviews(app, redraw, all.at(-1).cursor));
-  const next = more && make("button", { type: "button", className: "plain", onclick: showNext }, t("More"));
+  const next = more && make("button", { type: "button", className: "plain", onclick: showNext }, t("Show more"));
   /** @type {HTMLElement} */
-  const page = section(t("Messages to look at"), shown, next);
+  const page = section(t("Reported and held messages"), shown, next);
   return page;
 }

@@ -1,8 +1,8 @@
 // What an app's people may do, and for how long.
 
-import { ask, may, part } from "../api.js";
+import { ask, part } from "../api.js";
 import { make, section } from "../dom.js";
-import { deed, field, fold } from "../forms.js";
+import { deed, field } from "../forms.js";
 import { t } from "../words.js";
 
 const HOUR_MS = 3_600_000;
@@ -15,78 +15,92 @@ const MIB = 1_048_576;
 const SETTINGS = [
   [
     "login_policy",
-    "On how many devices may a user be?",
+    "Devices per user",
     [
-      ["several", "On several"],
-      ["one_per_platform", "On one of each kind"],
-      ["newest_wins", "On the newest alone"],
+      ["several", "Several"],
+      ["one_per_platform", "One per platform"],
+      ["newest_wins", "Only the newest"],
     ],
     "login-policy",
   ],
   [
     "registration",
-    "Who makes accounts?",
+    "Account creation",
     [
-      ["first_login", "A token's first login"],
-      ["app_only", "The app's backend alone"],
+      ["first_login", "At first login with a token"],
+      ["app_only", "Only the app's backend"],
     ],
     "registration",
   ],
   [
     "strangers",
-    "Who may write to a user first?",
+    "Who can start a direct message",
     [
-      ["welcome", "Everybody"],
-      ["may_ask", "Contacts; others may ask"],
-      ["refused", "Contacts alone"],
+      ["welcome", "Everyone"],
+      ["may_ask", "Contacts (others can ask)"],
+      ["refused", "Only contacts"],
     ],
     "strangers",
   ],
   [
     "profiles_by",
-    "Who changes profiles?",
+    "Who can edit profiles",
     [
-      ["users", "Each their own"],
-      ["app", "The app's backend alone"],
+      ["users", "Users edit their own"],
+      ["app", "Only the app's backend"],
     ],
     "profiles-by",
   ],
   [
     "group_messages",
-    "What stays in groups of a user who is erased?",
+    "Group messages of erased users",
     [
-      ["erased", "Nothing"],
-      ["unattributed", "The texts, without a name"],
+      ["erased", "Delete"],
+      ["unattributed", "Keep without the name"],
     ],
     "group-messages",
   ],
-  ["recall_window_ms", "For how many hours may a message be deleted for everybody?", HOUR_MS, "recall-window"],
-  ["edit_window_ms", "For how many hours may a message be edited?", HOUR_MS, "edit-window"],
-  ["users_max", "Users at most", 1, "users-max"],
-  ["groups_max", "Groups at most", 1, "groups-max"],
-  ["group_members_max", "Members of a group at most", 1, "group-members-max"],
+  ["recall_window_ms", "Time limit for deleting (hours)", HOUR_MS, "recall-window"],
+  ["edit_window_ms", "Time limit for editing (hours)", HOUR_MS, "edit-window"],
+  ["users_max", "Max users", 1, "users-max"],
+  ["groups_max", "Max groups", 1, "groups-max"],
+  ["group_members_max", "Max members per group", 1, "group-members-max"],
 ];
 
 /** Name, question, the command line's option, and its words for yes and no. @type {[string, string, string, string, string][]} */
 const SWITCHES = [
-  ["inbox", "People may write to the app itself first", "inbox", "open", "closed"],
-  ["directory", "People find everybody by name, not only their contacts", "directory", "on", "off"],
-  ["read_receipts", "People see who has read their messages", "read-receipts", "on", "off"],
-  ["own_mail_address", "People set their own mail address", "own-mail-address", "on", "off"],
-  ["password_reset", "People who forgot their password get a link by mail", "password-reset", "on", "off"],
-  ["require_factor", "People with a password need a second factor", "require-factor", "on", "off"],
+  ["inbox", "Let people start a conversation with the app itself", "inbox", "open", "closed"],
+  ["directory", "Let people find everyone by name, not only their contacts", "directory", "on", "off"],
+  ["read_receipts", "Show read receipts", "read-receipts", "on", "off"],
+  ["own_mail_address", "Let people change their own email", "own-mail-address", "on", "off"],
+  ["password_reset", "Allow password reset by email", "password-reset", "on", "off"],
+  ["require_factor", "Require two-factor authentication for password logins", "require-factor", "on", "off"],
 ];
 
-/** @param {any} app @param {() => Promise<void>} redraw */
-export function settings(app, redraw) {
-  const now = app.settings;
+/** The same for `settings.team`. @type {typeof SWITCHES} */
+const TEAM_SWITCHES = [
+  ["show_emails", "Show colleagues each other's email addresses", "show-emails", "on", "off"],
+  ["direct_calls", "Allow direct calls between colleagues (reveals IP addresses)", "direct-calls", "on", "off"],
+  [
+    "members_add_guests",
+    "Let any member add guests to a group, not only its admins",
+    "members-add-guests",
+    "on",
+    "off",
+  ],
+];
+
+/** @param {any} app @param {boolean} hasTeam Whether this account may change `settings.team`. @param {() => Promise<void>} redraw */
+export function settings(app, hasTeam, redraw) {
+  const now = { ...app.settings.team, ...app.settings };
+  const offered = hasTeam ? [...TEAM_SWITCHES, ...SWITCHES] : SWITCHES;
   const inputs = SETTINGS.map(([name, question, how]) =>
     Array.isArray(how)
       ? field(t(question), { name, options: how.map(([value, words]) => [value, t(words)]), value: now[name] })
       : field(t(question), { name, type: "number", min: 0, value: now[name] / how }),
   );
-  const switches = SWITCHES.map(([name, words]) => field(t(words), { name, type: "checkbox", checked: now[name] }));
-  const file = field(t("A file at most, in MiB"), {
+  const switches = offered.map(([name, words]) => field(t(words), { name, type: "checkbox", checked: now[name] }));
+  const file = field(t("Max file size (MiB)"), {
     name: "file",
     type: "number",
     min: 0,
@@ -101,9 +115,10 @@ export function settings(app, redraw) {
       const shown = how === HOUR_MS ? `${values[name]}h` : String(value).replaceAll("_", "-");
       if (value !== now[name]) all.push({ change: { [name]: value }, option: `--${option} ${shown}` });
     }
-    for (const [name, , option, on, off] of SWITCHES) {
+    for (const [name, , option, on, off] of offered) {
       const isOn = Boolean(values[name]);
-      if (isOn !== Boolean(now[name])) all.push({ change: { [name]: isOn }, option: `--${option} ${isOn ? on : off}` });
+      const change = TEAM_SWITCHES.some(([one]) => one === name) ? { team: { [name]: isOn } } : { [name]: isOn };
+      if (isOn !== Boolean(now[name])) all.push({ change, option: `--${option} ${isOn ? on : off}` });
     }
     const bytes = Math.round(Number(values.file) * MIB);
     if (bytes !== now.files.file_bytes)
@@ -125,13 +140,8 @@ export function settings(app, redraw) {
         }`,
       done: t("Saved"),
     },
-    [make("div", { className: "side" }, ...inputs, file), ...switches],
+    [...switches, make("div", { className: "side" }, ...inputs, file)],
     redraw,
   );
-  return section(
-    t("Settings"),
-    may("PATCH", "/apps/{app}")
-      ? fold(t("Change settings"), form)
-      : make("p", { className: "faint" }, t("An operator or the app's admin changes them.")),
-  );
+  return section(t("Permissions and limits"), form);
 }

@@ -1,4 +1,4 @@
-// A team's name and logo, its meetings, and what newcomers get.
+// A team's name and logo, its notifications and meetings, and what newcomers get.
 
 import { ask, get, part } from "../api.js";
 import { make, section } from "../dom.js";
@@ -12,7 +12,7 @@ const LOGO_CHARS = 32_768;
 /** Draws a picture into a square, as large as the node accepts it. @param {File} file */
 async function fitted(file) {
   const picture = await createImageBitmap(file).catch(() => {
-    throw new Error(t("The logo has to be a PNG, JPEG or WebP."));
+    throw new Error(t("The logo must be a PNG, JPEG or WebP image."));
   });
   let url = "";
   for (const side of [512, 256, 192, 144, 96, 64]) {
@@ -29,8 +29,65 @@ async function fitted(file) {
   return url;
 }
 
-/** @param {string} app @param {any} team */
-export function teamSettings(app, team) {
+/** After a restore, Web Push is off on purpose, and counts as set up. @param {any} push */
+export const hasWebPush = (push) => [...push.carriers, ...(push.off?.carriers ?? [])].includes("web");
+
+/** @param {string} contact */
+const contactUrl = (contact) => (/^(mailto:|https:)/.test(contact) ? contact : `mailto:${contact}`);
+
+/** @param {string} app @param {string} contact */
+export const enableWebPush = (app, contact) =>
+  ask("PUT", `/apps/${part(app)}/push`, { carrier: "web", contact: contactUrl(contact) });
+
+/** @param {string} app @param {any} push @param {() => Promise<void>} redraw */
+function notifications(app, push, redraw) {
+  const isSetUp = hasWebPush(push);
+  const about = t(
+    "Notifies people while the chat is closed, through the browser vendors' push services. The nodes must be able to reach them.",
+  );
+  return deed(
+    {
+      verb: isSetUp ? t("Save") : t("Enable push notifications"),
+      run: async ({ contact, texts }) => {
+        await ask("POST", `/apps/${part(app)}/push/texts`, { on: Boolean(texts) });
+        if (!isSetUp) await enableWebPush(app, contact.trim());
+      },
+      command: ({ contact, texts }) =>
+        `${isSetUp ? "" : `campanile push web ${app} --contact ${quoted(contactUrl(contact.trim() || "ADDRESS"))} && `}campanile push texts ${app} ${texts ? "on" : "off"}`,
+      done: isSetUp ? t("Saved") : t("Push notifications are enabled. Each person turns them on in the chat."),
+    },
+    [
+      make("p", null, about),
+      !isSetUp &&
+        field(
+          t("Contact email"),
+          { name: "contact", required: true, inputMode: "email", pattern: "\\s*(\\S+@\\S+|https://\\S+)\\s*" },
+          t("The push services use it to report problems."),
+        ),
+      field(
+        t("Show message previews"),
+        { name: "texts", type: "checkbox", checked: push.texts },
+        t(
+          "Previews are encrypted in transit, but anyone who sees the screen can read them. Without them, notifications only announce a new message.",
+        ),
+      ),
+    ],
+    redraw,
+  );
+}
+
+/** The groups for newcomers, except those that are gone. @param {string} app @param {any} team @returns {Promise<any[]>} */
+export async function welcomeGroups(app, team) {
+  const read = (/** @type {string} */ id) =>
+    get(`/apps/${part(app)}/groups/${id}`).catch((error) => {
+      if (error.problem?.name !== "not_a_member") throw error;
+      return [];
+    });
+  return (await Promise.all(team.welcome_groups.map(read))).flat().filter(({ dissolved }) => !dissolved);
+}
+
+/** @param {string} app @param {any} team @param {any} push @param {() => Promise<void>} redraw */
+export function teamSettings(app, team, push, redraw) {
   const save = (/** @type {object} */ settings) => {
     const changes = Object.entries(settings).map(([name, value]) => ({ team: { [name]: value } }));
     return ask("PATCH", `/apps/${part(app)}`, { changes });
@@ -51,10 +108,10 @@ export function teamSettings(app, team) {
         `campanile app set ${app} --title ${quoted(title)}${file && ` --logo ${quoted(file)}`}`,
     },
     [
-      make("p", null, t("Everybody who opens the chat page sees them, also before the login.")),
-      field(t("Name of the chat"), { name: "title", value: team.title }),
+      make("p", null, t("Anyone who opens the chat page sees these, even before logging in.")),
+      field(t("Team name"), { name: "title", value: team.title }),
       logo,
-      team.logo_version && field(t("Remove the logo"), { name: "remove", type: "checkbox" }),
+      team.logo_version && field(t("Remove logo"), { name: "remove", type: "checkbox" }),
     ],
   );
   const meetings = deed(
@@ -65,13 +122,13 @@ export function teamSettings(app, team) {
     },
     [
       field(
-        t("Address of a meeting"),
+        t("Meeting URL"),
         { name: "url", value: team.meeting_url, placeholder: "https://meet.example.org/{room}" },
-        t("Groups get a button that posts it with a random room. The link admits anybody who has it."),
+        t("Groups get a button that posts this link with a random room name. Anyone with the link can join."),
       ),
     ],
   );
-  const groups = groupPicker(app, t("Groups that people join at their first login"));
+  const groups = groupPicker(app, t("Default groups for new people (except guests)"));
   const newcomers = deed(
     {
       ...common,
@@ -82,24 +139,25 @@ export function teamSettings(app, team) {
     },
     [
       field(
-        t("Mail domains whose people may sign up"),
+        t("Email domains that can sign up"),
         { name: "domains", value: team.sign_up_domains.join(", "), placeholder: "example.org" },
-        t("Everybody with a mailbox there can make an account. It needs a mail server."),
+        t("Anyone with an email at these domains can create an account without an invitation. Requires a mail server."),
       ),
       groups.element,
     ],
   );
-  const firstGroups = fold(t("Sign-up and first groups"), newcomers);
+  const firstGroups = fold(t("Sign-up and default groups"), newcomers);
   // The saved groups need not be among the first that a search finds.
   fillWhenOpened(firstGroups, async () => {
-    const read = (/** @type {string} */ id) =>
-      get(`/apps/${part(app)}/groups/${id}`).catch((error) => {
-        if (error.problem?.name !== "not_a_member") throw error;
-        return [];
-      });
-    groups.tick(groupOffers((await Promise.all(team.welcome_groups.map(read))).flat()));
+    groups.tick(groupOffers(await welcomeGroups(app, team)));
     newcomers.dispatchEvent(new Event("input"));
     await groups.load();
   });
-  return section(t("The team"), fold(t("Name and logo"), looks), fold(t("Meetings"), meetings), firstGroups);
+  return section(
+    t("Team"),
+    fold(t("Name and logo"), looks),
+    firstGroups,
+    fold(t("Push notifications"), notifications(app, push, redraw)),
+    fold(t("Video meetings"), meetings),
+  );
 }

@@ -29,7 +29,7 @@ function chart(series, days, period) {
     const day = days.at(place - period);
     return { value: day?.[key] ?? 0, label: `${date(firstMs + place * DAY_MS)}: ${shownValue(series, day)}` };
   });
-  const highest = t("highest: {value}", { value: format(Math.max(...points.map(({ value }) => value))) });
+  const highest = t("peak: {value}", { value: format(Math.max(...points.map(({ value }) => value))) });
   return make(
     "figure",
     { className: "chart" },
@@ -55,7 +55,7 @@ async function figures(app, period) {
       make(
         "p",
         { className: "effects" },
-        t("Node {node} does not answer. Its newest counts may be missing.", { node }),
+        t("Node {node} is not responding, so its latest counts may be missing.", { node }),
       ),
     ),
     make(
@@ -66,11 +66,11 @@ async function figures(app, period) {
     make(
       "p",
       { className: "faint" },
-      t("A user is active on each day with a connection. Days are in UTC. The counts name nobody."),
+      t("A user counts as active on each day they connect. Days are in UTC. The counts are anonymous."),
     ),
     fold(
-      t("Show the numbers"),
-      table(t("Usage by day"), [t("Day"), ...SERIES.map(({ title }) => title)], rows),
+      t("Show as table"),
+      table(t("Daily usage"), [t("Day"), ...SERIES.map(({ title }) => title)], rows),
       command(`campanile app usage ${app} --days ${period}`),
     ),
   ];
@@ -92,7 +92,7 @@ export async function usage(app) {
   const options = PERIODS.map((days) => [days, span(days * DAY_MS)]);
   const onchange = (/** @type {{ target: HTMLSelectElement }} */ { target }) => show(Number(target.value));
   return section(
-    t("Usage by day"),
+    t("Daily usage"),
     make("div", { className: "row" }, field(t("Period"), { options, value: wanted, onchange })),
     body,
   );

@@ -40,7 +40,7 @@ export const ofEvidence = {
   "{name} lets in all installed apps": "{name} 允许所有已安装应用",
   "and {1} more": "另有 {1} 项",
   // Broken promises
-  "{name} has an overdue request: campanile privacy requests": "{name} 有逾期的请求，见“人员”页面",
+  "{name} has an overdue request: campanile privacy requests": "{name} 有逾期的请求，见“隐私”页面",
   "a user of {name} has withdrawn {text}, but its key still exists": "{name} 的一名用户已撤回 {text}，但其密钥仍然存在",
   "the erasure of a user of {name} is more than a day late": "{name} 的一名用户的删除已逾期一天以上",
   "app {name} has a list of clients, but accepts an unknown one": "应用 {name} 有客户端名单，却接受了未知客户端",

@@ -2,5 +2,5 @@
 
 /** @type {Record<string, string>} */
 export const ofNotices = {
-  "Words are missing here:": "以下内容尚需补充：",
+  "Still to fill in:": "以下内容尚需补充：",
 };

@@ -2,6 +2,6 @@
 
 /** @type {Record<string, string>} */
 export const ofRequests = {
-  "waits for the user to fetch it": "等待用户下载",
-  "waits until copies are no longer paused": "等待副本解除暂停",
+  "ready for the user to download": "等待用户下载",
+  "on hold while data exports are paused": "等待副本解除暂停",
 };

@@ -19,21 +19,25 @@ export function addNode() {
       make(
         "div",
         { className: "secret" },
-        make("p", null, t("Run this on the new machine within an hour. It is shown this once:")),
+        make("p", null, t("Run this on the new machine within an hour. It is shown only once:")),
         command(`echo ${token} | campanile node join --dir /var/lib/campanile --host ADDRESS --token-file -`),
       ),
     );
   };
   const token =
     may("POST", "/join-tokens") && !who().account
-      ? deed({ verb: t("Make a join token"), run, command: () => "campanile cluster join-token" }, [])
-      : make("p", null, t("The root account makes the token: {command}", { command: "campanile cluster join-token" }));
+      ? deed({ verb: t("Create join token"), run, command: () => "campanile cluster join-token" }, [])
+      : make(
+          "p",
+          null,
+          t("Only the root account can create the token: {command}", { command: "campanile cluster join-token" }),
+        );
   return fold(
-    t("Add a node"),
+    t("Add node"),
     steps(
       t("Install Campanile on the new machine."),
-      t("A token lets one node join, for an hour."),
-      t("The new node copies every shard. Only then it serves people and decides. Users notice nothing."),
+      t("Create a join token. It admits one node, and expires after an hour."),
+      t("The new node copies every shard before it serves clients and votes. There is no downtime."),
     ),
     token,
     shown,
@@ -48,12 +52,12 @@ export function drain(status, nodes, redraw) {
     make("a", { href: `https://${peer.admin}/#/cluster` }, t("node {node}", { node: peer.node })),
   ]);
   const about = t(
-    "Node {node}, whose console this is, gives away what it leads. Its {n} people connect to other nodes within 10 seconds. Then it can be restarted.",
+    "This console runs on node {node}. Draining hands its shards to other leaders, and moves its connections ({n}) to other nodes within 10 seconds. You can then restart it.",
     { node: status.node, n: status.sessions },
   );
   const form = status.draining
     ? deed(
-        { verb: t("Let it serve again"), run: () => ask("DELETE", "/drain"), command: () => "campanile node resume" },
+        { verb: t("Resume node"), run: () => ask("DELETE", "/drain"), command: () => "campanile node resume" },
         [],
         redraw,
       )
@@ -62,13 +66,13 @@ export function drain(status, nodes, redraw) {
           verb: t("Drain node {node}", { node: status.node }),
           run: () => ask("POST", "/drain", { spread_ms: 10_000 }),
           command: () => "campanile node drain",
-          done: t("It gives everything away."),
+          done: t("Draining started"),
         },
         [],
         redraw,
       );
   return fold(
-    t("Take a node out for a while"),
+    t("Drain node for maintenance"),
     make("p", null, about),
     form,
     others.length > 0 && make("p", null, t("For another node, open its own console:"), ...links),
@@ -84,38 +88,38 @@ export function removeNode(status, left, redraw) {
   const about =
     left > 0
       ? t(
-          "Its shards and files are copied to the other nodes first, while people chat. It never comes back under its number.",
+          "Its shards and files are first copied to the other nodes, without downtime. Its number cannot be used again.",
         )
-      : t("Not now: no further node may be missing.");
-  const sure = field(t("Write its number to be sure"), { name: "sure", required: true, inputMode: "numeric" });
+      : t("No node can be removed now, because the cluster has none to spare.");
+  const sure = field(t("Type the node's number to confirm"), { name: "sure", required: true, inputMode: "numeric" });
   const run = async (/** @type {Record<string, string>} */ { node, sure }) => {
-    if (sure.trim() !== node) throw new Error(t("That is another number."));
+    if (sure.trim() !== node) throw new Error(t("The number does not match."));
     return ask("DELETE", `/nodes/${node}`);
   };
   const form = deed(
     {
-      verb: t("Remove it for good"),
+      verb: t("Remove permanently"),
       danger: true,
       run,
       command: ({ node }) => `campanile node remove ${node}`,
-      done: t("It leaves as soon as the others have everything."),
+      done: t("The node will leave once its data is copied."),
     },
     [field(t("Node"), { name: "node", options }), sure],
     redraw,
   );
-  const lost = t("If it is lost for good, this command shows first what is lost with it:");
+  const lost = t("If the node is permanently lost, this command first shows what data is lost with it:");
   const told = [make("p", null, lost), command("campanile node remove NUMBER")];
-  return fold(t("Remove a node"), make("p", null, about), ...(left > 0 ? [form, ...told] : []));
+  return fold(t("Remove node"), make("p", null, about), ...(left > 0 ? [form, ...told] : []));
 }
 
 /** @param {{ moves: any[] }} plan @param {Redraw} redraw */
 export function rebalance(plan, redraw) {
-  const title = t("Spread shards evenly");
-  if (!plan.moves.length) return fold(title, make("p", null, t("They are spread evenly.")));
+  const title = t("Rebalance shards");
+  if (!plan.moves.length) return fold(title, make("p", null, t("The shards are balanced.")));
   const about = counted(
     plan.moves.length,
-    "{n} shard moves, while people chat.",
-    "{n} shards move, while people chat.",
+    "{n} shard will move, without downtime.",
+    "{n} shards will move, without downtime.",
   );
   const shown = make("pre", null, make("code", null, plan.moves.map((move) => JSON.stringify(move)).join("\n")));
   return fold(
@@ -123,7 +127,7 @@ export function rebalance(plan, redraw) {
     make("p", null, about),
     shown,
     deed(
-      { verb: t("Spread them"), run: () => ask("POST", "/rebalance", {}), command: () => "campanile shard rebalance" },
+      { verb: t("Rebalance"), run: () => ask("POST", "/rebalance", {}), command: () => "campanile shard rebalance" },
       [],
       redraw,
     ),
@@ -134,41 +138,45 @@ export function rebalance(plan, redraw) {
 export function upgrade(status, redraw) {
   const { level, supported } = status;
   const how = steps(
-    t("Make a backup."),
-    t("Install the new release on one node after the other: drain it, install, start, wait until it is well."),
-    t("Once all run it, switch its features on. From then on the old release cannot return."),
+    t("Create a backup."),
+    t("Upgrade one node at a time: drain it, install the new version, start it, and wait until it is healthy."),
+    t("When all nodes run it, enable its features. After that, you cannot roll back."),
   );
   const form =
     supported > level
       ? deed(
           {
-            verb: t("Switch on feature level {level}", { level: supported }),
+            verb: t("Enable feature level {level}", { level: supported }),
             run: () => ask("PUT", "/level", { level: supported }),
             command: () => "campanile cluster upgrade",
           },
           [],
           redraw,
         )
-      : make("p", null, t("Everything that all nodes can do is switched on (feature level {level}).", { level }));
+      : make("p", null, t("All available features are enabled (feature level {level}).", { level }));
   return fold(t("Upgrade"), how, form);
 }
 
 export function backUp() {
   const about = t(
-    "A backup is made where a node's keys are, from a terminal. It is sealed, and has messages, files, user keys and settings. Run this every night:",
+    "Run backups from a terminal on a machine that has a node's keys. They are encrypted, and contain messages, files, user keys and settings. Run this every night:",
   );
   return fold(
     t("Back up"),
     make("p", null, about),
     command("campanile backup run --config campanile.toml --key backup.key --to backups"),
-    make("p", null, t("This restores it for a moment beside the running cluster, and compares every message:")),
+    make(
+      "p",
+      null,
+      t("To test a backup, restore it temporarily beside the running cluster and compare every message:"),
+    ),
     command("campanile backup drill backups --key backup.key"),
   );
 }
 
 export function restore() {
   const about = t(
-    "A restored cluster is a new one, of any size. Users who were erased since stay erased. With --dry-run it only says what it would do:",
+    "A restore creates a new cluster of any size. Users erased since the backup stay erased. --dry-run shows what it would do:",
   );
   return fold(
     t("Restore"),
@@ -180,17 +188,17 @@ export function restore() {
 /** @param {Redraw} redraw */
 export function care(redraw) {
   const about = t(
-    "This node reads every stored record and repairs from the others what is damaged. People notice nothing.",
+    "This node reads every stored record, and repairs damaged ones from the other nodes. There is no downtime.",
   );
   return fold(
-    t("Look for damaged data"),
+    t("Check data integrity"),
     make("p", null, about),
     deed(
       {
-        verb: t("Look"),
+        verb: t("Start check"),
         run: () => ask("POST", "/scrub"),
         command: () => "campanile cluster scrub",
-        done: t("It has begun."),
+        done: t("Check started"),
       },
       [],
       redraw,

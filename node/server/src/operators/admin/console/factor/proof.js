@@ -30,8 +30,8 @@ async function credentialOf(asked) {
     return /** @type {PublicKeyCredential} */ (await asked);
   } catch (error) {
     if (error instanceof DOMException && error.name === "InvalidStateError")
-      throw new Error(t("This device has a passkey for your account already."));
-    throw new Error(t("The browser gave no passkey. It gives none if it does not trust this page's certificate."));
+      throw new Error(t("This device already has a passkey for your account."));
+    throw new Error(t("The browser did not provide a passkey. Check that it trusts this page's certificate."));
   }
 }
 
@@ -83,7 +83,7 @@ const problemOf = (error) => /** @type {{ problem?: Problem }} */ (error).proble
 /** @param {unknown} error */
 function explain(error) {
   const { name, retry_after_ms = 0 } = problemOf(error);
-  if (name === "wrong_factor") return new Error(t("That is wrong, or was used before. Try the next code."));
+  if (name === "wrong_factor") return new Error(t("That code is wrong or already used. Try the next one."));
   if (name !== "factor_locked") return error;
   const wait = span(retry_after_ms + 999);
   return new Error(t("Too many wrong codes. Wait {span}, or use a recovery code or a passkey.", { span: wait }));
@@ -119,11 +119,11 @@ function askForProof(first, send) {
       }
     }
     const byPasskey = async () => passkey && attempt({ passkey: await signWithPasskey(passkey) });
-    const label = first.code ? t("Code from your app, or a recovery code") : t("Recovery code");
+    const label = first.code ? t("Authenticator or recovery code") : t("Recovery code");
     const dialog = make(
       "dialog",
-      { className: "card", "aria-label": t("Second factor") },
-      make("h2", null, t("Second factor")),
+      { className: "card", "aria-label": t("Two-factor authentication") },
+      make("h2", null, t("Two-factor authentication")),
       passkey && hasPasskeys() && deed({ verb: t("Use a passkey"), run: byPasskey }, []),
       deed({ verb: t("Confirm"), run: ({ code }) => attempt({ code }) }, [
         field(label, { name: "code", required: true, maxLength: 64, autocomplete: "one-time-code" }),
@@ -131,7 +131,7 @@ function askForProof(first, send) {
       make(
         "p",
         { className: "faint" },
-        t("If you have lost them all, security staff or the root account resets them."),
+        t("If you have lost access, ask security staff or the root account for a reset."),
       ),
       make("button", { className: "link", onclick: () => dialog.close() }, t("Cancel")),
     );
@@ -140,7 +140,7 @@ function askForProof(first, send) {
     dialog.addEventListener("close", () => {
       removeEventListener("signed-out", close);
       dialog.remove();
-      reject(new Error(t("This needs your second factor.")));
+      reject(new Error(t("This requires two-factor authentication.")));
     });
     document.body.append(dialog);
     dialog.showModal();

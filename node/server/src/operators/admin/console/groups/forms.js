@@ -3,118 +3,148 @@
 import { ask, may, part } from "../api.js";
 import { make } from "../dom.js";
 import { deed, field, fold, quoted } from "../forms.js";
-import { historyText } from "../people/find.js";
+import { accessOf, historyText } from "../people/find.js";
+import { argumentOf, called, isApp } from "../people/label.js";
 import { peoplePicker } from "../picker.js";
 import { t } from "../words.js";
 
 /** A group on the screen. `at` is its path, `named` its words in a command. @typedef {{ app: string, at: string, named: string, group: any, redraw: () => Promise<void> }} ShownGroup */
 
-/** @type {Record<string, string>} */
+/** The name of each way to join a group, and what it means. @type {Record<string, [string, string]>} */
 export const ACCESS = {
-  invite: t("By invitation only"),
-  approval: t("By invitation, or with an admin's approval"),
-  open: t("Open to every user who knows its id"),
-  listed: t("Open, and listed for all colleagues"),
+  listed: [t("Public"), t("Any colleague can find and join it.")],
+  invite: [t("Private"), t("Only people who are added or invited can join.")],
+  approval: [t("Private, with join requests"), t("People can also ask to join, and a group admin decides.")],
+  open: [t("Unlisted"), t("It is not listed, but any colleague who knows its ID can join.")],
 };
 
-/** @param {{ join: string, findable?: boolean }} group */
-export const accessOf = ({ join, findable }) => (join === "open" && findable ? "listed" : join);
+/** @param {string[]} ways @param {string} chosen */
+const accessField = (ways, chosen) =>
+  make(
+    "fieldset",
+    { className: "stack" },
+    make("legend", null, t("Visibility")),
+    ways.map((value) =>
+      field(ACCESS[value][0], { type: "radio", name: "join", value, checked: value === chosen }, ACCESS[value][1]),
+    ),
+  );
+
+/**
+ * Creates a group as the chat page does: its members can add colleagues, and pin. The same `group` again makes no second one.
+ * @param {string} app @param {{ group: string, name: string, owner?: string, members: string[] }} basics @param {boolean} isPublic
+ */
+export async function createGroup(app, basics, isPublic) {
+  const at = `/apps/${part(app)}/groups`;
+  const plain = { ...basics, kind: isPublic ? "public" : "work" };
+  const rights = { send: "member", invite: "member", change_info: "admin" };
+  // Members of a group without an owner could otherwise only write.
+  const settings = isPublic ? { findable: true, rights } : basics.owner ? {} : { rights };
+  try {
+    await ask("POST", at, { ...plain, ...settings, attributes: { "@pins": "member" } });
+  } catch (error) {
+    // Below feature level 9, a group gets its settings afterwards.
+    if (Object(error).problem?.name !== "not_switched_on") throw error;
+    await ask("POST", at, plain);
+    for (const [name, value] of Object.entries(settings))
+      await ask("PATCH", `${at}/${basics.group}`, { change: { [name]: value } });
+  }
+}
 
 /** @param {string} app */
 export function newGroup(app) {
   // If an answer is lost, the next press makes no second group.
   const group = crypto.randomUUID();
-  const people = peoplePicker(app);
-  const ownerField = field(t("Owner"), { name: "owner", options: [] }, t("One of the people whom you chose"));
+  const picker = peoplePicker(app);
+  const hint = t("One of the members. Without an owner, only staff can manage the group.");
+  const ownerField = field(t("Owner"), { name: "owner", options: [["", t("No owner")]] }, hint);
   const owners = /** @type {HTMLSelectElement} */ (ownerField.querySelector("select"));
-  people.element.addEventListener("input", () => {
-    const options = people.chosen().map(({ id, label }) => new Option(label, id, false, id === owners.value));
-    owners.replaceChildren(...options);
+  picker.element.addEventListener("input", () => {
+    // "No owner" stays only if it was chosen among others.
+    const kept = owners.length > 1 ? owners.value : undefined;
+    const colleagues = picker.people().filter((one) => one.kind !== "limited" && !isApp(one));
+    const options = [...colleagues.map((one) => [called(one), one.user]), [t("No owner"), ""]];
+    owners.replaceChildren(...options.map(([text, user]) => new Option(text, user, false, user === kept)));
   });
-  const others = (/** @type {string} */ owner) => people.ids().filter((user) => user !== owner);
   const form = deed(
     {
-      verb: t("Make the group"),
-      run: async ({ name, owner, join }) => {
-        if (!owner) throw new Error(t("Choose at least one person."));
-        await ask("POST", `/apps/${part(app)}/groups`, {
-          group,
-          name,
-          owner,
-          members: others(owner),
-          kind: join === "invite" ? "work" : "public",
-        });
-        if (join === "listed") await ask("PATCH", `/apps/${part(app)}/groups/${group}`, { change: { findable: true } });
+      verb: t("Create group"),
+      run: ({ name, owner, join }) => {
+        if (join === "listed" && !picker.ids().length) throw new Error(t("Select at least one person."));
+        const members = picker.ids().filter((user) => user !== owner);
+        return createGroup(app, { group, name, members, ...(owner && { owner }) }, join === "listed");
       },
-      command: ({ name, owner = "USER", join }) =>
-        `campanile group create --app ${app} ${quoted(name || "NAME")} --owner ${[owner, ...others(owner)].map(quoted).join(" ")}${join === "invite" ? "" : ` --${join}`}`,
+      // The command needs an owner.
+      command: ({ name, owner, join }) =>
+        !owner
+          ? `POST /v1/apps/${app}/groups`
+          : [
+              `campanile group create --app ${app} ${quoted(name || "NAME")}`,
+              ...picker.people().map((one) => `${one.user === owner ? "--owner " : ""}${argumentOf(one)}`),
+              ...(join === "listed" ? ["--listed"] : []),
+            ].join(" "),
     },
     [
-      field(t("Name of the group"), { name: "name", required: true }),
-      people.element,
-      make(
-        "div",
-        { className: "side" },
-        ownerField,
-        field(t("Who may join"), {
-          name: "join",
-          options: [
-            ["invite", ACCESS.invite],
-            ["listed", ACCESS.listed],
-            ["open", ACCESS.open],
-          ],
-        }),
-      ),
+      field(t("Group name"), { name: "name", required: true }),
+      accessField(["listed", "invite"], "invite"),
+      picker.element,
+      ownerField,
     ],
     () => location.assign(`#/groups/${part(app)}/${group}`),
   );
-  return people.folded(t("New group"), form);
+  return picker.folded(t("New group"), form);
 }
 
 /** @param {ShownGroup} shown @param {string[]} members */
 export function addMembers({ app, at, named, group, redraw }, members) {
-  const people = peoplePicker(app, members);
+  const picker = peoplePicker(app, members);
   const effect = historyText(group);
   const form = deed(
     {
-      verb: t("Add to the group"),
+      verb: t("Add to group"),
       run: () => {
-        if (!people.ids().length) throw new Error(t("Choose at least one person."));
-        return ask("POST", `${at}/members`, { users: people.ids() });
+        if (!picker.ids().length) throw new Error(t("Select at least one person."));
+        return ask("POST", `${at}/members`, { users: picker.ids() });
       },
-      command: () => `campanile group add ${named} ${people.ids().map(quoted).join(" ") || "USER"}`,
+      command: () => `campanile group add ${named} ${picker.people().map(argumentOf).join(" ") || "USER"}`,
       done: t("Saved"),
     },
     [
-      people.element,
-      make("p", { className: "effects" }, effect, " ", t("The group sees who was added, and the audit log names you.")),
+      picker.element,
+      make(
+        "p",
+        { className: "effects" },
+        effect,
+        " ",
+        t("The group sees who was added, and the audit log records that you did it."),
+      ),
     ],
     redraw,
   );
-  return people.folded(t("Add members"), form);
+  return picker.folded(t("Add members"), form);
 }
 
-/** The owner stays until another member has the group. @param {ShownGroup} shown @param {{ user: string, role: string }} member */
+/** The owner stays until another member has the group. @param {ShownGroup} shown @param {import("../people/label.js").Person & { role: string }} member */
 export function changeMember({ at, named, group, redraw }, member) {
   const { user } = member;
   if (group.dissolved || member.role === "owner" || !may("PUT", "/apps/{app}/groups/{group}/members/{user}/role"))
     return null;
   const role = member.role === "admin" ? "member" : "admin";
   const setRole = {
-    verb: role === "admin" ? t("Make an admin") : t("Make an ordinary member"),
+    verb: role === "admin" ? t("Make group admin") : t("Remove admin role"),
     run: () => ask("PUT", `${at}/members/${part(user)}/role`, { role }),
-    command: () => `campanile group role ${named} ${quoted(user)} ${role}`,
+    command: () => `campanile group role ${named} ${argumentOf(member)} ${role}`,
     done: t("Saved"),
   };
   const remove = {
-    verb: t("Remove from the group"),
+    verb: t("Remove from group"),
     danger: true,
     run: () => ask("DELETE", `${at}/members/${part(user)}`),
-    command: () => `campanile group remove ${named} ${quoted(user)}`,
+    command: () => `campanile group remove ${named} ${argumentOf(member)}`,
     done: t("Saved"),
   };
-  const warning = group.join === "open" && make("p", null, t("The group is open, so this person can join again."));
-  return fold(t("Change or remove"), deed(setRole, [], redraw), !group.directory && deed(remove, [warning], redraw));
+  const warning =
+    group.join === "open" && make("p", null, t("The group is not private, so this person can rejoin it."));
+  return fold(t("Manage"), deed(setRole, [], redraw), !group.directory && deed(remove, [warning], redraw));
 }
 
 /** @param {ShownGroup} shown */
@@ -124,7 +154,7 @@ export function groupSettings({ at, named, group, redraw }) {
     /** @param {Record<string, string>} change */
     async function run(change) {
       const findable = change.join === "listed";
-      if (findable || change.join === "open") await ask("PATCH", at, { change: { findable } });
+      if (change.join && change.join !== "approval") await ask("PATCH", at, { change: { findable } });
       await ask("PATCH", at, { change: findable ? { join: "open" } : change });
     }
     const command = (/** @type {object} */ change) =>
@@ -133,18 +163,15 @@ export function groupSettings({ at, named, group, redraw }) {
   }
   return [
     !group.directory &&
-      setting(
-        t("Rename the group"),
-        "rename",
-        field(t("Name of the group"), { name: "name", required: true, value: group.name }),
-      ),
+      setting(t("Rename group"), "rename", field(t("Group name"), { name: "name", required: true, value: group.name })),
     setting(
-      t("Change who may join"),
+      t("Change visibility"),
       "access",
-      field(
-        t("Who may join"),
-        { name: "join", options: Object.entries(ACCESS), value: accessOf(group) },
-        historyText(group),
+      make(
+        "div",
+        { className: "stack" },
+        accessField(Object.keys(ACCESS), accessOf(group)),
+        make("p", { className: "effects" }, historyText(group)),
       ),
     ),
   ];

@@ -18,13 +18,7 @@ export async function incomingHooks({ app, group, redraw }) {
       run: () => ask("DELETE", `${at}/${id}`),
       command: () => `campanile hooks incoming remove ${app} ${id}`,
     };
-    const maker = make(
-      "span",
-      null,
-      made_by,
-      " ",
-      is_stopped && badge(t("stopped: its maker has lost the right"), "bad"),
-    );
+    const maker = make("span", null, made_by, " ", is_stopped && badge(t("disabled: its creator lost access"), "bad"));
     return [name, maker, time(created_ms), fold(t("Remove"), deed(remove, [], redraw))];
   }
   async function showList() {
@@ -32,22 +26,22 @@ export async function incomingHooks({ app, group, redraw }) {
     const rows = api_keys.filter((/** @type {any} */ key) => key.posts_to === group.group).map(row);
     list.replaceChildren(
       rows.length
-        ? table(t("Incoming webhooks"), [t("Name"), t("Made by"), t("When"), t("Actions")], rows)
-        : make("p", { className: "faint" }, t("There are none.")),
+        ? table(t("Incoming webhooks"), [t("Name"), t("Created by"), t("Created"), t("Actions")], rows)
+        : make("p", { className: "faint" }, t("No incoming webhooks.")),
     );
   }
   const made = make("div", { "aria-live": "polite" });
   const add = deed(
     {
-      verb: t("Make the address"),
+      verb: t("Create webhook"),
       run: ({ name }) => ask("POST", at, { group: group.group, name }),
       command: ({ name }) => `campanile hooks incoming add ${app} ${group.group} --name ${quoted(name || "NAME")}`,
       empties: true,
     },
-    [field(t("Name of its messages' author"), { name: "name", required: true })],
+    [field(t("Display name"), { name: "name", required: true }, t("Shown as the sender of its messages."))],
     (/** @type {any} */ { url }) => {
-      const hint = t("Paste it where a tool asks for the webhook of Slack. It is shown this once.");
-      made.prepend(make("div", { className: "secret" }, make("p", null, hint), command(url, t("Copy the address"))));
+      const hint = t("Paste this wherever a tool asks for a Slack webhook URL. It is shown only once.");
+      made.prepend(make("div", { className: "secret" }, make("p", null, hint), command(url, t("Copy URL"))));
       return showList();
     },
   );
@@ -55,6 +49,6 @@ export async function incomingHooks({ app, group, redraw }) {
   return section(
     t("Incoming webhooks"),
     list,
-    may("POST", "/apps/{app}/incoming-hooks") && fold(t("Let a tool post here"), add, made),
+    may("POST", "/apps/{app}/incoming-hooks") && fold(t("Add incoming webhook"), add, made),
   );
 }

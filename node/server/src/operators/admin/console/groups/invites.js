@@ -3,7 +3,8 @@
 import { ask, may } from "../api.js";
 import { make, section, table } from "../dom.js";
 import { deed, fold } from "../forms.js";
-import { historyText, personLink } from "../people/find.js";
+import { historyText } from "../people/find.js";
+import { personLabel } from "../people/label.js";
 import { number, t, time } from "../words.js";
 
 /** @typedef {{ invite: string, by: string, expires_ms: number, uses: number }} Invite */
@@ -16,25 +17,28 @@ export function invitesOf({ app, at, named, group, redraw }, invites) {
   /** @param {string} invite */
   function revoke(invite) {
     const action = {
-      verb: t("Revoke the link"),
+      verb: t("Revoke link"),
       danger: true,
       run: () => ask("DELETE", `${at}/invites/${invite}`),
       command: () => `campanile group revoke ${named} ${invite}`,
       done: t("Saved"),
     };
-    return fold(t("Revoke"), deed(action, [make("p", null, t("Those who have joined by it stay."))], redraw));
+    return fold(
+      t("Revoke"),
+      deed(action, [make("p", null, t("People who have already joined keep their access."))], redraw),
+    );
   }
   const rows = invites.map(({ invite, by, expires_ms, uses }) => [
-    personLink(app, { user: by }),
+    personLabel(app, { user: by }),
     time(expires_ms),
-    uses > MANY ? t("no limit") : number(uses),
+    uses > MANY ? t("unlimited") : number(uses),
     may("DELETE", "/apps/{app}/groups/{group}/invites/{invite}") ? revoke(invite) : null,
   ]);
   return section(
     t("Invitation links"),
     rows.length > 0 && make("p", null, historyText(group)),
     rows.length
-      ? table(t("Invitation links"), [t("Made by"), t("Until"), t("Uses left"), t("Actions")], rows)
-      : make("p", { className: "faint" }, t("The group has no invitation link.")),
+      ? table(t("Invitation links"), [t("Created by"), t("Expires"), t("Uses left"), t("Actions")], rows)
+      : make("p", { className: "faint" }, t("No invitation links.")),
   );
 }

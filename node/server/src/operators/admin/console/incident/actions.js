@@ -16,21 +16,19 @@ const WHY = "WHY";
 function effects(step) {
   const people =
     step.people === undefined
-      ? t("It is not known how many people notice.")
-      : counted(step.people, "{n} person notices it today.", "{n} people notice it today.");
-  const on = listed(step.acts_on ?? []) || t("nothing by name");
+      ? t("The number of affected people is unknown.")
+      : counted(step.people, "It affects {n} person today.", "It affects {n} people today.");
+  const on = listed(step.acts_on ?? []) || t("no specific target");
   const goes =
     step.verb === "notify.announce"
-      ? t("It goes to all users of {what}.", { what: on })
-      : t("It goes to {what}.", { what: on });
-  const ends = step.ttl_ms
-    ? t("It ends by itself after {span}.", { span: span(step.ttl_ms) })
-    : t("It does not end by itself.");
+      ? t("Will be sent to all users of {what}.", { what: on })
+      : t("Will be sent to {what}.", { what: on });
+  const ends = step.ttl_ms ? t("It expires after {span}.", { span: span(step.ttl_ms) }) : t("It does not expire.");
   return make(
     "div",
     { className: "effects" },
-    make("p", null, make("b", null, step.notice ? goes : t("It acts on {what}.", { what: on })), " ", people),
-    make("p", null, step.notice ? t("It cannot be taken back.") : ends),
+    make("p", null, make("b", null, step.notice ? goes : t("Applies to {what}.", { what: on })), " ", people),
+    make("p", null, step.notice ? t("This cannot be undone.") : ends),
     step.locks_out && make("p", null, badge(t("locks out an app"), "bad"), ` ${said(step.locks_out)}`),
   );
 }
@@ -43,7 +41,7 @@ function notice(view, { texts }, redraw) {
         verb: t("Save"),
         run: ({ subject, body }) => ask("PUT", `/incidents/${view.id}/drafts/${draft}`, { subject, body }),
         command: () => `campanile incident drafts ${view.id} ${draft} --edit FILE`,
-        done: t("Saved. Everybody has to approve the new text."),
+        done: t("Saved. The new text must be approved again."),
       },
       [
         field(t("Subject"), { name: "subject", required: true, value: subject }),
@@ -54,7 +52,7 @@ function notice(view, { texts }, redraw) {
     return make(
       "div",
       { className: "notice" },
-      make("p", { className: "row faint" }, languageName(language), gaps.length > 0 && badge(t("not complete"), "bad")),
+      make("p", { className: "row faint" }, languageName(language), gaps.length > 0 && badge(t("incomplete"), "bad")),
       make("h4", { lang: language }, subject),
       make("p", { lang: language }, body),
       missing(gaps, language),
@@ -72,11 +70,11 @@ export function decisions(view, redraw) {
   );
   if (!view.next.length || (!asking.length && !view.lowering)) return null;
   if (!may("POST", "/incidents/{id}/answer"))
-    return section(t("To decide"), make("p", null, t("A security officer decides.")));
+    return section(t("Pending approvals"), make("p", null, t("A security officer must approve or reject this.")));
   const form = (/** @type {string} */ run, /** @type {any} */ step, /** @type {boolean} */ approve) =>
     deed(
       {
-        verb: approve ? t("Approve") : t("Refuse"),
+        verb: approve ? t("Approve") : t("Reject"),
         danger: !approve,
         run: ({ reason, insist }) =>
           ask("POST", `/incidents/${view.id}/answer`, {
@@ -90,21 +88,21 @@ export function decisions(view, redraw) {
           }),
         command: ({ reason }) =>
           `campanile incident ${approve ? "approve" : "refuse"} ${view.id} ${step.id} --run ${run} --reason ${quoted(reason || WHY)}`,
-        done: approve ? t("Approved") : t("Refused"),
+        done: approve ? t("Approved") : t("Rejected"),
       },
       [
         reason(),
         approve &&
           step.locks_out &&
-          field(t("Also if it locks out the app"), { name: "insist", type: "checkbox", required: true }),
+          field(t("Approve even if it locks out the app"), { name: "insist", type: "checkbox", required: true }),
       ],
       redraw,
     );
   const approval = (/** @type {string} */ run, /** @type {any} */ step) => {
     if (step.notice?.texts.some((/** @type {any} */ { gaps }) => gaps.length))
-      return make("p", null, t("It can be approved once the text has no gaps."));
+      return make("p", null, t("Complete the text before you approve it."));
     if (step.approved.includes(who().name) && step.approved.length < step.approvers)
-      return make("p", null, t("You have approved. Another officer has to approve, too."));
+      return make("p", null, t("You have approved. A second approval is needed."));
     return form(run, step, true);
   };
   const cards = asking.map((/** @type {{ run: string, step: any }} */ { run, step }) =>
@@ -124,7 +122,7 @@ export function decisions(view, redraw) {
         }),
       ),
       approval(run, step),
-      fold(t("Refuse"), form(run, step, false)),
+      fold(t("Reject"), form(run, step, false)),
     ),
   );
   const alone =
@@ -132,11 +130,11 @@ export function decisions(view, redraw) {
     make(
       "p",
       { className: "faint" },
-      t("The root account approves only while there is no security or privacy officer."),
+      t("The root account can approve only while there is no security or privacy officer."),
       " ",
-      make("a", { href: "#/staff" }, t("Make an account for yourself")),
+      make("a", { href: "#/staff" }, t("Create a staff account for yourself")),
     );
-  return section(t("To decide"), alone, ...cards, view.lowering && lowering(view, redraw));
+  return section(t("Pending approvals"), alone, ...cards, view.lowering && lowering(view, redraw));
 }
 
 /** @param {any} view @param {Redraw} redraw */
@@ -145,7 +143,7 @@ function lowering(view, redraw) {
   const answer = (/** @type {boolean} */ approve) =>
     deed(
       {
-        verb: approve ? t("Lower the level") : t("Leave it"),
+        verb: approve ? t("Lower level") : t("Keep level"),
         run: ({ reason }) => ask("POST", `/incidents/${view.id}/lower`, { asked, approve, reason }),
         command: ({ reason }) =>
           `campanile incident ${approve ? "approve" : "refuse"} ${view.id} level --reason ${quoted(reason || WHY)}`,
@@ -153,11 +151,11 @@ function lowering(view, redraw) {
       [reason()],
       redraw,
     );
-  const words = t("{name} wants level {level}: a second officer agrees, or not.", {
+  const words = t("{name} wants to lower this to level {level}, which needs a second approval.", {
     name: String(Object.values(by)[0]),
     level,
   });
-  return make("section", null, make("h3", null, words), answer(true), fold(t("Leave it"), answer(false)));
+  return make("section", null, make("h3", null, words), answer(true), fold(t("Keep level"), answer(false)));
 }
 
 /** A single address without the length of its net. @param {string} net */
@@ -187,7 +185,7 @@ export function held(what) {
 /** What ends blocks without a time of their own, which is stored as one far away. @param {any[]} all What is held back. @param {number} until */
 export function openEnd(all, until) {
   if (until - Date.now() <= 89 * 86_400_000) return undefined;
-  return all.every((what) => what.password_reset) ? t("until a new password is set") : t("until staff ends it");
+  return all.every((what) => what.password_reset) ? t("until a new password is set") : t("until lifted");
 }
 
 /** The command line's option for the target, and its word for how. @type {Record<string, [string, string]>} */
@@ -234,7 +232,7 @@ export function unblock(what) {
 function tellUndone(undone, redraw) {
   const { trusted = [], not_trusted = [], void_passwords = [] } = undone ?? {};
   const sentences = [
-    t("The restrictions have ended."),
+    t("The restrictions were lifted."),
     trusted.length > 0 && t("Trusted for 30 days: {whom}.", { whom: listed(trusted) }),
     not_trusted.length > 0 && t("Not trusted: {whom}.", { whom: listed(not_trusted) }),
     void_passwords.length > 0 && t("These users still need a new password: {whom}.", { whom: listed(void_passwords) }),
@@ -270,24 +268,35 @@ export function heldBack(view, all, redraw) {
     const end =
       may("POST", "/containments/release") &&
       fold(
-        t("End now"),
+        t("Lift"),
         deed(
           {
-            verb: t("End all of it for {whom}", { whom: subject }),
+            verb: t("Lift all restrictions on {whom}", { whom: subject }),
             run: () => ask("POST", "/containments/release", { what }),
             command: () => unblock(what),
           },
           [
-            make("p", null, t("A suspected address or sender is trusted for 30 days. An attacked account is not.")),
+            make(
+              "p",
+              null,
+              t("A suspected IP address or sender is then trusted for 30 days. An attacked account is not."),
+            ),
             measures.some((one) => one.account_locked) &&
-              make("p", null, t("Whoever knows this account's password can then log in. A new password is safer.")),
+              make(
+                "p",
+                null,
+                t("Anyone who knows this account's password can then log in. Resetting the password is safer."),
+              ),
           ],
           (undone) => tellUndone(undone, redraw),
         ),
       );
     return [whom, listed(how), openEnd(measures, until) ?? time(until), end];
   });
-  return section(t("Held back"), table(t("Held back"), [t("Whom"), t("How"), t("Until"), ""], rows));
+  return section(
+    t("Restrictions"),
+    table(t("Restrictions"), [t("Target"), t("Restriction"), t("Expires"), t("Actions")], rows),
+  );
 }
 
 /** @param {any} view @param {Redraw} redraw */
@@ -299,27 +308,27 @@ export function duties(view, redraw) {
     const left = duty.due_ms - Date.now();
     const when =
       left < 0
-        ? badge(t("late by {span}", { span: span(-left) }), "bad")
+        ? badge(t("overdue by {span}", { span: span(-left) }), "bad")
         : badge(t("in {span}", { span: span(left) }), left < 86_400_000 ? "warn" : "");
     const done = deed(
       {
-        verb: t("It is done"),
+        verb: t("Mark as done"),
         run: ({ reference }) => ask("POST", `/incidents/${view.id}/fulfil`, { duty: duty.id, reference }),
         command: ({ reference }) =>
           `campanile incident fulfil ${view.id} ${duty.id} --reference ${quoted(reference || "WHAT PROVES IT")}`,
       },
       [
         field(
-          t("What proves it"),
+          t("Reference"),
           { name: "reference", required: true, maxLength: 500 },
-          t("A number that the authority gave, the date of a letter"),
+          t("For example the authority's case number, or the date of a letter"),
         ),
       ],
       redraw,
     );
-    return [t(duty.title), when, may("POST", "/incidents/{id}/fulfil") && fold(t("It is done"), done)];
+    return [t(duty.title), when, may("POST", "/incidents/{id}/fulfil") && fold(t("Mark as done"), done)];
   });
-  return section(t("Owed"), table(t("Owed"), [t("What"), t("When"), ""], rows));
+  return section(t("Obligations"), table(t("Obligations"), [t("Task"), t("Due"), t("Actions")], rows));
 }
 
 /** Users who are known to be concerned: of what playbooks traced, and of whom alarms were about. @param {any} view */
@@ -358,7 +367,7 @@ export function tellPeople(view, redraw) {
   const once = oneEffect();
   const form = deed(
     {
-      verb: t("Tell them"),
+      verb: t("Send notice"),
       run: ({ app, users, email, push, in_app, ...written }) => {
         const channels = [email && "email", push && "push", in_app && "app"].filter(Boolean);
         const targets = users.split(/[\s,;，、]+/).filter(Boolean);
@@ -375,14 +384,18 @@ export function tellPeople(view, redraw) {
         "div",
         { className: "side" },
         field(t("App"), { name: "app", value: app, required: true }),
-        field(t("Users"), { name: "users", value: users.join(", "), required: true }, t("Several with commas")),
+        field(
+          t("Users"),
+          { name: "users", value: users.join(", "), required: true },
+          t("User IDs, separated by commas"),
+        ),
       ),
       make(
         "div",
         { className: "row" },
-        field(t("Mail"), { name: "email", type: "checkbox", checked: true }),
-        field(t("Notification"), { name: "push", type: "checkbox", checked: true }),
-        field(t("Message in the app"), { name: "in_app", type: "checkbox", checked: true }),
+        field(t("Email"), { name: "email", type: "checkbox", checked: true }),
+        field(t("Push notification"), { name: "push", type: "checkbox", checked: true }),
+        field(t("In-app message"), { name: "in_app", type: "checkbox", checked: true }),
       ),
       ...inputs.flat(),
     ],
@@ -392,7 +405,7 @@ export function tellPeople(view, redraw) {
       return redraw();
     },
   );
-  const part = fold(t("Write to them"), form);
+  const part = fold(t("Write notice"), form);
   let isLoaded = false;
   part.addEventListener("toggle", () => {
     if (!part.open || isLoaded) return;
@@ -400,9 +413,9 @@ export function tellPeople(view, redraw) {
     load();
   });
   const known = users.length
-    ? t("Known to be concerned: {users}", { users: listed(users) })
-    : t("No user is known to be concerned. You can name people.");
-  return section(t("Tell the people concerned"), make("p", null, known), part);
+    ? t("Known affected users: {users}", { users: listed(users) })
+    : t("No affected users are known. You can enter them yourself.");
+  return section(t("Notify affected users"), make("p", null, known), part);
 }
 
 /** @param {any} view @param {Redraw} redraw */
@@ -410,7 +423,7 @@ export function falseAlarm(view, redraw) {
   if (!view.next.includes("false_positive")) return null;
   const dismiss = deed(
     {
-      verb: t("It was a false alarm"),
+      verb: t("Mark as false alarm"),
       run: ({ reason }) => ask("POST", `/incidents/${view.id}/move`, { to: "false_positive", reason }),
       command: ({ reason }) => `campanile incident move ${view.id} false_positive --reason ${quoted(reason || WHY)}`,
     },
@@ -426,17 +439,17 @@ export function moves(view, redraw) {
   const options = stages.map((/** @type {string} */ stage) => [stage, t(stage)]);
   const classify = deed(
     {
-      verb: t("Change the kind"),
+      verb: t("Change category"),
       run: ({ category, reason }) => ask("POST", `/incidents/${view.id}/classify`, { category, reason }),
       command: ({ category }) => `POST /v1/incidents/${view.id}/classify {"category": "${category}", …}`,
-      done: t("What is owed follows the kind."),
+      done: t("Category and obligations updated"),
     },
-    [field(t("Kind"), { name: "category", options: categories(), value: view.category }), reason()],
+    [field(t("Category"), { name: "category", options: categories(), value: view.category }), reason()],
     redraw,
   );
   const move = deed(
     {
-      verb: t("Go on"),
+      verb: t("Change stage"),
       run: ({ to, reason }) => ask("POST", `/incidents/${view.id}/move`, { to, reason }),
       command: ({ to, reason }) =>
         `campanile incident ${to === "closed" ? "close" : "move"} ${view.id}${to === "closed" ? "" : ` ${to}`} --reason ${quoted(reason || WHY)}`,
@@ -447,43 +460,47 @@ export function moves(view, redraw) {
   const levels = ["I", "II", "III", "IV"].map((one) => [one, t("Level {level}", { level: one })]);
   const grade = deed(
     {
-      verb: t("Say how grave it is"),
+      verb: t("Change level"),
       run: ({ internal, reason }) => ask("POST", `/incidents/${view.id}/grade`, { internal, reason }),
       command: ({ internal, reason }) =>
         `campanile incident grade ${view.id} --level ${internal} --reason ${quoted(reason || WHY)}`,
     },
     [
-      field(t("Level"), { name: "internal", options: levels, value: view.level }, t("A lower one takes two people")),
+      field(
+        t("Level"),
+        { name: "internal", options: levels, value: view.level },
+        t("Lowering the level needs a second approval."),
+      ),
       reason(),
     ],
     redraw,
   );
   const merge = deed(
     {
-      verb: t("Make it part of the other one"),
+      verb: t("Merge"),
       run: ({ into, reason }) => ask("POST", `/incidents/${view.id}/merge`, { into: Number(into), reason }),
       command: ({ into, reason }) =>
         `campanile incident merge ${view.id} ${into || "INTO"} --reason ${quoted(reason || WHY)}`,
     },
-    [field(t("The other incident"), { name: "into", type: "number", min: 1, required: true }), reason()],
+    [field(t("Incident number"), { name: "into", type: "number", min: 1, required: true }), reason()],
     redraw,
   );
   const reopen = deed(
     {
-      verb: t("Take it up again"),
+      verb: t("Reopen"),
       run: ({ reason }) => ask("POST", `/incidents/${view.id}/reopen`, { reason }),
       command: ({ reason }) => `campanile incident reopen ${view.id} --reason ${quoted(reason || WHY)}`,
     },
     [reason()],
     redraw,
   );
-  if (!view.next.length) return section(t("It is over"), fold(t("Take it up again"), reopen));
+  if (!view.next.length) return section(t("Closed"), fold(t("Reopen"), reopen));
   return section(
-    t("Next"),
+    t("Update incident"),
     move,
-    fold(t("It is of another kind"), classify),
-    fold(t("Say how grave it is"), grade),
-    fold(t("It belongs to another incident"), merge),
+    fold(t("Change category"), classify),
+    fold(t("Change level"), grade),
+    fold(t("Merge into another incident"), merge),
   );
 }
 
@@ -491,12 +508,12 @@ export function moves(view, redraw) {
 export function notes(view, redraw) {
   const note = deed(
     {
-      verb: t("Write it down"),
+      verb: t("Save note"),
       run: ({ text }) => ask("POST", `/incidents/${view.id}/note`, { text }),
       command: ({ text }) => `campanile incident note ${view.id} ${quoted(text || "TEXT")}`,
     },
     [field(t("Note"), { name: "text", rows: 3, required: true, maxLength: 1000 })],
     redraw,
   );
-  return section(t("Notes"), fold(t("Write something down"), note));
+  return section(t("Notes"), fold(t("Add note"), note));
 }

@@ -45,21 +45,21 @@ function sentence(view, line) {
   const it = about;
   switch (kind) {
     case "Alarm":
-      return it.rule === "declared" ? t("An incident was reported by staff") : t("Alarm of rule {rule}", it);
+      return it.rule === "declared" ? t("An incident was reported by staff") : t("Alert from rule {rule}", it);
     case "Moved":
-      return t("From {from} to {to}", { from: t(it.from), to: t(it.to) });
+      return t("Stage changed from {from} to {to}", { from: t(it.from), to: t(it.to) });
     case "Graded":
       return t("Level {level}", { level: it.internal });
     case "Classified":
-      return t("Kind {from} became {to}", { from: category(it.from), to: category(it.to) });
+      return t("Category changed from {from} to {to}", { from: category(it.from), to: category(it.to) });
     case "LoweringAsked":
-      return t("Level {level} was asked for: a second officer has to agree", { level: it.internal });
+      return t("Level {level} was requested, and needs a second approval", { level: it.internal });
     case "LoweringRefused":
       return t("The level was not lowered");
     case "Took":
-      return t("Incident {id} became part of it", { id: it.from });
+      return t("Incident {id} was merged into this one", { id: it.from });
     case "Merged":
-      return t("It became part of incident {id}", { id: it.into });
+      return t("Merged into incident {id}", { id: it.into });
     case "Owes":
       return t("Due by {time}: {duty}", { duty: duty(view, it.duty), time: time(it.due_ms) });
     case "Warned":
@@ -68,7 +68,7 @@ function sentence(view, line) {
       return t("Done: {duty}", { duty: duty(view, it.duty) });
     case "RunStarted": {
       const title = view.runs.find((/** @type {any} */ one) => one.run === it.playbook)?.title;
-      return t("The playbook began: {playbook}", { playbook: t(title || it.playbook) });
+      return t("Playbook started: {playbook}", { playbook: t(title || it.playbook) });
     }
     case "Answered":
       return `${step(view, it.playbook, it.step)} (${it.approve ? t("approved") : t("refused")})`;

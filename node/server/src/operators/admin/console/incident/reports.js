@@ -9,12 +9,7 @@ import { language, languageName, t, time } from "../words.js";
 export function missing(gaps, lang) {
   if (!gaps?.length) return "";
   const lines = gaps.map((gap) => make("li", null, gap));
-  return make(
-    "div",
-    { className: "gaps" },
-    make("b", null, t("Words are missing here:")),
-    make("ul", { lang }, ...lines),
-  );
+  return make("div", { className: "gaps" }, make("b", null, t("Still to fill in:")), make("ul", { lang }, ...lines));
 }
 
 /** @typedef {{ name: string, made_ms: number }} Draft Its name is the form and the language: `gdpr33.en`. */
@@ -58,7 +53,11 @@ export function reports(view, drafts, redraw) {
     );
     const part = fold(
       languageName(lang),
-      make("p", { className: "faint" }, t("Drafted {time}. Nothing is handed in by itself.", { time: time(made_ms) })),
+      make(
+        "p",
+        { className: "faint" },
+        t("Drafted {time}. Reports are never submitted automatically.", { time: time(made_ms) }),
+      ),
       open,
       form,
     );
@@ -85,7 +84,7 @@ export function reports(view, drafts, redraw) {
           }),
         ),
       command: () => `POST /v1/incidents/${view.id}/notices {"action": "report.draft", …}`,
-      done: t("The drafts are there."),
+      done: t("Drafts created"),
     },
     [],
     redraw,
@@ -98,7 +97,7 @@ export function evidence(view) {
   const hash = make("p", { className: "faint", role: "status" });
   const form = deed(
     {
-      verb: t("Download the evidence"),
+      verb: t("Download evidence"),
       run: async ({ reader }) => {
         const query = reader ? `?for=${encodeURIComponent(reader)}` : "";
         const name = `incident-${view.id}.tar.gz${reader ? ".age" : ""}`;
@@ -109,14 +108,14 @@ export function evidence(view) {
     },
     [
       field(
-        t("Who is to open it"),
+        t("Recipient's public key"),
         { name: "reader", pattern: "age1[a-z0-9]{20,}", placeholder: "age1…" },
-        t("A public key for the encryption tool age. Without one, anyone who has the file can open it."),
+        t("An age public key. Without one, the file is not encrypted."),
       ),
     ],
   );
   const verify = t(
-    "It holds what happened, the records of all nodes, and proofs. The recipient verifies it without this service:",
+    "The file contains the timeline, the records of all nodes, and proofs. The recipient can verify it offline:",
   );
   return section(
     t("Evidence"),

@@ -62,7 +62,7 @@ export function sentence(event) {
   switch (kind) {
     case "login":
       if (it.result === "accepted") return `${t("{who} logged in", { who: who(it.visit) })}${from(it.visit)}`;
-      return `${t("{who} was not let in: {why}", { who: who(it.visit), why: said(it.result.refused.reason) })}${from(it.visit)}`;
+      return `${t("{who} failed to log in: {why}", { who: who(it.visit), why: said(it.result.refused.reason) })}${from(it.visit)}`;
     case "logout":
       return `${t("{who} logged out", { who: who(it.visit) })}${from(it.visit)}`;
     case "session_ended":
@@ -93,13 +93,13 @@ export function sentence(event) {
     case "membership":
       return t("Node {node} is {state}", { node: it.node, state: t(it.state) });
     case "opened":
-      return t("The node started, release {version}", it);
+      return t("Node started, version {version}", it);
     case "gap":
       return t("{n} records are missing here", { n: number(it.count) });
     case "alert":
-      return `${explained(t("Rule {rule} found something", { rule: it.alert.rule }), it.visit && who(it.visit))}${from(it.visit)}`;
+      return `${explained(t("Rule {rule} raised an alert", { rule: it.alert.rule }), it.visit && who(it.visit))}${from(it.visit)}`;
     case "claim_false":
-      return t("The promise {claim} was not kept", it);
+      return t("Compliance check {claim} failed", it);
     default:
       return kind;
   }

@@ -5,14 +5,14 @@ import { make } from "../dom.js";
 import { deed, field, fold, quoted } from "../forms.js";
 import { said } from "../said.js";
 import { t } from "../words.js";
-import { called } from "./find.js";
+import { called, handleOf, lookUp, nameOf } from "./label.js";
 import { firstPassword } from "./person.js";
 
 /**
  * The node reads the form as a list of one row. So a person gets the same id and the same checks as in a spreadsheet.
  * @param {string} at @param {Record<string, string>} values
  */
-async function preview(at, { user, name, address }) {
+export async function preview(at, { user, name, address }) {
   const columns = Object.entries({ user, name, "mail address": address });
   const row = (/** @type {number} */ side) => columns.map((one) => `"${one[side].replaceAll('"', '""')}"`).join();
   const { users, problems } = await ask("POST", `${at}/users/preview`, new Blob([`${row(0)}\n${row(1)}\n`]));
@@ -31,24 +31,26 @@ export function addPerson(app, changed) {
   /** @param {Record<string, string>} values @param {HTMLFormElement} form */
   async function run(values, form) {
     const { listed, result, holder } = await preview(at, values);
-    if (holder && result !== "new") throw new Error(t("User {holder} has this mail address.", { holder }));
+    const taken = holder && t("{name} already has this email.", { name: called(await lookUp(app, { user: holder })) });
+    if (holder && result !== "new") throw new Error(taken);
     if (holder && warned !== `${listed.user} ${holder}`) {
       warned = `${listed.user} ${holder}`;
-      const warning = t("User {holder} has this mail address too. Both log in with their user ids.", { holder });
-      throw new Error(`${warning} ${t("Press the button again to add the person anyway.")}`);
+      throw new Error(`${taken} ${t("Submit again to add the person anyway. Both will log in with their user IDs.")}`);
     }
     if (listed.user !== unfinished) {
-      const exists = new Error(t("The user id {user} is taken. If this is another person, enter another id.", listed));
+      const exists = new Error(
+        t("The user ID {user} is taken. If this is a different person, enter another ID.", listed),
+      );
       if (result !== "new") throw exists;
       const [{ created, problem }] = (await ask("POST", `${at}/users/import`, { users: [listed] })).results;
       if (!created || problem) throw problem ? new Error(said(problem.message)) : exists;
       unfinished = listed.user;
     }
-    const secret = firstPassword(await ask("POST", `${at}/users/${part(listed.user)}/password/reset`, {}));
+    const reset = await ask("POST", `${at}/users/${part(listed.user)}/password/reset`, {});
     unfinished = "";
-    secret.prepend(make("h3", null, t("{who} can log in", { who: called(listed) })));
+    const login = holder ? listed.user : handleOf(listed);
     // Earlier passwords stay on the screen, because they cannot be shown again.
-    shown.prepend(secret);
+    shown.prepend(firstPassword(reset, t("{name} can now log in as {login}", { name: nameOf(listed), login })));
     form.querySelector("input")?.focus();
   }
   const command = (/** @type {Record<string, string>} */ { user, name, address }) =>
@@ -57,13 +59,13 @@ export function addPerson(app, changed) {
     "div",
     { className: "side" },
     field(t("Full name"), { name: "name", required: true, pattern: ".*\\S.*" }),
-    field(t("Mail address"), { name: "address", inputMode: "email" }, t("Optional")),
+    field(t("Email"), { name: "address", inputMode: "email" }, t("Optional")),
     field(
-      t("User id"),
+      t("User ID"),
       { name: "user", autocapitalize: "off" },
-      t("If empty, it is made of the address or the name. It cannot be changed."),
+      t("Optional. Derived from the email or name, and cannot be changed later."),
     ),
   );
-  const form = deed({ verb: t("Add the person"), run, command, empties: true }, [fields], changed);
-  return fold(t("Add a person"), form, shown);
+  const form = deed({ verb: t("Create account"), run, command, empties: true }, [fields], changed);
+  return fold(t("Create account"), form, shown);
 }

@@ -4,7 +4,8 @@ import { ask, isPerson, may, save, who } from "../api.js";
 import { badge, make, table } from "../dom.js";
 import { deed, field, fold, quoted, reason } from "../forms.js";
 import { t } from "../words.js";
-import { appField, onePerson, personLink } from "./find.js";
+import { appField, onePerson } from "./find.js";
+import { personLabel } from "./label.js";
 
 const PARTS = ["profile", "contacts", "groups", "messages", "devices", "consents", "requests", "logins", "readers"];
 const HOUR_MS = 3_600_000;
@@ -21,10 +22,10 @@ function next(one, redraw) {
     deed({ verb, run, command: () => `campanile disclosure ${what} ${one.number}` }, [], redraw);
   const isMine = one.asked_by === who().name;
   if (one.stage === "waits" && !isMine && isPerson() && may("POST", "/disclosures/{number}/agree"))
-    return simple(t("Agree"), "agree", () => ask("POST", `${at}/agree`));
+    return simple(t("Approve"), "agree", () => ask("POST", `${at}/agree`));
   if (one.stage !== "open" || !may("POST", "/disclosures/{number}/copy")) return "";
   const isSealed = one.wanted?.readers?.length > 0;
-  return simple(t("Download the copy"), "fetch", () =>
+  return simple(t("Download data"), "fetch", () =>
     save("POST", `${at}/copy?format=zip`, `copy-${one.number}.zip${isSealed ? ".age" : ""}`),
   );
 }
@@ -34,7 +35,7 @@ const readerKey = (reader) => make("code", { className: "proof" }, reader);
 
 /** For whom the copy is. @param {any} wanted */
 function recipient({ authority, for_person }) {
-  if (authority) return t("{authority}, by {law}", { authority: authority.name, law: authority.law });
+  if (authority) return t("{authority}, under {law}", { authority: authority.name, law: authority.law });
   return for_person ? t("the person") : t("staff");
 }
 
@@ -68,30 +69,30 @@ function request(apps, redraw) {
     "fieldset",
     { className: "side", hidden: true, disabled: true },
     field(t("Authority"), { name: "authority", required: true, placeholder: t("District Court") }),
-    field(t("Law that entitles it"), { name: "law", required: true, placeholder: "StPO 100j" }),
+    field(t("Legal basis"), { name: "law", required: true, placeholder: "StPO 100j" }),
   );
   const key = field(
-    t("Who is to open it"),
+    t("Recipient's public key"),
     { name: "reader", pattern: "\\s*age1[a-z0-9]{20,}\\s*", placeholder: "age1…" },
-    t("The reader's public key for the encryption tool age, as age-keygen prints it. An authority's copy needs one."),
+    t("An age public key, as printed by age-keygen. Required for an authority."),
   );
   const form = deed(
     {
-      verb: t("Ask for a copy"),
+      verb: t("Request disclosure"),
       run: async (values) => {
         const { user } = await onePerson(values.app, values.user);
         return ask("POST", "/disclosures", { wanted: { ...wanted(values), user }, for_ms: HOUR_MS });
       },
       command,
-      done: t("A second person has to agree."),
+      done: t("Requested. A second person must approve it."),
     },
     [
-      field(t("For"), {
+      field(t("Recipient"), {
         name: "to",
         options: [
           ["staff", t("staff")],
           ["authority", t("a court or another authority")],
-          ["person", t("the person, who asked by letter")],
+          ["person", t("the person, on written request")],
         ],
       }),
       authority,
@@ -99,13 +100,13 @@ function request(apps, redraw) {
         "div",
         { className: "side" },
         appField(apps),
-        field(t("Whose data"), { name: "user", required: true }, t("Name, mail address or id")),
-        field(t("Case"), { name: "case", required: true }, t("Number of the ticket or court case")),
+        field(t("Person"), { name: "user", required: true }, t("Name, email or user ID")),
+        field(t("Case number"), { name: "case", required: true }, t("The ticket or court case")),
       ),
       make(
         "fieldset",
         { className: "row" },
-        make("legend", null, t("As little as is needed")),
+        make("legend", null, t("Data to include (only what is needed)")),
         ...PARTS.map((name) => field(t(name), { name, type: "checkbox" })),
       ),
       reason(),
@@ -128,7 +129,7 @@ export function copies(all, apps, redraw) {
     String(one.number),
     one.wanted
       ? [
-          personLink(one.wanted.app, { user: one.wanted.user, name: one.name }),
+          personLabel(one.wanted.app, { user: one.wanted.user, name: one.name }),
           make("p", null, one.wanted.parts.map((/** @type {string} */ name) => t(name)).join(", ")),
         ]
       : one.export
@@ -144,9 +145,14 @@ export function copies(all, apps, redraw) {
     next(one, redraw),
   ]);
   const list = rows.length
-    ? table(t("Copies"), ["№", t("What"), t("For"), t("Why"), t("Who"), t("State"), ""], rows)
-    : make("p", { className: "faint" }, t("No copy has been asked for."));
+    ? table(
+        t("Disclosures"),
+        ["#", t("Data"), t("Recipient"), t("Reason"), t("Requested and approved by"), t("Status"), t("Actions")],
+        rows,
+      )
+    : make("p", { className: "faint" }, t("No disclosures."));
   if (!may("POST", "/disclosures")) return [list];
-  if (!isPerson()) return [list, make("p", null, t("The root account cannot ask for copies: it is no person."))];
-  return [list, fold(t("Ask for a copy"), request(apps, redraw))];
+  if (!isPerson())
+    return [list, make("p", null, t("The root account cannot request disclosures. Use a personal staff account."))];
+  return [list, fold(t("Request disclosure"), request(apps, redraw))];
 }

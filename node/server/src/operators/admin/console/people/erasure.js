@@ -2,20 +2,22 @@
 
 import { ask, may, part, saveAs } from "../api.js";
 import { make } from "../dom.js";
-import { deed, field, fold, quoted } from "../forms.js";
+import { deed, field, fold } from "../forms.js";
 import { t, time } from "../words.js";
+import { argumentOf, handleOf, nameOf } from "./label.js";
 
-/** @param {any} state @param {string} app @param {string} user @returns {HTMLElement} */
-export function erasure(state, app, user) {
+/** @param {any} state @param {string} app @param {import("./label.js").Person} person @returns {HTMLElement} */
+export function erasure(state, app, person) {
+  const user = nameOf(person);
   const words = {
-    none: t("There is no request to erase {user}.", { user }),
-    waiting: t("{user} is to be erased. Until {time} that can be taken back.", {
+    none: t("No erasure is scheduled for {user}.", { user }),
+    waiting: t("{user} is scheduled for erasure. You can cancel it until {time}.", {
       user,
       time: time(state.keep_until_ms ?? 0),
     }),
-    held: t("{user} is to be erased, but the data is held for a court.", { user }),
+    held: t("{user} is scheduled for erasure, but the data is under legal hold.", { user }),
     begun: t("{user} is being erased.", { user }),
-    erased: t("{user} is erased.", { user }),
+    erased: t("{user} has been erased.", { user }),
   };
   const nodes = [make("p", null, words[/** @type {keyof typeof words} */ (state.stage)])];
   if (state.certificate) {
@@ -25,34 +27,36 @@ export function erasure(state, app, user) {
         `erasure-${state.commitment.slice(0, 12)}.jwt`,
       );
     nodes.push(
-      make(
-        "p",
-        null,
-        make("button", { type: "button", className: "plain", onclick: file }, t("Download the certificate")),
-      ),
+      make("p", null, make("button", { type: "button", className: "plain", onclick: file }, t("Download certificate"))),
     );
   }
-  const at = `/privacy/erasures/${part(app)}/${part(user)}`;
+  const at = `/privacy/erasures/${part(app)}/${part(person.user)}`;
   const shown = make("div", { className: "card" }, ...nodes);
-  const again = (/** @type {any} */ next) => shown.replaceWith(erasure(next, app, user));
+  const again = (/** @type {any} */ next) => shown.replaceWith(erasure(next, app, person));
   if (state.stage === "none" && may("POST", "/privacy/erasures/{app}/{user}")) {
-    const sure = field(t("Write {user} to be sure", { user }), {
-      name: "sure",
-      required: true,
-      pattern: user.replace(/[^\w]/g, "\\$&"),
-    });
-    const command = () => `campanile user erase --app ${app} ${quoted(user)}`;
+    const name = handleOf(person);
+    const warning = make(
+      "p",
+      null,
+      t("This deletes the account and its data. To keep the data, deactivate the account instead."),
+    );
+    const sure = field(t("Type {name} to confirm", { name }), { name: "sure", required: true });
+    const run = (/** @type {Record<string, string>} */ { sure }) => {
+      if (sure.trim() !== name) throw new Error(t("What you typed does not match."));
+      return ask("POST", at);
+    };
+    const command = () => `campanile user erase --app ${app} ${argumentOf(person)}`;
     shown.append(
-      fold(t("Erase"), deed({ verb: t("Erase"), danger: true, run: () => ask("POST", at), command }, [sure], again)),
+      fold(t("Erase account"), deed({ verb: t("Erase account"), danger: true, run, command }, [warning, sure], again)),
     );
   }
   if (state.stage === "waiting" && may("DELETE", "/privacy/erasures/{app}/{user}")) {
     shown.append(
       deed(
         {
-          verb: t("Keep {user}", { user }),
+          verb: t("Cancel erasure of {user}", { user }),
           run: () => ask("DELETE", at),
-          command: () => `campanile user keep --app ${app} ${quoted(user)}`,
+          command: () => `campanile user keep --app ${app} ${argumentOf(person)}`,
         },
         [],
         again,

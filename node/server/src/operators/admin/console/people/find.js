@@ -1,11 +1,12 @@
-// Finding people and groups by name or id, and how lists name them.
+// Finding apps, people and groups.
 
 import { get, may, part, who } from "../api.js";
-import { make } from "../dom.js";
+import { badge, make } from "../dom.js";
 import { field } from "../forms.js";
-import { t } from "../words.js";
+import { listed, number, t } from "../words.js";
+import { handleOf, nameOf } from "./label.js";
 
-/** @typedef {{ user: string, name?: string, active?: boolean, kind?: string, last_seen_ms?: number, whole?: boolean }} Found */
+/** @typedef {import("./label.js").Person} Person */
 
 /** The apps that this account may look into. @returns {Promise<string[]>} */
 export async function apps() {
@@ -34,19 +35,21 @@ export function appChoice(page, all, app) {
 export const after = (id) => (id ? `&after=${part(id)}` : "");
 
 /**
- * Without a text, these are the users behind `last`.
- * @param {string} app @param {string} text @param {number} [limit] @param {string} [last]
- * @returns {Promise<{ users: Found[], more: boolean }>}
+ * Without a text, these are the users by name that follow `before`. A very large app has them in the order of their ids,
+ * and continues behind the last one.
+ * @param {string} app @param {string} text @param {number} [limit] @param {Person[]} [before]
+ * @returns {Promise<{ users: Person[], more: boolean }>}
  */
-export const findPeople = (app, text, limit = 25, last) =>
-  get(`/apps/${part(app)}/users?search=${part(text.trim())}&limit=${limit}${after(last)}`);
+export function findPeople(app, text, limit = 25, before = []) {
+  const wanted = text.trim()
+    ? `search=${part(text.trim())}`
+    : `order=name&skip=${before.length}${after(before.at(-1)?.user)}`;
+  return get(`/apps/${part(app)}/users?${wanted}&limit=${limit}`);
+}
 
 /** @param {string} app @param {string} text @param {string} [last] @returns {Promise<{ groups: any[], more: boolean }>} */
 export const findGroups = (app, text, last) =>
   get(`/apps/${part(app)}/groups?search=${part(text.trim())}&limit=50${after(last)}`);
-
-/** Name and id, in a sentence. @param {Found} one */
-export const called = ({ user, name }) => (name ? `${name} (${user})` : user);
 
 /** The same text, but for capital letters. @param {string | undefined} one @param {string} other */
 export const isSame = (one, other) => one?.localeCompare(other, undefined, { sensitivity: "accent" }) === 0;
@@ -62,18 +65,10 @@ export async function onePerson(app, text) {
   if (exact) return exact;
   const whole = users.filter((one) => one.whole);
   if (whole.length === 1) return whole[0];
-  if (!users.length) throw new Error(t("No user was found: {name}", { name: wanted }));
-  throw new Error(t("Whom do you mean? Enter the id: {people}", { people: users.map(called).join(", ") }));
+  if (!users.length) throw new Error(t("No person found: {name}", { name: wanted }));
+  const people = listed(users.map((one) => (one.name ? `${nameOf(one)} (${handleOf(one)})` : handleOf(one))));
+  throw new Error(t("Who do you mean? Enter the email or user ID: {people}", { people }));
 }
-
-/** Name and id, with a link to the person's page. @param {string} app @param {Found} one */
-export const personLink = (app, { user, name }) =>
-  make(
-    "a",
-    { href: may("GET", "/apps/{app}/users/{user}") && `#/people/${part(app)}/${part(user)}` },
-    name ?? user,
-    name && make("small", null, ` ${user}`),
-  );
 
 /** @param {string} app @param {string} group @param {string} [name] */
 export const groupLink = (app, group, name) =>
@@ -86,3 +81,22 @@ export const groupLink = (app, group, name) =>
 /** Whatever lets somebody into a group says this. @param {{ history: string }} group */
 export const historyText = ({ history }) =>
   history === "all" ? t("New members can read all earlier messages.") : t("New members can read messages from now on.");
+
+/** Who can join a group, as `campanile group access` names it. @param {{ join: string, findable?: boolean }} group */
+export const accessOf = ({ join, findable }) => (join === "open" && findable ? "listed" : join);
+
+/** Tells a private group from a public one. @param {{ join: string, findable?: boolean }} group */
+export function accessBadge(group) {
+  if (group.join !== "open") return badge(t("Private"), "private");
+  return group.findable ? badge(t("Public"), "public") : badge(t("Unlisted"), "public");
+}
+
+/**
+ * Returns a function that counts a group's members without its webhooks. Lists of groups count those too.
+ * @param {string} app @returns {Promise<(group: { group: string, members: number }) => string>}
+ */
+export async function memberCounter(app) {
+  /** @type {{ api_keys: { posts_to?: string }[] }} */
+  const { api_keys } = await get(`/apps/${part(app)}`);
+  return ({ group, members }) => number(Math.max(0, members - api_keys.filter((key) => key.posts_to === group).length));
+}

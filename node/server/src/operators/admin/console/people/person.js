@@ -4,15 +4,17 @@ import { ask, get, may, part, Refusal } from "../api.js";
 import { blocksOf } from "../blocks.js";
 import { badge, make, section, table } from "../dom.js";
 import { resetFactors } from "../factor.js";
-import { command, deed, field, fold, quoted } from "../forms.js";
+import { command, deed, field, fold } from "../forms.js";
 import { gapWarnings } from "../logs/gaps.js";
-import { ago, t, time } from "../words.js";
+import { ago, explained, t, time } from "../words.js";
 import { erasure } from "./erasure.js";
+import { memberCounter } from "./find.js";
 import { identities } from "./identities.js";
+import { argumentOf, personLabel } from "./label.js";
 import { isWaitingCopy, named, standing } from "./requests.js";
 
 /** @typedef {() => Promise<void>} Redraw */
-/** @typedef {{ app: string, user: string, at: string }} Whose */
+/** @typedef {{ app: string, user: string, at: string, person: import("./label.js").Person }} Whose */
 
 /** Number of readings that the page shows. */
 const READS_SHOWN = 20;
@@ -29,30 +31,38 @@ const optional = (isAllowed, path) =>
       })
     : undefined;
 
-/** @param {any} answer Of a reset. */
-export const firstPassword = ({ password, until_ms, link }) =>
+/** @param {any} answer Of a reset. @param {string} [heading] */
+export const firstPassword = ({ password, until_ms, link }, heading) =>
   make(
     "div",
     { className: "secret" },
-    make("p", null, t("The first password. It is shown this once, and good until {time}:", { time: time(until_ms) })),
+    heading && make("p", null, make("b", null, heading)),
+    make("p", null, t("This temporary password is shown only once, and expires on {time}:", { time: time(until_ms) })),
     command(password, t("Copy")),
-    link && make("p", null, t("Or this link, with which the person chooses a password at once:")),
+    link && make("p", null, t("Or use this link to choose a password directly:")),
     link && command(link, t("Copy")),
   );
 
 /** The first password is shown this once. @param {Whose} whose @param {any} account */
-function reset({ at, app, user }, account) {
+function reset({ at, app, person }, account) {
   const shown = make("div", { "aria-live": "polite" });
-  const byMail = account.has_mail_address && field(t("Send the link by mail, too"), { name: "mail", type: "checkbox" });
+  const byMail =
+    account.has_mail_address && field(t("Also send the link by email"), { name: "mail", type: "checkbox" });
   const form = deed(
     {
-      verb: t("Reset the password"),
+      verb: t("Reset password"),
       run: ({ mail }) => ask("POST", `${at}/password/reset`, mail ? { mail: true } : {}),
-      command: () => `campanile user reset --app ${app} ${quoted(user)}`,
+      command: ({ mail }) => `campanile user reset --app ${app} ${argumentOf(person)}${mail ? " --mail" : ""}`,
       empties: true,
     },
     [
-      make("p", null, t("Every session ends. The person gets a first password, and has to choose a new one with it.")),
+      make(
+        "p",
+        null,
+        t(
+          "Logs the person out everywhere, and creates a temporary password that they must replace at their next login.",
+        ),
+      ),
       byMail,
     ],
     // Staff who may not read messages gets no password.
@@ -60,10 +70,10 @@ function reset({ at, app, user }, account) {
       shown.replaceChildren(
         result.password
           ? firstPassword(result)
-          : make("p", null, result.mail_problem ?? t("The link was sent by mail.")),
+          : make("p", null, result.mail_problem ?? t("The link was sent by email.")),
       ),
   );
-  return fold(t("Reset the password"), form, shown);
+  return fold(t("Reset password"), form, shown);
 }
 
 /** @param {Whose} whose @param {any} account @param {Redraw} redraw */
@@ -73,7 +83,7 @@ function logins(whose, account, redraw) {
       {
         verb,
         run: () => ask("POST", `${whose.at}/${path}`, {}),
-        command: () => `campanile user ${path} --app ${whose.app} ${quoted(whose.user)}`,
+        command: () => `campanile user ${path} --app ${whose.app} ${argumentOf(whose.person)}`,
       },
       [make("p", null, words)],
       redraw,
@@ -82,30 +92,26 @@ function logins(whose, account, redraw) {
     ? act(
         t("Deactivate"),
         "deactivate",
-        t("The person cannot log in any more, and every session ends. Messages and groups stay."),
+        t("Logs the person out everywhere, and blocks new logins. Their messages and groups are kept."),
       )
-    : act(t("Activate"), "activate", t("The person can log in again."));
+    : act(t("Reactivate"), "activate", t("The person can log in again."));
   return [
     !account.directory && mayUser("POST", "/password/reset") && reset(whose, account),
     mayUser("POST", "/revoke-logins") &&
       fold(
         t("Log out everywhere"),
-        act(
-          t("Log out everywhere"),
-          "revoke-logins",
-          t("Every session ends on all devices. The person can log in again."),
-        ),
+        act(t("Log out everywhere"), "revoke-logins", t("Logs the person out on all devices. They can log in again.")),
       ),
-    mayUser("POST", "/deactivate") && fold(account.active ? t("Deactivate") : t("Activate"), change),
+    mayUser("POST", "/deactivate") && fold(account.active ? t("Deactivate") : t("Reactivate"), change),
   ];
 }
 
 /** @param {Whose} whose @param {any} factors @param {Redraw} redraw */
-function secondFactor({ at, app, user }, factors, redraw) {
+function secondFactor({ at, app, person }, factors, redraw) {
   if (!factors?.code && !factors?.passkeys.length) return [];
-  const line = `campanile user reset-factors --app ${app} ${quoted(user)}`;
+  const line = `campanile user reset-factors --app ${app} ${argumentOf(person)}`;
   return [
-    make("p", null, t("This person has a second factor.")),
+    make("p", null, t("Two-factor authentication is enabled.")),
     mayUser("DELETE", "/factors") && resetFactors(`${at}/factors`, line, redraw),
   ];
 }
@@ -116,7 +122,7 @@ function devices({ at }, all, redraw) {
   const rows = all.map((device) => {
     const allow = deed(
       {
-        verb: t("Let it in again"),
+        verb: t("Allow again"),
         run: () => ask("POST", `${at}/allow-device`, { device: device.id }),
         command: () => `POST /v1${at}/allow-device {"device": "${device.id}"}`,
       },
@@ -129,24 +135,20 @@ function devices({ at }, all, redraw) {
         run: () => ask("POST", `${at}/revoke-logins`, { device: device.id, keep_out: true }),
         command: () => `POST /v1${at}/revoke-logins {"device": "${device.id}", "keep_out": true}`,
       },
-      [make("p", null, t("A lost device stays out until it is let in again."))],
+      [make("p", null, t("The device cannot log in until you allow it again."))],
       redraw,
     );
     return [
       [device.name || device.platform || device.id, make("small", null, ` ${device.id}`)],
-      device.logged_out
-        ? badge(t("logged out"), "warn")
-        : device.online
-          ? badge(t("connected"), "good")
-          : t("not connected"),
+      device.logged_out ? badge(t("logged out"), "warn") : device.online ? badge(t("online"), "good") : t("offline"),
       device.place ?? "",
       ago(device.last_login_ms),
       device.logged_out
-        ? mayUser("POST", "/allow-device") && fold(t("Let it in again"), allow)
+        ? mayUser("POST", "/allow-device") && fold(t("Allow again"), allow)
         : mayUser("POST", "/revoke-logins") && fold(t("Log out"), end),
     ];
   });
-  return table(t("Devices"), [t("Device"), t("State"), t("Where"), t("Last login"), ""], rows);
+  return table(t("Devices"), [t("Device"), t("Status"), t("Location"), t("Last login"), t("Actions")], rows);
 }
 
 /** @param {Whose} whose @param {any} account @param {any} profile @param {Redraw} redraw */
@@ -172,18 +174,16 @@ function details({ at }, account, profile, redraw) {
     },
     [
       field(
-        t("Mail address"),
-        { name: "address", type: "email", maxLength: 254 },
-        account.has_mail_address
-          ? t("There is one, which the console does not show. A new one replaces it, and an empty one deletes it.")
-          : t("There is none yet."),
+        t("Email"),
+        { name: "address", type: "email", maxLength: 254, value: account.mail_address ?? "" },
+        t("Leave empty to remove it."),
       ),
     ],
     redraw,
   );
   const picture = deed(
     {
-      verb: t("Remove the picture"),
+      verb: t("Remove profile picture"),
       run: () => ask("PUT", `${at}/profile`, { ...profile, avatar: "" }),
       command: () => `PUT /v1${at}/profile`,
       done: t("Saved"),
@@ -192,26 +192,27 @@ function details({ at }, account, profile, redraw) {
     redraw,
   );
   return section(
-    t("Name and mail address"),
-    fold(t("Correct the name"), name),
-    fold(t("Change the mail address"), mail),
-    Boolean(profile?.avatar) && fold(t("Remove the picture"), picture),
+    t("Profile"),
+    fold(t("Change name"), name),
+    fold(t("Change email"), mail),
+    Boolean(profile?.avatar) && fold(t("Remove profile picture"), picture),
   );
 }
 
 /** @param {Whose} whose @param {any[]} all */
-function groups({ app }, all) {
+async function groups({ app }, all) {
   const open = all.filter(({ dissolved }) => !dissolved);
-  if (!open.length) return section(t("Groups"), make("p", { className: "faint" }, t("The person is in no group.")));
+  if (!open.length) return section(t("Groups"), make("p", { className: "faint" }, t("Not a member of any group.")));
+  const count = await memberCounter(app);
   const owned = open.filter(({ role }) => role === "owner");
   const rows = [...owned, ...open.filter(({ role }) => role !== "owner")].map((group) => [
     make("a", { href: `#/groups/${part(app)}/${group.group}` }, group.name),
     group.role === "owner" ? badge(t("owner"), "warn") : t(group.role),
-    String(group.members),
+    count(group),
   ]);
   return section(
     t("Groups"),
-    owned.length > 0 && make("p", null, t("When a user leaves, give the groups they own to other members.")),
+    owned.length > 0 && make("p", null, t("Before this person leaves, transfer the groups that they own.")),
     table(t("Groups"), [t("Group"), t("Role"), t("Members")], rows),
   );
 }
@@ -227,17 +228,17 @@ function readers({ reads, gaps }) {
       one.reason ?? "",
     ]);
   return section(
-    t("Who has looked at this person's data"),
+    t("Data access by staff"),
     ...gapWarnings(gaps),
     rows.length
-      ? table(t("Who has looked"), [t("When"), t("Who"), t("What"), t("Why")], rows)
-      : make("p", { className: "faint" }, gaps.length ? t("Nothing was found.") : t("No staff member has.")),
-    reads.length > READS_SHOWN && make("p", { className: "faint" }, t("There are more.")),
+      ? table(t("Data access by staff"), [t("Time"), t("Staff member"), t("Action"), t("Reason")], rows)
+      : make("p", { className: "faint" }, gaps.length ? t("No results.") : t("No staff member has viewed it.")),
+    reads.length > READS_SHOWN && make("p", { className: "faint" }, t("Older entries are not shown.")),
   );
 }
 
 /** @param {any} state @param {any[]} asked @param {any[]} open Of all users. @param {Whose} whose */
-function data(state, asked, open, { app, user }) {
+function data(state, asked, open, { app, user, person }) {
   const rows = asked.map((/** @type {any} */ one) => [
     named(one.right),
     standing(
@@ -247,24 +248,25 @@ function data(state, asked, open, { app, user }) {
     time(one.steps[0]?.time_ms ?? one.due_ms),
   ]);
   return section(
-    t("Requests and erasure"),
-    rows.length > 0 && table(t("Requests"), [t("What"), t("State"), t("Since")], rows),
-    state && erasure(state, app, user),
+    t("Data requests and erasure"),
+    rows.length > 0 && table(t("Data requests"), [t("Request"), t("Status"), t("Created")], rows),
+    state && erasure(state, app, person),
   );
 }
 
 /** @param {string} app @param {string} user @param {Redraw} redraw */
 export async function person(app, user, redraw) {
-  const whose = { app, user, at: `/apps/${part(app)}/users/${part(user)}` };
+  const at = `/apps/${part(app)}/users/${part(user)}`;
   const of = `${part(app)}/${part(user)}`;
-  const account = await optional(true, whose.at);
+  const account = await optional(true, at);
+  const whose = { app, user, at, person: account ?? { user } };
   const there = Boolean(account);
   const [linked, factors, profile, known, joined, held, looked, state, asked] = await Promise.all([
-    optional(there && mayUser("GET", "/identities"), `${whose.at}/identities`),
-    optional(there && mayUser("GET", "/factors"), `${whose.at}/factors`),
-    optional(there && mayUser("GET", "/profile"), `${whose.at}/profile`),
-    optional(there && mayUser("GET", "/devices"), `${whose.at}/devices`),
-    optional(there && mayUser("GET", "/groups"), `${whose.at}/groups`),
+    optional(there && mayUser("GET", "/identities"), `${at}/identities`),
+    optional(there && mayUser("GET", "/factors"), `${at}/factors`),
+    optional(there && mayUser("GET", "/profile"), `${at}/profile`),
+    optional(there && mayUser("GET", "/devices"), `${at}/devices`),
+    optional(there && mayUser("GET", "/groups"), `${at}/groups`),
     optional(may("GET", "/containments"), "/containments"),
     optional(may("GET", "/privacy/readers/{app}/{user}"), `/privacy/readers/${of}`),
     optional(may("GET", "/privacy/erasures/{app}/{user}"), `/privacy/erasures/${of}`),
@@ -272,17 +274,19 @@ export async function person(app, user, redraw) {
   ]);
   // A copy that waits is among the open requests only while it is paused.
   const open = asked?.some(isWaitingCopy) ? await get(`/privacy/requests?app=${part(app)}`) : [];
-  const title = make(
-    "div",
-    { className: "title" },
-    make("h1", null, account?.name ?? user),
-    account && badge(account.active ? t("active") : t("deactivated"), account.active ? "good" : "warn"),
-  );
+  const title = make("h1", null, account ? personLabel(app, account, { link: false, address: false }) : user);
   const seen = account?.last_seen_ms ? t("last seen {ago}", { ago: ago(account.last_seen_ms) }) : "";
-  const facts = [user, app, account ? seen : t("There is no such account.")].filter(Boolean).join(" · ");
-  const logs = may("GET", "/security/records") && make("a", { href: `#/logs/user/${of}` }, t("What the logs have"));
+  const facts = [
+    account?.mail_address,
+    explained(t("User ID"), user),
+    explained(t("App"), app),
+    account ? seen : t("Account not found."),
+  ]
+    .filter(Boolean)
+    .join(" · ");
+  const logs = may("GET", "/security/records") && make("a", { href: `#/logs/user/${of}` }, t("View in audit log"));
   return [
-    make("a", { href: "#/people" }, t("All people")),
+    make("a", { href: `#/people/${part(app)}` }, t("All people")),
     title,
     make("p", { className: "faint" }, facts),
     logs,
@@ -291,7 +295,7 @@ export async function person(app, user, redraw) {
     linked && identities(whose, linked, redraw),
     known && section(t("Devices"), devices(whose, known.devices, redraw)),
     account && details(whose, account, profile, redraw),
-    joined && groups(whose, joined.groups),
+    joined && (await groups(whose, joined.groups)),
     looked && readers(looked),
     (state || asked) && data(state, asked ?? [], open, whose),
   ].filter((one) => one instanceof Node);

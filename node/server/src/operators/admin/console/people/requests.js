@@ -4,7 +4,7 @@ import { ask, get, may, part } from "../api.js";
 import { badge, make, table } from "../dom.js";
 import { deed, field, fillWhenOpened, fold, quoted } from "../forms.js";
 import { span, t } from "../words.js";
-import { personLink } from "./find.js";
+import { personLabel } from "./label.js";
 
 /** What a user asks for. @param {any} right */
 export const named = (right) => t(typeof right === "string" ? right : Object.keys(right)[0]);
@@ -18,7 +18,7 @@ export const isWaitingCopy = ({ right, state }) => right === "access" && ["verif
  */
 export function standing(request, isPaused) {
   if (!isWaitingCopy(request)) return t(request.state);
-  return isPaused ? t("waits until copies are no longer paused") : t("waits for the user to fetch it");
+  return isPaused ? t("on hold while data exports are paused") : t("ready for the user to download");
 }
 
 /** In the user's own words, if there are some. @param {any} right */
@@ -41,15 +41,15 @@ function answer({ app, user, request, state }, redraw) {
     })[state] ?? [];
   return deed(
     {
-      verb: t("Answer"),
+      verb: t("Respond"),
       run: ({ to, reason }) =>
         ask("PUT", `/privacy/requests/${part(app)}/${part(user)}/${request}`, { state: to, reason }),
       command: ({ to, reason }) =>
         `campanile privacy answer --app ${app} ${quoted(user)} ${request} ${to} --reason ${quoted(reason || "WHY")}`,
     },
     [
-      field(t("Answer"), { name: "to", options: next.map((one) => [one, t(one)]) }),
-      field(t("What {user} reads", { user }), { name: "reason", rows: 2 }),
+      field(t("New status"), { name: "to", options: next.map((one) => [one, t(one)]) }),
+      field(t("Message to the user"), { name: "reason", rows: 2 }),
     ],
     redraw,
   );
@@ -59,12 +59,12 @@ function answer({ app, user, request, state }, redraw) {
 function correct({ app, user, request }, redraw) {
   const at = `/privacy/requests/${part(app)}/${part(user)}/${request}`;
   const name = field(t("Name"), { name: "name", maxLength: 128 });
-  const mail = field(t("Mail address"), { name: "mail", type: "email", maxLength: 254 });
+  const mail = field(t("Email"), { name: "mail", type: "email", maxLength: 254 });
   const inputs = [name, mail].map((label) => /** @type {HTMLInputElement} */ (label.querySelector("input")));
   let known = { name: "", mail: "" };
   const form = deed(
     {
-      verb: t("Correct it and answer"),
+      verb: t("Save and respond"),
       run: ({ name, mail, reason }) =>
         ask("POST", `${at}/correct`, {
           ...(name !== known.name ? { name } : {}),
@@ -74,13 +74,10 @@ function correct({ app, user, request }, redraw) {
       command: () => `POST /v1${at}/correct`,
       done: t("Corrected"),
     },
-    [
-      make("div", { className: "side" }, name, mail),
-      field(t("What {user} reads", { user }), { name: "reason", rows: 2 }),
-    ],
+    [make("div", { className: "side" }, name, mail), field(t("Message to the user"), { name: "reason", rows: 2 })],
     redraw,
   );
-  const shown = fold(t("Correct it"), form);
+  const shown = fold(t("Correct data"), form);
   fillWhenOpened(shown, async () => {
     const found = await get(`${at}/person`);
     known = { name: found.name ?? "", mail: found.mail_address ?? "" };
@@ -91,21 +88,26 @@ function correct({ app, user, request }, redraw) {
 
 /** The requests that staff has to answer. Nodes list a copy that waits only while it is paused. @param {any[]} open @param {() => Promise<void>} redraw */
 export function requests(open, redraw) {
-  if (!open.length) return make("p", { className: "faint" }, t("No request waits for an answer."));
+  if (!open.length) return make("p", { className: "faint" }, t("No open requests."));
   const rows = open.map((one) => {
     const left = one.due_ms - Date.now();
     const kind = left < 0 ? "bad" : left < 3 * 86_400_000 ? "warn" : "";
     const isCorrection = typeof one.right === "object" && "correction" in one.right;
     return [
-      badge(left < 0 ? t("late by {span}", { span: span(-left) }) : t("{span} left", { span: span(left) }), kind),
-      [personLink(one.app, one), make("small", null, ` ${one.app}`)],
+      badge(left < 0 ? t("overdue by {span}", { span: span(-left) }) : t("{span} left", { span: span(left) }), kind),
+      personLabel(one.app, { user: one.user }),
+      one.app,
       [named(one.right), said(one.right) && make("p", { className: "faint" }, said(one.right))],
       standing(one, true),
       [
         isCorrection && may("POST", "/privacy/requests/{app}/{user}/{request}/correct") && correct(one, redraw),
-        may("PUT", "/privacy/requests/{app}/{user}/{request}") && fold(t("Answer"), answer(one, redraw)),
+        may("PUT", "/privacy/requests/{app}/{user}/{request}") && fold(t("Respond"), answer(one, redraw)),
       ],
     ];
   });
-  return table(t("Requests"), [t("Deadline"), t("Who"), t("What"), t("State"), ""], rows);
+  return table(
+    t("Data requests"),
+    [t("Deadline"), t("Person"), t("App"), t("Request"), t("Status"), t("Actions")],
+    rows,
+  );
 }

@@ -16,11 +16,11 @@ const ROWS_SHOWN = 10;
 const FILE_MIB = 4;
 
 const RESULTS = {
-  new: [t("new person"), "good"],
-  incomplete: [t("gets what the account lacks"), "warn"],
-  kept: [t("has an account"), ""],
+  new: [t("new"), "good"],
+  incomplete: [t("missing details will be added"), "warn"],
+  kept: [t("already exists"), ""],
   created: [t("added"), "good"],
-  completed: [t("account completed"), "good"],
+  completed: [t("missing details added"), "good"],
   failed: [t("not added"), "bad"],
 };
 
@@ -42,23 +42,20 @@ function report({ layout, users, problems, remarks }) {
   ]);
   const shared = users
     .filter(({ holder, result }) => holder && result !== "kept")
-    .map(({ row, holder = "" }) => ({
-      row,
-      text: t("User {holder} has this mail address too. Both log in with their user ids.", { holder }),
-    }));
-  const headings = [t("Row"), t("User id"), t("Full name"), t("Mail address"), t("State")];
+    .map(({ row }) => ({ row, text: t("Another account has this email too. Both will log in with their user IDs.") }));
+  const headings = [t("Row"), t("User ID"), t("Full name"), t("Email"), t("Status")];
   const more = t("{n} more", { n: number(rows.length - ROWS_SHOWN) });
   return [
     make(
       "p",
       { className: "faint" },
-      explained(t("Columns"), listed([...columns, ...layout.unused.map((title) => `${title} → ${t("not used")}`)])),
+      explained(t("Columns"), listed([...columns, ...layout.unused.map((title) => `${title} → ${t("ignored")}`)])),
     ),
     rows.length > 0 && table(t("People in the file"), headings, rows.slice(0, ROWS_SHOWN)),
     rows.length > ROWS_SHOWN && fold(more, table(more, headings, rows.slice(ROWS_SHOWN))),
-    notes(t("These rows cannot be added. Correct them, and read the file again."), problems, "gaps"),
-    notes(t("Rows that are left out"), remarks, "effects"),
-    notes(t("Rows with a shared mail address"), shared, "effects"),
+    notes(t("These rows cannot be imported. Correct them, and preview the file again."), problems, "gaps"),
+    notes(t("Skipped rows"), remarks, "effects"),
+    notes(t("Rows with a shared email"), shared, "effects"),
   ].filter((one) => one instanceof Node);
 }
 
@@ -88,9 +85,7 @@ async function send(app, { users, problems }, progress) {
       if (batch.some(isWaiting)) throw new Error(said(results[batch.findIndex(isWaiting)].problem.message));
     } catch (error) {
       for (const one of batch) one.wasSent = true;
-      throw new Error(
-        t("The import has stopped ({why}). Press the button again to continue.", { why: Object(error).message }),
-      );
+      throw new Error(t("The import stopped ({why}). Submit again to continue.", { why: Object(error).message }));
     } finally {
       progress();
     }
@@ -111,14 +106,14 @@ function preview(app, list, changed) {
     if (hasPasswords() && !list.users.some((one) => one.wasSent)) save();
     await send(app, list, () => status.replaceChildren(totals(list)));
     details.replaceChildren(...report(list));
-    const again = make("button", { type: "button", className: "link", onclick: save }, t("Download it again"));
+    const again = make("button", { type: "button", className: "link", onclick: save }, t("Download again"));
     const advice = t(
-      "Give each person their password from passwords.csv, then delete the file. With it, they choose their own within 7 days.",
+      "Give each person their temporary password from passwords.csv, then delete the file. They must choose their own within 7 days.",
     );
     form.replaceWith(hasPasswords() ? make("p", { className: "secret" }, advice, " ", again) : "");
     status.focus();
   }
-  const warning = make("p", null, t("User ids cannot be changed later."));
+  const warning = make("p", null, t("User IDs cannot be changed later."));
   const form = deed({ verb: counted(waiting, "Add {n} person", "Add {n} people"), run }, [warning], changed);
   return [details, status, form];
 }
@@ -132,7 +127,7 @@ export function addSpreadsheet(app, changed) {
     const file = /** @type {File} */ (new FormData(form).get("file"));
     shown.replaceChildren();
     if (file.size > FILE_MIB << 20)
-      throw new Error(t("The file is larger than {n} MiB. Divide it, or use the command.", { n: FILE_MIB }));
+      throw new Error(t("The file is larger than {n} MiB. Split it, or use the command.", { n: FILE_MIB }));
     // Browsers refuse to read a file that was saved after it was chosen.
     const bytes = await file.arrayBuffer().catch(() => {
       throw new Error(t("The file has changed. Choose it again."));
@@ -153,12 +148,12 @@ export function addSpreadsheet(app, changed) {
       t("Spreadsheet"),
       { name: "file", type: "file", required: true, oninput: () => sheets.replaceChildren() },
       t(
-        "Excel, OpenDocument or CSV, with a column of names, mail addresses or user ids. Accounts that exist only get what they lack.",
+        "Excel, OpenDocument or CSV, with a column of names, emails or user IDs. Existing accounts only get missing details.",
       ),
     ),
     sheets,
-    field(t("Make first passwords, and download them"), { name: "passwords", type: "checkbox", checked: true }),
+    field(t("Create and download temporary passwords"), { name: "passwords", type: "checkbox", checked: true }),
   ]);
   form.addEventListener("change", () => shown.replaceChildren());
-  return fold(t("Add people from a spreadsheet"), form, shown);
+  return fold(t("Import from a spreadsheet"), form, shown);
 }

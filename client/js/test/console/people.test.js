@@ -1,0 +1,229 @@
+// @ts-check
+// Setting up a team, inviting people, and how the console shows them.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { readAddresses } from "../../../../node/server/src/operators/admin/console/people/addresses.js";
+import { launch } from "../chromium.js";
+import { inspect, newPage } from "../page/browser.js";
+import { startMailbox } from "../page/mailbox.js";
+import { logIn, startCluster } from "./cluster.js";
+import { DESKS } from "./officer.js";
+
+/** @typedef {import("node:test").TestContext} TestContext */
+
+const ADMIN = { "Team name": "Bells", "Your name": "Ada Lind", "Your email": "admin@bell.example" };
+const { go, part, unfold, submit } = DESKS[0];
+
+/** @type {import("playwright-core").Browser} */
+let browser;
+before(async () => {
+  browser = await launch();
+});
+after(() => browser?.close());
+
+/** An empty cluster, and a tab that has not opened its console yet. @param {TestContext} t */
+async function start(t, { settings = "", desk = DESKS[0] } = {}) {
+  const cluster = await startCluster(process.env.CAMPANILE_BIN ?? "", 1, settings);
+  t.after(cluster.stop);
+  const page = await newPage(browser, { ignoreHTTPSErrors: true, ...desk.options });
+  t.after(() => page.context().close());
+  /** @param {string} method @param {string} path Below the app. @param {object} [data] */
+  async function api(method, path, data) {
+    const headers = { authorization: `Bearer ${cluster.token}` };
+    const response = await page.request.fetch(`${cluster.console(1)}/v1/apps/main${path}`, { method, headers, data });
+    assert.ok(response.ok(), await response.text());
+    return response.json();
+  }
+  const enter = (token = cluster.token) => page.goto(`${cluster.console(1)}/#token=${token}`);
+  return { cluster, page, api, enter };
+}
+
+/** @param {TestContext} t */
+async function startWithMail(t) {
+  const { mails, address, close } = await startMailbox();
+  t.after(close);
+  const settings = `[notify.mail]\nserver = "${address}"\nfrom = "chat@bell.example"\ntls = false`;
+  return { ...(await start(t, { settings })), recipients: () => mails.map(({ to }) => to) };
+}
+
+test("a pasted list is read in all its forms, and a slip is kept", () => {
+  const both = ["a@x.org", "b@x.org"];
+  /** @type {[string, string[]][]} */
+  const rows = [
+    ...[",", ";", "\n", "\r\n", " ", "\t", " , ", "，"].map(
+      (sign) => /** @type {[string, string[]]} */ ([both.join(sign), both]),
+    ),
+    ['"Berg, Ann" <a@x.org>; Lind, Bo <b@x.org>', both],
+    ["a@x.org, Bo Lind <b@x.org>,", both],
+    ['"a@x.org","b@x.org"', both],
+    ['"Ann @ home" <mailto:a@x.org> b@x.org A@X.org', both],
+    ["a.x.org, Bo <b@x.org>", ["a.x.org", "b@x.org"]],
+    ["Ann Berg\neve@ b@x.org", ["Ann Berg", "eve@", "b@x.org"]],
+    [" \n,", []],
+  ];
+  for (const [text, entries] of rows) assert.deepEqual(readAddresses(text), entries, text);
+});
+
+test("the setup is repeated after each lost answer, and doubles nothing", async (t) => {
+  const { cluster, page, api, enter, recipients } = await startWithMail(t);
+  const token = cluster.run(["staff", "add", "ada", "--role", "app_admin", "--app", "main"]).split("\n")[0];
+  await enter(token.trim());
+  // The node does each change, but its first answer to each does not arrive.
+  const lost = new Set();
+  await page.route("**/v1/apps/**", async (route) => {
+    const change = `${route.request().method()} ${route.request().url()}`;
+    if (/^GET|preview|invitations/.test(change) || lost.has(change)) return route.fallback();
+    lost.add(change);
+    await route.fetch({ headers: await route.request().allHeaders() });
+    return route.abort();
+  });
+  const list = "Bo <bo@bell.example>; eve@\ncy@bell.example admin@bell.example";
+  await submit(page, { ...ADMIN, "Email addresses to invite": list }, "Set up team");
+  const problem = page.locator("form:has(button.main:enabled) .problem:not(:empty)");
+  while ((await problem.innerText()) === "Failed to fetch") await submit(page, {}, "Set up team");
+  assert.equal(lost.size, 5);
+  assert.equal(await problem.innerText(), "These were not invited:\neve@: Not an email address.");
+  assert.equal(await page.getByLabel("Email addresses to invite").inputValue(), "eve@");
+  await inspect(page, "a setup with a wrong address", { ownColours: true });
+  await submit(page, { "Email addresses to invite": "eve@bell.example" }, "Set up team");
+  await page.getByRole("heading", { name: "Your team is ready" }).waitFor();
+  const password = await page.locator(".secret code").first().innerText();
+  await page.reload();
+  await submit(page, ADMIN, "Set up team");
+  await page.getByText("Ada Lind (admin@bell.example) already has an account.").waitFor();
+  await page.getByRole("heading", { name: "Your team is ready" }).waitFor();
+
+  assert.deepEqual(recipients(), ["bo@bell.example", "cy@bell.example", "eve@bell.example"]);
+  const [{ users }, { groups }, { settings }, push] = await Promise.all(
+    ["/users", "/groups", "", "/push"].map((path) => api("GET", path)),
+  );
+  assert.deepEqual([users.length, groups.length, push.carriers], [1, 1, ["web"]]);
+  const [{ group, name, owner, findable, rights, attributes }] = groups;
+  assert.deepEqual(
+    [name, owner, findable, rights.invite, attributes],
+    ["general", users[0].user, true, "member", { "@pins": "member" }],
+  );
+  const { title, welcome_groups, direct_calls, show_emails } = settings.team;
+  assert.deepEqual([title, welcome_groups], ["Bells", [group]]);
+  assert.deepEqual([direct_calls, show_emails, settings.directory, settings.password_reset], [true, true, true, true]);
+  (await logIn(cluster.clients, ADMIN["Your email"], "seven bells at noon", password)).close();
+});
+
+test("without a mail server the setup gives one link, and a private group named general stays private", async (t) => {
+  const desk = DESKS[1];
+  const { page, api, enter } = await start(t, { desk });
+  await api("POST", "/groups", { name: "General", kind: "work" });
+  await enter();
+  await desk.submit(page, { ...ADMIN, "Email addresses to invite": "bo@bell.example, cy@bell.example" }, "Set up team");
+  await page.getByRole("heading", { name: desk.say("Your team is ready") }).waitFor();
+  await page.getByText(desk.say("A private group named “general” exists, so new people will not join it.")).waitFor();
+  assert.match(await page.locator(".secret code").last().innerText(), /#invitation=/);
+  const { invitations } = await api("GET", "/invitations");
+  assert.deepEqual(
+    invitations.map((/** @type {any} */ one) => [one.uses, one.leads_into]),
+    [[2, []]],
+  );
+  await desk.look(page, "a team is ready");
+  await inspect(page, "a team is ready");
+  assert.deepEqual(desk.flaws, []);
+});
+
+test("an invitation of several addresses names those that failed, and keeps its choices for them", async (t) => {
+  const { page, api, enter, recipients } = await startWithMail(t);
+  await api("POST", "/users/import", {
+    users: [{ user: "bo", name: "Bo Lind", mail_address: "bo@bell.example", password: "seven bells at noon" }],
+  });
+  await enter();
+  await go(page, "People");
+  await page.getByRole("button", { name: "Invite people" }).click();
+  const guests = page.getByLabel("Invite as guests");
+  await guests.check();
+  await submit(page, { "Email addresses to invite": "ann@bell.example, bo@bell.example, cy@bell.example" }, "Invite");
+  await page.getByRole("alert").getByText("These were not invited: bo@bell.example: Bo Lind already has an account.").waitFor();
+  assert.deepEqual(recipients(), ["ann@bell.example", "cy@bell.example"]);
+  assert.deepEqual(
+    [await page.getByLabel("Email addresses to invite").inputValue(), await guests.isChecked()],
+    ["bo@bell.example", true],
+  );
+  assert.equal(await part(page, "Invitations").locator("tbody tr", { hasText: "Guest" }).count(), 2);
+});
+
+test("people appear with names, addresses and marks, and their ids do not", async (t) => {
+  const { page, api, enter } = await start(t);
+  const people = [
+    { user: "u-1", name: "Zoe Park", mail_address: "zoe@bell.example" },
+    { user: "u-2", name: "Gil Acme", mail_address: "gil@acme.example", kind: "limited" },
+    { user: "u-3", name: "Ann Berg", mail_address: "ann@bell.example" },
+    { user: "u-4", name: "Dan Left", mail_address: "dan@bell.example" },
+  ];
+  await api("POST", "/users/import", { users: people });
+  const { group } = await api("POST", "/groups", { name: "Case", owner: "u-4", members: ["u-1", "u-2"] });
+  await api("POST", "/incoming-hooks", { group, name: "Alerts" });
+  await api("POST", "/users/u-4/deactivate", {});
+  const report = { id: "1", kind: "reported", time_ms: 0, author: "u-2", by: "u-1", text: "rude" };
+  const body = (/** @type {string} */ text) => ({ kind: "text", text });
+  const reviews = [
+    { ...report, edited: true, reported_body: body("You fool"), body: body("Hello") },
+    { ...report, recalled: true, reported_body: body("Go away") },
+  ];
+  await page.route("**/reviews", (route) => route.fulfill({ json: { reviews } }));
+  /** The rows of the first table, once all people are known. @param {string} [caption] */
+  async function rows(caption) {
+    const table = page.getByRole("table", { name: caption, exact: true });
+    await table.waitFor();
+    await page.getByText("…", { exact: true }).first().waitFor({ state: "detached" });
+    assert.doesNotMatch((await page.locator("main").textContent()) ?? "", /\bu-\d/);
+    await inspect(page, `the table ${caption}`, { ownColours: true });
+    return (await table.locator("tbody tr").allInnerTexts()).map((text) =>
+      text.replace(/\s+/g, " ").replace(" Manage", "").trim(),
+    );
+  }
+  await enter();
+  await go(page, "People");
+  assert.deepEqual(await rows("People"), [
+    "Ann Berg ann@bell.example",
+    "Gil Acme Guest gil@acme.example",
+    "Zoe Park zoe@bell.example",
+    "Dan Left Deactivated dan@bell.example",
+    "Alerts App",
+  ]);
+
+  await go(page, "Groups");
+  await page.getByRole("cell", { name: "Deactivated" }).waitFor();
+  assert.deepEqual(await rows("Groups"), ["Case Private Dan Left Deactivated 3"]);
+  await page.getByRole("link", { name: "Case" }).click();
+  await page.getByText("3 members, 1 app").waitFor();
+  assert.deepEqual(await rows("Members"), [
+    "Dan Left Deactivated dan@bell.example Owner",
+    "Gil Acme Guest gil@acme.example member",
+    "Zoe Park zoe@bell.example member",
+    "Alerts App member",
+  ]);
+
+  await go(page, "Groups");
+  const form = await unfold(page, "New group");
+  await form.getByRole("radio", { name: "Public" }).check();
+  for (const name of ["Gil Acme Guest", "Zoe Park"]) await form.getByRole("checkbox", { name }).check();
+  const command = "campanile group create --app main NAME gil@acme.example --owner zoe@bell.example --listed";
+  assert.equal(await form.locator(".command code").innerText(), command);
+  await submit(form, { "Group name": "Lunch" }, "Create group");
+  await page.locator(".title", { hasText: "Lunch" }).getByText("Public").waitFor();
+
+  await go(page, "Apps");
+  await page.getByRole("link", { name: "main" }).click();
+  const [edited, recalled] = await rows("Reported and held messages");
+  assert.match(
+    edited,
+    /Gil Acme Guest gil@acme.example You fool Edited after the report Hello Reported by Zoe Park: rude/,
+  );
+  assert.match(recalled, /Go away Deleted after the report/);
+
+  await page.getByRole("link", { name: "Gil Acme" }).first().click();
+  await page.getByRole("heading", { name: "Gil Acme Guest" }).waitFor();
+  await page.getByText("User ID: u-2").waitFor();
+  const erasure = await unfold(page, "Erase account");
+  await erasure.getByLabel("Type gil@acme.example to confirm").fill("zoe@bell.example");
+  await submit(erasure, {}, "Erase account");
+  await erasure.getByText("What you typed does not match.").waitFor();
+});

@@ -1,0 +1,30 @@
+// @ts-check
+// Settings: an app's name and first groups, and what its people may do.
+
+import { get, may, part } from "./api.js";
+import { settings } from "./apps/settings.js";
+import { teamSettings } from "./apps/team.js";
+import { make } from "./dom.js";
+import { appChoice, apps } from "./people/find.js";
+import * as setup from "./setup.js";
+import { t } from "./words.js";
+
+export const title = () => t("Settings");
+/** @type {[string, string]} */
+export const needs = ["PATCH", "/apps/{app}"];
+
+/** @param {string[]} rest @param {() => Promise<void>} redraw */
+export async function draw([chosen], redraw) {
+  const all = await apps();
+  const id = chosen || all[0];
+  const [app, push] = await Promise.all([get(`/apps/${part(id)}`), get(`/apps/${part(id)}/push`)]);
+  // The settings of a team decide who gets into its groups, so operators cannot change them.
+  const hasTeam = may(...setup.needs);
+  return [
+    make("h1", null, title()),
+    appChoice("settings", all, id),
+    hasTeam && make("p", null, t("To apply the usual settings for a team in one step:"), " ", setup.setupLink(id)),
+    hasTeam && teamSettings(id, app.settings.team, push, redraw),
+    settings(app, hasTeam, redraw),
+  ].filter((one) => one instanceof Node);
+}
