@@ -239,7 +239,8 @@ async function submit(form, turn) {
   form.requestSubmit();
   await settle(form.querySelector("button.main"));
   const problem = form.querySelector(".problem")?.textContent;
-  if (problem || !requests.length) throw new Error(`${form.querySelector("button.main")?.textContent}: ${problem || "nothing was sent"}`);
+  if (problem || !requests.length)
+    throw new Error(`${form.querySelector("button.main")?.textContent}: ${problem || "nothing was sent"}`);
   for (const label of form.querySelectorAll("label")) tried.add(origins.get(label));
   const changes = requests.filter(({ method }) => method !== "GET");
   return (changes.length ? changes : requests.slice(0, 1)).map(({ line }) => line);

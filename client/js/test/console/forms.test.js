@@ -47,7 +47,8 @@ test("no form inherits a choice from its last use", async (t) => {
   for (const app of ["main", "shop"]) await post(`/apps/${app}/users/import`, { users });
   await post("/apps/main/groups", { group: ACME, name: "Acme", owner: "ann", members: ["di"] });
   await post("/apps/main/groups", { name: "Birch", owner: "ann" });
-  for (const category of ["NA", "EF"]) await post("/incidents", { id: crypto.randomUUID(), category, level: "IV", reason: category });
+  for (const category of ["NA", "EF"])
+    await post("/incidents", { id: crypto.randomUUID(), category, level: "IV", reason: category });
   await page.goto(`${cluster.console(1)}/#token=${cluster.token}`);
   const links = page.locator("#pages a");
   await links.first().waitFor();
@@ -65,6 +66,7 @@ test("no form inherits a choice from its last use", async (t) => {
       for (const { name, before, after, second, expected } of found.rows) {
         assert.deepEqual(second, expected, name);
         assert.deepEqual(after, before, name);
+        assert.doesNotMatch(before.join(), /undefined/, name);
       }
     });
   }

@@ -82,7 +82,7 @@ test("the setup is repeated after each lost answer, and doubles nothing", async 
   await submit(page, { ...ADMIN, "Email addresses to invite": list }, "Set up team");
   const problem = page.locator("form:has(button.main:enabled) .problem:not(:empty)");
   while ((await problem.innerText()) === "Failed to fetch") await submit(page, {}, "Set up team");
-  assert.equal(lost.size, 5);
+  assert.equal(lost.size, 6);
   assert.equal(await problem.innerText(), "These were not invited:\neve@: Not an email address.");
   assert.equal(await page.getByLabel("Email addresses to invite").inputValue(), "eve@");
   await inspect(page, "a setup with a wrong address", { ownColours: true });
@@ -140,7 +140,10 @@ test("an invitation of several addresses names those that failed, and keeps its 
   const guests = page.getByLabel("Invite as guests");
   await guests.check();
   await submit(page, { "Email addresses to invite": "ann@bell.example, bo@bell.example, cy@bell.example" }, "Invite");
-  await page.getByRole("alert").getByText("These were not invited: bo@bell.example: Bo Lind already has an account.").waitFor();
+  await page
+    .getByRole("alert")
+    .getByText("These were not invited: bo@bell.example: Bo Lind already has an account.")
+    .waitFor();
   assert.deepEqual(recipients(), ["ann@bell.example", "cy@bell.example"]);
   assert.deepEqual(
     [await page.getByLabel("Email addresses to invite").inputValue(), await guests.isChecked()],
@@ -153,11 +156,12 @@ test("people appear with names, addresses and marks, and their ids do not", asyn
   const { page, api, enter } = await start(t);
   const people = [
     { user: "u-1", name: "Zoe Park", mail_address: "zoe@bell.example" },
-    { user: "u-2", name: "Gil Acme", mail_address: "gil@acme.example", kind: "limited" },
+    { user: "u-2", name: "Gil Acme", mail_address: "gil@acme.example" },
     { user: "u-3", name: "Ann Berg", mail_address: "ann@bell.example" },
     { user: "u-4", name: "Dan Left", mail_address: "dan@bell.example" },
   ];
   await api("POST", "/users/import", { users: people });
+  await api("PUT", "/users/u-2/kind", { kind: "limited" });
   const { group } = await api("POST", "/groups", { name: "Case", owner: "u-4", members: ["u-1", "u-2"] });
   await api("POST", "/incoming-hooks", { group, name: "Alerts" });
   await api("POST", "/users/u-4/deactivate", {});

@@ -132,6 +132,8 @@ export function fillWhenOpened(part, fill) {
     try {
       await fill();
       for (const control of controls) control.toggleAttribute("disabled", false);
+      // The command below the form follows its fields.
+      part.querySelector("form")?.dispatchEvent(new Event("input"));
     } catch (error) {
       isAsked = false;
       tell(error instanceof Error ? error.message : String(error));

@@ -24,11 +24,14 @@ export const needs = ["GET", "/apps/{app}/users"];
 /** @param {string} app @param {Person[]} users @param {...import("./dom.js").Child} none */
 function list(app, users, ...none) {
   if (!users.length) return make("p", { className: "faint" }, ...none);
-  const rows = users.map((one) => [
-    personLabel(app, one, { address: false }),
-    one.mail_address,
-    one.last_seen_ms ? ago(one.last_seen_ms) : "",
-  ]);
+  const isHook = (/** @type {Person} */ { kind }) => Number(kind === "webhook");
+  const rows = [...users]
+    .sort((one, other) => isHook(one) - isHook(other))
+    .map((one) => [
+      personLabel(app, one, { address: false }),
+      one.mail_address,
+      one.last_seen_ms ? ago(one.last_seen_ms) : "",
+    ]);
   return table(t("People"), [t("Name"), t("Email"), t("Last seen")], rows);
 }
 

@@ -150,7 +150,6 @@ export function teamSettings(app, team, push, redraw) {
   // The saved groups need not be among the first that a search finds.
   fillWhenOpened(firstGroups, async () => {
     groups.tick(groupOffers(await welcomeGroups(app, team)));
-    newcomers.dispatchEvent(new Event("input"));
     await groups.load();
   });
   return section(

@@ -37,6 +37,8 @@ export const ofIdentities = {
   "Link identity": "关联身份",
   "A directory user is waiting to be linked.": "有人正在等待决定。",
   "An earlier version linked it by name only.": "早期版本按名称建立了关联。",
+  "Finds accounts that may belong to the same person in a directory or single sign-on.":
+    "查找可能属于目录或单点登录中同一个人的账号。",
   "Possible duplicates": "存疑的账号",
   "No possible duplicates found.": "没有存疑的账号。",
   "Check accounts": "列出",

@@ -75,11 +75,12 @@ export function newGroup(app) {
       },
       // The command needs an owner.
       command: ({ name, owner, join }) =>
-        !owner
+        !owner && picker.ids().length
           ? `POST /v1/apps/${app}/groups`
           : [
               `campanile group create --app ${app} ${quoted(name || "NAME")}`,
               ...picker.people().map((one) => `${one.user === owner ? "--owner " : ""}${argumentOf(one)}`),
+              ...(owner ? [] : ["--owner USER"]),
               ...(join === "listed" ? ["--listed"] : []),
             ].join(" "),
     },

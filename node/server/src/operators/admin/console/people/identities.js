@@ -175,5 +175,11 @@ export function inDoubt(app) {
         : make("p", null, t("No possible duplicates found.")),
     );
   }
-  return section(t("Possible duplicates"), deed({ verb: t("Check accounts"), run }, []), found);
+  return section(
+    t("Possible duplicates"),
+    deed({ verb: t("Check accounts"), run }, [
+      make("p", null, t("Finds accounts that may belong to the same person in a directory or single sign-on.")),
+    ]),
+    found,
+  );
 }
