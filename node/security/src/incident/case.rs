@@ -187,7 +187,7 @@ mod tests {
         assert_eq!(title("pb.spammer", "B01"), "A security incident");
         assert_eq!(title("pb.of_an_operator", "X"), "A security incident");
         // An attempt must not be reported as a successful login.
-        assert!(title("pb.account_takeover", "A01.burst").contains("tries to guess"));
+        assert!(title("pb.account_takeover", "A01.burst").contains("tried to guess"));
         assert!(title("pb.account_takeover#2", "A05.ip").contains("may have used"));
         assert_eq!(cases.category.len(), 10);
     }
@@ -198,7 +198,7 @@ mod tests {
         let done = [Verb::SessionKill, Verb::TokenRevokeBefore, Verb::NetBlock];
         assert_eq!(cases.measures(&done, "en").len(), 2);
         assert_eq!(cases.measures(&[Verb::Page], "en"), Vec::<String>::new());
-        assert_eq!(cases.no_measures("en"), ["It is being looked into."]);
+        assert_eq!(cases.no_measures("en"), ["We are investigating."]);
         assert_eq!(cases.no_measures("zh"), ["正在调查处理。"]);
     }
 
@@ -207,7 +207,7 @@ mod tests {
         let cases = Cases::shipped();
         let text = cases.stranger("en");
         let advice = cases.advice(text, "en", Some("https://chat.example.org/my-data"));
-        assert!(advice[0].contains("“My data” of the chat (https://chat.example.org/my-data)"), "{advice:?}");
+        assert!(advice[0].contains("“My data” page (https://chat.example.org/my-data)"), "{advice:?}");
         let all = cases.case.iter().flat_map(|case| [(&case.en, "en"), (&case.zh, "zh")]);
         for (text, language) in all.chain([(text, "en"), (cases.stranger("zh"), "zh")]) {
             let advice = cases.advice(text, language, None);

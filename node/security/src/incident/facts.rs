@@ -269,12 +269,12 @@ mod tests {
         let facts = IncidentFacts { service, done: &[Verb::NetBlock], ..facts(&incident, "pb.stuffing", &args) };
         let login = StrangerLogin { time_ms: 7_000, place: "London".to_owned(), is_certain: true };
         let [english, chinese] = render(&facts, "user_notice", TextPurpose::Automatic, Some(&login));
-        for said in ["Somebody else logged in to your account", "The login was on second 7, from London.", "/my-data"] {
+        for said in ["Somebody else logged in to your account", "took place on second 7, from London.", "/my-data"] {
             assert!(english.body.contains(said), "{said:?} in {}", english.body);
         }
         assert!(chinese.body.contains("来自：London") && chinese.body.contains("/my-data"), "{}", chinese.body);
         let [tried, _] = render(&facts, "user_notice", TextPurpose::Automatic, None);
-        assert!(!tried.body.contains("The login was on"), "{}", tried.body);
+        assert!(!tried.body.contains("The login took place"), "{}", tried.body);
     }
 
     #[test]

@@ -295,7 +295,7 @@ mod tests {
         }
         let body = |name| templates.render("en", name, &some, false).unwrap().body;
         let notice = body("user_notice");
-        assert!(!notice.contains("[not known yet]") && notice.contains("We learnt of it on <known>."), "{notice}");
+        assert!(!notice.contains("[not known yet]") && notice.contains("aware of this on <known>."), "{notice}");
         assert!(body("gdpr33").contains("kinds of data: [not known yet]"));
     }
 

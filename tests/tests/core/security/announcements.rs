@@ -171,7 +171,7 @@ async fn every_inbox_has_exactly_the_text_that_was_approved_in_its_language() ->
     let refused = office.approve(1, "tell", &draft).await?;
     let why = refused.body.to_string();
     ensure!(
-        refused.status != 200 && why.contains("words are missing") && why.contains("Data concerned"),
+        refused.status != 200 && why.contains("words are missing") && why.contains("Data affected"),
         "{refused:?}"
     );
 

@@ -175,7 +175,7 @@ async fn people_are_told_once_by_mail_webhook_and_in_the_app_whichever_node_is_a
     let history = town.stage.cluster.admin(1)?.get::<Value>(&format!("/v1/incidents/{incident}")).await?.to_string();
     ensure!(history.contains("notify.user at the request of "), "{history}");
     let (from, text) = notice(&mut events).await?;
-    ensure!(from == "system" && text.starts_with("A safety notice from Bell"), "{from}: {text}");
+    ensure!(from == "system" && text.starts_with("Security notice from Bell"), "{from}: {text}");
 
     let call = only(&town.webhook.calls())?;
     let body = call.body()?;
@@ -186,7 +186,7 @@ async fn people_are_told_once_by_mail_webhook_and_in_the_app_whichever_node_is_a
     assert_eq!(town.webhook.calls().len(), 2);
     let mail = only(&town.mails_to("alice@example.org")?)?;
     ensure!(
-        mail.contains("Subject: A safety notice from Bell") && mail.contains("Auto-Submitted: auto-generated"),
+        mail.contains("Subject: Security notice from Bell") && mail.contains("Auto-Submitted: auto-generated"),
         "{mail}"
     );
     only(&town.mails_to("oncall@bell.example")?)?;
