@@ -10,7 +10,7 @@ import { DESKS } from "./officer.js";
 
 /** @typedef {import("playwright-core").Locator} Locator */
 
-const ALL = "New members can read all earlier messages.";
+const ALL = "New members can read the full message history.";
 const FROM_NOW = "New members can read messages from now on.";
 /** As many as a search gives at once. Groups are in the order of their ids, so these hide the later ones. */
 const FILLERS = 50;

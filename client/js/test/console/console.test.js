@@ -118,7 +118,7 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
     await tryPassword(cluster.clients, "127.0.0.9", `stranger-${number}`, `guess ${number}`);
 
   const { page, problems } = await signIn(token ?? "", options);
-  const waiting = page.getByRole("link", { name: say("{name} needs a decision", { name: "" }).trim() });
+  const waiting = page.getByRole("link", { name: say("{name} is awaiting approval", { name: "" }).trim() });
   await waiting.waitFor();
   await look(page, "the overview");
   await waiting.click();
@@ -142,9 +142,9 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
     .waitFor();
   await page.locator("details[open]").waitFor({ state: "detached" });
 
-  await submit(page, {}, "Draft all reports");
+  await submit(page, {}, "Create all drafts");
   const report = await unfold(page, "gdpr33");
-  await report.getByText(say("Still to fill in:")).waitFor();
+  await report.getByText(say("Replace the placeholders in these lines:")).waitFor();
   assert.match(await report.getByRole("textbox", { name: say("Text") }).inputValue(), /DRAFT|草稿/);
 
   const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download evidence")]);
@@ -154,8 +154,8 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
 
   await page.reload();
   const moveTo = async (/** @type {string} */ stage) => {
-    await page.getByLabel(say("Next stage")).selectOption(stage);
-    await submit(page, { Reason: "done" }, "Change stage");
+    await page.getByLabel(say("New stage of the incident")).selectOption(stage);
+    await submit(page, { Reason: "done" }, "Update stage");
     await page.locator(".title .badge", { hasText: say(stage) }).waitFor();
   };
   for (const stage of ["eradicated", "recovered", "reviewed"]) await moveTo(stage);
@@ -165,7 +165,7 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
     await page.waitForFunction((count) => document.querySelectorAll('input[name="reference"]').length < count, left);
   }
   await moveTo("closed");
-  await button(page, "Change stage").waitFor({ state: "detached" });
+  await button(page, "Update stage").waitFor({ state: "detached" });
   await look(page, "a closed incident");
   assert.deepEqual(problems, []);
 });
@@ -233,7 +233,7 @@ task("an officer finds a person by name, holds an address back, answers a court 
   await submit(await unfold(page, "Add restriction"), block, "Restrict");
   const row = page.locator("tr", { hasText: "203.0.113.7" });
   await row.getByText("guesses passwords").waitFor();
-  await submit(await unfold(row, "Lift"), {}, "Lift");
+  await submit(await unfold(row, "Lift restriction"), {}, "Lift restriction");
   await row.waitFor({ state: "detached" });
 
   await go(page, "Privacy");
@@ -288,10 +288,7 @@ task("a vulnerability is reported, a false alarm ends a block, and a group is ha
   await go(page, "Incidents");
   await page.getByRole("link", { name: "CVE-2026-1234" }).click();
   await page.getByRole("heading", { name: "CVE-2026-1234" }).waitFor();
-  await page
-    .locator(".title")
-    .getByText(say("Level {level}", { level: "III" }), { exact: true })
-    .waitFor();
+  await page.locator(".title").getByText(say("Level III (medium)"), { exact: true }).waitFor();
 
   await go(page, "Incidents");
   await page.locator("tr", { hasText: office }).getByRole("link").click();

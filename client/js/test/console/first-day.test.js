@@ -180,9 +180,9 @@ for (const desk of DESKS.slice(0, 2)) {
       await desk.unfold(page, "Show as table");
       await check("usage");
       await page.goBack();
-      const ending = await desk.unfold(page, "Archive group");
+      const ending = await desk.unfold(page, "Archive group permanently");
       await ending.getByRole("textbox").fill("Sales");
-      await desk.submit(ending, {}, "Archive group");
+      await desk.submit(ending, {}, "Archive group permanently");
       await page.getByText(desk.say("archived"), { exact: true }).waitFor();
       await page.close();
       await restart(cluster);

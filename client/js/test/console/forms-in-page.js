@@ -175,7 +175,7 @@ async function go(screen) {
 function sample(control, turn) {
   const word = ["first", "second"][turn];
   const label = control.closest("label")?.firstChild?.textContent ?? "";
-  const typed = /^Type (.+) to confirm/.exec(label)?.[1];
+  const typed = /^Type “?(.+?)”? to confirm/.exec(label)?.[1];
   if (typed) return control.form?.querySelector("select")?.value ?? typed;
   if (turn && !control.required) return control.type === "number" ? "3" : "";
   if (control.type === "number") return String(4 + turn);

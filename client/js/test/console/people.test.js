@@ -227,7 +227,7 @@ test("people appear with names, addresses and marks, and their ids do not", asyn
   await page.getByRole("heading", { name: "Gil Acme Guest" }).waitFor();
   await page.getByText("User ID: u-2").waitFor();
   const erasure = await unfold(page, "Erase account");
-  await erasure.getByLabel("Type gil@acme.example to confirm").fill("zoe@bell.example");
+  await erasure.getByLabel("Type “gil@acme.example” to confirm").fill("zoe@bell.example");
   await submit(erasure, {}, "Erase account");
   await erasure.getByText("What you typed does not match.").waitFor();
 });

@@ -58,7 +58,7 @@ test("one link brings in five colleagues, two call, an alert arrives, and a clie
   await submit(desk, team, "Set up team");
   await desk.getByRole("heading", { name: "Your team is ready" }).waitFor();
 
-  const link = await invite(desk, { "Max number of uses": "5" });
+  const link = await invite(desk, { "How many people can use the link": "5" });
   await inspect(desk, "an invitation");
   const pages = [];
   for (const name of COLLEAGUES) pages.push(await signUp({ browser, mails }, link, name));

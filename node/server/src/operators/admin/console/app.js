@@ -49,6 +49,24 @@ const PAGES = {
   setup,
 };
 
+/** What each page is for: the title of its link. @type {Record<string, string>} */
+const PURPOSES = {
+  "": t("The health of the service, and what needs your attention."),
+  people: t("Everyone who has a chat account."),
+  groups: t("Group conversations and their members."),
+  settings: t("The team's name, permissions and limits."),
+  privacy: t("Requests for personal data, from users and authorities."),
+  incidents: t("Security events, such as attacks and data leaks, and your response to them."),
+  blocks: t("Blocks and limits on accounts, groups, IP addresses and links."),
+  logs: t("Who did what, and when."),
+  promises: t("Automatic checks that the service keeps the commitments of its privacy policy."),
+  apps: t("An app is a separate workspace, with its own people, groups and settings."),
+  cluster: t("The servers (nodes) that run the service, and their backups."),
+  staff: t("Staff are the admins and auditors who can use this console. Chat accounts are under People."),
+};
+/** Newcomers misread the names of these pages, so they open with their purpose. @type {Page[]} */
+const INTRODUCED = [incidents, blocks, promises, apps, staff];
+
 const allowed = () => Object.entries(PAGES).filter(([, page]) => may(...page.needs));
 
 let drawn = 0;
@@ -94,6 +112,7 @@ async function draw(why = "new") {
   if (why === "later" && isInUse()) return;
   // Keyboards and screen readers go on where they are.
   const isThere = isNew || at("main").contains(document.activeElement);
+  if (INTRODUCED.includes(page)) nodes.splice(1, 0, make("p", { className: "faint" }, PURPOSES[known]));
   at("main").replaceChildren(...nodes);
   at("main").setAttribute("aria-busy", "false");
   const heading = at("main").querySelector("h1");
@@ -112,7 +131,7 @@ async function signOut() {
 function frame() {
   const links = allowed()
     .filter(([, page]) => page !== factor && page !== setup)
-    .map(([path, page]) => make("a", { href: `#/${path}` }, page.title()));
+    .map(([path, page]) => make("a", { href: `#/${path}`, title: PURPOSES[path] }, page.title()));
   at("pages").replaceChildren(...links);
   at("pages").setAttribute("aria-label", t("Pages"));
   const other = language === "zh" ? "English" : "中文";

@@ -57,7 +57,7 @@ function lock(app, redraw) {
   const words = app.frozen
     ? t("People can log in again immediately.")
     : t("All users are logged out, and cannot log in until you unlock the app. Nothing is deleted.");
-  const verb = app.frozen ? t("Unlock app") : t("Lock app");
+  const verb = app.frozen ? t("Unlock app") : t("Lock app and log everyone out");
   const run = () => ask(app.frozen ? "DELETE" : "POST", `/apps/${part(app.app)}/freeze`);
   const command = () => `campanile app ${app.frozen ? "thaw" : "freeze"} ${app.app}`;
   return fold(verb, make("p", null, words), deed({ verb, danger: !app.frozen, run, command }, [], redraw));

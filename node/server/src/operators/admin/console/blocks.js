@@ -155,7 +155,7 @@ export function blocks(all, redraw) {
     const measures = own.map(({ what }) => what);
     const [who, why] = author(own[0]);
     const end = {
-      verb: t("Lift"),
+      verb: t("Lift restriction"),
       run: async () => {
         for (const { what } of own) await ask("POST", "/containments/release", { what });
       },
@@ -170,7 +170,7 @@ export function blocks(all, redraw) {
       make("span", { title: time(since) }, ago(since)),
       openEnd(measures, until) ??
         make("span", { title: time(until) }, t("in {span}", { span: span(Math.max(0, until - Date.now())) })),
-      may("POST", "/containments/release") && fold(t("Lift"), deed(end, [], redraw)),
+      may("POST", "/containments/release") && fold(t("Lift restriction"), deed(end, [], redraw)),
     ];
   });
   return table(
@@ -186,7 +186,7 @@ export function blocks(all, redraw) {
  */
 export function blocksOf(all, isAbout, chosen, redraw) {
   const own = all.filter(({ what }) => isAbout(Object.values(what)[0]));
-  const add = may("POST", "/containments") && make("a", { href: `#/blocks/${chosen}` }, t("Restrict"));
+  const add = may("POST", "/containments") && make("a", { href: `#/blocks/${chosen}` }, t("Add restriction"));
   if (!own.length && !add) return null;
   const shown = own.length ? blocks(own, redraw) : make("p", { className: "faint" }, t("No restrictions."));
   return section(t("Restrictions"), shown, add);
@@ -199,7 +199,7 @@ const ruleName = (rule) => t(`attack.${rule}`).replace(/^attack\./, "");
 function believed(mutes, redraw) {
   const rows = mutes.map(({ rule, value, owner, reason, until_ms }) => {
     const end = {
-      verb: t("Lift"),
+      verb: t("Unmute alerts"),
       run: () => ask("POST", "/security/mutes/end", { rule, ...(value ? { value } : {}) }),
       command: () => `campanile security unmute ${rule}${value ? ` --value ${quoted(value)}` : ""}`,
     };
@@ -209,7 +209,7 @@ function believed(mutes, redraw) {
       reason.startsWith("incident ") ? said(reason) : reason,
       owner,
       time(until_ms),
-      may("POST", "/security/mutes/end") && fold(t("Lift"), deed(end, [], redraw)),
+      may("POST", "/security/mutes/end") && fold(t("Unmute alerts"), deed(end, [], redraw)),
     ];
   });
   return section(

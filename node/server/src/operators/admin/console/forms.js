@@ -12,19 +12,21 @@ export const quoted = (text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text
  * The command that does the same, to copy.
  * @param {string} text @param {string} [label] Of the button, if the text is no command.
  */
-export function command(text, label = t("Copy command")) {
+export function command(text, label) {
+  const caption = !label && make("small", null, /^[A-Z]+ \//.test(text) ? t("API request") : t("Command line"));
+  const title = label ?? t("Copy command");
   const copy = async () => {
     await navigator.clipboard.writeText(text);
     tell(t("Copied"));
   };
   const button = make(
     "button",
-    { type: "button", className: "copy", title: label, "aria-label": label, onclick: copy },
+    { type: "button", className: "copy", title, "aria-label": title, onclick: copy },
     t("Copy"),
   );
   // Browsers would break a line after the dashes of an option.
   const parts = text.split(/(--[a-z-]+)/).map((part, at) => (at % 2 ? make("span", null, part) : part));
-  return make("p", { className: "command" }, make("code", null, parts), button);
+  return make("p", { className: "command" }, caption, make("code", null, parts), button);
 }
 
 /**

@@ -89,7 +89,7 @@ function passOn({ at, named, group, redraw }, members) {
 function dissolve({ at, named, group, redraw }) {
   const form = deed(
     {
-      verb: t("Archive group"),
+      verb: t("Archive group permanently"),
       danger: true,
       run: ({ sure }) => {
         if (sure.trim() !== group.name.trim()) throw new Error(t("What you typed does not match."));
@@ -99,11 +99,11 @@ function dissolve({ at, named, group, redraw }) {
     },
     [
       make("p", null, t("Members can still read the group, but nobody can post in it. This cannot be undone.")),
-      field(t("Type {name} to confirm", { name: group.name }), { name: "sure", required: true }),
+      field(t("Type “{name}” to confirm", { name: group.name }), { name: "sure", required: true }),
     ],
     redraw,
   );
-  return fold(t("Archive group"), form);
+  return fold(t("Archive group permanently"), form);
 }
 
 /** @param {string} app @param {string} id @param {Redraw} redraw */

@@ -13,8 +13,15 @@ export const every = 5_000;
 
 /** @type {Record<string, string>} */
 const COLOURS = { I: "bad", II: "bad", III: "warn", IV: "" };
+/** @type {Record<string, string>} */
+export const LEVELS = {
+  I: t("Level I (critical)"),
+  II: t("Level II (high)"),
+  III: t("Level III (medium)"),
+  IV: t("Level IV (low)"),
+};
 /** @param {any} incident */
-export const level = (incident) => badge(t("Level {level}", { level: incident.level }), COLOURS[incident.level]);
+export const level = (incident) => badge(LEVELS[incident.level], COLOURS[incident.level]);
 
 /** @type {[string, string][]} */
 const CATEGORIES = [
@@ -93,13 +100,12 @@ function merge(open, redraw) {
 
 /** @param {() => Promise<void>} redraw */
 function declare(redraw) {
-  const levels = ["I", "II", "III", "IV"].map((one) => [one, t("Level {level}", { level: one })]);
   const fields = [
     make(
       "div",
       { className: "side" },
       field(t("Category"), { name: "category", options: categories() }),
-      field(t("Level"), { name: "level", options: levels, value: "III" }, t("Level I is the most severe.")),
+      field(t("Level"), { name: "level", options: Object.entries(LEVELS), value: "III" }),
       field(t("Affected app (optional)"), { name: "app" }),
       field(t("Number of people affected"), { name: "subjects", type: "number", min: 0 }),
     ),
@@ -130,7 +136,7 @@ function declare(redraw) {
     ];
     return words.filter(Boolean).join(" ");
   };
-  return deed({ verb: t("Declare incident"), run, command, done: t("Incident declared") }, fields, async (done) => {
+  return deed({ verb: t("Declare incident"), run, command, done: t("Incident recorded") }, fields, async (done) => {
     location.hash = `#/incidents/${/** @type {any} */ (done).incident.id}`;
     await redraw();
   });
@@ -156,7 +162,7 @@ export async function draw(_rest, redraw) {
         t(incident.stage),
         ago(incident.opened_ms),
         due(incident),
-        incident.asking ? badge(counted(incident.asking, "{n} decision", "{n} decisions"), "warn") : "",
+        incident.asking ? badge(counted(incident.asking, "{n} approval", "{n} approvals"), "warn") : "",
       ]),
     );
   const open = all.filter((/** @type {any} */ one) => !isOver(one)).sort(byUrgency);

@@ -139,8 +139,10 @@ function ofIncidents(open) {
     const [{ id, title, asking, level }] = all;
     const name = explained(t("Incident {id}", { id }), titled(all[0]));
     const several = { n: number(all.length), title: t(title) };
-    const one = asking ? t("{name} needs a decision", { name }) : name;
-    const many = asking ? t("{n} incidents need a decision: {title}", several) : t("{n} incidents: {title}", several);
+    const one = asking ? t("{name} is awaiting approval", { name }) : name;
+    const many = asking
+      ? t("{n} incidents are awaiting approval: {title}", several)
+      : t("{n} incidents: {title}", several);
     return {
       kind: ["I", "II"].includes(level) ? "bad" : "warn",
       text: all.length === 1 ? one : many,
@@ -258,7 +260,7 @@ function figures(nodes, past) {
 export function survives(status, nodes) {
   const left = spare(status);
   if (status.peers.length === 1)
-    return t("This is a single node. With three, the service survives the failure of one.");
+    return t("This cluster has only one node (server). With three nodes, the service keeps running if one fails.");
   if (left < 0) return t("Too few nodes are up, so some people cannot send messages.");
   if (left === 0 || lacking(nodes) > 0) return t("The cluster cannot tolerate another node failure.");
   return counted(left, "Any {n} node can fail without data loss.", "Any {n} nodes can fail without data loss.");

@@ -54,7 +54,7 @@ function evidence() {
       field(
         t("Recipient's public key"),
         { name: "reader", pattern: "\\s*age1[a-z0-9]{20,}\\s*", placeholder: "age1…" },
-        t("An age public key. Without one, the file is not encrypted."),
+        t("An encryption key that starts with “age1”. Without one, the file is not encrypted."),
       ),
     ],
   );

@@ -23,7 +23,14 @@ export async function draw([chosen], redraw) {
   return [
     make("h1", null, title()),
     appChoice("settings", all, id),
-    hasTeam && make("p", null, t("To apply the usual settings for a team in one step:"), " ", setup.setupLink(id)),
+    hasTeam &&
+      make(
+        "p",
+        null,
+        t("One form turns on the usual settings for a team. It lists its changes first, and deletes nothing:"),
+        " ",
+        setup.setupLink(id),
+      ),
     hasTeam && teamSettings(id, app.settings.team, push, redraw),
     settings(app, hasTeam, redraw),
   ].filter((one) => one instanceof Node);

@@ -103,15 +103,19 @@ function clients(app, redraw) {
       command: ({ client }) => `campanile app client add ${app.app} ${quoted(client || "https://chat.example.org")}`,
     },
     [
-      field(t("Website origin or app ID"), {
-        name: "client",
-        required: true,
-        placeholder: "https://chat.example.org",
-      }),
+      field(
+        t("Website origin or app ID"),
+        {
+          name: "client",
+          required: true,
+          placeholder: "https://chat.example.org",
+        },
+        t("Adding a website blocks all websites that are not listed. The same applies to installed apps."),
+      ),
     ],
     redraw,
   );
-  const all = (/** @type {string} */ words) => make("p", null, badge(t("all allowed"), "warn"), " ", words);
+  const all = (/** @type {string} */ words) => make("p", null, badge(t("any can connect"), "warn"), " ", words);
   return [
     make("h3", null, t("Allowed websites")),
     pages.length ? clientList(app, pages, redraw) : all(t("Once you add a website, only the listed ones can connect.")),
@@ -119,7 +123,7 @@ function clients(app, redraw) {
     installed.length
       ? clientList(app, installed, redraw)
       : all(t("Once you add an app, only the listed ones can connect.")),
-    may("POST", "/apps/{app}/clients") && fold(t("Allow a website or app"), add),
+    may("POST", "/apps/{app}/clients") && fold(t("Limit access to listed websites or apps"), add),
   ];
 }
 
@@ -218,7 +222,7 @@ async function webhooks(app, redraw) {
       make(
         "div",
         { className: "side" },
-        field(t("ID"), { name: "id", required: true }),
+        field(t("Webhook ID"), { name: "id", required: true }, t("A short name of your choice, such as “crm”.")),
         field(t("URL"), { name: "url", type: "url", required: true, placeholder: "https://…" }),
       ),
       field(

@@ -17,7 +17,7 @@ const SETTINGS = [
     "login_policy",
     "Devices per user",
     [
-      ["several", "Several"],
+      ["several", "Multiple"],
       ["one_per_platform", "One per platform"],
       ["newest_wins", "Only the newest"],
     ],
@@ -25,9 +25,9 @@ const SETTINGS = [
   ],
   [
     "registration",
-    "Account creation",
+    "Account creation for single sign-on, LDAP and token logins",
     [
-      ["first_login", "At first login with a token"],
+      ["first_login", "Automatic at first login"],
       ["app_only", "Only the app's backend"],
     ],
     "registration",
@@ -53,15 +53,15 @@ const SETTINGS = [
   ],
   [
     "group_messages",
-    "Group messages of erased users",
+    "When a user is erased: their group messages (sent from now on)",
     [
       ["erased", "Delete"],
       ["unattributed", "Keep without the name"],
     ],
     "group-messages",
   ],
-  ["recall_window_ms", "Allow deleting messages for (hours)", HOUR_MS, "recall-window"],
-  ["edit_window_ms", "Allow editing messages for (hours)", HOUR_MS, "edit-window"],
+  ["recall_window_ms", "Time limit for deleting messages (hours)", HOUR_MS, "recall-window"],
+  ["edit_window_ms", "Time limit for editing messages (hours)", HOUR_MS, "edit-window"],
   ["users_max", "Max users", 1, "users-max"],
   ["groups_max", "Max groups", 1, "groups-max"],
   ["group_members_max", "Max members per group", 1, "group-members-max"],
@@ -69,7 +69,7 @@ const SETTINGS = [
 
 /** Name, question, the command line's option, and its words for yes and no. @type {[string, string, string, string, string][]} */
 const SWITCHES = [
-  ["inbox", "Let people start a conversation with the app itself", "inbox", "open", "closed"],
+  ["inbox", "Let people message the app's system account, which your backend answers", "inbox", "open", "closed"],
   ["directory", "Let people find everyone by name, not only their contacts", "directory", "on", "off"],
   ["read_receipts", "Show read receipts", "read-receipts", "on", "off"],
   ["own_mail_address", "Let people change their own email", "own-mail-address", "on", "off"],
@@ -80,7 +80,13 @@ const SWITCHES = [
 /** The same for `settings.team`. @type {typeof SWITCHES} */
 const TEAM_SWITCHES = [
   ["show_emails", "Show colleagues each other's email addresses", "show-emails", "on", "off"],
-  ["direct_calls", "Allow direct calls between colleagues (reveals IP addresses)", "direct-calls", "on", "off"],
+  [
+    "direct_calls",
+    "Connect colleagues' calls peer-to-peer, without a relay (reveals IP addresses)",
+    "direct-calls",
+    "on",
+    "off",
+  ],
   [
     "members_add_guests",
     "Let any member add guests to a group, not only its admins",

@@ -13,7 +13,7 @@ const date = new Intl.DateTimeFormat(language, { dateStyle: "medium", timeZone: 
 const SERIES = [
   { key: "active_users", title: t("Active users"), format: number },
   { key: "messages", title: t("Messages sent"), format: number },
-  { key: "message_bytes", title: t("Size of new messages"), format: size },
+  { key: "message_bytes", title: t("Storage added by messages"), format: size },
   { key: "file_bytes", title: t("Stored files"), format: size },
 ];
 

@@ -74,7 +74,7 @@ export const ofFirstDay = {
   "Group name": "群名称",
   Visibility: "可见性",
   "New group": "新建群组",
-  "New members can read all earlier messages.": "新成员可以阅读所有历史消息。",
+  "New members can read the full message history.": "新成员可以阅读所有历史消息。",
   "New members can read messages from now on.": "新成员可以阅读此后的消息。",
   "Add to group": "加入群组",
   "The group sees who was added, and the audit log records that you did it.":
@@ -98,7 +98,7 @@ export const ofFirstDay = {
   "There are no users yet.": "还没有用户。",
   "Active users": "活跃用户",
   "Messages sent": "发送的消息",
-  "Size of new messages": "新消息大小",
+  "Storage added by messages": "消息新增的存储量",
   "Stored files": "已存储文件",
   "peak: {value}": "最高：{value}",
   today: "今天",

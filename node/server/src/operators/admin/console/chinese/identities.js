@@ -3,6 +3,7 @@
 /** @type {Record<string, string>} */
 export const ofIdentities = {
   "Account creation": "账号是为它创建的",
+  "Account creation for single sign-on, LDAP and token logins": "单点登录、LDAP 和令牌登录的账号创建方式",
   "Same ID": "ID 相同",
   "Verified email": "已验证的邮箱地址",
   "Same name": "名称相同",
@@ -32,16 +33,16 @@ export const ofIdentities = {
   "An earlier version": "早期版本",
   Directory: "目录",
   "ID in the directory": "目录中的 ID",
-  "Linked identities": "身份",
+  "Single sign-on and directory identities": "单点登录和目录身份",
   "Not linked to a directory or single sign-on.": "此账号未关联目录中的任何人。",
-  "Link identity": "关联身份",
+  "Link a single sign-on identity": "关联单点登录身份",
   "A directory user is waiting to be linked.": "有人正在等待决定。",
   "An earlier version linked it by name only.": "早期版本按名称建立了关联。",
   "Finds accounts that may belong to the same person in a directory or single sign-on.":
     "查找可能属于目录或单点登录中同一个人的账号。",
   "Possible duplicates": "存疑的账号",
   "No possible duplicates found.": "没有存疑的账号。",
-  "Check accounts": "列出",
+  "Find duplicates": "查找重复账号",
   "identity.domains": "登记目录的域名",
   "identity.list": "列出存疑的账号",
   "identity.link": "将身份关联到账号",

@@ -65,6 +65,11 @@ export const ofIncidents = {
   "attack.floods": "泛洪",
   "attack.copies": "批量读取",
   "attack.peers": "节点端口上的陌生连接",
-  "Level I is the most severe.": "I 级最严重",
   "until a new password is set": "直到设置新密码",
+  "Unmute alerts": "恢复告警",
+  "Records the progress of your response.": "用于记录处置进展。",
+  "Level I (critical)": "I 级（严重）",
+  "Level II (high)": "II 级（高）",
+  "Level III (medium)": "III 级（中）",
+  "Level IV (low)": "IV 级（低）",
 };

@@ -68,11 +68,11 @@ export const ofTeam = {
   "No mail server is set up, so no emails were sent.": "未配置邮件服务器，因此没有发送邮件。",
   "These were not invited:": "以下地址未获邀请：",
   "Add to groups": "加入群组",
-  "Max number of uses": "最多使用次数",
+  "How many people can use the link": "链接可供多少人使用",
   Invite: "邀请",
   "Each address gets its own invitation. Leave empty to get a link that you can share.":
     "每个地址会收到单独的邀请。留空则生成可转发的链接。",
-  "Optional. Only staff see it.": "选填，仅员工可见。",
+  "Optional. The people you invite do not see it.": "可选。受邀者看不到。",
   "Invite as guests": "以访客身份邀请",
   "Guests see only their groups, the members of those groups, and support accounts and bots.":
     "访客只能看到所在的群组及其成员，以及客服账号和机器人。",
@@ -105,5 +105,6 @@ export const ofTeam = {
   "You can change all of this later under Settings.": "以上内容之后均可在“设置”中更改。",
   "Your team is ready": "团队已设置完成",
   "Get started": "开始使用",
-  "To apply the usual settings for a team in one step:": "一步应用团队的常用设置：",
+  "One form turns on the usual settings for a team. It lists its changes first, and deletes nothing:":
+    "一个表单即可启用团队的常用设置。它会先列出各项更改，不会删除任何内容：",
 };

@@ -3,7 +3,7 @@
 import { ask, get, isPerson, may, who } from "../api.js";
 import { badge, make, section, table, tell } from "../dom.js";
 import { deed, field, fold, oneEffect, quoted, reason } from "../forms.js";
-import { categories } from "../incidents.js";
+import { categories, LEVELS } from "../incidents.js";
 import { said } from "../said.js";
 import { counted, language, languageName, listed, span, t, time } from "../words.js";
 import { missing } from "./reports.js";
@@ -52,7 +52,12 @@ function notice(view, { texts }, redraw) {
     return make(
       "div",
       { className: "notice" },
-      make("p", { className: "row faint" }, languageName(language), gaps.length > 0 && badge(t("incomplete"), "bad")),
+      make(
+        "p",
+        { className: "row faint" },
+        t("{language} version", { language: languageName(language) }),
+        gaps.length > 0 && badge(t("incomplete"), "bad"),
+      ),
       make("h4", { lang: language }, subject),
       make("p", { lang: language }, body),
       missing(gaps, language),
@@ -132,7 +137,7 @@ export function decisions(view, redraw) {
       { className: "faint" },
       t("The root account can approve only while there is no security or privacy officer."),
       " ",
-      make("a", { href: "#/staff" }, t("Create a staff account for yourself")),
+      make("a", { href: "#/staff" }, t("Create your own staff account with the security role")),
     );
   return section(t("Pending approvals"), alone, ...cards, view.lowering && lowering(view, redraw));
 }
@@ -268,7 +273,7 @@ export function heldBack(view, all, redraw) {
     const end =
       may("POST", "/containments/release") &&
       fold(
-        t("Lift"),
+        t("Lift restriction"),
         deed(
           {
             verb: t("Lift all restrictions on {whom}", { whom: subject }),
@@ -449,15 +454,17 @@ export function moves(view, redraw) {
   );
   const move = deed(
     {
-      verb: t("Change stage"),
+      verb: t("Update stage"),
       run: ({ to, reason }) => ask("POST", `/incidents/${view.id}/move`, { to, reason }),
       command: ({ to, reason }) =>
         `campanile incident ${to === "closed" ? "close" : "move"} ${view.id}${to === "closed" ? "" : ` ${to}`} --reason ${quoted(reason || WHY)}`,
     },
-    [field(t("Next stage"), { name: "to", options }), reason()],
+    [
+      field(t("New stage of the incident"), { name: "to", options }, t("Records the progress of your response.")),
+      reason(),
+    ],
     redraw,
   );
-  const levels = ["I", "II", "III", "IV"].map((one) => [one, t("Level {level}", { level: one })]);
   const grade = deed(
     {
       verb: t("Change level"),
@@ -468,7 +475,7 @@ export function moves(view, redraw) {
     [
       field(
         t("Level"),
-        { name: "internal", options: levels, value: view.level },
+        { name: "internal", options: Object.entries(LEVELS), value: view.level },
         t("Lowering the level needs a second approval."),
       ),
       reason(),

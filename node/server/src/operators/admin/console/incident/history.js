@@ -1,7 +1,7 @@
 // An incident's history in sentences.
 
 import { make, timeline } from "../dom.js";
-import { categories } from "../incidents.js";
+import { categories, LEVELS } from "../incidents.js";
 import { said } from "../said.js";
 import { explained, listed, number, t, time } from "../words.js";
 
@@ -49,7 +49,7 @@ function sentence(view, line) {
     case "Moved":
       return t("Stage changed from {from} to {to}", { from: t(it.from), to: t(it.to) });
     case "Graded":
-      return t("Level {level}", { level: it.internal });
+      return LEVELS[it.internal];
     case "Classified":
       return t("Category changed from {from} to {to}", { from: category(it.from), to: category(it.to) });
     case "LoweringAsked":

@@ -9,7 +9,12 @@ import { language, languageName, t, time } from "../words.js";
 export function missing(gaps, lang) {
   if (!gaps?.length) return "";
   const lines = gaps.map((gap) => make("li", null, gap));
-  return make("div", { className: "gaps" }, make("b", null, t("Still to fill in:")), make("ul", { lang }, ...lines));
+  return make(
+    "div",
+    { className: "gaps" },
+    make("b", null, t("Replace the placeholders in these lines:")),
+    make("ul", { lang }, ...lines),
+  );
 }
 
 /** @typedef {{ name: string, made_ms: number }} Draft Its name is the form and the language: `gdpr33.en`. */
@@ -21,7 +26,7 @@ function byForm(drafts, editor) {
   return [...new Set(drafts.map(formOf))].map((form) => {
     const own = drafts.filter((draft) => formOf(draft) === form).sort((one, other) => isOwn(other) - isOwn(one));
     const editors = own.map(editor);
-    const entry = fold(form === "review" ? t("Review") : t(form), ...editors);
+    const entry = fold(form === "review" ? t("Post-incident review") : t(form), ...editors);
     // The page is not drawn anew while anything in it is open.
     entry.addEventListener("toggle", () => {
       for (const [place, one] of editors.entries()) one.open = entry.open && place === 0;
@@ -52,7 +57,7 @@ export function reports(view, drafts, redraw) {
       [subject, body],
     );
     const part = fold(
-      languageName(lang),
+      t("{language} version", { language: languageName(lang) }),
       make(
         "p",
         { className: "faint" },
@@ -74,7 +79,7 @@ export function reports(view, drafts, redraw) {
   const once = oneEffect();
   const draftAll = deed(
     {
-      verb: t("Draft all reports"),
+      verb: t("Create all drafts"),
       run: () =>
         once((id) =>
           ask("POST", `/incidents/${view.id}/notices`, {
@@ -89,7 +94,8 @@ export function reports(view, drafts, redraw) {
     [],
     redraw,
   );
-  return section(t("Reports"), byForm(drafts, one), draftAll);
+  const about = make("p", null, t("Opening, creating or saving a draft sends nothing."));
+  return section(t("Report drafts"), about, byForm(drafts, one), draftAll);
 }
 
 /** @param {any} view */
@@ -110,7 +116,7 @@ export function evidence(view) {
       field(
         t("Recipient's public key"),
         { name: "reader", pattern: "age1[a-z0-9]{20,}", placeholder: "age1…" },
-        t("An age public key. Without one, the file is not encrypted."),
+        t("An encryption key that starts with “age1”. Without one, the file is not encrypted."),
       ),
     ],
   );

@@ -40,7 +40,7 @@ export function erasure(state, app, person) {
       null,
       t("This deletes the account and its data. To keep the data, deactivate the account instead."),
     );
-    const sure = field(t("Type {name} to confirm", { name }), { name: "sure", required: true });
+    const sure = field(t("Type “{name}” to confirm", { name }), { name: "sure", required: true });
     const run = (/** @type {Record<string, string>} */ { sure }) => {
       if (sure.trim() !== name) throw new Error(t("What you typed does not match."));
       return ask("POST", at);

@@ -80,7 +80,9 @@ export const groupLink = (app, group, name) =>
 
 /** Whatever lets somebody into a group says this. @param {{ history: string }} group */
 export const historyText = ({ history }) =>
-  history === "all" ? t("New members can read all earlier messages.") : t("New members can read messages from now on.");
+  history === "all"
+    ? t("New members can read the full message history.")
+    : t("New members can read messages from now on.");
 
 /** Who can join a group, as `campanile group access` names it. @param {{ join: string, findable?: boolean }} group */
 export const accessOf = ({ join, findable }) => (join === "open" && findable ? "listed" : join);

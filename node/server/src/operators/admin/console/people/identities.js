@@ -142,12 +142,16 @@ export function identities(whose, account, redraw) {
   const typed = ({ directory, id }) => [whose.user, { directory: directory.trim(), id: id.trim(), scim: false }];
   const hasScim = account.identities.some((one) => one.scim);
   return section(
-    t("Linked identities"),
+    t("Single sign-on and directory identities"),
     rows.length
-      ? table(t("Linked identities"), [t("Directory"), t("ID in the directory"), t("Name"), t("Linked by")], rows)
+      ? table(
+          t("Single sign-on and directory identities"),
+          [t("Directory"), t("ID in the directory"), t("Name"), t("Linked by")],
+          rows,
+        )
       : make("p", { className: "faint" }, t("Not linked to a directory or single sign-on.")),
     ...account.waiting.flatMap((one) => waiting(whose, one, mayLink, redraw)),
-    mayLink && linking(t("Link identity"), whose.app, typed, fields, redraw),
+    mayLink && linking(t("Link a single sign-on identity"), whose.app, typed, fields, redraw),
     rows.length > 0 && may("POST", "/apps/{app}/users/{user}/identities/unlink") && unlinking(whose, hasScim, redraw),
     rows.length > 0 && mayLink && joining(whose, redraw),
   );
@@ -177,7 +181,7 @@ export function inDoubt(app) {
   }
   return section(
     t("Possible duplicates"),
-    deed({ verb: t("Check accounts"), run }, [
+    deed({ verb: t("Find duplicates"), run }, [
       make("p", null, t("Finds accounts that may belong to the same person in a directory or single sign-on.")),
     ]),
     found,

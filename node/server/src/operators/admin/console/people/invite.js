@@ -155,7 +155,7 @@ export function inviteForm(app, changed) {
     return all.length ? `${common} --mail ${all[0]}` : `${common} --uses ${uses}`;
   }
   const count = { type: "number", min: 1, required: true };
-  const uses = field(t("Max number of uses"), { ...count, name: "uses", max: 1000, defaultValue: 1 });
+  const uses = field(t("How many people can use the link"), { ...count, name: "uses", max: 1000, defaultValue: 1 });
   const form = deed({ verb: t("Invite"), run, command: write, empties: true }, [
     addressField(t("Each address gets its own invitation. Leave empty to get a link that you can share.")),
     make(
@@ -163,7 +163,7 @@ export function inviteForm(app, changed) {
       { className: "side" },
       uses,
       field(t("Expires after (days)"), { ...count, name: "days", max: 90, defaultValue: 7 }),
-      field(t("Note"), { name: "name" }, t("Optional. Only staff see it.")),
+      field(t("Note"), { name: "name" }, t("Optional. The people you invite do not see it.")),
     ),
     field(
       t("Invite as guests"),

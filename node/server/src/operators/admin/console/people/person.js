@@ -47,7 +47,8 @@ export const firstPassword = ({ password, until_ms, link }, heading) =>
 function reset({ at, app, person }, account) {
   const shown = make("div", { "aria-live": "polite" });
   const byMail =
-    account.has_mail_address && field(t("Also send the link by email"), { name: "mail", type: "checkbox" });
+    account.has_mail_address &&
+    field(t("Also email the person a link to choose a new password"), { name: "mail", type: "checkbox" });
   const form = deed(
     {
       verb: t("Reset password"),
@@ -118,7 +119,8 @@ function secondFactor({ at, app, person }, factors, redraw) {
 
 /** @param {Whose} whose @param {any[]} all @param {Redraw} redraw */
 function devices({ at }, all, redraw) {
-  if (!all.length) return make("p", { className: "faint" }, t("No device has logged in yet."));
+  if (!all.length)
+    return make("p", { className: "faint" }, t("No devices yet. They appear here when this person logs in."));
   const rows = all.map((device) => {
     const allow = deed(
       {
