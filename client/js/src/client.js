@@ -46,6 +46,7 @@ export function createClient(given) {
     getBlocked: () => store().people.blocked,
     getContacts: () => store().people.contacts,
     getStanding: (user) => store().people.standings.get(`${user}`),
+    getMailAddress: (user) => store().people.addresses.get(`${user}`),
     getUnread: () => store().getUnread(),
     getUnreadElsewhere: () => store().views.getUnreadElsewhere(),
     getPositions: () => store().getPositions(),

@@ -388,8 +388,8 @@ export interface Profile {
   fields: Record<string, string>;
 }
 
-/** `limited`: an outsider such as a customer, who sees only their own groups. */
-export type Standing = "deactivated" | "limited";
+/** `limited`: an outsider such as a customer, who sees only their own groups. `app`: a bot or a webhook. */
+export type Standing = "deactivated" | "limited" | "app";
 
 export interface Contact {
   user: string;
@@ -576,6 +576,8 @@ export interface ChatClient {
   getContacts(): readonly Contact[];
   /** Undefined for an ordinary user. It comes with the profile, and only `loadProfiles` with `fresh` learns of a change. */
   getStanding(user: string | number): Standing | undefined;
+  /** It comes with the profile, if the app shows its users' email addresses. */
+  getMailAddress(user: string | number): string | undefined;
   /** Whose presence is to be known from now on. Returns the end of it. */
   watchPresence(users: (string | number)[]): () => void;
 

@@ -15,6 +15,8 @@ export interface PushContent {
   from?: string;
   /** The author's, if there is one. */
   name?: string;
+  /** The group's name. */
+  group?: string;
   /** If the app wants texts in notifications. */
   text?: string;
   /** Conversations with something unread. */
@@ -37,6 +39,11 @@ export interface WorkerOptions {
   /** What a click does, instead of opening `url`. It gets the notification's `data`. */
   click?: (data: Notification["data"]) => unknown;
 }
+
+/** What `showNotifications` shows unless you change it. An open page can use it for its own notifications. */
+export declare function notificationOf(
+  content: PushContent,
+): NotificationOptions & { title: string; renotify: boolean };
 
 /** Call it in your service worker: it shows what the service tells while the app is closed. */
 export declare function showNotifications(options?: WorkerOptions): void;

@@ -49,18 +49,29 @@ async function receive(content, wanted) {
   if (unread) await close((tag) => tag !== conversation && /^[pg]:/.test(tag) && !unread.includes(tag));
 }
 
-/** @param {PushContent} content @param {NotificationOptions & { title?: string }} wanted */
-async function show({ type, conversation, from, name, text, badge, quiet, later_id, call }, { title, ...options }) {
-  const body = text ?? (type === "test" ? "Notifications work." : "New message");
+/** @param {PushContent} content */
+export function notificationOf({ type, conversation, from, name, group, text, quiet, later_id, call }) {
+  const author = name ?? from;
   const silent = quiet === true || (type !== "message" && type !== "test");
-  // One for each conversation or reminder: the next takes its place, and makes a sound again.
-  const renotify = conversation !== undefined && !silent;
   // A message must not take the place of a call that rings. The end of one that was taken must not hide an unread message.
   const isApart = call && (call.state === "ringing" || quiet);
-  const ring = isApart && { tag: `call:${conversation}`, requireInteraction: !quiet };
-  const shown = { body, tag: later_id ?? conversation, renotify, silent, data: conversation, ...ring, ...options };
-  await worker.registration.showNotification(title ?? name ?? from ?? "Chat", shown);
-  if (badge !== undefined) await worker.navigator.setAppBadge?.(badge).catch(() => {});
+  return {
+    title: author && group ? `${author} in ${group}` : (author ?? group ?? "Chat"),
+    body: text ?? (type === "test" ? "Notifications work." : "New message"),
+    // One for each conversation or reminder: the next takes its place, and makes a sound again.
+    tag: later_id ?? conversation,
+    renotify: conversation !== undefined && !silent,
+    silent,
+    data: conversation,
+    ...(isApart && { tag: `call:${conversation}`, requireInteraction: !quiet }),
+  };
+}
+
+/** @param {PushContent} content @param {NotificationOptions & { title?: string }} wanted */
+async function show(content, { title, ...options }) {
+  const { title: usualTitle, ...usual } = notificationOf(content);
+  await worker.registration.showNotification(title ?? usualTitle, { ...usual, ...options });
+  if (content.badge !== undefined) await worker.navigator.setAppBadge?.(content.badge).catch(() => {});
 }
 
 /** @param {(tag: string) => boolean} isOld */

@@ -34,6 +34,8 @@ export class People {
   contacts = [];
   /** Without ordinary users. @type {Map<string, Standing>} */
   standings = new Map();
+  /** If the app shows them. @type {Map<string, string | undefined>} */
+  addresses = new Map();
 
   /** @param {import("./store.js").Store} store */
   constructor(store) {
@@ -140,12 +142,14 @@ export class People {
   }
 
   /** A profile that has lost its last field or its picture is missing in the answer. @param {string[]} asked @param {any} answer */
-  #take(asked, { profiles, deactivated, limited }) {
+  #take(asked, { profiles, deactivated, limited, apps, addresses = {} }) {
     for (const { user, ...profile } of profiles) this.know(user, { fields: {}, ...profile });
     for (const user of asked) {
       if (deactivated?.includes(user)) this.standings.set(user, "deactivated");
       else if (limited?.includes(user)) this.standings.set(user, "limited");
+      else if (apps?.includes(user)) this.standings.set(user, "app");
       else this.standings.delete(user);
+      this.addresses.set(user, Object.hasOwn(addresses, user) ? addresses[user] : undefined);
       const known = this.profiles.get(user);
       if (known && !profiles.some((/** @type {any} */ one) => one.user === user))
         this.know(user, { ...known, avatar: "", fields: {} });
