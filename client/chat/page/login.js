@@ -3,8 +3,9 @@
 import { appNotice, broughtBy, setStaying, staying, stayingAs, stays } from "../src/account.js";
 import { at, make } from "../src/dom.js";
 import { isFramed } from "../src/framing.js";
-import { t, translate } from "../src/language.js";
+import { t } from "../src/language.js";
 import { deviceMemory, forgetUser, memory } from "../src/memory.js";
+import { translate } from "../src/translate.js";
 import { refusal } from "../src/words.js";
 import { cleanAddress } from "./address.js";
 import { showBrand } from "./brand.js";

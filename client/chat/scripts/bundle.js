@@ -5,8 +5,9 @@ import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { basename, dirname, join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { fileURLToPath } from "node:url";
 import { build, transform } from "esbuild";
+import english from "../src/languages/en.js";
 
 export const HERE = fileURLToPath(new URL("..", import.meta.url));
 export const NODE_PAGE = join(HERE, "../../node/server/src/clients/page");
@@ -56,18 +57,34 @@ const isolated = (css) =>
     .replace(/--unit:[^;]+;|(-?[\d.]+)rem\b/g, (whole, size) => (size ? `calc(${size}*var(--unit))` : whole))
     .replace(/--(?!campanile-|done|width|height)(?=[a-z])/g, "--_");
 
+const ENGLISH = join(HERE, "src/languages/en.js");
+const PAGES = [join(HERE, "page/index.html"), join(NODE_PAGE, "my-data/index.html")];
+/** The other English sentences are their own keys. */
+const REWORDED = Object.entries(english).filter(([key, text]) => key !== text);
+
+/** A module with the English wording of its keys. One table of all would be too large for the first paint. @param {string} path */
+async function withEnglish(path) {
+  const source = await readFile(path, "utf8");
+  const pages = basename(path) === "translate.js" ? await Promise.all(PAGES.map((page) => readFile(page, "utf8"))) : [];
+  const isUsed = (/** @type {[string, unknown]} */ [key, text]) =>
+    source.includes(JSON.stringify(key)) ||
+    pages.some((html) => html.includes(`>${text}`) || html.includes(` ${text}<`));
+  const used = REWORDED.filter(isUsed);
+  if (!used.length) return source;
+  const table = JSON.stringify(Object.fromEntries(used));
+  return `import allEnglish from ${JSON.stringify(ENGLISH)};\nObject.assign(allEnglish, ${table});\n${source}`;
+}
+
 /** @type {import("esbuild").Plugin} */
 const madeModules = {
   name: "made modules",
   setup(esbuild) {
     esbuild.onResolve({ filter: /^emoji-list$/ }, ({ path }) => ({ path, namespace: "emoji" }));
     esbuild.onLoad({ filter: /./, namespace: "emoji" }, () => ({ contents: emojiList() }));
-    // Most English sentences are their own keys, which the sources have anyway.
-    esbuild.onLoad({ filter: /languages.en\.js$/ }, async ({ path }) => {
-      const reworded = Object.entries((await import(pathToFileURL(path).href)).default).filter(
-        ([key, text]) => key !== text,
-      );
-      return { contents: JSON.stringify(Object.fromEntries(reworded)), loader: "json" };
+    esbuild.onLoad({ filter: /languages.en\.js$/ }, () => ({ contents: "export default {};" }));
+    esbuild.onLoad({ filter: /\.js$/, namespace: "file" }, async ({ path }) => {
+      const isOwn = [HERE, NODE_PAGE].some((folder) => path.startsWith(folder)) && dirname(path) !== dirname(ENGLISH);
+      return isOwn ? { contents: await withEnglish(path) } : undefined;
     });
     esbuild.onLoad({ filter: /\.css$/ }, async ({ path }) => {
       const { code } = await transform(isolated(await readFile(path, "utf8")), { loader: "css", minify: true });
@@ -84,9 +101,9 @@ const madeModules = {
 const fewFiles = {
   name: "few files",
   setup(esbuild) {
-    // Each of these two modules would be a small file of the first paint, because only one of the two pages needs it.
+    // Each of these modules would be a small file of the first paint, because only one of the two pages needs it.
     esbuild.onLoad({ filter: /(page.main|my-data)\.js$/ }, async ({ path }) => ({
-      contents: `import "#chat/time.js";\nimport "#chat/connection.js";\n${await readFile(path, "utf8")}`,
+      contents: `import "#chat/time.js";\nimport "#chat/connection.js";\nimport "#chat/people.js";\n${await withEnglish(path)}`,
     }));
     esbuild.onLoad(
       {
@@ -94,7 +111,7 @@ const fewFiles = {
           /page.(install|sign-up)\.js$|src.(extras|site.site|files.viewer|calls.window|live.room|emoji.picker|login.index|push|offline.keeper|core.thread-views)\.js$/,
       },
       async ({ path }) => ({
-        contents: `import "#chat/index.js";\n${await readFile(path, "utf8")}`,
+        contents: `import "#chat/index.js";\n${await withEnglish(path)}`,
       }),
     );
   },
@@ -183,7 +200,7 @@ export async function buildNodeFiles(client = "../js/src/client.js") {
     build({
       ...options,
       ...MODULES,
-      plugins: [madeModules, fewFiles, partsAlone],
+      plugins: [fewFiles, madeModules, partsAlone],
       entryPoints: ["page/kit.js", "page/main.js", join(myData, "my-data.js")],
       write: false,
       metafile: true,
@@ -227,7 +244,7 @@ export async function buildNodeFiles(client = "../js/src/client.js") {
       .map((path) => `import "./${path}";\n`)
       .join(""),
   );
-  for (const source of [join(HERE, "page/index.html"), join(myData, "index.html")]) {
+  for (const source of PAGES) {
     const html = (await readFile(source, "utf8"))
       .replace(/(?<= (?:src|href)=")[\w-]+\.(?:js|css)(?=")/g, builtOf)
       .replace(/<script type="module" src="(.+?)"><\/script>/, (tag, path) =>

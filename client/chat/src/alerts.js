@@ -2,18 +2,33 @@
 
 import { whenMissed } from "./calls/missed.js";
 import { isOn } from "./features.js";
-import { t } from "./language.js";
+import { language } from "./language.js";
 import { deviceMemory } from "./memory.js";
 import { inShort } from "./message.js";
+import { notifies } from "./notifications/levels.js";
 import { isQuiet } from "./notifications/quiet.js";
 import { makeShown } from "./notifications/shown.js";
-import { makeSubscription } from "./notifications/subscription.js";
-import { nameOf } from "./people.js";
+import { makeSubscription, notificationWords } from "./notifications/subscription.js";
+import { notificationOf } from "./notifications/wording.js";
+import { nameOf, personText } from "./people.js";
 import { whereIs } from "./place.js";
 
-const RING_LOCK_MS = 5_000;
+const LOCK_MS = 5_000;
 
-function makeBell(client, signal) {
+/** Each tab gets the message. The first one to take this lock acts, and keeps the lock until the others have asked. */
+function inOneTab(name, act) {
+  if (!navigator.locks) return act();
+  const hold = () => new Promise((resolve) => setTimeout(resolve, LOCK_MS));
+  navigator.locks
+    .request(name, { ifAvailable: true }, (lock) => {
+      if (!lock) return;
+      act();
+      return hold();
+    })
+    .catch(() => {});
+}
+
+function makeBell(signal) {
   let audio;
 
   /** Two short tones of a bell. There is no file to load. */
@@ -34,21 +49,8 @@ function makeBell(client, signal) {
     }
   }
 
-  /** Each tab gets the message. The first one to take its lock rings, and keeps the lock until the others have asked. */
-  function ringOnce(message) {
-    if (!navigator.locks) return ring();
-    const hold = () => new Promise((resolve) => setTimeout(resolve, RING_LOCK_MS));
-    navigator.locks
-      .request(`campanile-ring ${client.user} ${message}`, { ifAvailable: true }, (lock) => {
-        if (!lock) return;
-        ring();
-        return hold();
-      })
-      .catch(() => {});
-  }
-
   signal.addEventListener("abort", () => audio?.close());
-  return { ring, ringOnce };
+  return ring;
 }
 
 /** `reminderIn(message)` is what a notice reminds of, if it is one. */
@@ -72,32 +74,50 @@ export function makeAlerts(client, { said, only, isOpen, account, reminderIn, si
   const registration = () => push?.registration();
   const shown = makeShown(client, { registration, hasBadge: account.isWholePage, show, signal });
   push?.state().then(shown.tidySoon);
-  const { ring, ringOnce } = makeBell(client, signal);
+  const ring = makeBell(signal);
+
+  /** Shows what a push with this content would show. */
+  function notify(content, more) {
+    const { service, isWholePage } = account;
+    const recipient = { ...settings(), words: notificationWords(), language, service, isWholePage };
+    const notification = notificationOf(
+      { type: "message", name: nameOf(client, content.from), ...content },
+      recipient,
+      new Date(),
+    );
+    // Phones refuse this without a service worker.
+    shown.add({ ...notification, ...more }).catch(() => {});
+  }
 
   async function announce(message) {
     if (only && message.conversation !== only) return;
     const looking = !document.hidden && document.hasFocus();
     const { id, title, kind, mutedUntil } = client.getConversation(whereIs(client, message));
-    const name = nameOf(client, message.from);
     if (looking && isOpen(id)) {
-      said.textContent = `${name}: ${inShort(client, message)}`;
+      said.textContent = `${personText(client, message.from)}: ${inShort(client, message)}`;
       return;
     }
     const named = message.mentions?.all || message.mentions?.users.includes(client.user);
-    if (mutedUntil > Date.now() && !named) return;
+    if (!notifies(mutedUntil, named, Date.now())) return;
     const { sound, notifications, quiet } = settings();
     const isQuietNow = isQuiet(quiet, new Date());
     const data = { conversation: message.conversation, thread: message.thread, seq: message.seq };
     if ((isQuietNow && !named) || (await shown.has(data))) return;
-    const silent = isQuietNow || !sound;
-    if (!silent && navigator.userActivation?.hasBeenActive !== false) ringOnce(`${id} ${message.seq}`);
+    const once = `${client.user} ${id} ${message.seq}`;
+    if (sound && !isQuietNow && navigator.userActivation?.hasBeenActive !== false)
+      inOneTab(`campanile-ring ${once}`, ring);
     if (looking || !notifications) return;
-    const reminder = reminderIn(message);
-    // The app's next message must not replace a reminder, or the notice that a scheduled message has failed.
-    const tag = named && message.from === "system" ? `${id} ${message.seq}` : message.conversation;
-    const heading = reminder ? t("Reminder") : kind === "group" ? t("{name} in {title}", { name, title }) : name;
-    // Phones refuse this without a service worker.
-    shown.add(heading, { body: reminder || inShort(client, message), tag, data, silent }).catch(() => {});
+    const content = {
+      ...data,
+      from: message.from,
+      group: kind === "group" ? title : undefined,
+      text: inShort(client, message),
+      call: message.call,
+      reminder: reminderIn(message),
+      // The app's next message must not replace a reminder, or the notice that a scheduled message has failed.
+      later_id: named && message.from === "system" ? `${id} ${message.seq}` : undefined,
+    };
+    inOneTab(`campanile-notify ${once}`, () => notify(content));
   }
 
   const end = client.on("message", (message) =>
@@ -108,16 +128,15 @@ export function makeAlerts(client, { said, only, isOpen, account, reminderIn, si
   return {
     settings,
     /** Notifies of a call until the signal `until`. Returns whether it may be heard: the choice of a sound is about messages only. */
-    ring({ conversation, peer }, body, until) {
+    ring({ conversation, peer, video }, until) {
       const { notifications, quiet } = settings();
       // A push has the same tag, so its notification ends here, too.
-      const tag = `call:${conversation}`;
-      until.addEventListener("abort", () => shown.close(tag));
+      until.addEventListener("abort", () => shown.close(`call:${conversation}`));
       if (client.getConversation(conversation).mutedUntil > Date.now() || isQuiet(quiet, new Date())) return false;
       const silent = !isOn(client, "sound");
-      const options = { body, tag, silent, data: { conversation }, requireInteraction: true };
-      if (notifications && (document.hidden || !document.hasFocus()))
-        shown.add(nameOf(client, peer), options).catch(() => {});
+      const content = { conversation, from: peer, call: { state: "ringing", video } };
+      // Each tab shows the call, and only the first notification may sound.
+      if (notifications && (document.hidden || !document.hasFocus())) notify(content, { silent, renotify: false });
       return !silent;
     },
     /** Whether notifications arrive while the page is closed, or why not. */

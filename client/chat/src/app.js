@@ -54,12 +54,10 @@ export function startChat(client, { views, account, stored, only, emit, again, s
 
   /** What extras.js has added to this chat, once it is loaded. */
   let extras;
-  /** Of the open group: who can be mentioned. */
-  const members = () => extras?.members.all() ?? [];
   async function loadExtras() {
     const { makeExtras } = await import("./extras.js");
     if (signal.aborted || extras) return;
-    const opened = { id: () => id, thread: () => thread, members };
+    const opened = { id: () => id, thread: () => thread };
     const chat = {
       act,
       at,
@@ -93,7 +91,6 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     form: at("compose"),
     about: at("about-message"),
     memory: stored,
-    members,
     wrote() {
       conversation.wrote();
       extras?.wrote();
@@ -175,12 +172,13 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     extras?.members.draw(undefined);
     wasHere = false;
     for (const dialog of at("chat").querySelectorAll("dialog[open]")) dialog.close();
-    closeConversation = next ? client.open(next, { at: seq ?? "unread" }) : () => {};
+    const marked = next && extras?.takeUnreadPlace(next);
+    closeConversation = next ? client.open(next, { at: seq ?? marked ?? "unread" }) : () => {};
     const peer = next && client.getConversation(next).peer;
     endPresence = peer ? client.watchPresence([peer]) : () => {};
     at("chat").classList.toggle("open", Boolean(next));
     for (const part of [parts.header, parts.conversation, parts.composer]) part.hidden = !next;
-    conversation.show(next);
+    conversation.show(next, marked && marked - 1);
     list.select(next);
     draw();
   }
@@ -206,7 +204,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     if (isHere && extras?.members.isOutside()) return turnTo(id);
     wasHere = isHere;
     extras?.members.draw(id);
-    drawHead(id);
+    drawHead(id, extras?.appsIn(id));
     conversation.draw();
     compose.draw();
   }

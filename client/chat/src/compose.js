@@ -6,10 +6,10 @@ import { emoji, loadEmoji, mayHaveShortcode, withEmoji } from "./emoji/shortcode
 import { isOn } from "./features.js";
 import { isFile } from "./files/about.js";
 import { t } from "./language.js";
-import { ALL, findMentions, searchUnknown } from "./mentions.js";
+import { AT } from "./mentions.js";
 import { isOnline, OFFLINE } from "./offline.js";
 import { draftOf, setDraft } from "./own-account.js";
-import { nameOf, titleIn } from "./people.js";
+import { titleIn } from "./people.js";
 import { refusal } from "./words.js";
 
 /** As the service has it: docs/reference/limits.md. */
@@ -23,7 +23,7 @@ const TYPING_MS = 2_000;
 const canRecord = () => Boolean(globalThis.MediaRecorder && navigator.mediaDevices?.getUserMedia);
 
 /** `memory` keeps drafts over a reload; the service keeps their texts for the user's other devices. */
-export function makeCompose(client, { form, about, memory, members, wrote, withExtras, signal }) {
+export function makeCompose(client, { form, about, memory, wrote, withExtras, signal }) {
   const field = form.elements.text;
   const problem = form.querySelector(".problem");
   const [clip, smile, speak, send] = form.querySelectorAll(".field button");
@@ -46,8 +46,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   let sendLater;
   let recorder;
   let writing;
-  /** Until then no member is known. */
-  let findUnknown = (text, known) => searchUnknown(client, id, text, known);
+  let members;
   /** Sends the text that waits in the field for the search of its names. */
   let sendWaiting;
   const recording = {
@@ -225,20 +224,10 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     field.focus();
   }
 
-  function known() {
+  /** Of two with one name it is the one that was picked from the suggestions, or that the edited message has. */
+  function mentionedIn(typed) {
     const { picked = [], edits } = desk();
-    const users = [...picked, ...(edits?.mentions?.users ?? []), ...members()];
-    return users.map((user) => ({ user, name: nameOf(client, user) }));
-  }
-
-  /** Members who are named with an @ are told. Of two with one name it is the one that was picked from the suggestions. */
-  function mentions(text, searched = []) {
-    const { picked = [] } = desk();
-    const people = [...known(), ...searched];
-    const found = findMentions(text, [ALL, ...people]).map(({ person }) => person);
-    const namesakes = people.slice(0, picked.length).filter(({ name }) => found.some((one) => one.name === name));
-    const users = new Set([...found, ...namesakes].filter((person) => person !== ALL).map(({ user }) => user));
-    return found.length ? { users: [...users].slice(0, 50), all: found.includes(ALL) } : undefined;
+    return members?.mentionedIn(typed.trim(), [...picked, ...(edits?.mentions?.users ?? [])]);
   }
 
   async function submit() {
@@ -246,19 +235,22 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     if (!emoji && mayHaveShortcode(field.value)) await loadEmoji();
     if (here !== id || sendWaiting) return;
     const typed = field.value;
-    const search = findUnknown(typed, known);
-    if (!search) return sendField();
+    // It would mention nobody before extras.js is here.
+    if (!members && !client.getConversation(id).peer && typed.search(AT) >= 0)
+      return withExtras(() => here === id && field.value === typed && submit());
+    const named = mentionedIn(typed);
+    if (!named?.search) return sendField(named);
     // The text stays in the field meanwhile, so a reload does not lose it and no later message overtakes it.
-    const finish = (searched) => {
+    const finish = () => {
       if (sendWaiting !== finish) return;
       sendWaiting = undefined;
-      if (field.value === typed && !signal.aborted) sendField(searched);
+      if (field.value === typed && !signal.aborted) sendField(named);
     };
     sendWaiting = finish;
-    finish(await search);
+    named.search.then(finish);
   }
 
-  async function sendField(searched) {
+  async function sendField({ mentions, notice = "" } = {}) {
     const here = id;
     const text = withEmoji(field.value.trim());
     const bytes = new TextEncoder().encode(text).length;
@@ -273,17 +265,16 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     const { edits, answers, before } = desk();
     // A caption goes with a new address of its file, which only the service has.
     if (isFile(edits?.body) && !isOnline(client)) return set(problem, "textContent", refusal(OFFLINE));
-    const named = client.getConversation(here).kind === "group" ? mentions(text, searched) : undefined;
     field.value = edits ? (before ?? "") : "";
-    problem.textContent = "";
+    problem.textContent = notice;
     change({ text: field.value, typed: true, edits: undefined, answers: undefined, before: undefined, picked: [] });
     if (!edits) {
       lastTyped.delete(here);
       setDraft(client, here, "");
-      sendAll(here, text, { replyTo: answers?.seq, mentions: named });
+      sendAll(here, text, { replyTo: answers?.seq, mentions });
       wrote();
     } else if (text !== latestText(edits)) {
-      const renamed = { ...edits.mentions, users: [], all: false, ...named };
+      const renamed = { ...edits.mentions, users: [], all: false, ...mentions };
       await client
         .edit(here, edits.seq, isFile(edits.body) ? text : { ...edits.body, text }, { mentions: renamed })
         .catch((error) => editFailed(here, edits, text, error));
@@ -295,10 +286,10 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     const target = id;
     const typed = field.value;
     if (!emoji && mayHaveShortcode(typed)) await loadEmoji();
-    const searched = await findUnknown(typed, known);
+    const named = mentionedIn(typed);
+    await named?.search;
     if (target !== id) return undefined;
     const text = withEmoji(typed.trim());
-    const named = client.getConversation(id).kind === "group" ? mentions(text, searched) : undefined;
     function done() {
       if (target === id && field.value !== typed) return;
       desks.set(target, { text: "", typed: true });
@@ -307,10 +298,11 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
       keep(target);
       if (target !== id) return;
       field.value = "";
+      problem.textContent = named?.notice ?? "";
       draw();
       focusUnlessPhone();
     }
-    return { target, text, options: { replyTo: desk().answers?.seq, mentions: named }, done };
+    return { target, text, options: { replyTo: desk().answers?.seq, mentions: named?.mentions }, done };
   }
 
   /** The text stands below the last of the files, so it is read after all of them. */
@@ -382,8 +374,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     focusUnlessPhone();
   }
 
-  function extend({ makeTray, makeSendLater, makeWriting, members }) {
-    findUnknown = members.findUnknown;
+  function extend({ makeTray, makeSendLater, makeWriting, members: known }) {
+    members = known;
     writing = makeWriting(client, { field, about, desk, edit, stop, attach });
     sendLater = makeSendLater({ form, written });
     const refuse = (sentence) => set(problem, "textContent", sentence);

@@ -4,7 +4,7 @@
 import { focused, icon, make, onceAFrame, set, tell } from "./dom.js";
 import { counted, t } from "./language.js";
 import { answersIn, changeContents, fileToCome, isInReview, messageContents } from "./message.js";
-import { nameOf, peopleIn } from "./people.js";
+import { peopleIn, personText } from "./people.js";
 import { isAtEnd, isUncovered, onScreen, placeOf } from "./scrolling.js";
 import { dayName, dayOf } from "./time.js";
 import { changeParts, refusal } from "./words.js";
@@ -64,14 +64,15 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   const itemOf = (node) => rows.get(node?.dataset.id)?.item;
   const isAfter = (seq) => (item) => item.type === "message" && item.seq > seq && item.from !== client.user;
 
-  function show(next) {
+  /** With `marked`, the messages after that seq count as new, although they were read. */
+  function show(next, marked) {
     id = next;
     rows = new Map();
     list.replaceChildren();
     polls?.clear();
     files?.clear();
     reading?.show(id);
-    newAfter = undefined;
+    newAfter = marked;
     loading = false;
     moving = false;
     fresh = true;
@@ -97,7 +98,8 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
 
   /** Goes to the end, but never past a message that was not seen yet. */
   function follow(conversation, messages) {
-    const unread = conversation.unread > 0 ? messages.items.find(isAfter(conversation.read)) : undefined;
+    const read = fresh ? Math.min(newAfter ?? Infinity, conversation.read) : conversation.read;
+    const unread = conversation.unread > 0 ? messages.items.find(isAfter(read)) : undefined;
     middle = unread?.seq ?? Infinity;
     if (!drawRows(conversation, messages) && !fresh) return;
     const node = rows.get(unread?.id)?.node;
@@ -242,7 +244,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
 
   const namesIn = (item) =>
     peopleIn(item)
-      .map((user) => nameOf(client, user))
+      .map((user) => personText(client, user))
       .join();
 
   function note(node, className, contents) {

@@ -8,7 +8,8 @@ import { makeAlerts } from "./alerts.js";
 import { makeCalls } from "./calls/calls.js";
 import { ask } from "./dialogs/asks.js";
 import { details } from "./dialogs/details.js";
-import { newConversation, own, show } from "./dialogs/dialogs.js";
+import { own, show } from "./dialogs/dialogs.js";
+import { newConversation } from "./dialogs/new-conversation.js";
 import { iconButton, make } from "./dom.js";
 import css from "./extras.css";
 import { showUploaded } from "./faces/uploaded.js";
@@ -18,9 +19,11 @@ import { makeRecorder } from "./files/recorder.js";
 import { makeTray } from "./files/tray.js";
 import { makeArranging } from "./folders/arrange.js";
 import folders from "./folders/folders.css";
+import { makeUnreadPlaces } from "./folders/marks.js";
 import { makeTabs } from "./folders/tabs.js";
 import forms from "./forms.css";
 import { isFramed } from "./framing.js";
+import { appsIn, makeGroupFacts } from "./group-facts.js";
 import { PATHS } from "./icons.js";
 import { makeCards } from "./kinds.js";
 import { t } from "./language.js";
@@ -71,7 +74,7 @@ import { makeWriting } from "./writing/writing.js";
  * @property {ReturnType<typeof import("./memory.js").memory>} stored
  * @property {string | undefined} only
  * @property {(target: Target | undefined, seq?: number) => void} open
- * @property {{ id: () => string | undefined, thread: () => number | undefined, members: () => string[] }} opened The open conversation.
+ * @property {{ id: () => string | undefined, thread: () => number | undefined }} opened The open conversation.
  * @property {ReturnType<typeof import("./list.js").makeList>} list
  * @property {ReturnType<typeof import("./compose.js").makeCompose>} compose
  * @property {ReturnType<typeof import("./conversation.js").makeConversation>} conversation
@@ -87,7 +90,7 @@ addStyles(team + offers);
 
 /** Adds all of this to a chat. Returns what its buttons call. @param {ChatClient} client @param {Chat} chat */
 export function makeExtras(client, chat) {
-  const { at, account, stored, only, open, opened, list, compose, conversation, signal } = chat;
+  const { at, account, only, open, opened, list, compose, conversation, signal } = chat;
   const dialog = at("dialog");
   const menu = make("div", { id: "menu", popover: "auto", role: "menu", "aria-label": t("Message") });
   const viewerDialog = make("dialog", { id: "viewer", "aria-label": t("Photos and videos") });
@@ -98,14 +101,7 @@ export function makeExtras(client, chat) {
   const isOpen = (/** @type {string} */ id) =>
     !dialog.closest("[inert]") && (id === opened.id() || id === threads.openId());
   const members = makeMembers(client, chat);
-  makeSuggestions(client, {
-    field: at("compose").elements.text,
-    box: at("suggestions"),
-    opened,
-    picked: compose.picked,
-    search: members.search,
-    signal,
-  });
+  const group = makeGroupFacts(client, chat, members.all);
   list.extend({
     makeSearch: (/** @type {unknown} */ _, /** @type {any} */ { answered }) =>
       makeSearch(client, { at, only, open, opened, answered, signal }),
@@ -118,10 +114,12 @@ export function makeExtras(client, chat) {
     const onclick = () => show(dialog, t("New messages"), alertChoices(alerts));
     at("details").before(iconButton("bell", t("Show notifications"), { id: "alerts", onclick }));
   }
-  const relations = makeRelations(client, chat);
+  const relations = makeRelations(client, chat, group.hasGuests);
   /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
   function extend({ at, opened, compose, conversation }) {
     compose.extend({ makeTray, makeSendLater, makeWriting, members });
+    const field = at("compose").elements.text;
+    makeSuggestions(client, { field, box: at("suggestions"), opened, members, picked: compose.picked, signal });
     conversation.extend({
       makeAttachments,
       makeCards: () => makeCards(client, calls),
@@ -136,7 +134,7 @@ export function makeExtras(client, chat) {
     const box = /** @type {any} */ (client).site?.element;
     box?.addEventListener("campanile-toggle", () => compose.show(opened.id()), { signal });
     relations.extend({ at, opened, compose });
-    offerPolls(client, { at, opened, conversation, signal });
+    offerPolls(client, { at, opened, conversation, signal }, members);
   }
   extend(chat);
   leadTypingToField(chat);
@@ -144,14 +142,17 @@ export function makeExtras(client, chat) {
   const pictures = showUploaded(client, [chat.views.chat, ...Object.values(chat.views.parts)], signal);
   const drawers = [makeBlockedBar(client, chat), makeStatusLine(client, chat)];
   if (calls) drawers.push(calls.draw);
-  drawers.push(relations.draw);
-  if (!only) drawers.push(makeTabs(client, { at, stored, list, signal }));
+  drawers.push(group.draw, relations.draw);
+  if (!only) drawers.push(members.keepRecent);
+  if (!only) drawers.push(makeTabs(client, chat));
   if (!only) listenForShortcuts(client, chat);
   if (!only) drawers.push(makeAround(client, chat));
   const mail = makeMailOffer(client, chat);
   drawers.push(makeMeetingButton(client, chat), mail.draw);
   const sharing = makeSharing(client, chat);
+  const unreadPlaces = makeUnreadPlaces(client, chat);
   const moreActions = (/** @type {Message} */ message) => [
+    ...(only ? [] : unreadPlaces.actions(message)),
     ...sharing.actions(message),
     ...actions(message),
     ...relations.actions(message),
@@ -178,6 +179,8 @@ export function makeExtras(client, chat) {
   const extras = {
     threads,
     members,
+    appsIn: (/** @type {string} */ id) => appsIn(client, id),
+    takeUnreadPlace: unreadPlaces.take,
     pickEmoji,
     makeRecorder,
     wrote: makeOffers(chat, [mail.offer, () => notificationsOffer(alerts, account.element)]),

@@ -1,6 +1,6 @@
 // Asks the service for people by name.
 
-import { fold } from "./text.js";
+import { toldApart } from "./person-row.js";
 
 /** After the last key. */
 const REST_MS = 150;
@@ -8,27 +8,31 @@ const MOST = 20;
 /** As many as the service gives at once. */
 const MOST_BROWSED = 50;
 
-/** Two people of one name are told apart by their ids. Everybody else is shown by name alone. */
-export function withIds(people) {
-  const names = people.map(({ name }) => fold(name));
-  return people.map((person, place) => {
-    const isAlone = names.indexOf(names[place]) === names.lastIndexOf(names[place]);
-    return { ...person, about: isAlone ? "" : person.user };
-  });
-}
-
 /** What a request for people or groups asks for. Without a text it is all that the user may see, by name. */
 export const searchFor = (text) => (text ? { text, limit: MOST } : { text, browse: true, limit: MOST_BROWSED });
 
+/** The people in an answer to `find_people`. An older node does not say what they are, but the client may know. */
+export function foundIn(client, { people, limited = [], apps = [], addresses = {} }) {
+  const addressOf = new Map(Object.entries(addresses));
+  return people.map(({ user, profile }) => ({
+    user,
+    name: profile?.name || user,
+    avatar: profile?.avatar,
+    standing: limited.includes(user) ? "limited" : apps.includes(user) ? "app" : client.getStanding?.(user),
+    address: addressOf.get(user),
+  }));
+}
+
 export async function findPeople(client, text) {
-  const { people } = await client.request({ type: "find_people", ...searchFor(text) });
-  const others = people.filter(({ user }) => user !== client.user);
-  return withIds(others.map(({ user, profile }) => ({ user, name: profile?.name || user, avatar: profile?.avatar })));
+  const answer = await client.request({ type: "find_people", ...searchFor(text) });
+  return toldApart(foundIn(client, answer).filter(({ user }) => user !== client.user));
 }
 
 /**
  * `found(people, text, error)` is called with what the service has for the newest text. Returns whether that is still to come.
  * With `look` it finds something else than people. `retry` repeats a search that has failed.
+ * @param {any} client @param {(found: any, text: string, error?: any) => void} found
+ * @param {(client: any, text: string) => Promise<any>} [look]
  */
 export function makeFinder(client, found, look = findPeople) {
   let wanted = "";

@@ -34,7 +34,7 @@ export interface ChatWords {
   /** The launcher's label, while the box is closed and while it is open. */
   launcher?: string;
   close?: string;
-  /** Any English sentence of the chat. These hold for all chats of the page. */
+  /** Any key of the chat's texts, from languages/en.js. These hold for all chats of the page. */
   [sentence: string]: string | undefined;
 }
 

@@ -2,7 +2,7 @@
 // The formats within one line. node/base/src/markup.rs has the same rules under the same names.
 
 import { findLinks } from "./links.js";
-import { findMentions } from "./mentions.js";
+import { ALL, findMentions } from "./mentions.js";
 
 /** @import { Piece } from "./markup.js" */
 /** @import { Person } from "./mentions.js" */
@@ -68,7 +68,9 @@ export function inline(line, people, { inTable = false, inList = false } = {}) {
     inMask = run.startsWith("**") || (followsMask && /[\dA-Z *-]/.test(run));
     const mention = word !== "address" && mentions.get(start);
     if (mention) {
-      piece = { tag: "mention", children: [`@${mention.person.name}`] };
+      const [person] = mention.people;
+      const written = line.slice(start, mention.end);
+      piece = { tag: "mention", children: [person === ALL ? written : `@${person.name}`], mention, written };
       lastContent = start;
       at = mention.end;
     } else if (run[0] === "\\") {

@@ -1,4 +1,4 @@
-// What the pages say. The sources have each sentence in English, and languages/ has one file for each language.
+// What the pages say. The sources name each sentence by an English key, and languages/ has one file for each language.
 
 import english from "./languages/en.js";
 
@@ -8,7 +8,7 @@ import english from "./languages/en.js";
 const LANGUAGES = {
   ar: () => import("./languages/ar.js"),
   de: () => import("./languages/de.js"),
-  en: async () => ({ default: english }),
+  en: async () => ({ default: {} }),
   es: () => import("./languages/es.js"),
   fr: () => import("./languages/fr.js"),
   zh: () => import("./languages/zh.js"),
@@ -18,7 +18,7 @@ export let language = "en";
 /** For numbers and days: the language with the browser's region, such as `de-CH`. */
 export let locale = "en";
 /** @type {Words} */
-let words = english;
+let words = {};
 let numbers = new Intl.NumberFormat(locale);
 let latestChoice = 0;
 /** A site's own wording, in place of any language's. @type {Map<string, string>} */
@@ -42,7 +42,7 @@ export async function setLanguage(next, more) {
   const loaded = await LANGUAGES[next]().catch(() => undefined);
   if (choice !== latestChoice) return;
   language = loaded ? next : "en";
-  words = { ...english, ...loaded?.default, ...more };
+  words = { ...loaded?.default, ...more };
   locale = globalThis.navigator?.languages.find((tag) => baseOf(tag) === language) ?? language;
   numbers = new Intl.NumberFormat(locale);
 }
@@ -64,7 +64,7 @@ export const t = (sentence, values = {}) => parts(sentence, values).join("");
  * @returns {any[]}
  */
 export function parts(sentence, values) {
-  const forms = reworded.get(sentence) ?? words[sentence] ?? sentence;
+  const forms = reworded.get(sentence) ?? words[sentence] ?? english[sentence] ?? sentence;
   const text =
     typeof forms === "string" ? forms : (forms[new Intl.PluralRules(language).select(values.count)] ?? forms.other);
   const value = (/** @type {string} */ name) =>
@@ -77,22 +77,3 @@ export function parts(sentence, values) {
 
 /** "1 message", "3 messages". @param {number} count @param {string} one @param {string} several with `{count}` */
 export const counted = (count, one, several) => t(count === 1 ? one : several, { count });
-
-const ATTRIBUTES = ["aria-label", "placeholder", "title"];
-
-/** What stands in the page's HTML. @param {HTMLElement | DocumentFragment} root */
-export function translate(root) {
-  document.documentElement.lang = language;
-  document.documentElement.dir = direction();
-  const texts = document.createTreeWalker(root, NodeFilter.SHOW_TEXT);
-  while (texts.nextNode()) {
-    const node = /** @type {Text} */ (texts.currentNode);
-    const text = node.data.trim();
-    if (words[text]) node.data = node.data.replace(text, t(text));
-  }
-  for (const name of ATTRIBUTES) {
-    for (const element of root.querySelectorAll(`[${name}]`)) {
-      element.setAttribute(name, t(element.getAttribute(name) ?? ""));
-    }
-  }
-}

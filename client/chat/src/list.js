@@ -5,7 +5,7 @@ import { icon, make, set } from "./dom.js";
 import { number, parts, t } from "./language.js";
 import { fileIcon, inShort } from "./message.js";
 import { draftOf } from "./own-account.js";
-import { face, isolated, nameOf, peopleIn, titleIn } from "./people.js";
+import { authorName, face, isolated, peopleIn, personName, personText, titleIn } from "./people.js";
 import { whereIs } from "./place.js";
 import { fold } from "./text.js";
 import { dayOf, shortTime } from "./time.js";
@@ -17,6 +17,10 @@ const ROW_EM = 4.5;
 const SPARE = 6;
 const PAGE_ROWS = 8;
 const REST_MS = 150;
+
+/** Those whom a row shows. */
+const peopleOf = ({ peer, typing = [], message = {}, lastMessage = message }) =>
+  [peer, ...typing, ...peopleIn(lastMessage)].filter(Boolean);
 
 const isInMain = ({ shelf = "main" }) => shelf === "main";
 
@@ -70,8 +74,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     for (let index = first; index < last; index++) {
       const entry = shown[index];
       if (entry.peer && entry.peer !== client.user) peers.push(entry.peer);
-      const message = entry.lastMessage ?? entry.message;
-      for (const user of message ? peopleIn(message) : []) people.add(user);
+      for (const user of peopleOf(entry)) people.add(user);
       next.set(entry.id, drawRow(entry, index, now));
     }
     for (const [id, row] of rows) if (!next.has(id)) row.node.remove();
@@ -95,10 +98,10 @@ export function makeList(client, { box, search, open, drawn, signal }) {
       node: make("div", { role: "option", id: `row ${entry.id}`.replace(/\s/g, "_") }),
     };
     const presence = entry.peer && client.getPresence(entry.peer)?.state;
-    const people = [...(entry.typing ?? []), ...peopleIn(entry.lastMessage ?? entry.message ?? {})];
+    const names = peopleOf(entry).map((user) => personText(client, user));
     const isOpen = entry.id === selected;
     const draft = entry.kind && !isOpen && draftOf(client, entry.id);
-    const drawn = [entry, presence, people.map((user) => nameOf(client, user)).join(), dayOf(now), isOpen, draft];
+    const drawn = [entry, presence, names.join(), dayOf(now), isOpen, draft];
     drawn.push(entry.mutedUntil > now, searcher?.drawn(entry), entry.peer && distinctTitle(client, entry));
     drawn.push(joins?.count(entry.id));
     if (!row.drawn || drawn.some((value, place) => value !== row.drawn[place])) {
@@ -139,7 +142,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     }, REST_MS);
   }
 
-  /** Names of those who wrote last in groups. Each is asked for once. */
+  /** Names and marks of the people in the rows. Each is asked for once. */
   function learn(people) {
     const users = [...people].filter((user) => !learnt.has(user));
     for (const user of users) learnt.add(user);
@@ -243,7 +246,7 @@ function contents(client, entry, { presence, isOpen, now, joins }) {
   const top = make(
     "span",
     { className: "line" },
-    isolatedTitle(distinctTitle(client, entry)),
+    personName(client, entry.peer, isolatedTitle(distinctTitle(client, entry))),
     muted && icon("muted", t("muted")),
     activeAt > 0 && make("span", { className: "when" }, shortTime(activeAt, now)),
   );
@@ -272,8 +275,7 @@ export const isolatedTitle = (title) => make("bdi", { className: "name" }, title
 /** The draft of the open conversation stands in its field already. */
 function lastLine(client, { id, typing, lastMessage, kind }, isOpen) {
   if (typing.length) {
-    const who =
-      kind === "group" ? parts("{name} is typing…", { name: isolated(nameOf(client, typing[0])) }) : t("typing…");
+    const who = kind === "group" ? parts("{name} is typing…", { name: personName(client, typing[0]) }) : t("typing…");
     return make("span", { className: "last typing" }, who);
   }
   const draft = draftOf(client, id);
@@ -283,9 +285,9 @@ function lastLine(client, { id, typing, lastMessage, kind }, isOpen) {
 }
 
 export function said(client, message, kind = "group") {
-  const author = message.from === client.user ? t("You") : kind === "group" && nameOf(client, message.from);
+  const author = (message.from === client.user || kind === "group") && authorName(client, message.from);
   const text = inShort(client, message);
-  return make("span", { className: "last" }, author && [isolated(author), ": "], fileIcon(message), isolated(text));
+  return make("span", { className: "last" }, author && [author, ": "], fileIcon(message), isolated(text));
 }
 
 /** A long text costs a long time to lay out, and a row shows one line. */

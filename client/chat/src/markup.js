@@ -4,10 +4,11 @@
 
 import { codeEnd, inline, isBlank } from "./inline.js";
 
-/** @import { Person } from "./mentions.js" */
+/** @import { Mention, Person } from "./mentions.js" */
 /**
  * A named link has a `host`. A `gap` is not drawn: it is what a plain text has in place of the layout.
- * @typedef {string | { tag: string, children: Piece[], href?: string, host?: string, start?: number, gap?: string }} Piece
+ * @typedef {string | { tag: string, children: Piece[], href?: string, host?: string, start?: number, gap?: string,
+ *   mention?: Mention, written?: string }} Piece
  */
 
 /** A line of a crontab, `* 23 * * *`, is no item of a list. */

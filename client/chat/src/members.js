@@ -1,18 +1,23 @@
 // @ts-check
-// Who can be mentioned in the open group, and whether the user is a member of it.
+// Who can be mentioned in the open group, also without a connection, and whether the user is a member of it.
 
 import { makeFinder } from "./finder.js";
 import { joinOffer } from "./joining.js";
-import { searchUnknown } from "./mentions.js";
+import { findNamed, mentionedIn } from "./mentioning.js";
 import { isOnline } from "./offline.js";
-import { SYSTEM } from "./people.js";
+import { nameOf, SYSTEM } from "./people.js";
 
 /** @import { ChatClient } from "@campanile/client" */
-/** @import { Person } from "./mentions.js" */
+/** @import { Mentioned } from "./mentioning.js" */
+/** `isWhole`: the users are all of its members. @typedef {{ id?: string, users: Set<string>, count?: number, isAsked?: boolean, isWhole?: boolean }} Group */
 
 /** The members of a larger group are also searched on the service. */
 const PAGE = 500;
 const FOUND = 6;
+/** A message waits no longer for the search of its names. */
+const WAIT_MS = 2_000;
+/** Of so many recent groups, each with at most so many members, the members are read before they are needed. */
+const RECENT = { groups: 20, members: 100 };
 
 /**
  * Holds a group's first members, the authors that are shown, and those whom a search has found.
@@ -21,8 +26,23 @@ const FOUND = 6;
 export function makeMembers(client, { views: { parts }, redraw, signal }) {
   /** Replaces the message field if the user is no member. @type {HTMLElement | undefined} */
   let offer;
-  /** @type {{ id?: string, users: Set<string>, count?: number, isAsked?: boolean }} */
+  /** @type {Group} */
   let group = { users: new Set() };
+  /** The members as they were read last, for mentions that are written without a connection. @type {Map<string, string[]>} */
+  const kept = new Map();
+  /** The recent groups, with the number of members for which they were read. @type {Map<string, number>} */
+  const recent = new Map();
+  let isKeeping = false;
+
+  /** @param {string} id @returns {Promise<string[]>} */
+  async function read(id) {
+    /** @type {any} */
+    const { members } = await client.request({ type: "members", group: id.slice(2), limit: PAGE });
+    const users = members.map((/** @type {{ user: string }} */ { user }) => user);
+    kept.set(id, users);
+    client.loadProfiles(users);
+    return users;
+  }
 
   /** @param {typeof group} asked @param {string[]} users */
   function add(asked, users) {
@@ -33,18 +53,19 @@ export function makeMembers(client, { views: { parts }, redraw, signal }) {
   /** @param {string} id */
   async function load(id, asked = group) {
     asked.isAsked = true;
-    /** @type {any} */
-    const answer = await client.request({ type: "members", group: id.slice(2), limit: PAGE }).catch((error) => error);
-    asked.isAsked = Boolean(answer.members);
+    const answer = await read(id).catch((error) => error);
+    asked.isAsked = Array.isArray(answer);
     if (asked !== group || signal.aborted) return;
-    if (answer.name === "not_a_member") {
+    if (asked.isAsked) {
+      asked.isWhole = answer.length < PAGE;
+      asked.users = new Set(asked.isWhole ? answer : [...answer, ...asked.users]);
+    } else if (answer.name === "not_a_member") {
       offer?.remove();
       offer = /** @type {HTMLElement} */ (joinOffer(client, id));
       parts.composer.before(offer);
       parts.composer.hidden = true;
-      redraw();
-    }
-    add(asked, answer.members?.map((/** @type {{ user: string }} */ { user }) => user) ?? []);
+    } else return;
+    redraw();
   }
 
   /** The shown events say who has come and gone since the members were read. */
@@ -52,7 +73,7 @@ export function makeMembers(client, { views: { parts }, redraw, signal }) {
     /** @type {any[]} */
     const items = group.id ? client.getMessages(group.id).items : [];
     for (const { from, body, event = {} } of items) {
-      if (body && from !== SYSTEM) group.users.add(from);
+      if (body && from !== SYSTEM && !group.isWhole) group.users.add(from);
       if (event.event === "joined") for (const user of event.users) group.users.add(user);
       if (/^(left|kicked|banned)$/.test(event.event)) group.users.delete(event.user);
     }
@@ -89,7 +110,8 @@ export function makeMembers(client, { views: { parts }, redraw, signal }) {
         find("");
         offer?.remove();
         offer = undefined;
-        group = { id: kind === "group" ? id : undefined, users: new Set() };
+        const users = kept.get(id ?? "");
+        group = { id: kind === "group" ? id : undefined, users: new Set(users), isWhole: users?.length === members };
       }
       if (!group.id || members === group.count || !isOnline(client)) return;
       group.count = members;
@@ -103,7 +125,39 @@ export function makeMembers(client, { views: { parts }, redraw, signal }) {
       answered = text ? done : undefined;
       find(text);
     },
-    /** Searches the names in a text, unless all members are known. @param {string} text @param {() => Person[]} known */
-    findUnknown: (text, known) => (needsSearch() ? searchUnknown(client, group.id, text, known) : undefined),
+    /** One group after the other, so that nothing else is held up. */
+    async keepRecent() {
+      if (isKeeping || !isOnline(client)) return;
+      isKeeping = true;
+      const groups = client.getConversations().items.filter(({ kind }) => kind === "group");
+      for (const { id, members } of groups.slice(0, RECENT.groups)) {
+        if (signal.aborted || members > RECENT.members || id === group.id || recent.get(id) === members) continue;
+        recent.set(id, members);
+        await read(id).catch(() => isOnline(client) || recent.delete(id));
+      }
+      isKeeping = false;
+    },
+    /**
+     * Whom a text for the open group mentions. If the service may know more, `search` renews the result, and never fails.
+     * @param {string} text @param {string[]} [picked] @returns {(Mentioned & { search?: Promise<unknown> }) | undefined}
+     */
+    mentionedIn(text, picked = []) {
+      const { id, isWhole = false } = group;
+      if (!id) return undefined;
+      const people = [...new Set([...picked, ...all()])].map((user) => ({ user, name: nameOf(client, user) }));
+      const result = mentionedIn(client, id, text, { people, picked, isWhole });
+      if (!result.unsure.length || !isOnline(client) || !client.supports("memberSearch")) return result;
+      const renewed = findNamed(client, id, result.unsure).then(
+        (found) =>
+          Object.assign(
+            result,
+            mentionedIn(client, id, text, { people: [...people, ...found], picked, isWhole: true }),
+          ),
+        () => {},
+      );
+      return Object.assign(result, {
+        search: Promise.race([renewed, new Promise((done) => setTimeout(done, WAIT_MS))]),
+      });
+    },
   };
 }

@@ -13,5 +13,7 @@ export const MENU_PATHS = {
   delete: "M5 7h14M10 7V4h4v3M7 7l1 13h8l1-13",
   person: "M12 4a4 4 0 1 0 .01 0M4.5 20a7.5 5.5 0 0 1 15 0",
   link: "M10 8H7a4 4 0 0 0 0 8h3M14 8h3a4 4 0 0 1 0 8h-3M8.5 12h7",
+  lock: "M6 11h12v9H6zM8.5 11V7.5a3.5 3.5 0 0 1 7 0V11",
+  hash: "M10 4L8 20M16 4l-2 16M5 9h15M4 15h15",
   unread: "M12 6H4v13h15v-6M18.5 4a2.5 2.5 0 1 0 .01 0",
 };

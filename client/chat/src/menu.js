@@ -5,6 +5,7 @@ import { focused, icon, make, placeAt, tell } from "./dom.js";
 import { isOn } from "./features.js";
 import { isFile } from "./files/about.js";
 import { save } from "./files/save.js";
+import { mayPin } from "./group-facts.js";
 import { direction, t } from "./language.js";
 import { copyText } from "./reading/code.js";
 import { hasReaders } from "./reading/readers.js";
@@ -72,7 +73,6 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
     const { conversation, seq, body, call } = message;
     const text = isFile(body) ? body.text : !call && message.text;
     const { kind, role, readOnly } = client.getConversation(conversation);
-    const rules = kind === "private" || role !== "member";
     const field = threads.composeAt(back) ?? compose;
     return [
       !readOnly &&
@@ -121,7 +121,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
           act();
         }),
       ),
-      rules &&
+      mayPin(client, conversation) &&
         !call &&
         isOn(client, "pins") &&
         item("pin", t(message.pinned ? "Unpin" : "Pin"), () => {

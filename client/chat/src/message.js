@@ -4,7 +4,7 @@ import { icon, make } from "./dom.js";
 import { fileLabel, frameOf, isFile } from "./files/about.js";
 import { counted, number, parts, t } from "./language.js";
 import { parse, plain } from "./markup.js";
-import { face, isolated, mentioned, nameOf, sentenceNodes } from "./people.js";
+import { authorName, face, isolated, mentioned, nameOf, personName, personText, sentenceNodes } from "./people.js";
 import { isBigEmoji, textNodes, toneOf } from "./text.js";
 import { clock, inFull, shortTime } from "./time.js";
 import { changeParts, refusal } from "./words.js";
@@ -81,12 +81,12 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
     !grouped &&
       (isGroup || mark) &&
       !own &&
-      make("div", { className: `from tone-${toneOf(message.from)}` }, isolated(name), mark),
+      make("div", { className: `from tone-${toneOf(message.from)}` }, personName(client, message.from), mark),
     message.forwardedFrom &&
       make(
         "div",
         { className: "origin" },
-        parts("Forwarded from {name}", { name: isolated(nameOf(client, message.forwardedFrom)) }),
+        parts("Forwarded from {name}", { name: personName(client, message.forwardedFrom) }),
       ),
     more.replyTo && quote(client, more.replyTo, quoted),
     file,
@@ -95,7 +95,8 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
   );
   // Screen readers hear who speaks, also where it is only seen from the place.
   const speaker =
-    (grouped || own || !(isGroup || mark)) && make("span", { className: "unseen" }, `${own ? t("You") : name}: `);
+    (grouped || own || !(isGroup || mark)) &&
+    make("span", { className: "unseen" }, `${own ? t("You") : personText(client, message.from)}: `);
   return [
     isGroup &&
       !own &&
@@ -148,7 +149,7 @@ function body(client, message) {
     return make(
       "div",
       { className: "text action", dir: "auto" },
-      isolated(nameOf(client, message.from)),
+      personName(client, message.from),
       " ",
       textNodes(pieces),
     );
@@ -160,11 +161,10 @@ function body(client, message) {
 }
 
 function quote(client, seq, quoted) {
-  const name = quoted && (quoted.from === client.user ? t("You") : nameOf(client, quoted.from));
   return make(
     "button",
     { className: "quote", type: "button", "data-act": "quote", "data-seq": seq },
-    quoted && make("b", {}, isolated(name)),
+    quoted && make("b", {}, authorName(client, quoted.from)),
     make("span", { dir: "auto" }, quoted ? [fileIcon(quoted), inShort(client, quoted)] : t("An earlier message")),
   );
 }
@@ -185,7 +185,7 @@ function foot(message, { own, read, time }) {
 function reactions(client, message) {
   if (!message.reactions.length) return undefined;
   const chips = message.reactions.map(({ reaction, count, users, mine }) => {
-    const names = users.map((user) => (user === client.user ? t("You") : nameOf(client, user))).join(", ");
+    const names = users.map((user) => (user === client.user ? t("You") : personText(client, user))).join(", ");
     const more = count > users.length ? ` ${t("and {count} others", { count: count - users.length })}` : "";
     const about = {
       "aria-pressed": `${mine}`,
@@ -207,14 +207,13 @@ export const answersIn = ({ count }) => counted(count, "1 answer", "{count} answ
 /** Under a thread's first message. */
 function threadButton(client, answers, unread) {
   const { lastFrom, lastTime } = answers;
-  const name = lastFrom && (lastFrom === client.user ? t("You") : nameOf(client, lastFrom));
   return make(
     "button",
     { className: "to-thread", type: "button", "data-act": "thread", title: t("Open the thread") },
     icon("thread"),
     make("b", {}, answersIn(answers)),
     make("span", { className: "unseen" }, ` ${t("Last answer:")} `),
-    name && isolated(name),
+    lastFrom && authorName(client, lastFrom),
     make("time", {}, shortTime(lastTime, Date.now())),
     unread > 0 &&
       make("span", { className: "badge" }, number(unread), make("span", { className: "unseen" }, ` ${t("unread")}`)),

@@ -4,7 +4,9 @@ import { make } from "./dom.js";
 import { language, t } from "./language.js";
 import { ALL } from "./mentions.js";
 import { initials, toneOf } from "./text.js";
-import { DELETED_USER } from "./words.js";
+import { DELETED_USER, SYSTEM } from "./words.js";
+
+export { SYSTEM };
 
 /** A site may allow more hosts. site/site.js then replaces `allows`, and warns of those that were `asked` for before. */
 export const otherOrigins = {
@@ -41,9 +43,6 @@ export function face(id, name, picture, presence) {
   );
 }
 
-/** The app itself, which sends reminders. It is no person, and has a name only if the app gave it one. */
-export const SYSTEM = "system";
-
 /** How a user is called: by the profile, else by the id. */
 export function nameOf(client, user) {
   const name = client.getProfile(user)?.name || (user === SYSTEM ? t("Notices") : user);
@@ -54,10 +53,32 @@ export function nameOf(client, user) {
 export const isDeactivated = (client, user) => client.getStanding?.(user) === "deactivated";
 
 /** @type {Record<string, string>} */
-const STANDINGS = { deactivated: "Deactivated", limited: "Guest" };
+const STANDINGS = { deactivated: "Deactivated", limited: "Guest", app: "App" };
 
-/** What sets a user apart from the others. Empty for most. */
-export const standingOf = (client, user) => t(STANDINGS[client.getStanding?.(user)] ?? "");
+/** A name, with the mark of an account that is no colleague's. A long name is cut, and the mark never is. */
+export const marked = (name, standing) =>
+  STANDINGS[standing]
+    ? make(
+        "span",
+        { className: "called" },
+        name,
+        " ",
+        make("span", { className: `standing ${standing}` }, t(STANDINGS[standing])),
+      )
+    : name;
+
+/** A user's name and mark. `name` is another element for the name. */
+export const personName = (client, user, name = isolated(nameOf(client, user))) =>
+  marked(name, client.getStanding?.(user));
+
+/** The same for whoever wrote a message, which may be the user. */
+export const authorName = (client, user) => (user === client.user ? isolated(t("You")) : personName(client, user));
+
+/** Name and mark, where there is only room for a text. */
+export function personText(client, user) {
+  const mark = STANDINGS[client.getStanding?.(user)];
+  return nameOf(client, user) + (mark ? ` (${t(mark)})` : "");
+}
 
 /** How a user is called in a sentence. "Notices" is the title of a chat, and cannot act. */
 export const actorName = (client, user) =>
@@ -96,6 +117,6 @@ export function sentenceNodes(client, parts) {
     if (typeof part === "string") return part;
     const you = index && language === "en" ? "you" : t("You");
     if (part.user === undefined) return isolated(`“${part.name}”`);
-    return isolated(isYou(part.user) ? you : actorName(client, part.user));
+    return isYou(part.user) ? isolated(you) : personName(client, part.user, isolated(actorName(client, part.user)));
   });
 }

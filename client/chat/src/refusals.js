@@ -1,11 +1,42 @@
 // @ts-check
-// The refusals of logins, dialogs and files. Reading and writing texts meets none of them, so the first paint goes without.
+// The sentences for most refusals. The first paint goes without them: what shows a refusal is drawn again when they are here.
 
 import { t } from "./language.js";
 import { addRefusals, refusal } from "./words.js";
 
 /** @type {Record<string, string>} */
 const REFUSALS = {
+  discarded: "It was taken back.",
+  user_not_found: "There is no such user. Check the name.",
+  not_accepted: "This person accepts no messages from you.",
+  forbidden: "Your role does not allow this.",
+  limit_reached: "That is more than the service allows.",
+  muted: "You may not write here now.",
+  banned: "This person is banned from the group.",
+  slow_mode: "This group is in slow mode. Wait a little before the next message.",
+  group_dissolved: "This group has ended.",
+  too_late: "This message is too old for that.",
+  message_recalled: "This message was deleted.",
+  event_not_found: "This message is no longer kept.",
+  rate_limited: "That was too much at once. Wait a little.",
+  overloaded: "The service is busy. Try again.",
+  unavailable: "The service cannot do this now. Try again.",
+  outcome_unknown: "No answer came in time. Try again.",
+  too_many_in_flight: "That was too much at once. Wait a little.",
+  invalid_field: "This cannot be used. Check what you entered.",
+  frame_too_large: "That is more than the service allows.",
+  not_logged_in: "Please log in again.",
+  predecessor_missing: "The message before this one was not sent.",
+  message_refused: "This text is not allowed here.",
+  held_for_review: "A moderator has to approve it.",
+  storage_full: "The service has no room for anything new now. Try again later.",
+  erasure_begun: "This account is deleted.",
+  user_erased: "This account is deleted.",
+  account_muted: "You cannot write for a while, because of what was sent in your name.",
+  account_read_only: "Nothing can be changed now, because of a security incident. You can still read everything.",
+  app_read_only: "Nothing can be changed now, because of a security incident. You can still read everything.",
+  group_quarantined: "Nobody can write in this group now, because of a security incident.",
+  link_blocked: "Messages with this link are not sent, because it leads to a harmful page.",
   already_member: "They are members already.",
   owner_must_stay: "Make another member the owner before you leave.",
   bad_credentials: "The user or the password is wrong.",

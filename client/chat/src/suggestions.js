@@ -2,9 +2,11 @@
 
 import { make } from "./dom.js";
 import { emoji, findEmoji, loadEmoji } from "./emoji/shortcodes.js";
-import { withIds } from "./finder.js";
 import { t } from "./language.js";
-import { face, isDeactivated, isolated, nameOf } from "./people.js";
+import { mayMentionAll } from "./mentioning.js";
+import { WORDS_FOR_ALL } from "./mentions.js";
+import { isDeactivated } from "./people.js";
+import { personOf, personRow, toldApart } from "./person-row.js";
 import { fold } from "./text.js";
 import { replaceIn } from "./writing/field.js";
 import { openFence } from "./writing/formats.js";
@@ -13,10 +15,10 @@ const MOST = 6;
 const BEGUN = /(?<![\w.@/])[@＠][\p{L}\p{N}._-]*(?: [\p{L}\p{N}]+)?$|^\/[\p{L}\p{N}_-]*$|(?<!\S):[a-z+][\w+-]+$/u;
 
 /**
- * `opened` has the open conversation's `id()` and `members()`. `search(text, done)` finds further members.
+ * `opened` has the open conversation's `id()`. `members` is what members.js makes.
  * `picked(user)` hears who was meant by a name.
  */
-export function makeSuggestions(client, { field, box, opened, picked, search, signal }) {
+export function makeSuggestions(client, { field, box, opened, members, picked, signal }) {
   /** {text: what is put into the field, nodes: what is shown, user} */
   let found = [];
   let chosen = 0;
@@ -26,25 +28,24 @@ export function makeSuggestions(client, { field, box, opened, picked, search, si
   const begun = () => field.value.slice(0, field.selectionStart).match(BEGUN)?.[0] ?? "";
 
   function people(wanted) {
-    const others = opened.members().filter((user) => user !== client.user && !isDeactivated(client, user));
+    const others = members.all().filter((user) => user !== client.user && !isDeactivated(client, user));
     const fits = ({ user, name }) => ` ${fold(name)} ${fold(user)}`.includes(` ${wanted}`);
-    const fitting = others.map((user) => ({ user, name: nameOf(client, user) })).filter(fits);
-    const rows = withIds(fitting.slice(0, MOST)).map(({ user, name, about }) => ({
-      user,
-      text: `@${name}`,
-      nodes: [
-        face(user, name, client.getProfile(user)?.avatar),
-        make("div", {}, isolated(name), about && make("small", {}, about)),
-      ],
+    const fitting = others.map((user) => personOf(client, user)).filter(fits);
+    const rows = toldApart(fitting.slice(0, MOST)).map((person) => ({
+      user: person.user,
+      text: `@${person.name}`,
+      nodes: [...personRow(person).children],
     }));
-    if (!others.length || !"all".startsWith(wanted)) return rows;
-    const all = [face("all", "@"), make("div", {}, t("Everybody"), make("small", { dir: "ltr" }, "@all"))];
-    return [...rows.slice(0, MOST - 1), { text: "@all", nodes: all }];
+    const word = WORDS_FOR_ALL.find((one) => one.startsWith(wanted));
+    if (!others.length || !word || !mayMentionAll(client, opened.id())) return rows;
+    const all = personRow({ user: "all", name: t("Everybody") }, { note: `@${word}` });
+    all.firstChild.textContent = "@";
+    return [...rows.slice(0, MOST - 1), { text: `@${word}`, nodes: [...all.children] }];
   }
 
   /** Of the bots here: docs/build/bots.md. */
   function commands() {
-    const users = [client.getConversation(opened.id()).peer, ...opened.members()];
+    const users = [client.getConversation(opened.id()).peer, ...members.all()];
     const fields = users.flatMap((user) => Object.entries(client.getProfile(user)?.fields ?? {}));
     return fields.filter(([name]) => name.startsWith("/"));
   }
@@ -86,14 +87,15 @@ export function makeSuggestions(client, { field, box, opened, picked, search, si
     chosen = 0;
     draw();
     isNaming = /^[@＠]/.test(begun());
-    if (isNaming) search(begun().slice(1), refresh);
+    if (isNaming) members.search(begun().slice(1), refresh);
   }
 
   /** The chosen row stays chosen, so that Enter takes the one that the user saw. */
   function refresh() {
     if (!isNaming) return;
     const next = find().slice(0, MOST);
-    if (String(next.map(({ text }) => text)) === String(found.map(({ text }) => text))) return;
+    const words = (rows) => String(rows.flatMap(({ nodes }) => nodes.map((node) => node.textContent)));
+    if (words(next) === words(found)) return;
     const before = found[chosen];
     chosen = Math.max(
       0,

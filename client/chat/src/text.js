@@ -8,25 +8,36 @@ const EMOJI =
 /** One to three emoji and nothing else. */
 export const isBigEmoji = (text) => text.length < 60 && EMOJI.test(text);
 
-/** The elements of what `parse` of markup.js found. */
-export function textNodes(pieces) {
+/** A name of a link that could pass for an address. */
+const LIKE_ADDRESS = /\S[.．․][^\s\d.]|\d\.\d+\.\d+\.\d/;
+/** A text that could pass for the host behind a link. */
+const LIKE_HOST = /\([^\s(.]+\.\S/;
+
+const wordsIn = (pieces) => pieces.map((piece) => (piece.children ? wordsIn(piece.children) : piece)).join("");
+
+/**
+ * The elements of what `parse` of markup.js found. A named link goes without its host if the link before it has the same one,
+ * and nothing suggests another.
+ */
+export function textNodes(pieces, before = { isMisleading: LIKE_HOST.test(wordsIn(pieces)), host: "" }) {
   return pieces.flatMap((piece) => {
     if (typeof piece === "string") return piece;
     const { tag, children, href, host, start } = piece;
     if (!tag) return [];
     if (tag === "mention") return make("bdi", { className: "mention" }, children);
     const link = href && { href, target: "_blank", rel: "noopener noreferrer" };
-    // The host stands outside the name, so that nothing in the name turns it around.
-    if (host)
-      return [
-        make("a", { ...link, dir: "auto", title: href }, textNodes(children)),
-        " ",
-        make("small", { className: "host", dir: "ltr" }, `(${host})`),
-      ];
+    const isKnown = host && host === before.host && !before.isMisleading && !LIKE_ADDRESS.test(wordsIn(children));
+    if (href) before.host = host;
+    const inner = textNodes(children, before);
+    if (host) {
+      const named = make("a", { ...link, dir: "auto", title: href }, inner);
+      // The host stands outside the name, so that nothing in the name turns it around.
+      return isKnown ? named : [named, " ", make("small", { className: "host", dir: "ltr" }, `(${host})`)];
+    }
     // A wide table scrolls, also by the keyboard.
-    if (tag === "table") return make("div", { className: "table", tabIndex: 0 }, make(tag, {}, textNodes(children)));
+    if (tag === "table") return make("div", { className: "table", tabIndex: 0 }, make(tag, {}, inner));
     const dir = /^(a|pre|code)$/.test(tag) ? "ltr" : undefined;
-    return make(tag, { ...link, dir, start }, textNodes(children));
+    return make(tag, { ...link, dir, start }, inner);
   });
 }
 

@@ -24,14 +24,14 @@ function titleCounts(items) {
 }
 
 /**
- * Chats with two people of one name also show their ids, so that no message goes to the wrong one.
+ * Chats with two people of one name also show their email addresses, or else their ids, so that no message goes to the wrong one.
  * @param {ChatClient} client @param {Parameters<typeof titleIn>[0]} conversation
  */
 export function distinctTitle(client, conversation) {
   const title = titleIn(conversation);
   if (!conversation.peer || conversation.title === DELETED_USER) return title;
   const count = titleCounts(client.getConversations().items).get(title) ?? 0;
-  return count > 1 ? `${title} (${conversation.peer})` : title;
+  return count > 1 ? `${title} (${client.getMailAddress?.(conversation.peer) ?? conversation.peer})` : title;
 }
 
 /** The conversation may be beyond the loaded part of the list. @param {ChatClient} client @param {string} id */

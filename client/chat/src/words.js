@@ -5,44 +5,15 @@ import { parts, t } from "./language.js";
 /** The service has this in place of the id and the name of an erased user. */
 export const DELETED_USER = "deleted-user";
 
+/** The app itself, which sends reminders. It is no person, and has a name only if the app gave it one. */
+export const SYSTEM = "system";
+
 /** @type {Record<string, string>} */
 const REFUSALS = {
   offline: "This needs a connection. Try again when it is back.",
-  discarded: "It was taken back.",
-  user_not_found: "There is no such user. Check the name.",
-  not_accepted: "This person accepts no messages from you.",
   not_a_member: "You are not a member of this conversation.",
-  forbidden: "Your role does not allow this.",
-  limit_reached: "That is more than the service allows.",
-  muted: "You may not write here now.",
-  banned: "This person is banned from the group.",
-  slow_mode: "This group is in slow mode. Wait a little before the next message.",
-  group_dissolved: "This group has ended.",
-  too_late: "This message is too old for that.",
-  message_recalled: "This message was deleted.",
-  event_not_found: "This message is no longer kept.",
   reload_needed: "This did not load. Check the connection, or reload the page.",
   logged_out: "You logged out.",
-  rate_limited: "That was too much at once. Wait a little.",
-  overloaded: "The service is busy. Try again.",
-  unavailable: "The service cannot do this now. Try again.",
-  outcome_unknown: "No answer came in time. Try again.",
-  too_many_in_flight: "That was too much at once. Wait a little.",
-  invalid_field: "This cannot be used. Check what you entered.",
-  frame_too_large: "That is more than the service allows.",
-  not_logged_in: "Please log in again.",
-  predecessor_missing: "The message before this one was not sent.",
-  message_refused: "This text is not allowed here.",
-  held_for_review: "A moderator has to approve it.",
-  storage_full: "The service has no room for anything new now. Try again later.",
-  erasure_begun: "This account is deleted.",
-  user_erased: "This account is deleted.",
-  // Who is held back for the safety of the account or the app reads the cause, and what to do.
-  account_muted: "You cannot write for a while, because of what was sent in your name.",
-  account_read_only: "Nothing can be changed now, because of a security incident. You can still read everything.",
-  app_read_only: "Nothing can be changed now, because of a security incident. You can still read everything.",
-  group_quarantined: "Nobody can write in this group now, because of a security incident.",
-  link_blocked: "Messages with this link are not sent, because it leads to a harmful page.",
 };
 
 /** The sentence for a login that waits for an LDAP directory, if that is the reason. @param {string} [reason] */
@@ -101,6 +72,12 @@ export function changeParts(event) {
       return parts("{by} created the group {name}", { by, name });
     case "joined":
       if (event.users.length === 1 && event.users[0] === event.by) return parts("{by} joined", { by });
+      // Nobody added them: they came by an invitation, or the group takes all newcomers.
+      if (event.by === SYSTEM)
+        return parts(event.users.length > 1 ? "{people} joined" : "{by} joined", {
+          by: people(event.users),
+          people: people(event.users),
+        });
       return parts("{by} added {people}", { by, people: people(event.users) });
     case "left":
       return parts("{user} left", { user });
@@ -123,6 +100,8 @@ export function changeParts(event) {
         ? parts("{user} is now called {name}", { user, name })
         : parts("{user} has no other name any more", { user });
     case "group_changed":
+      // The chat sets it when it makes a group.
+      if (event.change?.attribute?.key === "@pins") return undefined;
       if (event.change?.join) return parts("{by} changed who may join", { by });
       if (event.change?.history) return parts("{by} changed what new members read", { by });
       return event.change?.name

@@ -105,7 +105,7 @@ test("the guide's app chats", async (t) => {
 
 /** @param {import("playwright-core").Page} page @param {string} text */
 async function write(page, text) {
-  await page.getByPlaceholder("Message to").fill(text);
+  await page.getByRole("textbox", { name: "Message" }).fill(text);
   await page.keyboard.press("Enter");
 }
 

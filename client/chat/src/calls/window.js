@@ -5,7 +5,8 @@ import { focused, icon, iconButton, make, set } from "../dom.js";
 import { showUploaded } from "../faces/uploaded.js";
 import { lengthText } from "../files/labels.js";
 import { direction, language, t } from "../language.js";
-import { face, isolated, nameOf } from "../people.js";
+import { face, isolated, personName, personText } from "../people.js";
+import { personOf, withHandle } from "../person-row.js";
 import { addStyles } from "../styles.js";
 import { makeControls, toggle } from "./controls.js";
 import { makeDevices } from "./devices.js";
@@ -28,7 +29,6 @@ addStyles(css);
 
 /** Who is on the other side, and how the call stands. @param {ChatClient & { site?: any }} client */
 function makeHeading(client) {
-  const name = make("bdi", { className: "name" });
   const state = make("span", { id: "call-state" });
   const muted = make(
     "span",
@@ -36,22 +36,24 @@ function makeHeading(client) {
     icon("no-microphone", t("Their microphone is muted")),
   );
   const identity = make("small", { id: "caller-id" });
-  const names = make("div", { className: "names" }, name, identity, make("small", {}, state, muted));
+  const names = make("div", { className: "names" }, make("span"), identity, make("small", {}, state, muted));
   // Screen readers hear each phase, but not each second.
   const spoken = make("span", { className: "unseen", role: "alert" });
   const node = make("div", { className: "person" }, make("span"), names, spoken);
+  let drawn = "";
   /** @param {Call} call */
   function draw(call) {
     const { peer, phase, answeredAt, remote } = call;
-    const called = nameOf(client, peer);
-    const picture = client.getProfile(peer)?.avatar ?? "";
-    if (name.textContent !== called || node.firstChild.dataset.avatar !== picture)
-      node.firstChild.replaceWith(face(peer, called, picture));
-    set(name, "textContent", called);
     // Anybody can take the name and picture of another user, and an answer switches the camera on.
-    const mark = client.site?.markOf(peer);
-    if (!identity.firstChild) identity.append(mark || isolated(peer));
-    set(identity, "hidden", phase !== "ringing" || (!mark && called === peer));
+    const person = withHandle(personOf(client, peer));
+    if (JSON.stringify(person) !== drawn) {
+      drawn = JSON.stringify(person);
+      node.firstChild.replaceWith(face(peer, person.name, person.avatar));
+      names.firstChild.replaceWith(personName(client, peer, make("bdi", { className: "name" }, person.name)));
+      identity.replaceChildren(client.site?.markOf(peer) || isolated(person.handle));
+    }
+    set(identity, "hidden", phase !== "ringing" || !identity.textContent);
+    const called = personText(client, peer);
     const length = phase === "connected" && answeredAt && lengthText(Math.max(0, client.getServiceTime() - answeredAt));
     set(state, "textContent", length || phaseText(call));
     set(spoken, "textContent", `${called}${identity.hidden ? "" : ` (${identity.textContent})`}: ${phaseText(call)}`);
@@ -124,7 +126,7 @@ export function openWindow(client, calls, { element, only, alerts }) {
     node.dataset.phase = phase;
     client.loadProfiles([call.peer]);
     if (phase === "ringing") {
-      if (alerts.ring(call, phaseText(call), signal)) playTone(phase, signal);
+      if (alerts.ring(call, signal)) playTone(phase, signal);
     } else if (phase !== "ended") {
       addEventListener("beforeunload", (event) => event.preventDefault(), { signal });
       if (phase === "calling" && seq) playTone(phase, signal);

@@ -27,13 +27,6 @@ export const select = (options, chosen) =>
     Object.entries(options).map(([value, text]) => make("option", { value, selected: value === chosen }, text)),
   );
 
-/** The choice of whoever makes a group. The protocol's own default would let everybody in. */
-export function kindField() {
-  const { invite, open } = joinOptions();
-  const field = select({ work: invite, public: open }, "work");
-  return { node: make("label", {}, t("Who may join"), field), kind: () => field.value };
-}
-
 /**
  * @param {string} label @param {Options} options @param {string} value
  * @param {((value: string) => Promise<unknown>) | false} change false for those who may only see it
@@ -73,7 +66,7 @@ export function access(client, id) {
     /** @param {string} next */
     async function setJoin(next) {
       await change({ join: next });
-      if (finding) finding.explain(next);
+      if (finding) await finding.follow(next);
     }
     node.append(
       setting(t("Who may join"), joinOptions(), join, isAdmin && setJoin),

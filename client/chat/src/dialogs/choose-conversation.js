@@ -3,9 +3,9 @@
 
 import { make } from "../dom.js";
 import { t } from "../language.js";
-import { face, isolated, titleIn } from "../people.js";
+import { titleIn } from "../people.js";
+import { asPerson, personRow, toldApart } from "../person-row.js";
 import { fold } from "../text.js";
-import { distinctTitle } from "../titles.js";
 import { show } from "./dialogs.js";
 
 /** @import { ChatClient, Conversation } from "@campanile/client" */
@@ -23,18 +23,19 @@ export function chooseConversation(client, dialog, heading, choose) {
     dir: "auto",
   });
   const list = make("ul", { className: "people choose" });
+  let drawn = "";
 
   function draw() {
     const wanted = fold(search.value);
     const found = items
-      .map((item) => ({ ...item, title: titleIn(item), label: distinctTitle(client, item) }))
+      .map((item) => ({ ...item, title: titleIn(item) }))
       .filter(({ title, peer }) => fold(`${title}\n${peer ?? ""}`).includes(wanted));
-    const rows = found.slice(0, MOST).map((conversation) => {
-      const { id, peer, title, label, avatar } = conversation;
-      const button = make("button", { className: "person", type: "button", onclick: () => choose(conversation) });
-      button.append(face(peer ?? id, title, avatar), isolated(label));
-      return make("li", {}, button);
-    });
+    const shown = found.slice(0, MOST);
+    const people = toldApart(shown.map((one) => asPerson(client, one, one.title)));
+    if (JSON.stringify(people) === drawn) return;
+    drawn = JSON.stringify(people);
+    client.loadProfiles(shown.flatMap(({ peer }) => peer ?? []));
+    const rows = people.map((one, place) => make("li", {}, personRow(one, { onclick: () => choose(shown[place]) })));
     list.replaceChildren(...(rows.length ? rows : [make("li", { className: "hint" }, t("No person or group found."))]));
   }
 
@@ -47,4 +48,5 @@ export function chooseConversation(client, dialog, heading, choose) {
   draw();
   show(dialog, heading, search, list);
   search.focus();
+  const unsubscribe = client.subscribe(() => (list.isConnected && dialog.open ? draw() : unsubscribe()));
 }

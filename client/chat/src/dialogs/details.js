@@ -4,9 +4,11 @@ import { make, tell } from "../dom.js";
 import { pictureButtons } from "../faces/buttons.js";
 import { muteField } from "../folders/marks.js";
 import { choice, form } from "../forms.js";
+import { mayPin } from "../group-facts.js";
 import { t } from "../language.js";
 import { isLimited } from "../own-account.js";
-import { face, isolated, nameOf, standingOf, titleIn } from "../people.js";
+import { authorName, titleIn } from "../people.js";
+import { asPerson, personRow } from "../person-row.js";
 import { blocking } from "../personal/blocking.js";
 import { statusOf } from "../personal/status.js";
 import { pinText } from "../reading/pin-bar.js";
@@ -30,15 +32,12 @@ export function details(
   const group = kind === "group" ? id.slice(2) : undefined;
   const about = make("div", { className: "person large" });
   function drawAbout() {
-    const { avatar } = client.getConversation(id);
-    const title = titleIn(client.getConversation(id));
-    if (about.dataset.drawn === `${title} ${avatar}`) return;
-    about.dataset.drawn = `${title} ${avatar}`;
-    about.classList.toggle("pictured", Boolean(avatar));
-    about.replaceChildren(
-      face(peer ?? id, title, avatar),
-      make("div", {}, isolated(title), make("small", {}, group ? t("Group") : standingOf(client, peer))),
-    );
+    const conversation = client.getConversation(id);
+    const person = asPerson(client, conversation, titleIn(conversation));
+    if (about.dataset.drawn === JSON.stringify(person)) return;
+    about.dataset.drawn = JSON.stringify(person);
+    about.classList.toggle("pictured", Boolean(person.avatar));
+    about.replaceChildren(...personRow(person, { note: group ? t("Group") : person.address }).children);
   }
   drawAbout();
   const contents = [
@@ -60,14 +59,14 @@ export function details(
 
   const { description, ways } = groupInfo(client, id, { dialog, showDetails, showInvitations });
   const members = memberList(client, id, open && ((user) => open({ user })));
-  const add = async ({ user, name }) => {
+  const add = async ({ user, name, standing }) => {
     try {
       await addMember(client, id, user);
       tell(t("{name} is in the group now.", { name }));
       invite.clear();
       await members.load();
     } catch (error) {
-      tell(refusal(error));
+      tell(standing === "limited" && error.name === "forbidden" ? t("Only admins can add guests.") : refusal(error));
     }
   };
   const invite = peopleField(client, { label: t("Add a member"), choose: add, atFirst: false });
@@ -147,17 +146,15 @@ function emptyPin(client, id, seq) {
 
 async function fillPins(client, pins, id, jumpTo) {
   const { events } = await client.request({ type: "pins", conversation: id }).catch(() => ({ events: [] }));
-  const { kind, role } = client.getConversation(id) ?? {};
-  const shown = events.filter((event) => event.body || kind === "private" || role !== "member");
+  const shown = events.filter((event) => event.body || mayPin(client, id));
   if (!shown.length) return;
   const rows = shown.map((event) => {
     if (!event.body) return emptyPin(client, id, event.seq);
-    const name = event.from === client.user ? t("You") : nameOf(client, event.from);
     const said = make("span", { dir: "auto" }, pinText(client, event));
     return make(
       "button",
       { className: "quote", type: "button", onclick: () => jumpTo(event.seq) },
-      make("b", {}, isolated(name)),
+      make("b", {}, authorName(client, event.from)),
       said,
     );
   });

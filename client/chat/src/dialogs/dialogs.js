@@ -1,24 +1,19 @@
-// What dialogs are made of, and two of them: a new conversation, and what concerns the user alone.
+// What dialogs are made of, and the one about what concerns the user alone.
 
 import { myDataAddress, stays } from "../account.js";
 import { icon, make, tell } from "../dom.js";
 import { ownFace, pictureButtons } from "../faces/buttons.js";
-import { withIds } from "../finder.js";
 import { form, passwordForm, rename } from "../forms.js";
 import { t } from "../language.js";
 import { alertChoices } from "../notifications/settings.js";
-import { isLimited } from "../own-account.js";
-import { isolated, nameOf } from "../people.js";
+import { nameOf } from "../people.js";
 import { appearanceFields } from "../personal/appearance.js";
 import { blockedList } from "../personal/blocked-list.js";
 import { logoutButton } from "../personal/logout.js";
 import { shortcutList } from "../personal/shortcut-list.js";
 import { statusForm } from "../personal/status.js";
 import { allContacts } from "../relations/contacts.js";
-import { kindField } from "./access.js";
 import { withAnswer } from "./answers.js";
-import { peopleField } from "./find-people.js";
-import { foundGroups } from "./findable.js";
 
 /** Opens the dialog, or shows something else in it. */
 export function show(dialog, title, ...contents) {
@@ -60,81 +55,6 @@ export function myDataLink(client, { app, service, getToken }) {
     }
   }
   return { href, onclick: getToken && onclick };
-}
-
-/** A press on a person begins a private chat. For a group one chooses several, and a name. */
-export function newConversation(client, dialog, open) {
-  /** user → name */
-  const members = new Map();
-  const begin = (target) => {
-    dialog.close();
-    open(target);
-  };
-  const asGroup = make("input", { type: "checkbox", name: "group", onchange: () => draw() });
-  const people = peopleField(client, {
-    label: t("With whom?"),
-    browses: true,
-    isChosen: (user) => asGroup.checked && members.has(user),
-    choose({ user, name }) {
-      if (!asGroup.checked) return begin({ user });
-      if (!members.delete(user)) members.set(user, name);
-      draw();
-      people.clear();
-    },
-  });
-  const chosen = make("ul", { className: "chosen", "aria-label": t("Members") });
-  const name = make("input", {
-    name: "name",
-    required: true,
-    maxLength: 100,
-    placeholder: t("Bell ringers"),
-    dir: "auto",
-  });
-  const joining = kindField();
-  const group = form(
-    async () => begin(await client.createGroup(name.value.trim(), [...members.keys()], { kind: joining.kind() })),
-    t("Create the group"),
-    make("label", {}, t("Name of the group"), name),
-    joining.node,
-  );
-  group.className = "group";
-  const toNotes = way(() => begin({ user: client.user }), t("My notes"), make("small", {}, t("Write to yourself")));
-  const notes = make("div", { className: "ways" }, toNotes);
-
-  function draw() {
-    group.hidden = !asGroup.checked;
-    notes.hidden = asGroup.checked;
-    chosen.hidden = group.hidden || !members.size;
-    const named = withIds([...members].map(([user, name]) => ({ user, name })));
-    const chips = named.map(({ user, name, about }) => {
-      const called = about ? `${name} (${about})` : name;
-      const remove = () => {
-        members.delete(user);
-        draw();
-        people.field.focus();
-      };
-      const label = t("Leave out {name}", { name: called });
-      const button = make("button", { className: "chip", type: "button", "aria-label": label, onclick: remove });
-      button.append(isolated(called), icon("close"));
-      return make("li", {}, button);
-    });
-    chosen.replaceChildren(...chips);
-    people.draw();
-  }
-
-  draw();
-  const toGroup = !isLimited(client) && make("label", { className: "choice" }, asGroup, t("As a group"));
-  show(
-    dialog,
-    t("New conversation"),
-    chosen,
-    people.nodes,
-    foundGroups(client, people.field, begin),
-    toGroup,
-    group,
-    notes,
-  );
-  people.field.focus();
 }
 
 /** The buttons that lead to the password and to the second factor. The second one appears if the service has it. */

@@ -1,9 +1,10 @@
-// Lets one choose among people whom the service finds by name. Only people who exist are offered.
+// The picker of people, whom the service finds by name. Only people who exist are offered.
 
 import { focused, make } from "../dom.js";
-import { findPeople, makeFinder, withIds } from "../finder.js";
+import { findPeople, makeFinder } from "../finder.js";
 import { counted, t } from "../language.js";
-import { face, isolated, nameOf, SYSTEM } from "../people.js";
+import { SYSTEM } from "../people.js";
+import { personOf, personRow, toldApart } from "../person-row.js";
 import { refusal } from "../words.js";
 
 const MOST = 20;
@@ -13,7 +14,7 @@ const MOST = 20;
  * `isChosen(user)` marks those who are chosen already. Without `atFirst` the list is empty until the user types.
  * With `browses`, colleagues follow those whom one has talked with.
  */
-export function peopleField(client, { label, choose, isChosen = () => false, atFirst = true, browses = false }) {
+export function peopleField(client, { label, choose, isChosen = (_) => false, atFirst = true, browses = false }) {
   const field = make("input", {
     type: "search",
     name: "people",
@@ -35,17 +36,15 @@ export function peopleField(client, { label, choose, isChosen = () => false, atF
   const known = () => {
     if (!atFirst) return [];
     const peers = client.getConversations().items.filter(({ peer }) => peer && peer !== client.user && peer !== SYSTEM);
-    const recent = peers.slice(0, MOST).map(({ peer, avatar }) => ({ user: peer, name: nameOf(client, peer), avatar }));
-    return withIds([...recent, ...colleagues.filter(({ user }) => !recent.some((one) => one.user === user))]);
+    const found = new Map(colleagues.map((one) => [one.user, one]));
+    const recent = peers.slice(0, MOST).map(({ peer }) => found.get(peer) ?? personOf(client, peer));
+    return toldApart([...recent, ...colleagues.filter(({ user }) => !recent.some((one) => one.user === user))]);
   };
 
   function draw() {
     const rows = shown.map((person) => {
-      const { user, name, avatar, about } = person;
-      const marks = isChosen(user) ? { "aria-pressed": "true" } : {};
-      const button = make("button", { className: "person", type: "button", ...marks, onclick: () => choose(person) });
-      button.append(face(user, name, avatar), make("div", {}, isolated(name), about && make("small", {}, about)));
-      return make("li", {}, button);
+      const marks = isChosen(person.user) ? { "aria-pressed": "true" } : {};
+      return make("li", {}, personRow(person, { ...marks, onclick: () => choose(person) }));
     });
     list.replaceChildren(...rows);
     list.hidden = !rows.length;
@@ -97,7 +96,12 @@ export function peopleField(client, { label, choose, isChosen = () => false, atF
   /** An empty list is no error: the search by name still works. */
   async function browse() {
     colleagues = await findPeople(client, "").catch(() => []);
-    if (field.value.trim() || !colleagues.length) return;
+    renewKnown();
+  }
+
+  /** Colleagues and marks arrive later than the list. */
+  function renewKnown() {
+    if (field.value.trim() || JSON.stringify(known()) === JSON.stringify(shown)) return;
     const held = [...list.querySelectorAll("button")].indexOf(focused());
     shown = known();
     draw();
@@ -105,8 +109,10 @@ export function peopleField(client, { label, choose, isChosen = () => false, atF
   }
 
   shown = known();
+  client.loadProfiles(shown.map(({ user }) => user));
   draw();
   if (browses) browse();
+  const unsubscribe = client.subscribe(() => (list.closest("dialog[open]") ? renewKnown() : unsubscribe()));
   return {
     field,
     nodes: [make("label", {}, label, field), state, list],

@@ -2,12 +2,12 @@
 // Groups that are found by name: the search for them, the owner's switch, and the requests of those who want to join.
 
 import { make, tell } from "../dom.js";
-import { searchFor } from "../finder.js";
+import { foundIn, searchFor } from "../finder.js";
 import { choice } from "../forms.js";
 import { joinRefusal } from "../joining.js";
 import { counted, t } from "../language.js";
 import { isLimited } from "../own-account.js";
-import { face, isolated, nameOf } from "../people.js";
+import { personRow, toldApart } from "../person-row.js";
 import { JOINS_MOST } from "../relations/joins.js";
 import { refusal } from "../words.js";
 
@@ -78,8 +78,8 @@ function groupRow(client, { group, name, members, join, avatar, member, asked },
       else tell(joinRefusal(error));
     }
   };
-  const size = make("small", {}, counted(members, "1 member", "{count} members"));
-  return make("li", { className: "person" }, face(id, name, avatar), make("div", {}, isolated(name), size), button);
+  const note = counted(members, "1 member", "{count} members");
+  return personRow({ user: id, name, avatar }, { tag: "li", note }, button);
 }
 
 /** The owner's switch. What it does depends on who may join. @param {boolean} findable @param {string} join @param {(change: object) => Promise<unknown>} change */
@@ -96,7 +96,17 @@ export function findableSwitch(findable, join, change) {
   const box = choice(t("Let users find this group by its name"), findable, async (on) => {
     await change({ findable: on });
   });
-  return { nodes: [box, effect], explain };
+  /** A group that is opened becomes public, so it is listed. @param {string} next Who may join now. */
+  async function follow(next) {
+    if (next === "open" && !box.firstChild.checked) {
+      await change({ findable: true }).then(
+        () => Object.assign(box.firstChild, { checked: true }),
+        (error) => tell(refusal(error)),
+      );
+    }
+    explain(next);
+  }
+  return { nodes: [box, effect], follow };
 }
 
 /** @param {ChatClient} client @param {string} group */
@@ -105,11 +115,12 @@ export async function joinRequests(client, group, heading = t("Requests to join"
   const { requests } = await ask(client, { type: "join_requests", group, limit: JOINS_MOST });
   if (!requests.length) return [];
   const users = requests.map(({ user }) => user);
-  const { profiles } = await ask(client, { type: "profiles", users });
+  const { profiles, ...kinds } = await ask(client, { type: "profiles", users });
+  const profileOf = new Map(profiles.map((/** @type {{ user: string }} */ one) => [one.user, one]));
+  const found = users.map((user) => ({ user, profile: profileOf.get(user) ?? client.getProfile(user) }));
   const list = make("ul", { tabIndex: -1, "aria-label": heading });
-  const rows = requests.map(({ user, text }) => {
-    const profile = profiles.find((/** @type {{ user: string }} */ one) => one.user === user);
-    const name = profile?.name || nameOf(client, user);
+  const rows = toldApart(foundIn(client, { ...kinds, people: found })).map((person, place) => {
+    const { user, name } = person;
     const answer = (/** @type {string} */ label, /** @type {boolean} */ accept) => {
       const done = () => {
         list.focus();
@@ -120,9 +131,8 @@ export async function joinRequests(client, group, heading = t("Requests to join"
         ask(client, { type: "answer_join", group, user, accept }).then(done, (error) => tell(refusal(error)));
       return make("button", { className: "quiet", type: "button", "aria-label": `${label}: ${name}`, onclick }, label);
     };
-    const about = make("div", {}, isolated(name), text && make("small", { dir: "auto" }, text));
     const buttons = make("span", { className: "buttons" }, answer(t("Let in"), true), answer(t("Decline"), false));
-    const row = make("li", { className: "person" }, face(user, name, profile?.avatar), about, buttons);
+    const row = personRow(person, { tag: "li", note: requests[place].text }, buttons);
     return row;
   });
   list.append(...rows);

@@ -4,11 +4,11 @@
 import { make } from "../dom.js";
 import { isOn } from "../features.js";
 import { form } from "../forms.js";
+import { allows } from "../group-facts.js";
 import { t } from "../language.js";
 import { isLimited } from "../own-account.js";
 import { withAnswer } from "./answers.js";
 import { show, way } from "./dialogs.js";
-import { RANKS } from "./members.js";
 import { textField } from "./text-field.js";
 
 /** The service calls it the announcement. */
@@ -34,19 +34,13 @@ export function groupInfo(client, id, { dialog, showDetails, showInvitations }) 
   const editing = way(edit, t("Edit the description"));
   const inviting = way(() => showInvitations(id), t("Invitation links"));
   const ways = make("div", { className: "ways", hidden: true }, editing, inviting);
-  withAnswer(
-    client,
-    { type: "group", group },
-    ({ announcement = "", rights, permissions = {}, directory, dissolved }) => {
-      /** @param {string} right */
-      const allows = (right) =>
-        RANKS[client.getConversation(id).role] >= RANKS[rights?.[right]] ||
-        Object.values(permissions).some(({ may, users }) => may.includes(right) && users.includes(client.user));
-      description.textContent = announcement;
-      editing.hidden = !allows("change_info");
-      inviting.hidden = Boolean(directory) || !allows("invite") || !isOn(client, "links") || isLimited(client);
-      ways.hidden = Boolean(dissolved) || (editing.hidden && inviting.hidden);
-    },
-  );
+  withAnswer(client, { type: "group", group }, (facts) => {
+    const { announcement = "", directory, dissolved } = facts;
+    const mayInvite = allows(client, id, "invite", facts) && !isLimited(client);
+    description.textContent = announcement;
+    editing.hidden = !allows(client, id, "change_info", facts);
+    inviting.hidden = Boolean(directory) || !mayInvite || !isOn(client, "links");
+    ways.hidden = Boolean(dissolved) || (editing.hidden && inviting.hidden);
+  });
   return { description, ways };
 }

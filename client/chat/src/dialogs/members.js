@@ -2,9 +2,9 @@
 // The members of a group. A press on one begins a private chat; the owner and the admins manage the others.
 
 import { focused, iconButton, make, tell } from "../dom.js";
-import { withIds } from "../finder.js";
+import { RANKS } from "../group-facts.js";
 import { t } from "../language.js";
-import { face, isolated, nameOf, standingOf } from "../people.js";
+import { labelOf, personOf, personRow, toldApart } from "../person-row.js";
 import { statusOf } from "../personal/status.js";
 import { refusal } from "../words.js";
 
@@ -12,8 +12,6 @@ import { refusal } from "../words.js";
 /** @typedef {{ user: string, role: string, nickname?: string }} Member */
 
 const PAGE = 100;
-/** @type {{ [role: string]: number }} */
-export const RANKS = { owner: 2, admin: 1, member: 0 };
 
 /** What cannot be taken back takes two presses. @param {string} label @param {string} question @param {() => unknown} act */
 export function twoSteps(label, question, act) {
@@ -105,26 +103,13 @@ export function memberList(client, id, chatWith) {
     );
   }
 
-  /** @param {Member & { name: string, about: string }} member @param {string} own the user's role */
+  /** @param {Member & import("../person-row.js").Person} member @param {string} own the user's role */
   function row(member, own) {
-    const { user, role, name } = member;
+    const { user, role } = member;
     const isOther = user !== client.user;
-    const about = [
-      member.about,
-      standingOf(client, user),
-      role !== "member" && t(role),
-      !isOther && t("you"),
-      statusOf(client, user),
-    ]
-      .filter(Boolean)
-      .join(" · ");
-    const contents = [
-      face(user, name, client.getProfile(user)?.avatar),
-      make("div", {}, isolated(name), make("small", {}, about)),
-    ];
-    const press = isOther &&
-      chatWith && { type: "button", title: t("Begin a private chat"), onclick: () => chatWith(user) };
-    const manage = t("Manage {name}", { name: member.about ? `${name} (${user})` : name });
+    const notes = [role !== "member" && t(role), !isOther && t("you"), statusOf(client, user)];
+    const press = isOther && chatWith && { title: t("Begin a private chat"), onclick: () => chatWith(user) };
+    const manage = t("Manage {name}", { name: labelOf(member) });
     const toggle = () => {
       managed = managed === user ? undefined : user;
       draw();
@@ -132,7 +117,7 @@ export function memberList(client, id, chatWith) {
     return make(
       "li",
       { "data-user": user },
-      make(press ? "button" : "div", { className: "person", ...press }, contents),
+      personRow(member, { note: notes.filter(Boolean).join(" · "), ...press }),
       RANKS[own] > RANKS[role] &&
         (!isFixed || own === "owner") &&
         iconButton("more", manage, { "aria-expanded": `${managed === user}`, onclick: toggle }),
@@ -144,22 +129,17 @@ export function memberList(client, id, chatWith) {
   function draw() {
     // The reason why there is no list stays.
     if (!members.length) return;
-    const named = members.map((member) => ({ ...member, name: member.nickname ?? nameOf(client, member.user) }));
+    const named = members.map((member) => {
+      const person = personOf(client, member.user);
+      return { ...member, ...person, name: member.nickname ?? person.name };
+    });
     const { role } = client.getConversation(id);
-    const avatars = members.map(({ user }) => client.getProfile(user)?.avatar);
-    const shown = JSON.stringify([
-      named,
-      avatars,
-      members.map(({ user }) => [statusOf(client, user), standingOf(client, user)]),
-      managed,
-      role,
-      isFixed,
-    ]);
+    const shown = JSON.stringify([named, members.map(({ user }) => statusOf(client, user)), managed, role, isFixed]);
     if (shown === drawn) return;
     drawn = shown;
     const held = node.contains(focused()) && focused();
     named.sort((a, b) => RANKS[b.role] - RANKS[a.role] || a.name.localeCompare(b.name));
-    const rows = withIds(named).map((/** @type {any} */ member) => row(member, role));
+    const rows = toldApart(named).map((member) => row(member, role));
     const more = make("button", { className: "link", type: "button", onclick: () => load(members) }, t("Show more"));
     node.replaceChildren(...rows, hasMore ? make("li", {}, more) : "");
     if (!held) return;

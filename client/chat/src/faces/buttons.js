@@ -3,7 +3,8 @@
 
 import { make, tell } from "../dom.js";
 import { t } from "../language.js";
-import { face, isolated, nameOf } from "../people.js";
+import { accountOf } from "../own-account.js";
+import { personOf, personRow } from "../person-row.js";
 import { refusal } from "../words.js";
 
 /** @import { ChatClient, Pictures } from "@campanile/client" */
@@ -35,17 +36,16 @@ export function pictureButtons(pictures, group, other) {
   return make("div", { className: "buttons picture-buttons" }, choose, other, remove);
 }
 
-/** The user's face and name, up to date while the dialog shows them. @param {ChatClient} client @param {boolean} showsId */
-export function ownFace(client, showsId) {
+/** The user's face and name, up to date while the dialog shows them. @param {ChatClient} client @param {boolean} showsLogin */
+export function ownFace(client, showsLogin) {
   const node = make("div", { className: "person large" });
   function draw() {
-    const name = nameOf(client, client.user);
-    const avatar = client.getProfile(client.user)?.avatar;
-    if (node.dataset.drawn === `${name} ${avatar}`) return;
-    node.dataset.drawn = `${name} ${avatar}`;
-    node.classList.toggle("pictured", Boolean(avatar));
-    const names = make("div", {}, isolated(name), showsId && make("small", {}, client.user));
-    node.replaceChildren(face(client.user, name, avatar), names);
+    const login = accountOf(client).mail_address ?? client.user;
+    const person = { ...personOf(client, client.user), handle: showsLogin ? login : "" };
+    if (node.dataset.drawn === JSON.stringify(person)) return;
+    node.dataset.drawn = JSON.stringify(person);
+    node.classList.toggle("pictured", Boolean(person.avatar));
+    node.replaceChildren(...personRow(person).children);
   }
   const unsubscribe = client.subscribe(() => (node.closest("dialog[open]") ? draw() : unsubscribe()));
   draw();

@@ -2,7 +2,7 @@
 
 import { icon, make, set, tell } from "../dom.js";
 import { direction, t } from "../language.js";
-import { isolated, nameOf } from "../people.js";
+import { authorName } from "../people.js";
 import { addStyles } from "../styles.js";
 import { inFull } from "../time.js";
 import { refusal } from "../words.js";
@@ -67,8 +67,7 @@ export function makeViewer(client, dialog, { ownsHistory, signal }) {
   function show(wanted) {
     message = wanted;
     dialog.classList.remove("zoomed");
-    const name = message.from === client.user ? t("You") : nameOf(client, message.from);
-    about.replaceChildren(make("strong", {}, isolated(name)), make("span", {}, inFull(message.time)));
+    about.replaceChildren(make("strong", {}, authorName(client, message.from)), make("span", {}, inFull(message.time)));
     set(caption, "textContent", message.body?.text ?? "");
     const film = message.attachment.kind === "video";
     stage.replaceChildren(film ? filmOf(message) : pictureOf(message));

@@ -12,9 +12,11 @@ import { filterOf, isInPart, isShelf, unreadByPart } from "./parts.js";
 
 /** A longer list needs the filter for what is unread. */
 const LONG = 20;
+/** A chat is drawn once a minute anyway, so a later end of a mute needs no timer yet. */
+const SOON_MS = 120_000;
 
-/** Returns what draws them. @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "stored" | "list" | "signal">} chat */
-export function makeTabs(client, { at, stored, list, signal }) {
+/** Returns what draws them. @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "stored" | "list" | "redraw" | "signal">} chat */
+export function makeTabs(client, { at, stored, list, redraw, signal }) {
   /** What the user chose. A folder may not be known yet, or be gone. @type {string} */
   let wanted = stored.get("part") ?? "main";
   let shown = "main";
@@ -23,6 +25,9 @@ export function makeTabs(client, { at, stored, list, signal }) {
   /** @type {unknown[]} */
   let seen = [];
   let drawn = "";
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  let muteTimer;
+  signal.addEventListener("abort", () => clearTimeout(muteTimer));
 
   const tabs = make("div");
   const manage = iconButton("folder", t("Edit folders"), { "aria-haspopup": "dialog" });
@@ -50,8 +55,11 @@ export function makeTabs(client, { at, stored, list, signal }) {
     const elsewhere = client.getUnreadElsewhere?.();
     const all = [...items, ...(elsewhere ?? [])];
     // A mute ends without a word from the service.
-    const muted = all.filter(({ mutedUntil }) => mutedUntil > Date.now()).length;
-    const now = [items, elsewhere, folders, isOffered, wanted, muted, list.isEmpty()];
+    const waits = all.map(({ mutedUntil }) => mutedUntil - Date.now()).filter((wait) => wait > 0);
+    const soon = waits.filter((wait) => wait < SOON_MS);
+    clearTimeout(muteTimer);
+    if (soon.length) muteTimer = setTimeout(redraw, Math.min(...soon));
+    const now = [items, elsewhere, folders, isOffered, wanted, waits.length, list.isEmpty()];
     if (now.every((value, place) => value === seen[place])) return;
     seen = now;
     const exists = isShelf(wanted) || wanted === "unread" || folders.some(({ id }) => id === wanted);

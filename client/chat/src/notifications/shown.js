@@ -69,12 +69,12 @@ export function makeShown(client, { registration, hasBadge, show, signal }) {
       (await all()).some(
         ({ tag, data }) => !tag.startsWith("call:") && data?.conversation === conversation && data.seq >= seq,
       ),
-    /** Phones show only a worker's notifications. @param {string} title @param {NotificationOptions & { tag: string }} options */
-    async add(title, options) {
+    /** Phones show only a worker's notifications. @param {NotificationOptions & { title: string }} notification */
+    async add({ title, ...options }) {
       const worker = registration();
       if (worker) return inTurn(() => worker.showNotification(title, options)).then(tidySoon);
       const note = new Notification(title, options);
-      own.set(options.tag, note);
+      own.set(options.tag ?? "", note);
       note.onclick = () => {
         window.focus();
         show(options.data);

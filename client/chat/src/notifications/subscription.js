@@ -15,7 +15,9 @@ import { SITE_LINK } from "./wording.js";
 const RENEW_MS = 3_600_000;
 const LOGGED_OUT = ["logged_out", "device_logged_out", "account_erasing", "user_erased"];
 
-const words = () => ({
+/** What notifications say, in the user's language. A service worker has no translations of its own. */
+export const notificationWords = () => ({
+  authorInGroup: t("{name} in {title}", { name: "{name}", title: "{title}" }),
   chat: t("Chat"),
   system: t("Notices"),
   message: t("New message"),
@@ -84,7 +86,7 @@ export function makeSubscription(client, { script, account, settings, show, sign
       await forgetRecipients(isOwn);
     } else if (connection.status !== "closed") {
       const page = isWholePage ? `${who.service}?app=${who.app}` : location.href.split("#")[0];
-      registration = await claim(script, { ...who, page, words: words(), language, sound, quiet });
+      registration = await claim(script, { ...who, page, words: notificationWords(), language, sound, quiet });
     }
     return wasOn || notifications;
   }

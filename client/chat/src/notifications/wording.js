@@ -1,6 +1,7 @@
 // @ts-check
-// What a push becomes on the screen, and where a click on it leads.
+// What a push, or a message to a page that nobody looks at, becomes on the screen, and where a click on it leads.
 
+import { notificationOf as usualNotification } from "../../../js/src/worker.js";
 import { isQuiet } from "./quiet.js";
 
 /** @import { PushContent } from "@campanile/client/worker" */
@@ -18,20 +19,35 @@ function callWord({ state, video, reason }) {
   return /missed|cancelled|busy/.test(`${reason}`) ? "missedCall" : "call";
 }
 
-/** @param {PushContent} content @param {Recipient} recipient @param {Date} now @param {Notified[]} shown */
-export function notificationOf(content, { words, language, service, isWholePage, sound, quiet }, now, shown) {
-  const { type, conversation, thread, seq, from, name, text, call } = content;
+/** @param {PushContent} content @param {Recipient["words"]} words */
+function titleOf({ from, name = from, group }, words) {
+  const author = from === "system" ? words.system : name;
+  if (!author || !group) return author ?? group ?? words.chat;
+  // A page of an earlier version has left no such sentence.
+  const sentence = words.authorInGroup ?? "{name} · {title}";
+  return sentence.replace(/\{(name|title)\}/g, (_, value) => (value === "name" ? author : group));
+}
+
+/**
+ * @param {PushContent & { reminder?: string }} content The open page knows better what a notice reminds of.
+ * @param {Pick<Recipient, "words" | "language" | "service" | "isWholePage" | "sound" | "quiet">} recipient
+ * @param {Date} now @param {Notified[]} shown
+ */
+export function notificationOf(content, { words, language, service, isWholePage, sound, quiet }, now, shown = []) {
+  const { type, conversation, thread, seq, text, call, reminder } = content;
   const rings = call?.state === "ringing";
-  const withoutText = conversation?.startsWith("g:") ? words.inGroup : words.message;
+  const withoutText = conversation?.startsWith("g:") && !content.group ? words.inGroup : words.message;
   // The open page may have told of it before its connection broke.
   const isKnown = seq && !call && shown.some((one) => one?.conversation === conversation && one.seq === seq);
   return {
-    title: from === "system" ? words.system : (name ?? from ?? words.chat),
-    body: type === "message" ? (text ?? withoutText) : (words[type] ?? words.message),
+    ...usualNotification(content),
+    title: titleOf(content, words),
+    body: type === "message" ? text || withoutText : (words[type] ?? words.message),
     ...(call && { body: words[callWord(call)] ?? text }),
     lang: language,
     ...(content.later_id && text?.startsWith("⏰") && { title: words.reminder, body: noteIn(text) }),
     ...(content.later_id && text?.startsWith("⚠") && { title: words.unsent, body: noteIn(text) }),
+    ...(reminder && { title: words.reminder, body: reminder }),
     ...(isWholePage && { icon: `${service}icons/192.png`, badge: `${service}icons/badge.png` }),
     data: { conversation, thread, seq },
     ...((isKnown || !(sound || rings) || isQuiet(quiet, now)) && { silent: true, renotify: false }),

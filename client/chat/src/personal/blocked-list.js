@@ -3,6 +3,7 @@
 
 import { focused, make, tell } from "../dom.js";
 import { t } from "../language.js";
+import { personLines, personOf, withHandle } from "../person-row.js";
 import { refusal } from "../words.js";
 
 /** @import { ChatClient } from "@campanile/client" */
@@ -25,15 +26,12 @@ export function blockedList(client) {
   const list = make("ul", { className: "blocked", tabIndex: -1 });
   let drawn = "";
   function draw() {
-    const people = blockedBy(client).map((user) => ({ user, name: client.getProfile(user)?.name || user }));
+    const people = blockedBy(client).map((user) => withHandle(personOf(client, user)));
     if (JSON.stringify(people) === drawn) return;
     drawn = JSON.stringify(people);
     client.loadProfiles(people.map(({ user }) => user));
     if (list.contains(focused())) list.focus();
-    const rows = people.map(({ user, name }) => {
-      const who = make("div", {}, make("bdi", {}, name), name !== user && make("small", {}, user));
-      return make("li", {}, who, unblockButton(client, user, name));
-    });
+    const rows = people.map((one) => make("li", {}, personLines(one), unblockButton(client, one.user, one.name)));
     list.replaceChildren(...(rows.length ? rows : [make("li", {}, t("You have blocked nobody."))]));
   }
   draw();

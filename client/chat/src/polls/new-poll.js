@@ -3,7 +3,7 @@
 
 import { show } from "../dialogs/dialogs.js";
 import { textField } from "../dialogs/text-field.js";
-import { iconButton, make, set } from "../dom.js";
+import { iconButton, make, set, tell } from "../dom.js";
 import { isOn } from "../features.js";
 import { form } from "../forms.js";
 import { locale, t } from "../language.js";
@@ -24,16 +24,19 @@ const LIVES = [
   { count: 1, unit: "week", ms: 168 * HOUR_MS },
 ];
 
-/** @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "opened" | "conversation" | "signal">} chat */
-export function offerPolls(client, { at, opened, conversation, signal }) {
+/** @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "opened" | "conversation" | "signal">} chat @param {ReturnType<typeof import("../members.js").makeMembers>} members */
+export function offerPolls(client, { at, opened, conversation, signal }, members) {
   const dialog = at("dialog");
   const button = iconButton("poll", t("New poll"), { id: "new-poll", "aria-haspopup": "dialog" });
   button.onclick = () => {
     const id = opened.id();
     if (!id) return;
-    const fields = pollForm((body) => {
+    const fields = pollForm(async (body) => {
       dialog.close();
-      client.send(id, body);
+      const named = members.mentionedIn(fields.elements.question.value);
+      if (named?.search) await named.search;
+      client.send(id, body, { mentions: named?.mentions });
+      if (named?.notice) tell(named.notice);
       conversation.wrote();
     });
     show(dialog, t("New poll"), fields);

@@ -3,11 +3,11 @@
 
 import { show } from "../dialogs/dialogs.js";
 import { make } from "../dom.js";
-import { withIds } from "../finder.js";
 import { answerLine, run } from "../forms.js";
 import { t } from "../language.js";
 import { isOnline, OFFLINE } from "../offline.js";
-import { face, isolated, nameOf } from "../people.js";
+import { isolated } from "../people.js";
+import { personOf, personRow, toldApart } from "../person-row.js";
 import { votesText } from "./card.js";
 
 /** @import { ChatClient, Message, Poll, PollVotes } from "@campanile/client" */
@@ -38,24 +38,19 @@ export function showVotes(client, dialog, message) {
 
   /** Names arrive later than the votes. */
   function draw() {
-    const named = votes.map((vote) => ({ ...vote, name: nameOf(client, vote.user) }));
+    const named = votes.map((vote) => ({ ...vote, ...personOf(client, vote.user) }));
     const shown = JSON.stringify([named, poll.counts]);
     if (shown === drawn) return;
     drawn = shown;
-    /** @type {(typeof named[0] & { about: string })[]} */
-    const people = withIds(named.sort((a, b) => a.name.localeCompare(b.name)));
+    const people = toldApart(named.sort((a, b) => a.name.localeCompare(b.name)));
     const sections = poll.options.map((text, place) => {
-      const rows = people.filter(({ choices }) => choices.includes(place)).map(row);
+      const rows = people
+        .filter(({ choices }) => choices.includes(place))
+        .map((voter) => personRow(voter, { tag: "li" }));
       const head = make("h3", {}, isolated(text), make("small", {}, votesText(poll.counts[place])));
       return make("div", {}, head, rows.length > 0 && make("ul", {}, rows));
     });
     box.replaceChildren(...sections);
-  }
-
-  /** @param {{ user: string, name: string, about: string }} voter */
-  function row({ user, name, about }) {
-    const names = make("div", {}, isolated(name), about && make("small", {}, about));
-    return make("li", { className: "person" }, face(user, name, client.getProfile(user)?.avatar), names);
   }
 
   draw();

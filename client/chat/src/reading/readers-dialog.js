@@ -3,9 +3,9 @@
 
 import { show } from "../dialogs/dialogs.js";
 import { make } from "../dom.js";
-import { withIds } from "../finder.js";
+import { appsIn } from "../group-facts.js";
 import { t } from "../language.js";
-import { face, isolated, nameOf } from "../people.js";
+import { personOf, personRow, toldApart } from "../person-row.js";
 import { refusal } from "../words.js";
 import { loadReaders } from "./readers.js";
 
@@ -25,7 +25,8 @@ export function showReaders(client, dialog, message) {
     more.disabled = true;
     try {
       const { users: found, count, next } = await loadReaders(client, message, after);
-      const total = Math.max(count, client.getConversation(message.conversation).members - 1);
+      const { id, members } = client.getConversation(message.conversation);
+      const total = Math.max(count, members - appsIn(client, id) - 1);
       summary.textContent = count ? t("Read by {count} of {total}", { count, total }) : t("No read receipts yet.");
       users.push(...found);
       client.loadProfiles(found);
@@ -41,18 +42,11 @@ export function showReaders(client, dialog, message) {
 
   /** Names arrive later than the list. */
   function draw() {
-    const people = users.map((user) => ({ user, name: nameOf(client, user), avatar: client.getProfile(user)?.avatar }));
+    const people = users.map((user) => personOf(client, user));
     if (JSON.stringify(people) === drawn) return;
     drawn = JSON.stringify(people);
     people.sort((a, b) => a.name.localeCompare(b.name));
-    const rows = withIds(people).map((/** @type {any} */ { user, name, avatar, about }) =>
-      make(
-        "li",
-        { className: "person" },
-        face(user, name, avatar),
-        make("div", {}, isolated(name), about && make("small", {}, about)),
-      ),
-    );
+    const rows = toldApart(people).map((person) => personRow(person, { tag: "li" }));
     list.replaceChildren(...rows);
     list.hidden = !rows.length;
   }

@@ -4,7 +4,8 @@
 import { twoSteps } from "../dialogs/members.js";
 import { focused, make, tell } from "../dom.js";
 import { t } from "../language.js";
-import { face, isDeactivated, isolated, nameOf, SYSTEM } from "../people.js";
+import { isDeactivated, nameOf, SYSTEM } from "../people.js";
+import { personOf, personRow, withHandle } from "../person-row.js";
 import { blockedBy } from "../personal/blocked-list.js";
 import { DELETED_USER, refusal } from "../words.js";
 
@@ -76,19 +77,8 @@ export const contactChoice = (client, user) =>
 
 /** @param {ChatClient} client @param {Contact} contact */
 function row(client, { user, state, text }) {
-  const name = nameOf(client, user);
-  // Anybody can take the name and picture of another user.
-  const about = [
-    name !== user && make("small", {}, user),
-    state === "asking" && text && make("small", { dir: "auto" }, text),
-  ];
-  return make(
-    "li",
-    { className: "person" },
-    face(user, name, client.getProfile(user)?.avatar),
-    make("div", {}, isolated(name), about),
-    make("span", { className: "buttons" }, contactButtons(client, user)),
-  );
+  const buttons = make("span", { className: "buttons" }, contactButtons(client, user));
+  return personRow(withHandle(personOf(client, user)), { tag: "li", note: state === "asking" && text }, buttons);
 }
 
 /** @param {ChatClient} client @param {(contact: Contact) => boolean} isShown @param {string} none what an empty list says */
@@ -99,7 +89,7 @@ export function contactList(client, isShown, none) {
     client.loadProfiles(all.map(({ user }) => user));
     return all.length ? all.map((one) => row(client, one)) : [make("li", { className: "hint" }, none)];
   }
-  const read = () => shown().map((one) => [one, client.getProfile(one.user)]);
+  const read = () => shown().map((one) => [one, personOf(client, one.user)]);
   return following(client, make("ul", { className: "contacts" }), read, rows);
 }
 

@@ -5,7 +5,8 @@ import { show } from "../dialogs/dialogs.js";
 import { make } from "../dom.js";
 import { isOn } from "../features.js";
 import { t } from "../language.js";
-import { face, isDeactivated, isolated, nameOf, SYSTEM, standingOf } from "../people.js";
+import { isDeactivated, SYSTEM } from "../people.js";
+import { personOf, personRow, withHandle } from "../person-row.js";
 import { statusOf } from "../personal/status.js";
 import { DELETED_USER } from "../words.js";
 import { contactChoice, following } from "./contacts.js";
@@ -22,18 +23,14 @@ export function makePerson(client, { at, only, open }) {
   function showPerson(user) {
     client.loadProfiles([user], { fresh: true });
     function contents() {
-      const name = nameOf(client, user);
-      // Names are not unique.
-      const about = make("small", {}, [name !== user && user, standingOf(client, user)].filter(Boolean).join(" · "));
-      const picture = face(user, name, client.getProfile(user)?.avatar);
       const write = { className: "main", type: "button", onclick: () => open({ user }) };
       return [
-        make("div", { className: "person large" }, picture, make("div", {}, isolated(name), about)),
+        personRow(withHandle(personOf(client, user)), { className: "person large" }),
         make("p", { className: "description", dir: "auto" }, statusOf(client, user)),
         only || isDeactivated(client, user) ? "" : make("button", write, t("Write a message")),
       ];
     }
-    const read = () => [client.getProfile(user), standingOf(client, user)];
+    const read = () => [client.getProfile(user), personOf(client, user)];
     const card = following(client, make("div", { className: "person-card" }), read, contents);
     show(at("dialog"), t("Details"), card, contactChoice(client, user));
   }

@@ -1,9 +1,9 @@
 // @ts-check
-// How the user stands with other people: contacts, requests, deactivated accounts and mutes. A bar at the message field says what matters there.
+// How the user stands with other people: contacts, requests, guests, deactivated accounts and mutes. A bar at the message field says what matters there.
 
 import { focused, make } from "../dom.js";
 import { number, parts, t } from "../language.js";
-import { isDeactivated, isolated, nameOf } from "../people.js";
+import { isDeactivated, personName } from "../people.js";
 import { addStyles } from "../styles.js";
 import { inFull } from "../time.js";
 import { canAsk, contactButtons, contactWith } from "./contacts.js";
@@ -17,8 +17,8 @@ import { makeRequests } from "./requests.js";
 
 addStyles(css);
 
-/** @param {ChatClient} client @param {Chat} chat */
-export function makeRelations(client, chat) {
+/** @param {ChatClient} client @param {Chat} chat @param {() => boolean} hasGuests The open group has. */
+export function makeRelations(client, chat, hasGuests) {
   const { opened, signal } = chat;
   const requests = makeRequests(client, chat, draw);
   const person = makePerson(client, chat);
@@ -39,7 +39,7 @@ export function makeRelations(client, chat) {
   /** @param {string} user */
   function aboutContact(user) {
     const { state, text } = contactWith(client, user) ?? {};
-    const name = isolated(nameOf(client, user));
+    const name = personName(client, user);
     const isRefused = refusedBy(client, user).length > 0;
     if (state === "asking")
       return status(parts("{name} asks to become your contact.", { name }), text && make("q", { dir: "auto" }, text));
@@ -106,6 +106,7 @@ export function makeRelations(client, chat) {
     /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose">} parts */
     extend(parts) {
       person.listen(parts);
+      addBar(parts, "guests-bar", () => (hasGuests() ? [status(t("Guests can read this group."))] : []));
       addBar(parts, "blocked-bar", () => {
         const sentence = whyClosed();
         return sentence ? [status(sentence)] : [];

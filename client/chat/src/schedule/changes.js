@@ -2,10 +2,10 @@
 // The dialogs that change a scheduled message, a reminder, or the note at a saved message.
 
 import { show } from "../dialogs/dialogs.js";
-import { make } from "../dom.js";
+import { make, tell } from "../dom.js";
 import { form } from "../forms.js";
 import { t } from "../language.js";
-import { ALL, findMentions, findNamed } from "../mentions.js";
+import { findNamed, mentionedIn } from "../mentioning.js";
 import { mentioned, nameOf } from "../people.js";
 import { refusal } from "../words.js";
 import { quoteOf } from "./quotes.js";
@@ -14,30 +14,29 @@ import { askWhen, noteField, whileOnline } from "./when.js";
 /** @import { ChatClient, Later, LaterItem, Saved, SavedMessage } from "@campanile/client" */
 /** @typedef {{ dialog: HTMLDialogElement, done: () => void }} Place */
 
-/** The members of a larger group are also searched on the service. */
+/** An older service cannot search the members, and gives so many at once. */
 const PAGE = 500;
 
 /** The mentions follow the text. Those that no text has named stay. @param {ChatClient} client @param {any} item @param {string} text */
 export async function newMentions(client, { conversation, message }, text) {
-  const people = mentioned(client, message);
-  if (conversation.startsWith("g:") && /[@＠]/.test(text)) {
+  if (!conversation.startsWith("g:")) return { mentions: undefined, notice: "" };
+  const { users: picked = [], all = false } = message.mentions ?? {};
+  const people = mentioned(client, { mentions: { users: picked } });
+  const read = (/** @type {string} */ words, isWhole = true) =>
+    mentionedIn(client, conversation, words, { people, picked, isWhole });
+  const before = read(message.text).mentions;
+  const { unsure } = read(text, false);
+  if (unsure.length && client.supports("memberSearch")) people.push(...(await findNamed(client, conversation, unsure)));
+  else if (unsure.length) {
     /** @type {any} */
     const answer = await client.request({ type: "members", group: conversation.slice(2), limit: PAGE });
     for (const { user } of answer.members) people.push({ user, name: nameOf(client, user) });
-    if (answer.members.length >= PAGE && client.supports("memberSearch"))
-      people.push(...(await findNamed(client, conversation.slice(2), text)));
-    people.push(ALL);
   }
-  const [before, now] = [message.text, text].map((words) =>
-    findMentions(words, people).map(({ person }) => person.user),
-  );
-  if (String(before) === String(now)) return undefined;
-  const unnamed = mentioned(client, message)
-    .map((/** @type {{ user: string }} */ { user }) => user)
-    .filter((/** @type {string} */ user) => !before.includes(user));
-  const users = new Set([...unnamed, ...now]);
-  const all = users.delete(ALL.user);
-  return { users: [...users], all };
+  const { mentions: now, notice } = read(text);
+  if (JSON.stringify(before) === JSON.stringify(now)) return { mentions: undefined, notice };
+  const unnamed = picked.filter((/** @type {string} */ user) => !before?.users.includes(user));
+  const users = [...new Set([...unnamed, ...(now?.users ?? [])])];
+  return { mentions: { users, all: Boolean(now?.all || (all && !before?.all)) }, notice };
 }
 
 /** @param {ChatClient} client @param {Later} later @param {LaterItem} item @param {Place} place */
@@ -59,9 +58,10 @@ export function changeItem(client, later, item, { dialog, done }) {
     async take(when) {
       const words = text ? text.value.trim() : undefined;
       if (words === "") throw { sentence: t("Write a message.") };
-      const mentions = words ? await newMentions(client, item, words) : undefined;
+      const { mentions, notice } = words ? await newMentions(client, item, words) : {};
       await later.change(item, { when, text: words, mentions, note: note ? note.value.trim() : undefined });
       done();
+      if (notice) tell(notice);
     },
   });
 }

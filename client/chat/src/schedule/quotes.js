@@ -4,7 +4,7 @@
 import { make } from "../dom.js";
 import { t } from "../language.js";
 import { fileIcon, inShort } from "../message.js";
-import { isolated, nameOf } from "../people.js";
+import { authorName, personText } from "../people.js";
 import { titleOf } from "../titles.js";
 import { refusal } from "../words.js";
 
@@ -14,11 +14,10 @@ import { refusal } from "../words.js";
 /** A button if there is an `onclick`. @param {ChatClient} client @param {Message | undefined} message @param {() => void} [onclick] */
 export function quoteOf(client, message, onclick) {
   if (!message) return make("p", { className: "hint" }, t("This message is no longer here."));
-  const name = message.from === client.user ? t("You") : nameOf(client, message.from);
   return make(
     onclick ? "button" : "div",
     { className: "quote", type: onclick && "button", onclick },
-    message.seq !== undefined && make("b", {}, isolated(name)),
+    message.seq !== undefined && make("b", {}, authorName(client, message.from)),
     make("span", { dir: "auto" }, fileIcon(message), inShort(client, message)),
   );
 }
@@ -30,7 +29,7 @@ export const noteOf = ({ note }) => note && make("p", { className: "own-note", d
 export function namesIn(client, { conversation, message }) {
   const users = message ? [message.from, ...(message.mentions?.users ?? [])] : [];
   client.loadProfiles(users);
-  return [titleOf(client, conversation), ...users.map((user) => nameOf(client, user))].join();
+  return [titleOf(client, conversation), ...users.map((user) => personText(client, user))].join();
 }
 
 /** @param {LaterItem} item */

@@ -7,7 +7,7 @@ import { peopleField } from "../dialogs/find-people.js";
 import { icon, iconButton, make } from "../dom.js";
 import { form } from "../forms.js";
 import { locale, parts, t } from "../language.js";
-import { isolated } from "../people.js";
+import { isolated, marked } from "../people.js";
 import { titleOf } from "../titles.js";
 
 /** @import { ChatClient, SearchQuery } from "@campanile/client" */
@@ -86,8 +86,8 @@ const quick = (label, onclick) => make("button", { className: "quiet", type: "bu
 function choosePerson(client, dialog, take) {
   const people = peopleField(client, {
     label: t("Person"),
-    choose: (/** @type {{ user: string, name: string }} */ { user, name }) =>
-      take({ query: { from: user }, label: parts("From {name}", { name: isolated(name) }) }),
+    choose: (/** @type {import("../person-row.js").Person} */ { user, name, standing }) =>
+      take({ query: { from: user }, label: parts("From {name}", { name: marked(isolated(name), standing) }) }),
   });
   const own = quick(t("From me"), () => take({ query: { from: client.user }, label: t("From me") }));
   show(dialog, t("Messages from"), people.nodes, make("div", { className: "buttons" }, own));

@@ -6,7 +6,7 @@ import { make } from "../dom.js";
 import { form } from "../forms.js";
 import { counted, t } from "../language.js";
 import { isLimited } from "../own-account.js";
-import { face, isolated } from "../people.js";
+import { personRow } from "../person-row.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 /** @typedef {import("../dialogs/findable.js").Found} Group */
@@ -36,12 +36,8 @@ export function joinLabel({ join, asked }) {
 
 /** The others see who joins, so a press on a row only asks. @param {ChatClient} client @param {HTMLDialogElement} dialog @param {Group} group @param {() => void} joined */
 export function offerToJoin(client, dialog, group, joined) {
-  const about = make(
-    "div",
-    { className: "person large" },
-    face(`g:${group.group}`, group.name, group.avatar),
-    make("div", {}, isolated(group.name), make("small", {}, memberCount(group))),
-  );
+  const shown = { user: `g:${group.group}`, name: group.name, avatar: group.avatar };
+  const about = personRow(shown, { className: "person large", note: memberCount(group) });
   const waiting = make(
     "p",
     { role: "status", tabIndex: -1 },

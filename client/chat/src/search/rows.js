@@ -5,7 +5,7 @@ import { make } from "../dom.js";
 import { t } from "../language.js";
 import { isolatedTitle, lines } from "../list.js";
 import { fileIcon, inShort } from "../message.js";
-import { face, isolated, nameOf, titleIn } from "../people.js";
+import { authorName, face, isolated, marked, personName, titleIn } from "../people.js";
 import { shortTime } from "../time.js";
 import { titleOf } from "../titles.js";
 import { joinLabel, memberCount } from "./groups.js";
@@ -18,23 +18,20 @@ const line = (/** @type {any[]} */ ...children) => make("span", { className: "li
 /** @param {SearchHit["parts"]} parts */
 export const partNodes = (parts) => parts.map(({ text, marked }) => (marked ? make("mark", {}, text) : text));
 
-/** @param {string} name @param {(string | undefined)[]} about */
+/** @param {Node} name @param {(string | undefined)[]} about */
 const named = (name, about) =>
-  lines(
-    line(isolatedTitle(name)),
-    line(make("span", { className: "last" }, isolated(about.filter(Boolean).join(" · ")))),
-  );
+  lines(line(name), line(make("span", { className: "last" }, isolated(about.filter(Boolean).join(" · ")))));
 
-/** @param {{ user: string, name: string, avatar?: string, about: string }} person */
-export const foundPerson = ({ user, name, avatar, about }) => [
+/** @param {import("../person-row.js").Person} person */
+export const foundPerson = ({ user, name, avatar, standing, handle }) => [
   face(user, name, avatar),
-  named(name, [t("Begin a private chat"), about]),
+  named(marked(isolatedTitle(name), standing), [handle, t("Begin a private chat")]),
 ];
 
 /** @param {import("./groups.js").Group} group */
 export const foundGroup = (group) => [
   face(`g:${group.group}`, group.name, group.avatar),
-  named(group.name, [joinLabel(group), memberCount(group)]),
+  named(isolatedTitle(group.name), [joinLabel(group), memberCount(group)]),
 ];
 
 /** @param {ChatClient} client @param {SearchHit} hit @param {number} now */
@@ -42,13 +39,16 @@ export function foundMessage(client, { message, parts }, now) {
   const conversation = client.getConversation(message.conversation);
   const { avatar, peer } = conversation;
   const title = titleOf(client, message.conversation);
-  const author = message.from === client.user ? t("You") : !peer && nameOf(client, message.from);
+  const author = (message.from === client.user || !peer) && authorName(client, message.from);
   const text = parts.some(({ marked }) => marked) ? partNodes(excerpt(parts)) : inShort(client, message);
   return [
     face(peer ?? message.conversation, titleIn(conversation), avatar),
     lines(
-      line(isolatedTitle(title), make("span", { className: "when" }, shortTime(message.time, now))),
-      make("span", { className: "excerpt" }, author && [isolated(author), ": "], fileIcon(message), isolated(text)),
+      line(
+        personName(client, peer, isolatedTitle(title)),
+        make("span", { className: "when" }, shortTime(message.time, now)),
+      ),
+      make("span", { className: "excerpt" }, author && [author, ": "], fileIcon(message), isolated(text)),
     ),
   ];
 }

@@ -99,7 +99,7 @@ export const unknownWords = (keys, sentences) =>
     .filter((key) => !sentences.includes(key))
     .map((key) => {
       const near = meant(key, [...WORD_KEYS, ...sentences]);
-      const fix = near ? `Write "${near}".` : `Use ${WORD_KEYS.join(", ")}, or an English sentence of the chat.`;
+      const fix = near ? `Write "${near}".` : `Use ${WORD_KEYS.join(", ")}, or a key of the chat's languages/en.js.`;
       return { name: "unknown_word", message: `words has no key "${key}". ${fix}` };
     });
 

@@ -6,7 +6,7 @@ import { make, set } from "../dom.js";
 import { findPeople } from "../finder.js";
 import { t } from "../language.js";
 import { isOnline } from "../offline.js";
-import { face, isolated } from "../people.js";
+import { personRow } from "../person-row.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 
@@ -23,16 +23,12 @@ export function makeAround(client, { at, open, list, signal }) {
   /** The length of the list when they were asked for. @type {number | undefined} */
   let askedAt;
 
-  /** @param {{ user: string, name: string, avatar?: string, about: string }} person */
-  function personRow({ user, name, avatar, about }) {
-    const button = make("button", { className: "person", type: "button", onclick: () => open({ user }) });
-    button.append(face(user, name, avatar), make("div", {}, isolated(name), about && make("small", {}, about)));
-    return make("li", {}, button);
-  }
+  const row = (/** @type {import("../person-row.js").Person} */ person) =>
+    make("li", {}, personRow(person, { onclick: () => open({ user: person.user }) }));
 
   async function fill() {
     const [people, groups] = await Promise.all([findPeople(client, "").catch(() => []), groupRows(client, "", open)]);
-    node.replaceChildren(...section(t("Groups"), groups), ...section(t("People"), people.map(personRow)));
+    node.replaceChildren(...section(t("Groups"), groups), ...section(t("People"), people.map(row)));
   }
 
   function draw() {

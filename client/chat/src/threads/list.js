@@ -6,7 +6,7 @@ import { focused, iconButton, make, set } from "../dom.js";
 import { counted, number, t } from "../language.js";
 import { lines, said } from "../list.js";
 import { answersIn, inShort } from "../message.js";
-import { face, isolated, nameOf } from "../people.js";
+import { face, isolated, personName, personText } from "../people.js";
 import { shortTime } from "../time.js";
 
 /** @import { ChatClient, Target, Thread } from "@campanile/client" */
@@ -63,7 +63,7 @@ export function makeThreadList(client, { beside, dialog, open }) {
       node: make("li", {}, make("button", { type: "button", onclick: () => open(thread.id) })),
       drawn: [],
     };
-    const drawn = [thread, thread.lastMessage && nameOf(client, thread.lastMessage.from)];
+    const drawn = [thread, thread.lastMessage && personText(client, thread.lastMessage.from)];
     if (drawn.every((value, place) => value === row.drawn[place])) return row;
     row.node.classList.toggle("unread", thread.unread > 0);
     row.node.firstElementChild?.replaceChildren(...contents(client, thread));
@@ -80,7 +80,7 @@ function contents(client, thread) {
   const badge = (/** @type {string} */ sign, /** @type {string} */ meaning) =>
     make("span", { className: "badge" }, sign, make("span", { className: "unseen" }, ` ${meaning}`));
   const top = line(
-    make("small", { className: "last" }, isolated(title), ` · ${answersIn(thread)}`),
+    make("small", { className: "last" }, personName(client, peer, isolated(title)), ` · ${answersIn(thread)}`),
     make("span", { className: "when" }, shortTime(activeAt, Date.now())),
   );
   const subject = line(make("bdi", { className: "name" }, first ? inShort(client, first) : t("An earlier message")));

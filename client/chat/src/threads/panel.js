@@ -8,7 +8,6 @@ import { makeIntake } from "../files/intake.js";
 import { t } from "../language.js";
 import { userMemory } from "../memory.js";
 import { inShort } from "../message.js";
-import { makeSuggestions } from "../suggestions.js";
 import { makeViews } from "../views.js";
 import { refusal } from "../words.js";
 
@@ -42,7 +41,6 @@ export function makePanel(client, { at: inChat, act, account, opened, extend, wi
       about: at("about-message"),
       // The service keeps no drafts of threads.
       memory: userMemory(`${client.user}/${account.service}#${account.app ?? ""}`),
-      members: opened.members,
       wrote: conversation.wrote,
       withExtras,
       signal,
@@ -50,9 +48,6 @@ export function makePanel(client, { at: inChat, act, account, opened, extend, wi
   );
   const inPanel = (/** @type {string} */ name) => (name === "dialog" ? inChat(name) : at(name));
   extend({ at: inPanel, opened: { ...opened, id: () => id }, compose, conversation });
-  const search = (/** @type {string} */ text, /** @type {() => void} */ done) =>
-    withExtras(({ members }) => members.search(text, done));
-  makeSuggestions(client, { field, box: at("suggestions"), opened, picked: compose.picked, search, signal });
   const takes = (/** @type {Event} */ event) => event.composedPath().includes(node);
   makeIntake({ button: at("attach"), cover: at("drop"), isHere: takes, take: compose.attach, signal });
   node.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => {

@@ -6,7 +6,7 @@ import { isOn } from "../features.js";
 import { isFile } from "../files/about.js";
 import { parts, t } from "../language.js";
 import { inShort } from "../message.js";
-import { isolated, nameOf } from "../people.js";
+import { personName } from "../people.js";
 import { addStyles } from "../styles.js";
 import { replaceIn, selectedIn } from "./field.js";
 import { makeFormatBar } from "./format-bar.js";
@@ -101,8 +101,8 @@ function drawPurpose(client, about, { edits, answers }, stop) {
   if (about.dataset.id === drawn) return;
   about.dataset.id = drawn;
   if (!message) return about.replaceChildren();
-  const name = message.from === client.user ? t("yourself") : nameOf(client, message.from);
-  const head = edits ? [t("Edit your message")] : parts("Answer to {name}", { name: isolated(name) });
+  const name = message.from === client.user ? t("yourself") : personName(client, message.from);
+  const head = edits ? [t("Edit your message")] : parts("Answer to {name}", { name });
   const said = message.type ? inShort(client, message) : t("An earlier message");
   about.replaceChildren(
     icon(edits ? "edit" : "answer"),

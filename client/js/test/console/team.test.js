@@ -26,12 +26,12 @@ async function signUp({ browser, mails }, link, name, context) {
   const address = `${name.split(" ")[0].toLowerCase()}@bell.example`;
   const page = await newPage(browser, { ignoreHTTPSErrors: true, permissions: ["microphone"], ...context });
   await page.goto(link);
-  await page.getByLabel("Mail address", { exact: true }).fill(address);
-  await press(page, "Send me a code");
+  await page.getByLabel("Email", { exact: true }).fill(address);
+  await press(page, "Send code");
   await page.getByLabel("Your name").fill(name);
   await page.getByLabel("Code").fill(/^\w{4}-\w{4}$/m.exec(mails.findLast(({ to }) => to === address).text)[0]);
   await page.getByLabel("New password").fill("seven bells at noon");
-  await press(page, "Create the account");
+  await press(page, "Create account");
   await page.locator("#me", { hasText: name }).waitFor();
   return page;
 }

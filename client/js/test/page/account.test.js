@@ -29,7 +29,7 @@ test("a link from the office leads to an own password, and straight into the cha
   const field = page.getByLabel("New password");
   await field.fill("short");
   assert.equal(new URL(page.url()).hash, "", "nobody finds the password in the address");
-  await page.getByRole("button", { name: "Save and go to the chat" }).click();
+  await page.getByRole("button", { name: "Save and continue" }).click();
   await page.getByText("This password is too short").waitFor();
   await field.fill("bells ring at noon");
   await page.keyboard.press("Enter");
@@ -56,10 +56,10 @@ test("capitals and blanks in a name are no obstacle, and a refusal says what to 
     await page.getByLabel("Password").fill(password);
     await page.getByRole("button", { name: "Log in" }).click();
   };
-  await page.getByLabel("User").fill(" Alice ");
+  await page.getByLabel("Username").fill(" Alice ");
   await page.getByLabel("Stay logged in").uncheck();
   await login("out");
-  await page.getByText("Let it in again under “My data” on another device").waitFor();
+  await page.getByText("Allow it again under “My data” on another device").waitFor();
   await login("any");
   await page.locator("#me", { hasText: "Alice Moreau" }).waitFor();
   await page.reload();
@@ -69,9 +69,9 @@ test("capitals and blanks in a name are no obstacle, and a refusal says what to 
 test("people are found by name, and nobody is offered who does not exist", async () => {
   const { page, problems } = await enter(browser, { url: server.url });
   await page.getByRole("button", { name: "New conversation", exact: true }).first().click();
-  const field = page.getByLabel("With whom?");
+  const field = page.getByLabel("To", { exact: true });
   await field.fill("Nobody");
-  await page.getByText("only by their complete user id.").waitFor();
+  await page.getByText("try their full email address or username.").waitFor();
   await page.keyboard.press("Enter");
   // Two of one name: the id says which one.
   await field.fill("jurgen");
@@ -83,7 +83,7 @@ test("people are found by name, and nobody is offered who does not exist", async
   await page.keyboard.type("muller");
   await page.getByRole("option", { name: /u-8b2c04/ }).waitFor();
   await page.locator("#search").fill("Nobody");
-  await page.getByText("Nothing found.").waitFor();
+  await page.getByText("No results.").waitFor();
   // Enter waits for the service's answer.
   await page.locator("#search").fill("u-8b2c04");
   await page.keyboard.press("Enter");
@@ -93,7 +93,7 @@ test("people are found by name, and nobody is offered who does not exist", async
 
 test("the page asks once what may be collected", async () => {
   const { page } = await enter(browser, { url: server.url, query: "?policy" });
-  await page.getByRole("button", { name: "Choose" }).click();
+  await page.getByRole("button", { name: "Customize" }).click();
   assert.equal(await page.locator("dialog input:checked").count(), 0);
   await page.getByRole("button", { name: "Close" }).click();
   await page.getByRole("button", { name: "No, thanks" }).click();
@@ -109,21 +109,21 @@ test("somebody else was in the account: a no leads to a new password", async () 
   });
   const ask = page.getByRole("region", { name: "A question for you" });
   assert.equal(
-    await ask.getByRole("link", { name: "Look at it" }).getAttribute("href"),
+    await ask.getByRole("link", { name: "Review activity" }).getAttribute("href"),
     `${server.url}/my-data#user=alice`,
   );
   await page.goto(`${server.url}/my-data?questions`);
   await page.getByText("A device logged in with your account.").waitFor();
-  await page.getByRole("button", { name: "No, it was not" }).click();
+  await page.getByRole("button", { name: "No, it wasn't me" }).click();
   await page.getByText("Now set a new password").waitFor();
   await page.keyboard.type("any");
   await page.getByLabel("New password").fill("bells ring at noon");
-  await page.getByRole("button", { name: "Change the password" }).click();
-  await page.getByText("All other devices have to log in again.").waitFor();
+  await page.getByRole("button", { name: "Change password" }).click();
+  await page.getByText("Your other devices need to log in again.").waitFor();
 
   await page.getByRole("button", { name: "Log out: Safari on iPhone" }).click();
-  await page.getByText("It stays out until you let it in again.").waitFor();
-  await page.getByRole("button", { name: "Let it in again: Safari on iPhone" }).click();
+  await page.getByText("It can't log in until you allow it again.").waitFor();
+  await page.getByRole("button", { name: "Allow again: Safari on iPhone" }).click();
   await page.getByText("“Safari on iPhone” can log in again.").waitFor();
   assert.deepEqual(problems, []);
 });
@@ -131,18 +131,18 @@ test("somebody else was in the account: a no leads to a new password", async () 
 test("a copy needs the password once more, and appears by itself", async () => {
   const { page } = await enter(browser, { url: server.url, password: "any", context: PHONE });
   await page.goto(`${server.url}/my-data`);
-  await page.getByRole("button", { name: "Get a copy" }).click();
+  await page.getByRole("button", { name: "Request export" }).click();
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Password").fill("wrong");
   await page.keyboard.press("Enter");
-  await dialog.getByText("The user or the password is wrong.").waitFor();
+  await dialog.getByText("Incorrect username or password.").waitFor();
   await dialog.getByLabel("Password").fill("any");
   await page.keyboard.press("Enter");
-  await page.getByText("It appears here by itself.").waitFor();
-  await page.getByRole("link", { name: "Download the copy" }).waitFor();
+  await page.getByText("It will appear here.").waitFor();
+  await page.getByRole("link", { name: "Download export" }).waitFor();
 
   await page.getByText("You can change your mind for 7 days.").waitFor();
-  await page.getByLabel("Write your user name to be sure").fill("Alice");
+  await page.getByLabel("Type your username to confirm").fill("Alice");
   await page.getByRole("button", { name: "Delete my account" }).click();
   await page.getByText("You can change your mind until").waitFor();
 });
@@ -156,7 +156,7 @@ test("a second factor can be set up and used by everybody", async () => {
   await page.keyboard.press("Enter");
   // Six digits are sent at once, also those of an Arabic keyboard.
   await page.getByLabel("Code", { exact: true }).fill("٠٠٠ ٠٠٠");
-  await page.getByText("Too many codes were wrong. Use a recovery code").waitFor();
+  await page.getByText("Too many incorrect codes. Use a recovery code").waitFor();
   await inspect(page, "the question for the code");
   await page.getByRole("button", { name: "Use a recovery code instead" }).click();
   await page.keyboard.type("abcd-efgh-jkmn-pqr0\n");
@@ -165,20 +165,20 @@ test("a second factor can be set up and used by everybody", async () => {
   await page.getByLabel("Code", { exact: true }).fill("123456");
   await page.getByLabel("Current password").fill("wrong");
   await page.keyboard.press("Enter");
-  await page.getByText("The user or the password is wrong.").waitFor();
+  await page.getByText("Incorrect username or password.").waitFor();
   await inspect(page, "the QR code");
   await page.keyboard.type("guarded\n");
   await page.getByText("abcd-efgh-jkmn-pqr9").waitFor();
-  await page.getByRole("button", { name: "I have saved them" }).click();
+  await page.getByRole("button", { name: "I've saved them" }).click();
   await page.getByText("The authenticator app is set up.").waitFor();
   await inspect(page, "the list of factors");
 
   // The password still counts, but the service wants the factor.
   await page.getByRole("button", { name: "Remove: Authenticator app" }).click();
-  await page.getByText("Your password alone is then enough").waitFor();
+  await page.getByText("Your password alone will be enough").waitFor();
   await page.getByRole("button", { name: "Remove" }).click();
   await page.getByLabel("Code", { exact: true }).fill("123456");
-  await page.getByText("“Authenticator app” is removed.").waitFor();
+  await page.getByText("“Authenticator app” was removed.").waitFor();
   assert.deepEqual(problems, []);
 });
 
@@ -198,10 +198,14 @@ test("everybody can manage their account", async () => {
   await page.locator("#me").click();
   await page.getByRole("button", { name: "Log out" }).waitFor();
   await inspect(page, "what concerns the user alone");
-  assert.equal(await page.getByRole("button", { name: "Second factor" }).count(), 0, "this service has none");
+  assert.equal(
+    await page.getByRole("button", { name: "Two-factor authentication" }).count(),
+    0,
+    "this service has none",
+  );
   await page.getByRole("button", { name: "Close" }).click();
   await page.getByRole("button", { name: "New conversation", exact: true }).first().click();
-  await page.getByLabel("As a group").check();
+  await page.getByRole("button", { name: "New group" }).click();
   await page.getByRole("button", { name: "Bob Okafor" }).click();
   await inspect(page, "a new group");
   await page.goto(`${server.url}/my-data?policy&questions`);

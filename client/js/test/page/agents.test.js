@@ -70,7 +70,7 @@ test("an answer survives a reload and a killed node, is stopped, and an approval
   }
 
   await say(laptop, "Where is my order?");
-  await button(laptop, "Stop the answer").waitFor();
+  await button(laptop, "Stop generating").waitFor();
   bot.child.send("It left Köln");
   await grows(laptop, "It left Köln");
   await timed(
@@ -89,7 +89,7 @@ test("an answer survives a reload and a killed node, is stopped, and an approval
 
   // The stopped text is a message, which needs a leader.
   await bob.send({ user: "bob" }, "A note");
-  await button(phone, "Stop the answer").tap();
+  await button(phone, "Stop generating").tap();
   await timed("the answer has stopped", 1_000, laptop.locator(".message:not(.growing)", { hasText: text }).waitFor());
   assert.equal(await laptop.locator(".growing, .stop-answer").count(), 0);
 

@@ -87,7 +87,7 @@ for (const { template, file, lines } of APPS.slice(0, isFullSize ? APPS.length :
     const problems = problemsOf(page);
     await page.goto(server.resolvedUrls.local[0]);
     await page.locator("#new").click();
-    await page.getByLabel("With whom?").fill("bob");
+    await page.getByLabel("To", { exact: true }).fill("bob");
     await page.keyboard.press("Enter");
     await page.getByRole("textbox", { name: "Message" }).fill(`Hello from ${template} :tada:`);
     await page.keyboard.press("Enter");

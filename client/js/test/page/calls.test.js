@@ -107,7 +107,7 @@ test("a call rings above a closed box, and both sides control it while they chat
   });
   await alice.page.locator("#call-voice").click();
   await bob.press("Accept");
-  await bob.page.locator(".call-card", { hasText: "The connection was lost." }).waitFor();
+  await bob.page.locator(".call-card", { hasText: "Connection lost." }).waitFor();
 
   // Her page is reloaded, and its request to hang up gets lost, as in Firefox.
   await alice.page.locator("#call-voice").click();
@@ -138,31 +138,31 @@ test("a call rings above a closed box, and both sides control it while they chat
   await bob.press("1 new message");
   await isRead.waitFor();
   await bob.call.locator(".news").waitFor({ state: "hidden" });
-  await bob.press("Large window");
+  await bob.press("Expand");
 
   await bob.press("Camera");
   await alice.sees();
-  await bob.press("Mute the microphone");
+  await bob.press("Mute microphone");
   await alice.call.getByRole("img", { name: "Their microphone is muted" }).waitFor();
 
   // Typing after a click switches no microphone on: her text goes to the field, and his large window has none.
-  await alice.press("Mute the microphone");
+  await alice.press("Mute microphone");
   for (const { page, call } of [alice, bob]) {
     await page.keyboard.type("one moment");
     assert.equal(await call.locator("[name=microphone][aria-pressed=true]").count(), 1);
   }
   assert.equal(await alice.page.locator("textarea").inputValue(), "one moment");
-  await alice.press("Mute the microphone");
+  await alice.press("Mute microphone");
 
   // She takes another microphone, and shows her screen.
   await alice.press("Devices");
   await alice.call.locator("select[name=microphone]").selectOption({ label: "Fake Audio Input 2" });
   await alice.holds(() => window.tracks.at(-1).label === "Fake Audio Input 2");
   await inspect(alice.page, "devices");
-  await bob.press("Large window");
+  await bob.press("Expand");
   await alice.press("Camera");
   await bob.call.locator("video.remote").waitFor({ state: "hidden" });
-  await alice.press("Share the screen");
+  await alice.press("Share screen");
   await bob.sees();
   await bob.page.locator("textarea").fill("I see it");
   await bob.page.getByRole("button", { name: "Send", exact: true }).click();
@@ -179,7 +179,7 @@ test("a call rings above a closed box, and both sides control it while they chat
   await alice.call.getByText("Sie teilen Ihren Bildschirm.").waitFor();
   await alice.sees();
   await bob.page.locator("campanile-chat").evaluate((chat) => chat.toggleAttribute("hidden"));
-  await bob.press("Mute the microphone");
+  await bob.press("Mute microphone");
   await alice.call.getByRole("img").waitFor({ state: "hidden" });
 
   // The shop removes its chat, which hangs up.
@@ -195,6 +195,6 @@ test("a pushed call is in the user's language, and rings although messages are s
     const { body, silent } = notificationOf({ type: "message", text: "Call", call }, recipient, new Date(), []);
     return { body, silent };
   }
-  assert.deepEqual(shown({ state: "ringing", video: true }), { body: "Videoanruf", silent: undefined });
+  assert.deepEqual(shown({ state: "ringing", video: true }), { body: "Videoanruf", silent: false });
   assert.deepEqual(shown({ state: "ended", reason: "cancelled" }), { body: "Verpasst", silent: true });
 });

@@ -86,8 +86,8 @@ test("the open box is above the site's layers", async () => {
   const chat = page.locator("campanile-chat");
   assert.deepEqual(await page.locator("#box").boundingBox(), { x: 0, y: 0, ...PHONE.viewport });
   assert.equal(await chat.evaluate((node) => getComputedStyle(node, "::backdrop").display), "none");
-  await press(page, "Close the chat");
-  await page.getByRole("button", { name: "Open the chat" }).waitFor();
+  await press(page, "Close chat");
+  await page.getByRole("button", { name: "Open chat" }).waitFor();
   assert.deepEqual([await chat.getAttribute("popover"), problems], [null, []]);
 });
 
@@ -105,7 +105,7 @@ test("staff see from which page a visitor asks, if the site tells it", async () 
 
   const desk = await openDesk("ben");
   await desk.locator(".text", { hasText: "And this one?" }).waitFor();
-  const marked = `Written from this page, as the sender's browser says:${shop.url}`;
+  const marked = `Sent from this page, according to the sender's browser:${shop.url}`;
   assert.deepEqual(await desk.locator(".text").allTextContents(), [
     "Hello",
     `${marked}/bells/7`,
@@ -130,7 +130,7 @@ test("a caller is told at once that the box has calls off", async () => {
     await (await openBox(user, attributes)).ask("Hello");
     const desk = await openDesk(user);
     await press(desk, "Voice call");
-    await desk.getByText(`${user} has a chat open that takes no calls.`).waitFor();
+    await desk.getByText(`${user} is using a chat that can't receive calls.`).waitFor();
     await desk.locator(".call-card", { hasText: state }).waitFor();
   }
 });
@@ -138,11 +138,7 @@ test("a caller is told at once that the box has calls off", async () => {
 test("a visitor leaves an address, and is told of the answer by mail", async () => {
   const { page, problems, ask } = await openBox("emil", "visitor ask-mail", PHONE);
   await ask("Anybody there?");
-  assert.equal(
-    await page.getByRole("button", { name: "Leave a mail address" }).count(),
-    0,
-    "the app does not allow it",
-  );
+  assert.equal(await page.getByRole("button", { name: "Leave your email" }).count(), 0, "the app does not allow it");
 
   blockWith(manual, "sh", "push mail").replace("1h", "1s").trim().split("\n").forEach(campanile);
   await page.reload();
@@ -150,11 +146,11 @@ test("a visitor leaves an address, and is told of the answer by mail", async () 
   await page.locator("#mail").waitFor();
   await ask("Where is my bell?");
   await inspect(page, "the offer of a mail", { ownColours: true });
-  await press(page.locator("#offer"), "Leave a mail address");
-  const field = page.getByLabel("Mail address", { exact: true });
+  await press(page.locator("#offer"), "Leave your email");
+  const field = page.getByLabel("Email", { exact: true });
   await field.fill("emil@example.org");
   await press(page, "Save");
-  await page.getByText("Open the link that we have sent there.").waitFor();
+  await page.getByText("open the link we just emailed you.").waitFor();
   await inspect(page, "the question for an address");
   const mailWith = (pattern) => soon(() => mailbox.mails.findLast(({ text }) => pattern.test(text)), `${pattern}`);
   const link = /http\S+\/mail\/address\/\S+/;
@@ -173,5 +169,5 @@ test("a visitor leaves an address, and is told of the answer by mail", async () 
   assert.equal(await field.inputValue(), "emil@example.org");
   await field.fill("");
   await press(page, "Save");
-  await page.getByText("You get no more mail.").waitFor();
+  await page.getByText("You won't get any more emails.").waitFor();
 });

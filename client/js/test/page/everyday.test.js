@@ -73,17 +73,17 @@ async function inviteByLink({ hers, his, nina, omar }) {
   const id = await nina.createGroup("Tower & bells", [], { kind: "work" });
   await row(hers, "Tower").click();
   await hers.locator("#details").click();
-  await press(hers, "Edit the description");
+  await press(hers, "Edit description");
   await hers.getByRole("textbox", { name: "Description" }).fill("We ring on Sundays.\nBring <b>gloves</b>.");
   await press(hers, "Save");
   await see(hers.locator(".description"), "Bring <b>gloves</b>.");
   await look(hers, "a description");
   await press(hers, "Invitation links");
   await see(hers, "New members can also read all earlier messages.");
-  await press(hers, "Make a link");
+  await press(hers, "Create link");
   const revoked = await hers.locator(".invitations input").inputValue();
   await hers.getByText("Revoke another link").click();
-  await hers.getByLabel("Paste the link").fill(revoked);
+  await hers.getByLabel("Paste link").fill(revoked);
   await keys(hers, "Enter");
   await hers.locator(".invitations li").waitFor({ state: "detached" });
   await nina.request({
@@ -93,33 +93,33 @@ async function inviteByLink({ hers, his, nina, omar }) {
     life_ms: 3_600_000,
     uses: 7,
   });
-  await hers.getByLabel("Number of uses").selectOption("1");
-  await press(hers, "Make a link");
+  await hers.getByLabel("Maximum uses").selectOption("1");
+  await press(hers, "Create link");
   await press(hers, "Copy link");
   const link = await clipboard(hers, "invite=");
   await inspect(hers, "invitation links");
   const foreign = hers.locator(".invitations li", { hasText: "Uses left: 7" });
   await press(foreign, "Revoke");
-  await press(foreign, "Revoke for good?");
+  await press(foreign, "Revoke permanently?");
   await foreign.waitFor({ state: "detached" });
 
   await his.goto(revoked);
   await see(his, "Log in to see your invitation.");
-  await his.getByLabel("User or mail address").fill("omar");
+  await his.getByLabel("Username or email").fill("omar");
   await his.getByLabel("Password").fill(PASSWORD);
   await press(his, "Log in");
   await press(his, "Join");
   await see(his, "This invitation is no longer valid.");
   await press(his, "Not now");
   await his.goto(link);
-  await see(his, "The link calls it “Tower & bells”.");
+  await see(his, "The link names it “Tower & bells”.");
   await look(his, "the question");
   assert.doesNotMatch(his.url(), /invite/);
   await assert.rejects(omar.request({ type: "members", group: id.slice(2) }), { name: "not_a_member" });
   await press(his, "Join");
   await seeOpen(his, "Tower");
   await press(hers, "Revoke");
-  await press(hers, "Revoke for good?");
+  await press(hers, "Revoke permanently?");
   await hers.locator(".invitations li").waitFor({ state: "detached" });
   await keys(hers, "Escape");
   await omar.send(id, "Who has the rope?");
@@ -131,7 +131,7 @@ async function linkToMessage({ hers, his }) {
   const link = await clipboard(hers, "at=");
   await hers.locator("#new").click();
   await look(hers, "the way to notes");
-  await hers.getByText("Write to yourself").click();
+  await hers.getByText("Message yourself").click();
   await seeOpen(hers, "My notes");
   await hers.locator("#compose textarea").fill(link);
   await keys(hers, "Enter");
@@ -191,8 +191,8 @@ async function useRowMenu({ hers, his, omar }) {
 async function showStatusAndBlock({ hers, his, omar }) {
   await his.locator("#me").click();
   for (const [status, answer] of [
-    ["At lunch", "Others see your status."],
-    ["", "You have no status now."],
+    ["At lunch", "Status updated."],
+    ["", "Status cleared."],
   ]) {
     await row(hers, "Tower").click();
     await his.getByRole("textbox", { name: "Status" }).fill(status);
@@ -206,7 +206,7 @@ async function showStatusAndBlock({ hers, his, omar }) {
   await press(hers, "Block");
   await look(hers, "private details");
   await press(hers, "Block this person?");
-  await see(hers, "You have blocked omar.");
+  await see(hers, "You blocked omar.");
   await look(hers, "a blocked chat");
   assert.equal((await omar.send({ user: "nina" }, "Still there?")).error?.name, "not_accepted");
   await hers.locator("#me").click();
@@ -220,7 +220,7 @@ async function showStatusAndBlock({ hers, his, omar }) {
   await data.locator(".blocked button").focus();
   await look(data, "my data");
   await press(data, "Unblock: omar");
-  await see(hers, "You have blocked nobody.");
+  await see(hers, "You haven't blocked anyone.");
   await hers.locator("#compose textarea").waitFor();
   await omar.send({ user: "nina" }, "Thank you");
   await see(hers.locator("#messages"), "Thank you");
@@ -252,8 +252,8 @@ async function inviteInKit({ hers, omar, site }) {
   await seeOpen(hers, "Choir");
   await hers.locator("#details").click();
   await press(hers, "Invitation links");
-  await hers.getByLabel("Number of uses").selectOption("No limit");
-  await press(hers, "Make a link");
+  await hers.getByLabel("Maximum uses").selectOption("No limit");
+  await press(hers, "Create link");
   assert.ok((await hers.locator(".invitations input").inputValue()).startsWith(`${new URL("/team", site.url)}#`));
 }
 

@@ -27,6 +27,24 @@ const DEVICES = [
   { id: "old", name: "", platform: "desktop", last_login_ms: now - 90 * DAY_MS },
 ];
 
+/** By user. */
+export const standingsOf = (wanted) =>
+  Object.fromEntries(
+    wanted
+      .get("standings")
+      ?.split(",")
+      .map((pair) => pair.split(":")) ?? [],
+  );
+
+export const addressesOf = (wanted, users) =>
+  Object.fromEntries(wanted.has("addresses") ? users.map((user) => [user, `mail${user.at(-1)}@example.org`]) : []);
+
+/** What the answers with people say beside them. */
+export function kindsOf(wanted, users) {
+  const having = (standing) => users.filter((user) => standingsOf(wanted)[user] === standing);
+  return { limited: having("limited"), apps: having("app"), addresses: addressesOf(wanted, users) };
+}
+
 /** `wanted` says what is there, as for the client: ?questions, ?policy, ?factors, ?kind=staff, ?meetings. `people`: id → name. */
 export function makeAccount(wanted, people) {
   let devices = DEVICES.map((one) => ({ ...one, first_seen_ms: one.last_login_ms }));
@@ -97,7 +115,9 @@ export function makeAccount(wanted, people) {
       const found = Object.entries(people).filter(([id, name]) =>
         words(id, name).some((word) => word.startsWith(fold(text))),
       );
-      return { people: found.map(([id, name]) => ({ user: id, profile: { name, avatar: "", fields: {} } })) };
+      const active = found.filter(([id]) => standingsOf(wanted)[id] !== "deactivated");
+      const profiles = active.map(([id, name]) => ({ user: id, profile: { name, avatar: "", fields: {} } }));
+      return { people: profiles, ...kindsOf(wanted, Object.keys(people)) };
     },
   };
   return async ({ type, ...frame }) => answers[type] && { type, ...answers[type](frame) };

@@ -1,10 +1,10 @@
 // A client without a service, with sample data: for tests of what the page draws, and to look at it.
 // The address says what is there: ?many=10000 conversations, ?messages=500, ?state=recovering, ?empty, ?policy, ?questions, ?threads,
-// ?standings, ?requests
+// ?requests, ?relations, ?standings=bob:limited,carol:app, ?addresses, ?member (of the group, which is then no admin), ?pins
 // A test lets others write by window.service.
 // Files that the page sends stay on their way until a test says how far they are: window.uploads.
 
-import { makeAccount, refusalOf } from "./fake-account.js";
+import { addressesOf, makeAccount, refusalOf, standingsOf } from "./fake-account.js";
 import { bodyOf, FILES, fileUrl } from "./fake-files.js";
 import { addLater } from "./fake-later.js";
 import { addPollsAndFolders } from "./fake-polls.js";
@@ -26,6 +26,8 @@ const PEOPLE = {
   "u-7f3a91": "Jürgen Müller",
   "u-8b2c04": "Jurgen Muller",
 };
+
+const CONTACTS = [{ user: "noam", state: "asking", text: "" }];
 
 const message = (conversation, seq, from, minutesAgo, text, more = {}) => ({
   type: "message",
@@ -202,7 +204,7 @@ export function createClient(options) {
       read: 13,
       head: 15,
       pinned: true,
-      role: "admin",
+      role: wanted.has("member") ? "member" : "admin",
     });
     add("p:alice:bob", 1, "x", { head: 3, read: 3, peerRead: 2 });
     add("p:alice:layla", 12, "x", { unread: 1, head: 7, read: 6, peerRead: 5 });
@@ -273,7 +275,12 @@ export function createClient(options) {
   window.uploads = uploads;
   window.service = {
     stream: (part) => [...events.stream].map((listener) => listener(part)),
-    say: (id, from, text, more) => put(id, [...items(id), message(id, items(id).length + 1, from, 0, text, more)]),
+    say(id, from, text, more) {
+      const said = message(id, items(id).length + 1, from, 0, text, more);
+      put(id, [...items(id), said]);
+      for (const listener of events.message) listener(said);
+    },
+    requests: [],
     last: (id) => items(id).at(-1),
   };
   function upload(id, { file, name = file.name, text, duration }) {
@@ -351,7 +358,8 @@ export function createClient(options) {
           }
         : null,
     getProfile: (id) => profiles.get(id),
-    getStanding: (id) => (wanted.has("standings") ? { bob: "deactivated", carol: "limited" }[id] : undefined),
+    getStanding: (id) => standingsOf(wanted)[id],
+    getMailAddress: (id) => addressesOf(wanted, [id])[id],
     getPresence: (id) =>
       ({ bob: { state: "online" }, layla: { state: "away" } })[id] ?? {
         state: "offline",
@@ -424,7 +432,8 @@ export function createClient(options) {
       profiles.set("zoe", { name: "Zoe Zimmer", avatar: "", fields: {} });
       changed();
     },
-    async createGroup(title) {
+    async createGroup(title, members, { kind }) {
+      window.service.requests.push({ type: "create_group", members, kind });
       const id = `g:${crypto.randomUUID()}`;
       update(id, { title, activeAt: Date.now(), role: "owner" });
       return id;
@@ -434,7 +443,8 @@ export function createClient(options) {
       conversations = new Map([...conversations].filter(([id]) => id !== `g:${group}`));
       changed();
     },
-    getBlocked: () => [],
+    getBlocked: () => (wanted.has("relations") ? ["dave"] : []),
+    ...(wanted.has("relations") && { getContacts: () => CONTACTS }),
     request: async (frame) =>
       (await ask(frame)) ?? {
         events: frame.type === "pins" ? items(frame.conversation).filter((item) => item.pinned) : undefined,
@@ -453,6 +463,8 @@ export function createClient(options) {
   addLater(client);
   const { request } = client;
   client.request = async (frame) =>
-    frame.type === "find_people" && frame.group ? { people: [{ user: "zoe" }] } : request(frame);
+    frame.type === "find_people" && frame.group
+      ? { people: "zoe zimmer".startsWith(frame.text.toLowerCase()) ? [{ user: "zoe" }] : [] }
+      : request(frame);
   return client;
 }

@@ -1,5 +1,7 @@
 // What the fake client knows of polls, folders and groups that are found by name. With ?old the service has none of them.
 
+import { kindsOf } from "./fake-account.js";
+
 const CHOIR = "01936f3e-7c00-7000-8000-00000000000b";
 const GROUPS = [
   { group: CHOIR, name: "Bell choir", members: 12, join: "open" },
@@ -19,7 +21,14 @@ export function addPollsAndFolders(client, { wanted, alter, update, changed }) {
       if (group === CHOIR) update(`g:${CHOIR}`, { title: "Bell choir", activeAt: Date.now() });
       return { seq: Number(group === CHOIR) };
     },
-    group: () => ({ join: "approval", history: "all", rights: { invite: "member" } }),
+    group() {
+      const { limited, apps } = kindsOf(wanted, ["bob", "carol"]);
+      const attributes = wanted.has("pins") ? { "@pins": "member" } : {};
+      const rights = { invite: "member" };
+      return { join: "approval", history: "all", rights, attributes, guests: limited.length, apps: apps.length };
+    },
+    change_group: ({ type, change }) => ({ seq: window.service.requests.push({ type, change }) }),
+    readers: () => ({ read: 2, readers: [{ user: "bob", read: 99 }] }),
     join_requests: () => ({ requests: wanted.has("requests") ? [{ user: "yuki", text: "I ring bells" }] : [] }),
     profiles: () => ({ profiles: [] }),
   };

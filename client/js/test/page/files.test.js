@@ -55,7 +55,7 @@ test("chosen files wait with their caption, and belong to one conversation", asy
   await row(page, "Dávid Szabó").click();
   assert.equal(await tray.isVisible(), false);
   await row(page, "Bob Okafor").click();
-  await tray.getByRole("button", { name: "Take out two.pdf" }).click();
+  await tray.getByRole("button", { name: "Remove two.pdf" }).click();
   assert.equal(await tray.getByRole("listitem").count(), 2);
   await field.fill("Both of them");
   await field.press("Enter");
@@ -105,13 +105,13 @@ test("a file on its way can pause, go on, fail and try again", async () => {
   await page.waitForFunction((node) => node?.getAttribute("aria-valuenow") === "40", await progress.elementHandle());
   assert.ok(await button?.evaluate((node) => node.isConnected), "progress draws no button anew, or clicks were lost");
   await pause.click();
-  await message.getByRole("button", { name: "Go on sending" }).click();
+  await message.getByRole("button", { name: "Resume upload" }).click();
   await pause.waitFor();
   await step({ status: "failed", error: { name: "held_for_review" } });
-  await message.getByText("A moderator has to approve it.", { exact: true }).waitFor();
+  await message.getByText("Waiting for a moderator's approval.", { exact: true }).waitFor();
   assert.equal(await message.getByRole("button", { name: "Try again" }).count(), 0);
   await step({ status: "failed", error: { name: "file_unreadable" } });
-  await message.getByText("The file cannot be read any more.").waitFor();
+  await message.getByText("The file can no longer be read.").waitFor();
   await message.getByRole("button", { name: "Try again" }).click();
   await step({ status: "sent", seq: 9 }, { progress: undefined });
   await message.getByRole("button", { name: "Download plan.pdf" }).waitFor();
@@ -151,7 +151,7 @@ test("pictures have their size before they come", async () => {
 
 test("the viewer goes through the pictures by keyboard, and the focus comes back", async () => {
   const { page, problems } = await chatWith("ليلى حداد");
-  const first = page.getByRole("button", { name: "Open the photo" }).first();
+  const first = page.getByRole("button", { name: "Open photo" }).first();
   await first.focus();
   await page.keyboard.press("Enter");
   const viewer = page.getByRole("dialog", { name: "Photos and videos" });
@@ -196,7 +196,7 @@ test("a voice message is recorded, sent and heard", async () => {
   assert.equal(await page.locator(".message .sound").count(), 0);
   await record.click();
   await aSecond.waitFor();
-  await page.getByRole("button", { name: "Send the voice message" }).click();
+  await page.getByRole("button", { name: "Send voice message" }).click();
   const message = page.locator(".message", { has: page.locator(".sound") });
   await message.waitFor();
   await step({ status: "sent", seq: 9 }, { progress: undefined });

@@ -90,13 +90,13 @@ test("each view of the kit is right when it is empty, has one item, and has lost
     await see(page, "No conversations yet?");
     await allViewsShow({
       list: "Your conversations will appear here.",
-      threads: "Threads that you answer in",
+      threads: "Threads you reply to",
       scheduled: "To send a message later",
       reminders: "To be reminded",
       saved: "To save a message",
     });
     await page.locator("#search").fill("rope");
-    await see(page, "Nothing found.");
+    await see(page, "No results.");
     await page.locator("#search").fill("");
   }
   await allViewsAreEmpty();
@@ -138,9 +138,9 @@ test("a pasted password logs in, and two colleagues of one name are told apart",
   await see(page.locator("#title"), "Sam Lee (lee)");
 
   await page.locator("#new").click();
-  await page.getByLabel("As a group").check();
+  await page.getByRole("button", { name: "New group" }).click();
   for (const { user } of twins) await button(page, `Sam Lee ${user}`).click();
-  await button(page, "Leave out Sam Lee (lee2)").waitFor();
+  await button(page, "Remove Sam Lee (lee2)").waitFor();
 });
 
 test("a second link to My data in one tab shows the data of its own user", async (t) => {
@@ -149,7 +149,7 @@ test("a second link to My data in one tab shows the data of its own user", async
   for (const name of ["ursula", "viktor"]) {
     const { user, token } = await newUser(t, name);
     await page.goto(`${dev.page}my-data#${new URLSearchParams({ user, token })}`);
-    await see(page, `to be sure: ${user}`);
+    await see(page, `to confirm: ${user}`);
     assert.equal(new URL(page.url()).hash, "");
   }
 });
@@ -158,11 +158,11 @@ test("a group is for those who are invited, until its owner opens it, and never 
   const [olga, mia, sam] = await Promise.all(["olga", "mia", "sam"].map((user) => newUser(t, user)));
   const page = await pageOf(t, olga);
   await page.locator("#new").click();
-  await page.getByLabel("As a group").check();
-  await page.getByLabel("With whom?").fill("mia");
+  await page.getByRole("button", { name: "New group" }).click();
+  await page.getByLabel("Add members").fill("mia");
   await page.keyboard.press("Enter");
-  await button(page, "Leave out mia").waitFor();
-  await page.getByLabel("Name of the group").fill("Salaries");
+  await button(page, "Remove mia").waitFor();
+  await page.getByLabel("Group name").fill("Salaries");
   await page.keyboard.press("Enter");
   await see(page, "You created the group");
   await write(page, "Only for us");
@@ -179,21 +179,22 @@ test("a group is for those who are invited, until its owner opens it, and never 
 
   const hers = await pageOf(t, mia);
   await row(hers, "Salaries").click();
-  await button(hers, "Details of the conversation").click();
-  await see(hers, "Only people who are invited");
-  await see(hers, "All earlier messages too");
+  await button(hers, "Conversation details").click();
+  await see(hers, "Invited people only");
+  await see(hers, "All earlier messages");
   assert.equal(await hers.locator(".access select").count(), 0);
 
-  await button(page, "Details of the conversation").click();
+  await button(page, "Conversation details").click();
   await button(page, "Manage mia").click();
   await button(page, "Remove").click();
-  await button(page, "Remove from the group?").click();
+  await button(page, "Remove from group?").click();
   await see(hers, "No conversations yet?");
   await page.locator("#state", { hasText: "1 member" }).waitFor();
 
-  await page.getByLabel("What new members read").selectOption("Only messages after they join");
-  await page.getByLabel("Who may join").selectOption("Everybody who knows its address");
-  await see(page, "All users can then join it.");
+  await page.getByLabel("What new members can read").selectOption("Only messages sent after they join");
+  await page.getByLabel("Who can join").selectOption("Anyone except guests");
+  await see(page, "Anyone except guests can find and join it.");
+  await page.locator("#access", { hasText: "Public" }).waitFor();
   await assert.rejects(join(mia), { name: "banned" });
   await hers.goto(page.url());
   await button(hers, "Join").click();
@@ -207,11 +208,11 @@ test("a group is for those who are invited, until its owner opens it, and never 
     ["joined"],
   );
 
-  await page.getByLabel("Add a member").fill("mia");
+  await page.getByLabel("Add members").fill("mia");
   await page.keyboard.press("Enter");
   await row(hers, "Salaries").waitFor();
   await see(hers, "olga added you");
-  await see(page, "You changed who may join");
+  await see(page, "You changed who can join");
   await inspect(page, "who may join");
 });
 
@@ -294,7 +295,7 @@ test("when the node that served a page dies, pictures and emoji go on at another
   await until(hasMoved, "another node", PATIENCE_MS);
 
   await ann.locator("#new").click();
-  await ann.getByLabel("With whom?").fill("ben");
+  await ann.getByLabel("To", { exact: true }).fill("ben");
   await ann.keyboard.press("Enter");
   await ann.locator("#title", { hasText: "ben" }).waitFor();
   await sendPhoto(ann);
@@ -307,7 +308,7 @@ test("when the node that served a page dies, pictures and emoji go on at another
 
   // The browser's way back closes the viewer, then the conversation. Closing it otherwise leaves no step behind.
   for (const close of [() => ben.goBack(), () => ben.keyboard.press("Escape")]) {
-    await button(ben, "Open the photo").click();
+    await button(ben, "Open photo").click();
     await ben.getByRole("dialog").getByRole("img", { name: "The tower" }).waitFor();
     await close();
     await ben.locator("#viewer").waitFor({ state: "hidden" });

@@ -44,7 +44,7 @@ async function asks(she, support, id) {
   await fill(she, "[name=question]", "Lunch?");
   await fill(she, '[aria-label="Option 1"]', "Pizza");
   await fill(she, '[aria-label="Option 2"]', "Sushi");
-  await she.press("dialog .main", "Send the poll");
+  await she.press("dialog .main", "Send poll");
   const { seq } = await until(() => support.getMessages(id).items.find(({ poll }) => poll), "the poll arrives");
   const theirs = () => support.getMessage(id, seq).poll;
 
@@ -58,19 +58,19 @@ async function asks(she, support, id) {
 
   await she.reload();
   await she.see(CHOSEN, "Sushi 2 votes");
-  await she.press(".poll .link", "Show votes");
+  await she.press(".poll .link", "View votes");
   await she.see(".votes li", "The Chair Shop");
   await she.press('dialog [aria-label="Close"]');
-  await she.press(".poll .danger", "Close the poll");
+  await she.press(".poll .danger", "Close poll");
   await she.press(".poll .sure");
-  await she.see(".poll", "Final result");
+  await she.see(".poll", "Final results");
   await until(() => theirs().closed, "the other user sees the end");
   await assert.rejects(support.vote(id, seq, [0]), { name: "poll_closed" });
 }
 
 async function tidies(she, { support, laptop, id, name }) {
   await openDetails(she);
-  await she.press("dialog button", "Move to the archive");
+  await she.press("dialog button", "Move to archive");
   await she.see("#empty-part", "No conversations here.");
   await until(() => laptop.getConversation(id).shelf === "archive", "the laptop has it in the archive");
   await she.press("#folders button", "Archive");
@@ -109,12 +109,12 @@ async function findsAGroup(she, { backend, support, user }) {
   await she.press("#new");
   await fill(she, "[name=people]", word);
   await she.press("dialog:has(.choose[hidden]) .found-groups button", "Join");
-  await she.see(".note", "The Chair Shop added the group to the search");
+  await she.see(".note", "The Chair Shop listed the group in search");
 
   // As its owner she takes it out of the search.
   await support.request({ type: "set_role", group, user, role: "owner" });
   await she.see(".note", "the owner");
   await openDetails(she);
   await she.see(".access input:checked", "", (box) => box.click());
-  await she.see(".note", "You removed the group from the search");
+  await she.see(".note", "You unlisted the group");
 }

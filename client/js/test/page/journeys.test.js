@@ -292,7 +292,7 @@ test("only a registered site may frame the chat, and only for the users of its a
   const chat = page.frameLocator("iframe");
   await chat.getByLabel("Password").fill("any");
   await chat.getByRole("button", { name: "Log in" }).press("Enter");
-  await chat.getByText("This site may not show accounts of this app.").waitFor();
+  await chat.getByText("This site isn't allowed to show this app's accounts.").waitFor();
 });
 
 test("two people chat, send files, and run a group", async (t) => {
@@ -302,7 +302,7 @@ test("two people chat, send files, and run a group", async (t) => {
   const field = alice.page.getByRole("textbox", { name: "Message" });
 
   await alice.page.locator("#begin").getByRole("button", { name: "New conversation" }).click();
-  await alice.page.getByLabel("With whom?").fill("bob");
+  await alice.page.getByLabel("To", { exact: true }).fill("bob");
   await alice.page.keyboard.press("Enter");
   await field.fill("Hello Bob");
   await alice.page.keyboard.press("Enter");
@@ -344,7 +344,7 @@ test("two people chat, send files, and run a group", async (t) => {
   await alice.page.keyboard.type("The tower and the plan");
   await alice.page.keyboard.press("Enter");
 
-  const picture = bob.page.getByRole("button", { name: "Open the photo" });
+  const picture = bob.page.getByRole("button", { name: "Open photo" });
   await bob.page.locator(".picture .loaded").waitFor();
   assert.equal(await picture.evaluate((node) => node.clientWidth / node.clientHeight), 320 / 180);
   assert.equal(await picture.locator("img").evaluate((thumbnail) => thumbnail.naturalWidth), 480);
@@ -359,9 +359,9 @@ test("two people chat, send files, and run a group", async (t) => {
   assert.equal(download.suggestedFilename(), "plan.txt");
   assert.deepEqual(await readFile(await download.path()), text.buffer);
 
-  await alice.page.getByRole("button", { name: "Open the photo" }).click({ button: "right" });
+  await alice.page.getByRole("button", { name: "Open photo" }).click({ button: "right" });
   await alice.page.getByRole("menuitem", { name: "Delete" }).click();
-  await alice.page.getByRole("menuitem", { name: "Delete for everybody?" }).click();
+  await alice.page.getByRole("menuitem", { name: "Delete for everyone?" }).click();
   await picture.waitFor({ state: "detached" });
   await bob.page.getByText("This message was deleted").waitFor();
 
@@ -380,25 +380,25 @@ test("two people chat, send files, and run a group", async (t) => {
   const { page } = alice;
   const button = (name) => page.getByRole("button", { name, exact: true });
   await page.locator("#new").click();
-  await page.getByLabel("With whom?").fill("nobody");
-  await page.getByText("only by their complete user id.").waitFor();
-  await page.getByLabel("As a group").check();
-  await page.getByLabel("With whom?").fill("okafor");
+  await page.getByLabel("To", { exact: true }).fill("nobody");
+  await page.getByText("try their full email address or username.").waitFor();
+  await page.getByRole("button", { name: "New group" }).click();
+  await page.getByLabel("Add members").fill("okafor");
   await page.keyboard.press("Enter");
-  await button("Leave out Bob Okafor").waitFor();
-  await page.getByLabel("Name of the group").fill("Ringers");
+  await button("Remove Bob Okafor").waitFor();
+  await page.getByLabel("Group name").fill("Ringers");
   await page.keyboard.press("Enter");
   await page.getByText("You created the group").waitFor();
-  await button("Details of the conversation").click();
-  await page.getByLabel("Name of the group").fill("Tower");
+  await button("Conversation details").click();
+  await page.getByLabel("Group name").fill("Tower");
   await button("Rename").click();
-  await button("Choose an emoji").click();
+  await button("Use emoji").click();
   await page.getByRole("dialog", { name: "Emoji" }).getByTitle(":smile:").click();
   await row(bob.page, "Tower")
     .locator("img")
     .evaluate((image) => image.decode());
   await row(bob.page, "Tower").click();
-  await bob.page.getByRole("button", { name: "Details of the conversation" }).click();
+  await bob.page.getByRole("button", { name: "Conversation details" }).click();
   await bob.page
     .getByRole("dialog")
     .getByRole("button", { name: /Alice Moreau/ })
@@ -411,7 +411,7 @@ test("two people chat, send files, and run a group", async (t) => {
   await page.getByRole("listitem").getByText("admin", { exact: true }).waitFor();
   await button("Manage Bob Okafor").click();
   await button("Remove").click();
-  await button("Remove from the group?").click();
+  await button("Remove from group?").click();
   await row(bob.page, "Tower").waitFor({ state: "detached" });
   assert.deepEqual([...alice.problems, ...bob.problems], []);
 });

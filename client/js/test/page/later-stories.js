@@ -11,10 +11,10 @@ export async function managesWhatIsPutOff(browser, url) {
   const { page, problems } = await enter(browser, { url, query: "?later", context: { bypassCSP: true } });
   const button = (name) => page.getByRole("dialog").getByRole("button", { name });
   await page.getByRole("button", { name: "Later: 2 due" }).click();
-  await page.getByText("Not sent. This person accepts no messages from you.").waitFor();
+  await page.getByText("Not sent. This person doesn't accept messages from you.").waitFor();
   await inspect(page, "scheduled messages");
   await button("Reminders").click();
-  await page.getByText("This message is no longer here.").waitFor();
+  await page.getByText("This message is no longer available.").waitFor();
   await button("Remind me again").click();
   await page.getByLabel("Date and time").fill("2020-03-01T09:00");
   await button("Save").click();
@@ -67,14 +67,14 @@ export async function putsThingsOff(she, { dev, backend, newUser }) {
     await she.reload();
     await she.press(".scheduled", "1 scheduled message");
     assert.equal(await she.draft(), "");
-    await she.press(".kept button", "Change");
+    await she.press(".kept button", "Edit");
     await she.see("dialog textarea:focus", "", (field) => field.setSelectionRange(99, 99));
     await she.type(", Bob!");
     await she.press("dialog .main", "Save");
     await she.see(".kept .quote", "Happy birthday, Bob!");
     assert.equal((await itemThat(({ message }) => message.text.endsWith("Bob!"))).time, time);
     await she.press(".kept button", "Delete");
-    await she.press(".kept button", "Delete for good?");
+    await she.press(".kept button", "Delete permanently?");
     await she.see("dialog .empty", "To send a message later");
     await she.press('dialog [aria-label="Close"]');
 
@@ -91,9 +91,9 @@ export async function putsThingsOff(she, { dev, backend, newUser }) {
     );
 
     await fromMenu("Save for later");
-    await she.see("#toast", "Saved under");
+    await she.see("#toast", "Saved to");
     await fromMenu("Remind me");
-    await she.press(".ways button", "In an hour");
+    await she.press(".ways button", "In 1 hour");
     await later.change(await itemThat(({ kind }) => kind === "reminder"), { when: Date.now(), note: "Pay it" });
     await she.see("#toast", "Reminder set");
     await toList();

@@ -102,10 +102,10 @@ async function moderate(seller, bob, guest) {
   await button(seller, "Mute for 10 minutes").click();
   await seller.getByText("Muted: ").waitFor();
   assert.equal(await write(bob, "Sorry"), "Sorry");
-  await bob.getByText("You may not write here now.").waitFor();
+  await bob.getByText("You can't send messages here right now.").waitFor();
   await button(seller, "Undo").click();
   await button(seller, "Undo").waitFor({ state: "detached" });
-  await choose(seller, "Junk", "Ban from the room");
+  await choose(seller, "Junk", "Ban from room");
   await bob.getByText("You are banned from this room.").waitFor();
   await button(seller, "Undo").click();
   await button(seller, "Undo").waitFor({ state: "detached" });
@@ -145,12 +145,12 @@ test("a guest watches a sale, a user writes, and the seller moderates", async (t
   way.allow();
   for (const page of [bob, guest]) await line(page, "Bell 20").waitFor();
   await guest.getByRole("log").evaluate((feed) => feed.scrollTo(0, 0));
-  await button(guest, "Newest messages").waitFor();
+  await button(guest, "Jump to latest").waitFor();
   assert.equal(await write(bob, "One for me"), "");
   await line(seller, "One for me").waitFor();
   await inspect(bob, "a live room", { ownColours: true });
   assert.equal(await line(guest, "One for me").count(), 0);
-  await button(guest, "Newest messages").click();
+  await button(guest, "Jump to latest").click();
   await line(guest, "One for me").waitFor();
 
   await alice.request({ type: "set_live", group, rate: 1 });

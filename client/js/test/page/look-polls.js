@@ -15,11 +15,11 @@ export async function looksAtPollsAndFolders(browser, url) {
   await row(page, "Dávid Szabó").click();
   await button("New poll").click();
   await page.keyboard.type("Which <b>day</b>?\nMonday\nMonday\n\n");
-  await page.getByText("at least two options, all different").waitFor();
+  await page.getByText("at least two different options").waitFor();
   await page.getByLabel("Option 2").fill("Friday");
-  await page.getByLabel("Votes cannot be changed").check();
+  await page.getByLabel("Votes can't be changed").check();
   await inspect(page, "a new poll");
-  await button("Send the poll").press("Enter");
+  await button("Send poll").press("Enter");
   await page.locator(".poll", { hasText: "Which <b>day</b>?" }).waitFor();
   await page.getByRole("textbox", { name: "Message" }).press("ArrowUp");
   assert.equal(await page.locator(".editing").count(), 0, "a poll is not edited");
@@ -43,22 +43,22 @@ export async function looksAtPollsAndFolders(browser, url) {
   await page.getByLabel("New folder").fill("Club");
   await keys("Enter");
   await button("Move “Club” up").click();
-  await page.getByLabel("Name of the folder").first().fill("Choir");
+  await page.getByLabel("Folder name").first().fill("Choir");
   await keys("Enter");
-  await button("Remove the folder “Work”").click();
+  await button("Remove folder “Work”").click();
   await button("Remove “Work”?").click();
   await inspect(page, "folders");
   await button("Hidden conversations").click();
   assert.deepEqual(await page.locator("#folders bdi").allTextContents(), ["All", "Unread", "Choir", "Hidden"]);
   await row(page, "Bell ringers").click();
-  await button("Details of the conversation").click();
-  await button("Let in: 佐藤 由紀").click();
-  await button("Back to the list").click();
+  await button("Conversation details").click();
+  await button("Approve: 佐藤 由紀").click();
+  await button("Move to main list").click();
   await page.getByText("No conversations here.").waitFor();
 
   await page.locator("#new").click();
-  await page.getByLabel("With whom?").fill("bell");
-  await button("Ask to join: Bell founders").click();
+  await page.getByLabel("To", { exact: true }).fill("bell");
+  await button("Request to join: Bell founders").click();
   await button("Request sent: Bell founders").waitFor();
   await inspect(page, "groups that are found");
   await button("Join: Bell choir").click();
@@ -67,8 +67,8 @@ export async function looksAtPollsAndFolders(browser, url) {
   await page.goto(`${url}/?old#user=alice&token=any&chat=p:alice:bob`);
   await page.locator("#row-menu").waitFor({ state: "attached" });
   assert.equal(await button("New poll").count(), 0);
-  await button("Details of the conversation").click();
-  await page.getByLabel("Mute:").waitFor();
-  assert.equal(await button("Move to the archive").count(), 0, "an older service has no archive");
+  await button("Conversation details").click();
+  await page.getByLabel("Notifications").waitFor();
+  assert.equal(await button("Move to archive").count(), 0, "an older service has no archive");
   assert.deepEqual(problems, []);
 }

@@ -43,7 +43,7 @@ after(async () => {
 test("the list can show only what is unread, and keeps the conversation that is being read", async () => {
   const { page, problems } = await enter(browser, { url: server.url, query: "?many=30&full" });
   await page.locator("#folders").getByRole("button", { name: "Unread", exact: true }).click();
-  await page.getByText("The list is full").waitFor();
+  await page.getByText("Your list is full").waitFor();
   assert.equal(await page.locator("#conversations [role=option]:not(.unread)").count(), 0);
   await inspect(page, "unread conversations in a full list");
   await row(page, "Bell ringers").click();
@@ -68,7 +68,7 @@ test("a pasted text mentions a member beyond the first page", async () => {
   await row(page, "Bell ringers").click();
   const field = page.getByRole("textbox", { name: "Message" });
   await field.fill("@");
-  await page.locator("#suggestions").getByText("Everybody").waitFor();
+  await page.locator("#suggestions").getByText("Everyone").waitFor();
   await field.fill("hi @zoe, please look");
   await field.press("Enter");
   await page.locator(".mention", { hasText: /@zoe/i }).waitFor();
@@ -76,14 +76,17 @@ test("a pasted text mentions a member beyond the first page", async () => {
   assert.deepEqual(problems, []);
 });
 
-test("a pasted text mentions a member before the extras have loaded", async () => {
+test("a text with a mention waits for the code that finds the member", async () => {
   const page = await newPage(browser);
-  await page.route("**/page/extras-*.js", () => {});
+  let release;
+  const released = new Promise((resolve) => (release = resolve));
+  await page.route("**/page/extras-*.js", (route) => released.then(() => route.continue()));
   await page.goto(`${server.url}/#user=alice&token=any`, { waitUntil: "commit" });
   await row(page, "Bell ringers").click();
   const field = page.getByRole("textbox", { name: "Message" });
   await field.fill("hi @zoe, please look");
   await field.press("Enter");
+  release();
   await page.locator(".own", { hasText: "please look" }).waitFor();
   assert.deepEqual(await page.evaluate((id) => window.service.last(id).mentions?.users, TEAM), ["zoe"]);
 });
@@ -235,7 +238,7 @@ test("on a phone there is the list or a conversation, and a way back", async () 
   await field.fill("Dear all,");
   await field.press("Enter");
   assert.equal(await field.inputValue(), "Dear all,\n");
-  await page.getByRole("button", { name: "Back to the conversations" }).tap();
+  await page.getByRole("button", { name: "Back to conversations" }).tap();
   await row(page, "Bob Okafor").waitFor();
   assert.equal(await field.isVisible(), false);
 });
@@ -255,7 +258,7 @@ test("a message's menu works by keyboard alone", async () => {
   await page.getByRole("menu").waitFor();
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("Enter");
-  await page.getByText("Answer to yourself").waitFor();
+  await page.getByText("Replying to yourself").waitFor();
   await page.keyboard.type("Yes, at six");
   await page.keyboard.press("Enter");
   await page.locator(".message", { hasText: "Yes, at six" }).locator(".quote", { hasText: "Shall we go up" }).waitFor();
@@ -286,7 +289,7 @@ test("a long conversation has rows only where one looks, and nothing jumps", asy
   assert.ok(moved < 2, `the text one reads moved by ${moved} px`);
   assert.ok(most <= 140, `${most} rows exist`);
   await page.getByText("Line 1.", { exact: true }).waitFor();
-  await page.getByRole("button", { name: "Newest messages" }).click();
+  await page.getByRole("button", { name: "Jump to latest" }).click();
   await page.locator(".message:focus", { hasText: "Line 300." }).waitFor();
 });
 
@@ -380,11 +383,11 @@ test("texts need only the first paint's code, and the rest stays when the networ
   const { width, height } = await photo.boundingBox();
   assert.deepEqual([width, height], [320, 240]);
   await photo.click();
-  await page.getByText("This did not load.").waitFor();
+  await page.getByText("Couldn't load this.").waitFor();
 
   await page.unrouteAll();
   await photo.click();
-  await page.getByRole("button", { name: "Open the photo" }).first().waitFor();
+  await page.getByRole("button", { name: "Open photo" }).first().waitFor();
   await page.context().setOffline(true);
   await page
     .locator("input[type=file]")
@@ -472,7 +475,7 @@ test("everybody can use it", async () => {
   await page.getByRole("searchbox").fill("bell");
   await inspect(page, "emoji");
   await page.getByRole("dialog").getByTitle(":bell:").click();
-  await page.getByRole("button", { name: "Details of the conversation" }).click();
+  await page.getByRole("button", { name: "Conversation details" }).click();
   await page.getByRole("list", { name: "Members" }).getByRole("button", { name: "Manage Carol" }).click();
   await inspect(page, "its details", { ownColours: true });
   await page.getByRole("button", { name: "Close" }).click();
@@ -494,7 +497,7 @@ test("everybody can use it", async () => {
   await page.locator("#scroller").evaluate((node) => node.scrollTo(0, 0));
   await page.locator(".picture .loaded").first().waitFor();
   await inspect(page, "pictures, sound and files", { ownColours: true });
-  await page.getByRole("button", { name: "Open the photo" }).first().click();
+  await page.getByRole("button", { name: "Open photo" }).first().click();
   await page.getByRole("dialog").getByRole("img").first().waitFor();
   await inspect(page, "a picture on the whole screen");
 });

@@ -4,10 +4,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { makeMembers } from "../../../chat/src/members.js";
+import { mentionedIn } from "../../../chat/src/mentioning.js";
+import { WORDS_FOR_ALL } from "../../../chat/src/mentions.js";
+
+const NAMES = { "user-1": "Ben Lee" };
 
 /** An open group of this size, on a service that can search its members or not. */
 async function opened(count, canSearch) {
-  const group = { kind: "group", members: count, items: [], asked: [] };
+  const group = { id: "g:1", kind: "group", role: "admin", members: count, items: [], asked: [] };
   const first = Array.from({ length: Math.min(count, 500) }, (_, number) => ({ user: `user-${number}` }));
   const client = {
     getConnection: () => ({ status: "online" }),
@@ -15,12 +19,13 @@ async function opened(count, canSearch) {
     getMessages: () => group,
     supports: () => canSearch,
     loadProfiles() {},
+    getProfile: (user) => ({ name: NAMES[user] }),
     async request({ type }) {
       group.asked.push(type);
       return { members: first, people: [{ user: "zoe" }] };
     },
   };
-  const members = makeMembers(client, { views: { parts: {} }, signal: new AbortController().signal });
+  const members = makeMembers(client, { views: { parts: {} }, redraw() {}, signal: new AbortController().signal });
   members.draw("g:1");
   await turn();
   return { client, group, members };
@@ -65,19 +70,72 @@ test("the suggestions hear of an answer that does not change the store", async (
   assert.equal(offered, "zoe");
 });
 
-test("a text waits only for unknown names in a large group, and not for a search that fails or hangs", async (t) => {
+test("a text waits only for names that the service may know better, and not for a search that fails or hangs", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const known = () => [{ user: "ben", name: "Ben Lee" }];
-  assert.equal((await opened(20, true)).members.findUnknown("@zoe", known), undefined);
+  assert.equal((await opened(20, true)).members.mentionedIn("@ben").search, undefined);
   const { client, members } = await opened(10_000, true);
   for (const text of ["hi", "@Ben Lee @all", "zoe@example.com @"])
-    assert.equal(members.findUnknown(text, known), undefined);
-  assert.deepEqual(await members.findUnknown("@Ben Lee and @zoe", known), [{ user: "zoe", name: "zoe" }]);
+    assert.equal(members.mentionedIn(text).search, undefined);
+  const named = members.mentionedIn("@ben and @zoe");
+  await named.search;
+  assert.deepEqual([named.mentions.users, named.notice], [["user-1", "zoe"], ""]);
   for (const request of [() => Promise.reject(new Error("no leader")), () => new Promise(() => {})]) {
     client.request = request;
-    const search = members.findUnknown("@zoe", known);
+    const missed = members.mentionedIn("@yan");
     await turn();
     t.mock.timers.tick(2_000);
-    assert.deepEqual(await search, []);
+    await missed.search;
+    assert.match(missed.notice, /^@yan did not/);
+  }
+});
+
+test("the members of recent groups can be mentioned without a connection", async () => {
+  const { client, group, members } = await opened(20, true);
+  const other = { ...group, id: "g:2" };
+  client.getConversations = () => ({ items: [group, other, { ...group, id: "g:3", members: 5_000 }] });
+  await members.keepRecent();
+  await members.keepRecent();
+  client.getConnection = () => ({ status: "recovering" });
+  members.draw("g:2");
+  assert.deepEqual([members.mentionedIn("@ben").mentions.users, group.asked], [["user-1"], ["members", "members"]]);
+});
+
+const PEOPLE = {
+  me: "Dana Me",
+  u1: "Ben Okafor",
+  u2: "Sam Lee",
+  u3: "Sam Lee",
+  u4: "Eve Adler",
+  u5: "Eve Novak",
+  u6: "Dana Ruiz",
+  gone: "Ben Gone",
+  bot: "张伟",
+};
+
+test("each @word mentions somebody, or the sender is told", () => {
+  const people = Object.entries(PEOPLE).map(([user, name]) => ({ user, name }));
+  const clientIn = (members) => ({
+    user: "me",
+    getStanding: (user) => (user === "gone" ? "deactivated" : undefined),
+    getConversation: () => ({ role: "member", members }),
+  });
+  for (const [text, expected, told = "", { picked, members = 9, isWhole = true } = {}] of [
+    ...WORDS_FOR_ALL.flatMap((word) => [word, word.toUpperCase()].map((form) => [`@${form} lunch?`, "all"])),
+    ["@ben ok?", "u1"],
+    ["@ben okafor thanks", "u1"],
+    ["**@BEN**, @U4 and 你好＠张伟你好", "u1 u4 bot"],
+    ["@dana", "u6"],
+    ["@eve novak", "u5"],
+    ["@eve", "", "@eve did"],
+    ["@Sam Lee", "", "@Sam Lee did"],
+    ["@Sam Lee", "u3", "", { picked: ["u3"] }],
+    ["@benjamin, @channels and @ben", "u1", "@benjamin, @channels did"],
+    ["@ben", "", "@ben did", { isWhole: false }],
+    ["@here @ben", "u1", "Only admins", { members: 101 }],
+    ["`@ben @all` ben@example.org josé@example.org https://example.org/@ben @ noon\n```\n@here @x\n```", ""],
+  ]) {
+    const { mentions, notice } = mentionedIn(clientIn(members), "g:1", text, { people, picked, isWhole });
+    assert.equal([...(mentions?.users ?? []), ...(mentions?.all ? ["all"] : [])].join(" "), expected, text);
+    assert.equal(notice.slice(0, told.length || undefined), told, text);
   }
 });

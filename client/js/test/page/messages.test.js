@@ -40,7 +40,7 @@ async function writes({ page }) {
     assert.equal(await field(page).inputValue(), text, key);
   }
   await page.getByRole("button", { name: "Formatting" }).click();
-  await page.getByRole("button", { name: "Quotation" }).click();
+  await page.getByRole("button", { name: "Quote" }).click();
   await keys(page, "Enter");
   await page.locator(".own blockquote strong").waitFor();
 
@@ -59,7 +59,7 @@ async function writes({ page }) {
   await keys(page, "Control+Enter");
   await page.locator("[data-token=string]", { hasText: "tenor" }).waitFor();
   await message(page, "tenor").locator("[data-icon=sent]").waitFor();
-  await page.getByRole("button", { name: "Copy the code" }).click();
+  await page.getByRole("button", { name: "Copy code" }).click();
   await page.getByText("Copied.").waitFor();
   assert.equal(await page.evaluate(() => navigator.clipboard.readText()), CODE);
 
@@ -142,7 +142,7 @@ async function sendsAlbum({ page }) {
   assert.equal(await lines(), 2);
   await choose(tiles.nth(1), "👍");
   await tiles.nth(1).locator(".chip").waitFor();
-  await choose(tiles.nth(3), "Delete", "Delete for everybody?");
+  await choose(tiles.nth(3), "Delete", "Delete for everyone?");
   await page.getByText("You deleted this message").waitFor();
   assert.deepEqual([await tiles.count(), await lines()], [3, 1]);
 }

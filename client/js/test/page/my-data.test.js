@@ -42,7 +42,7 @@ test("a forgotten password, a lost phone, a copy, a new name, and the end", asyn
   const page = await open();
   await page.goto(link);
   await page.getByLabel("New password").fill(own);
-  await page.getByRole("button", { name: "Save and go to the chat" }).click();
+  await page.getByRole("button", { name: "Save and continue" }).click();
   await page.locator("#chat").waitFor();
   await page.reload();
   await page.locator("#chat").waitFor();
@@ -55,7 +55,7 @@ test("a forgotten password, a lost phone, a copy, a new name, and the end", asyn
   });
   await phone.goto(dev.page);
   const enter = async (/** @type {string} */ user, /** @type {string} */ password) => {
-    await phone.getByLabel("User").fill(user);
+    await phone.getByLabel("Username").fill(user);
     await phone.getByLabel("Password").fill(password);
     await phone.getByRole("button", { name: "Log in" }).click();
   };
@@ -66,34 +66,34 @@ test("a forgotten password, a lost phone, a copy, a new name, and the end", asyn
   await page.locator("#me").click();
   const [data] = await Promise.all([page.waitForEvent("popup"), page.getByRole("link", { name: "My data" }).click()]);
   await data.getByRole("button", { name: "Log out: Safari on iPhone" }).click();
-  await data.getByText("It stays out until you let it in again.").waitFor();
+  await data.getByText("It can't log in until you allow it again.").waitFor();
   await phone.getByText("This device was logged out.").waitFor();
   await enter("alice", own);
   await phone.getByText("This device was logged out.").waitFor();
 
   // That was no reason to take her other rights away.
-  await data.getByRole("button", { name: "Get a copy" }).click();
+  await data.getByRole("button", { name: "Request export" }).click();
   await data.getByRole("dialog").getByLabel("Password").fill(own);
-  await data.getByRole("button", { name: "Go on" }).click();
+  await data.getByRole("button", { name: "Continue" }).click();
   const [copy] = await Promise.all([
     data.waitForEvent("download"),
-    data.getByRole("link", { name: "Download the copy" }).click(),
+    data.getByRole("link", { name: "Download export" }).click(),
   ]);
   assert.match((await readFile(await copy.path())).toString("latin1"), /manifest\.json/);
 
-  await data.getByLabel("My name").fill("Alice Okafor");
+  await data.getByLabel("Display name").fill("Alice Okafor");
   await data.getByRole("button", { name: "Save", exact: true }).first().click();
-  await data.getByText("Others see your new name.").waitFor();
+  await data.getByText("Name updated.").waitFor();
   await page.getByRole("button", { name: "Close" }).click();
   await page.locator("#me", { hasText: "Alice Okafor" }).waitFor();
 
-  await data.getByLabel("Write your user name to be sure").fill("alice");
+  await data.getByLabel("Type your username to confirm").fill("alice");
   await data.getByRole("button", { name: "Delete my account" }).click();
   await data.getByText("You can change your mind until").waitFor();
-  await page.getByText("This account is about to be deleted.").waitFor();
+  await page.getByText("This account is scheduled for deletion.").waitFor();
   await page.getByText("Log in to chat.").waitFor();
-  await data.getByRole("button", { name: "Keep my account after all" }).click();
-  await data.getByRole("heading", { name: "Where I am logged in" }).waitFor();
+  await data.getByRole("button", { name: "Keep my account" }).click();
+  await data.getByRole("heading", { name: "Your devices" }).waitFor();
   assert.deepEqual(problems, []);
 });
 
@@ -110,13 +110,13 @@ test("a mail address logs in, and whatever else is typed gets one plain sentence
     const page = await newPage(browser, { locale: "en" });
     const enter = async (/** @type {string} */ user) => {
       await page.goto(new URL(path, dev.page).href);
-      await page.getByLabel("User or mail address").fill(user);
+      await page.getByLabel("Username or email").fill(user);
       await page.getByLabel("Password", { exact: true }).fill(password);
       await page.keyboard.press("Enter");
     };
     for (const typed of ["Jürgen Müller", "nobody@example.org"]) {
       await enter(typed);
-      await page.getByText("The user or the password is wrong.", { exact: true }).waitFor();
+      await page.getByText("Incorrect username or password.", { exact: true }).waitFor();
       assert.equal(await page.getByText("Connecting…").count(), 0);
     }
     await enter("J.Mueller@example.org");

@@ -29,7 +29,7 @@ test("quiet hours follow the device's clock, and a change of the clocks costs no
 });
 
 test("a push has the user's words, and sounds once and not at night", () => {
-  const words = { message: "Neu", recalled: "Gelöscht", reminder: "Erinnerung" };
+  const words = { message: "Neu", recalled: "Gelöscht", reminder: "Erinnerung", authorInGroup: "{name} bei {title}" };
   const message = { type: "message", conversation: "p:a:b", seq: 3, from: "a" };
   const of = (more, time = "12:00", shown = []) =>
     notificationOf(
@@ -41,7 +41,12 @@ test("a push has the user's words, and sounds once and not at night", () => {
   assert.deepEqual([of().body, of({ type: "recalled", text: "Recalled" }).body], ["Neu", "Gelöscht"]);
   const { title, body } = of({ later_id: "1", text: "⏰ Reminder: at 9:30" });
   assert.deepEqual([title, body], ["Erinnerung", "at 9:30"]);
-  assert.deepEqual([of().silent, of({}, "23:00").silent, of({}, "12:00", [message]).silent], [undefined, true, true]);
+  assert.deepEqual([of().silent, of({}, "23:00").silent, of({}, "12:00", [message]).silent], [false, true, true]);
+  const inGroup = of({ conversation: "g:1", name: "Ann $&", group: "{name}s", text: "Hello" });
+  assert.deepEqual(
+    [inGroup.title, inGroup.body, inGroup.tag, inGroup.renotify],
+    ["Ann $& bei {name}s", "Hello", "g:1", true],
+  );
 });
 
 async function begin(t, options, settings) {
@@ -163,7 +168,7 @@ journeyTest("a site with the kit notifies by a worker of one line", async (t) =>
   await tab.run('document.querySelector("campanile-chat").setAttribute("peer", "alice")');
   await tab.press("#alerts");
   await tab.page.getByRole("checkbox", { name: "Show notifications" }).check();
-  await tab.see("small", "Also while this page is closed.");
+  await tab.see("small", "Even when this page is closed.");
   await bobLeaves(tab, { alice, bob });
 
   await alice.send({ user: "bob" }, "Your parcel is here");

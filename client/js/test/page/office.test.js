@@ -153,11 +153,11 @@ test("an office has connected its provider, and connects its directory", async (
     await row(maria, "Bell ringers").waitFor();
     await row(maria, "Everyone").click();
     await maria.locator("#details").click();
-    await see(maria, "Your organization manages the name and the members of this group.");
+    await see(maria, "Your organization manages this group's name and members.");
     await see(maria, "Sofia Okoye");
     const names = await maria.locator(".members bdi").allTextContents();
     assert.deepEqual(names.sort(), PEOPLE.map(({ name }) => name).sort());
-    assert.equal(await button(maria, "Leave the group").count(), 0);
+    assert.equal(await button(maria, "Leave group").count(), 0);
     await maria.reload();
     await maria.locator("#me").click();
     await see(maria, "Your organization manages this.");
@@ -183,7 +183,7 @@ test("an office has connected its provider, and connects its directory", async (
     await logOut(maria);
     await see(maria, "You are logged out here. Acme cannot be reached");
     await button(maria, "Log in with Acme").click();
-    await see(maria, "Acme cannot be reached. Try again in a moment.");
+    await see(maria, "Can't reach Acme. Try again in a moment.");
     await provider.resume();
     await nodeFindsProvider(true);
     // The provider still knows her.
@@ -205,11 +205,11 @@ test("an office has connected its provider, and connects its directory", async (
 
   await t.test("for a copy of her data, the provider asks Maria once more", async () => {
     await maria.goto(`${dev.page}my-data`);
-    await button(maria, "Get a copy").click();
+    await button(maria, "Request export").click();
     await maria.getByRole("dialog").getByRole("button", { name: "Log in with Acme" }).click();
     await identify(maria, "maria");
-    await see(maria, "Press the button once more.");
-    assert.equal(await maria.getByText("My password").count(), 0);
+    await see(maria, "Select the button again to continue.");
+    assert.equal(await maria.getByText("Your password").count(), 0);
     await maria.keyboard.press("Enter");
     await see(maria, /Your copy is (ready|being made)/);
   });
@@ -252,7 +252,7 @@ test("Nora has a password and a second factor, loses her phone, and comes in", a
   const code = nora.getByLabel("Code", { exact: true });
   async function logIn(user) {
     await nora.locator(".provider").waitFor();
-    await nora.getByLabel("User").fill(user);
+    await nora.getByLabel("Username").fill(user);
     await nora.getByLabel("Password").fill(password);
     await nora.keyboard.press("Enter");
   }
@@ -266,13 +266,13 @@ test("Nora has a password and a second factor, loses her phone, and comes in", a
 
   await logIn("nora");
   await nora.locator("#me").click();
-  await nora.getByRole("button", { name: "Second factor" }).click();
+  await nora.getByRole("button", { name: "Two-factor authentication" }).click();
   await button(nora, "Set up: Authenticator app").click();
   const oldPhone = await scan();
   const [download] = await Promise.all([nora.waitForEvent("download"), button(nora, "Download").click()]);
   const recoveryCodes = (await readFile(await download.path(), "utf8")).match(/^\w{4}(-\w{4}){3}$/gm);
   assert.equal(recoveryCodes.length, 10);
-  await button(nora, "I have saved them").click();
+  await button(nora, "I've saved them").click();
   await nora.keyboard.press("Escape");
   await logOut(nora);
 
@@ -288,15 +288,15 @@ test("Nora has a password and a second factor, loses her phone, and comes in", a
   await devtools.send("WebAuthn.enable");
   await devtools.send("WebAuthn.addVirtualAuthenticator", { options: { protocol: "ctap2", transport: "internal" } });
   await button(nora, "Add: Passkey").click();
-  await nora.getByLabel("Name of the passkey").fill("Laptop");
+  await nora.getByLabel("Passkey name").fill("Laptop");
   await nora.keyboard.press("Enter");
-  await see(nora, "The passkey is added.");
+  await see(nora, "Passkey added.");
   await nora.reload();
   await logOut(nora);
 
   await logIn("nora");
   await code.fill(codeOf(oldPhone, 1));
-  await see(nora, "This code is wrong");
+  await see(nora, "This code is incorrect");
   await button(nora, "Use a passkey instead").click();
   await logOut(nora);
 
@@ -318,14 +318,14 @@ test("the office requires a second factor, and the page leads Paul through it", 
   await paul.getByLabel("New password").fill("bells ring at dawn");
   assert.doesNotMatch(paul.url(), /reset/);
   await paul.keyboard.press("Enter");
-  await see(paul, "This link was used already");
+  await see(paul, "This link was already used");
 
   await paul.getByLabel("Password").fill(password);
   await paul.keyboard.press("Enter");
   await button(paul, "Set up: Authenticator app").click();
   await paul.getByLabel("Code", { exact: true }).fill(codeOf(await paul.locator(".scan code").textContent()));
   await paul.keyboard.press("Enter");
-  await button(paul, "I have saved them").click();
+  await button(paul, "I've saved them").click();
   await paul.locator("#me").waitFor();
   // His device stays logged in.
   await paul.reload();

@@ -83,21 +83,21 @@ test("what is done offline waits visibly and outlives its tab, or is refused at 
     "the first tab sends for the second",
   );
   await setOnline(false);
-  await see(two, "There is no connection.");
+  await see(two, "No connection.");
   await edit(two, "At nine", "At ten");
-  await see(one, "Waiting: Edit");
+  await see(one, "Pending: Edit");
   await edit(one, "At nine", "At eleven");
   await choose(one, "At nine", "👍");
   await choose(one, "Bring ropes", "Pin");
-  await message(two, "Bring ropes").getByText("Take it back").click();
-  await choose(two, "Wrong chat", "Delete", "Delete for everybody?");
+  await message(two, "Bring ropes").getByText("Cancel").click();
+  await choose(two, "Wrong chat", "Delete", "Delete for everyone?");
   await edit(two, "Bring ropes", "Bring two ropes");
   await field(two).fill("Half a thought");
-  await see(one, "Waiting changes: 5.");
+  await see(one, "Pending changes: 5.");
   await inspect(one, "waiting changes", { ownColours: true });
   await one.locator("#details").click();
   await one.getByRole("button", { name: "Rename" }).click();
-  await see(one.locator("dialog form"), "This needs a connection.");
+  await see(one.locator("dialog form"), "You need a connection for this.");
   await until(async () => (await two.evaluate(storedKeys, "/acts/")) >= 6, "all is stored");
   for (const page of [one, two]) await page.close();
 
@@ -115,12 +115,12 @@ test("what is done offline waits visibly and outlives its tab, or is refused at 
   await inspect(next, "a refused edit", { ownColours: true });
 
   await setOnline(false);
-  await see(next, "There is no connection.");
+  await see(next, "No connection.");
   await next.clock.setFixedTime(Date.now() + phone.getEditWindow() + 60_000);
   await choose(next, "At eleven");
   assert.equal(await next.getByRole("menuitem", { name: "Edit" }).count(), 0);
   await next.getByRole("menuitem", { name: "Pin" }).click();
-  await see(next, "Waiting: Pin");
+  await see(next, "Pending: Pin");
   for (const button of ["#back", "#me", "text=Log out", "text=Log out anyway"]) await next.locator(button).click();
   await next.locator("#welcome").waitFor();
   assert.equal(await next.evaluate(storedKeys, "/acts/"), 0);
@@ -165,7 +165,7 @@ const holds = (page, text) => until(async () => (await field(page).inputValue())
 
 test("a draft keeps its reply and its files over a reload", async (t) => {
   const { page, heard, question, path, attach, fileOf } = await atTheDesk(t);
-  await choose(page, "Lunch at one?", "Answer");
+  await choose(page, "Lunch at one?", "Reply");
   await attach();
   await field(page).fill("See the menu");
   await stored(page, "/sealed/files/draft/", 2);
@@ -180,7 +180,7 @@ test("a draft keeps its reply and its files over a reload", async (t) => {
   assert.deepEqual(parts, ["See the menu", question.seq, "menu.txt", "Soup"]);
   await stored(page, "/files/", 0);
 
-  await choose(page, "Lunch at one?", "Answer");
+  await choose(page, "Lunch at one?", "Reply");
   await field(page).fill("Yes, agreed");
   // As after a restore from a backup, another message has that seq.
   await page.evaluate(() => {
@@ -188,7 +188,7 @@ test("a draft keeps its reply and its files over a reload", async (t) => {
     sessionStorage[key] = sessionStorage[key].replace('"id":"bob/', '"id":"bob/lost-');
   });
   await page.reload();
-  await see(page, "The message that this answers is no longer kept.");
+  await see(page, "The original message is no longer available.");
   await field(page).press("Enter");
   const plain = await until(() => heard[1], "the second message");
   assert.deepEqual([plain.text, plain.replyTo], ["Yes, agreed", undefined]);
@@ -197,7 +197,7 @@ test("a draft keeps its reply and its files over a reload", async (t) => {
 test("a draft that is changed and sent on another device leaves the field", async (t) => {
   const { page, phone } = await atTheDesk(t);
   const bob = { user: "bob" };
-  await choose(page, "Lunch at one?", "Answer");
+  await choose(page, "Lunch at one?", "Reply");
   await field(page).fill("Yes, at");
   await until(() => phone.getConversation(bob).draft === "Yes, at", "the phone has the draft");
   const later = Date.now() + 60_000;
@@ -263,7 +263,7 @@ test("two tabs have the same files in a draft, and send them once", async (t) =>
 test("offline, a text can be taken back, a mute waits, and a file no longer needs its original", async (t) => {
   const { page, phone, heard, setOnline, path, attach, fileOf } = await atTheDesk(t);
   await setOnline(false);
-  await see(page, "There is no connection.");
+  await see(page, "No connection.");
   await field(page).fill("Never mind");
   await field(page).press("Enter");
   await attach();
@@ -271,9 +271,9 @@ test("offline, a text can be taken back, a mute waits, and a file no longer need
   await field(page).press("Enter");
   await row(page, "bob").click({ button: "right" });
   for (const name of ["Mute", "Until I unmute it"]) await page.getByRole("menuitem", { name, exact: true }).click();
-  await see(page, "Waiting: Mute");
+  await see(page, "Pending: Mute");
   await inspect(page, "what waits", { ownColours: true });
-  await message(page, "Never mind").getByText("Take it back").click();
+  await message(page, "Never mind").getByText("Cancel").click();
   await stored(page, "/files/draft/", 0);
   await stored(page, "/files/", 1);
   await rm(path);

@@ -48,7 +48,7 @@ test("a photo becomes a small upright square without metadata, and others see ea
   const { page, problems } = await enter(browser, { url: dev.page, user: "nina", token: nina.token });
   const press = (name) => page.getByRole("button", { name, exact: true }).click();
   async function choose(buffer) {
-    const [chooser] = await Promise.all([page.waitForEvent("filechooser"), press("Choose a picture")]);
+    const [chooser] = await Promise.all([page.waitForEvent("filechooser"), press("Upload photo")]);
     await chooser.setFiles({ name: "me.jpg", mimeType: "image/jpeg", buffer });
   }
   // The camera lay on its side: the red half is the upper one. The green ends are outside the square.
@@ -61,7 +61,7 @@ test("a photo becomes a small upright square without metadata, and others see ea
 
   await page.locator("#me").click();
   await choose(Buffer.from("no picture"));
-  await page.getByText("This file cannot be read as a picture.").waitFor();
+  await page.getByText("This file isn't a supported image.").waitFor();
   await choose(photo);
   await page.locator("#dialog .face img").waitFor();
   await inspect(page, "the own picture");
@@ -73,7 +73,7 @@ test("a photo becomes a small upright square without metadata, and others see ea
   const pixels = await stored.raw().toBuffer();
   const colourOf = (line) => [0, 1, 2].map((part) => Math.round(pixels[(line * 256 + 20) * 3 + part] / 255)).join("");
   assert.deepEqual([colourOf(20), colourOf(236)], ["100", "001"]);
-  await press("Remove the picture");
+  await press("Remove photo");
   await until(() => !known(), "Omar learns of its removal", PATIENCE_MS);
   assert.equal(await omar.sees({ user: "nina" }), undefined);
   await page.keyboard.press("Escape");
@@ -86,7 +86,7 @@ test("a photo becomes a small upright square without metadata, and others see ea
   }
 
   await row(page, "Tower").click();
-  await press("Details of the conversation");
+  await press("Conversation details");
   await choose(photo);
   await page.locator("#dialog .large img").waitFor();
   await page.reload();

@@ -12,7 +12,7 @@ import { lengthText, shortName, sizeText } from "../../../chat/src/files/labels.
 import { makeFinder } from "../../../chat/src/finder.js";
 import { findLinks } from "../../../chat/src/links.js";
 import { parse } from "../../../chat/src/markup.js";
-import { saidIn } from "../../../chat/src/message.js";
+import { inShort, saidIn } from "../../../chat/src/message.js";
 import { actorName } from "../../../chat/src/people.js";
 import { loginRefusal, withoutBlanks } from "../../../chat/src/refusals.js";
 import { newMentions } from "../../../chat/src/schedule/changes.js";
@@ -21,18 +21,19 @@ import { initials, isBigEmoji, toneOf } from "../../../chat/src/text.js";
 import { dayName, lastSeen } from "../../../chat/src/time.js";
 import { distinctTitle } from "../../../chat/src/titles.js";
 import { changeParts, DELETED_USER, refusal } from "../../../chat/src/words.js";
+import { shown } from "../../src/core/message.js";
 import { journeyTest } from "../node.js";
 
 const cases = JSON.parse(readFileSync(new URL("../../../../tests/link-cases.json", import.meta.url), "utf8"));
 
-test("only chats with living people of one name show ids", () => {
+test("only chats with living people of one name show addresses, or else ids", () => {
   const names = { sam: "Sam", sam2: "Sam", me: "Ann", ann: "Ann", gone: DELETED_USER, gone2: DELETED_USER };
   const chats = Object.entries(names).map(([peer, title]) => ({ id: `p:me:${peer}`, peer, title }));
   const items = [...chats, { id: "g:1", title: "Ann" }];
-  const client = { getConversations: () => ({ items }) };
+  const client = { getConversations: () => ({ items }), getMailAddress: (user) => ({ sam: "sam@example.org" })[user] };
   assert.deepEqual(
     items.map((item) => distinctTitle(client, item)),
-    ["Sam (sam)", "Sam (sam2)", "My notes", "Ann", "Deleted user", "Deleted user", "Ann"],
+    ["Sam (sam@example.org)", "Sam (sam2)", "My notes", "Ann", "Deleted user", "Deleted user", "Ann"],
   );
 });
 
@@ -153,7 +154,7 @@ test("days have the names that people give them", () => {
 });
 
 test("refusals and changes are sentences", () => {
-  assert.equal(refusal({ name: "user_not_found" }), "There is no such user. Check the name.");
+  assert.equal(refusal({ name: "user_not_found" }), "User not found. Check the name.");
   assert.equal(
     refusal({ name: "from_the_future", message: "the bell is cracked", code: 9 }),
     "Something went wrong. Try again. (9)",
@@ -162,9 +163,11 @@ test("refusals and changes are sentences", () => {
   const added = changeParts({ event: "joined", by: "alice", users: ["bob", "carol"] });
   const said = added.map((/** @type {any} */ part) => part.user ?? part).join("");
   assert.equal(said, "alice added bob and carol");
+  const welcomed = changeParts({ event: "joined", by: "system", users: ["dora"] });
+  assert.equal(welcomed.map((/** @type {any} */ part) => part.user ?? part).join(""), "dora joined");
   assert.equal(changeParts({ event: "reacted" }), undefined);
   assert.equal(changeParts({ event: "nickname_changed", user: "deleted-user" }), undefined);
-  assert.equal(actorName({ getProfile() {} }, "system"), "The system");
+  assert.equal(actorName({ getProfile() {} }, "system"), "System");
 });
 
 test("files have names, sizes and lengths that people read", () => {
@@ -200,6 +203,16 @@ test("a picture's frame fits the conversation", () => {
   const sizes = frames.map((one) => Object.values(frameOf(one)).join("×"));
   assert.deepEqual(sizes, ["320×240", "225×400", "320×72", "72×72", "320×240"]);
   assert.deepEqual(frameOf({}, { width: 16, height: 32 }), { width: 200, height: 400 });
+});
+
+test("each kind of body has the short text of the shared cases", () => {
+  const shortTexts = JSON.parse(readFileSync(new URL("../short-texts.json", import.meta.url), "utf8"));
+  // The page has words of its own where a file's name or an empty line would say less.
+  const ownWords = { "ride.mp4": "Video", "Lunch?": "📊 Lunch?", "": "This message cannot be shown here." };
+  for (const { body, text } of shortTexts) {
+    const message = shown({ event: "message", from: "bob", body }, "alice");
+    assert.equal(inShort({}, message), ownWords[text] ?? text, body.kind);
+  }
 });
 
 test("lists say what a file is", () => {
@@ -251,11 +264,13 @@ test("the mentions of a scheduled message follow its text", async () => {
   const names = { ann: "Ann Lee", bob: "Bob Ray", cleo: "Cleo" };
   const client = {
     getProfile: (user) => ({ name: names[user] }),
+    getConversation: () => ({ role: "member", members: 3 }),
+    supports: () => false,
     request: async () => ({ members: Object.keys(names).map((user) => ({ user })) }),
   };
   // A program has mentioned Cleo without naming her.
   const message = { text: "Hello @Ann Lee", mentions: { users: ["ann", "cleo"] } };
-  const after = (text) => newMentions(client, { conversation: "g:1", message }, text);
+  const after = async (text) => (await newMentions(client, { conversation: "g:1", message }, text)).mentions;
   assert.deepEqual(await after("Hello @Bob Ray"), { users: ["cleo", "bob"], all: false });
   assert.deepEqual(await after("Hello @all and @stranger"), { users: ["cleo"], all: true });
   assert.deepEqual(await after("Hello"), { users: ["cleo"], all: false });
@@ -268,10 +283,12 @@ test("a scheduled message can mention any member of a large group", async () => 
   const client = {
     getProfile() {},
     supports: () => true,
-    request: async ({ group, text }) => ({ members, people: group === "1" && text === "Zoe Lee" ? [zoe] : [] }),
+    request: async ({ group, text }) => ({ members, people: group === "1" && text === "zoe" ? [zoe] : [] }),
   };
   const item = { conversation: "g:1", message: { text: "Hello" } };
-  assert.deepEqual(await newMentions(client, item, "Hello @Zoe Lee."), { users: ["zoe"], all: false });
+  const { mentions, notice } = await newMentions(client, item, "Hello @zoe lee and @yan.");
+  assert.deepEqual(mentions, { users: ["zoe"], all: false });
+  assert.match(notice, /^@yan did not/);
 });
 
 test("a search for people that failed is repeated for the same text", async () => {

@@ -64,11 +64,11 @@ test("the page starts without a network, an answer arrives once, and a logout le
     return page;
   }
   const train = await newTab("Robert Okafor");
-  await see(train, "This message needs a connection.");
+  await see(train, "Reconnect to load this message.");
   await row(train, "Ringers").click();
   await see(train, "Who brings the ropes?");
   await see(train, /^Robert Okafor created/);
-  await train.getByText("Only recent texts are stored here").waitFor();
+  await train.getByText("Only recent messages are available offline").waitFor();
   const field = (page) => page.getByRole("textbox", { name: "Message" });
   await field(train).fill("Leave that to me");
   await train.keyboard.press("Enter");
@@ -93,10 +93,10 @@ test("the page starts without a network, an answer arrives once, and a logout le
   assert.deepEqual(heard, ["Leave that to me"]);
 
   way.block();
-  await two.getByText("There is no connection.").waitFor();
+  await two.getByText("No connection.").waitFor();
   await two.locator("#details").click();
   await field(two).evaluate((node) => Object.assign(node, { value: "A thought" }).dispatchEvent(new Event("input")));
-  await two.locator(".members", { hasText: "This needs a connection." }).waitFor();
+  await two.locator(".members", { hasText: "You need a connection for this." }).waitFor();
   await two.keyboard.press("Escape");
   await two.locator("#me").click();
   await two.getByLabel("Quiet hours").check();

@@ -16,8 +16,8 @@ export async function searchesWithFilters(browser, url) {
   await page.locator(".excerpt mark", { hasText: "bell" }).first().waitFor();
   await inspect(page, "what a search has found", { ownColours: true });
   await row(page, "Bell founders").click();
-  await button("Ask to join").click();
-  await page.getByText("appears in your list once an admin lets you in.").waitFor();
+  await button("Request to join").click();
+  await page.getByText("will appear in your list once an admin approves your request.").waitFor();
   await button("Close").click();
 
   // Only pages near the screen are asked for.
@@ -31,10 +31,10 @@ export async function searchesWithFilters(browser, url) {
   await page.locator("#conversations").evaluate((box) => box.scrollTo(0, box.scrollHeight));
   await rows(24);
   await button("Date").click();
-  await page.getByLabel("Last day").fill("2020-03-31");
+  await page.getByLabel("End date").fill("2020-03-31");
   await button("Search").click();
-  await page.getByText("Nothing found.").waitFor();
-  await button("End the search").click();
+  await page.getByText("No results.").waitFor();
+  await button("Clear search").click();
 
   await row(page, "ليلى حداد").click();
   await button("Search in this conversation").click();
@@ -45,7 +45,7 @@ export async function searchesWithFilters(browser, url) {
 
   await page.goto(`${url}/?old#user=alice&token=any`);
   await page.locator("#search").fill("ropes");
-  await page.getByText("Only messages that are loaded on this page are searched.").waitFor();
+  await page.getByText("Only messages loaded on this page are searched.").waitFor();
   await page.locator(".excerpt mark", { hasText: "ropes" }).first().waitFor();
   assert.deepEqual(problems, []);
 }
@@ -89,7 +89,7 @@ export async function findsAnOldOrder(she, { dev, backend, newUser }) {
   await search("oak");
   await choose(".excerpt mark", "oak");
   await she.see("#thread .message:focus", "It is the oak one.");
-  await she.press('#thread [aria-label="Close the thread"]');
+  await she.press('#thread [aria-label="Close thread"]');
   if (she.isPhone) await she.press("#back");
 
   for (const words of [
@@ -98,8 +98,8 @@ export async function findsAnOldOrder(she, { dev, backend, newUser }) {
   ])
     execFileSync(process.env.CAMPANILE_BIN, [...words, "--config", dev.config], { stdio: "ignore" });
   await search(`returns ${desk.user}`);
-  await choose("[role=option]", "Join the group");
-  await she.press("dialog .main", "Join the group");
+  await choose("[role=option]", "Join group");
+  await she.press("dialog .main", "Join group");
   await she.see("#title", "Returns");
   if (she.isPhone) await she.press("#back");
   await until(
@@ -107,9 +107,9 @@ export async function findsAnOldOrder(she, { dev, backend, newUser }) {
     "the erasure",
   );
   await search("8841");
-  await she.see("#none", "Nothing found.");
+  await she.see("#none", "No results.");
   await she.reload();
   await she.see("[role=option]", "Returns");
   await search("lowen");
-  await she.see("#none", "Nothing found.");
+  await she.see("#none", "No results.");
 }

@@ -57,7 +57,7 @@ test("the app's name and logo come after the first paint, and at once the next t
   // From here on the service does not answer for this app.
   await page.reload();
   await page.getByRole("heading", { name: NAME }).waitFor();
-  await page.getByLabel("User").fill("alice");
+  await page.getByLabel("Username").fill("alice");
   await page.getByLabel("Password").fill("any");
   await press(page, "Log in");
   await page.locator("#brand", { hasText: NAME }).locator("img").waitFor();
@@ -83,40 +83,40 @@ test("an invited person signs up on a phone that reloads the page", async () => 
     },
   });
   await page.goto(`${server.url}/#invitation=secret&address=anna%40example.org&app=firm`);
-  const address = page.getByLabel("Mail address", { exact: true });
+  const address = page.getByLabel("Email", { exact: true });
   assert.equal(await address.inputValue(), "anna@example.org");
   assert.deepEqual(
     [new URL(page.url()).hash, asked],
     ["", [{ path: "invitation", app: "firm", invitation: "secret" }]],
   );
   await address.fill("anna@elsewhere.example");
-  await press(page, "Send me a code");
-  await see(page, "This address cannot get an account here.");
+  await press(page, "Send code");
+  await see(page, "You can't sign up with this email.");
   await inspect(page, "the question for the address");
   await address.fill(" anna@example.org ");
-  await press(page, "Send me a code");
+  await press(page, "Send code");
 
   await page.getByLabel("Your name").fill("Anna Lind");
   await page.getByLabel("Code").fill("wrong");
   await page.getByLabel("New password").fill(PASSWORD);
   await page.getByLabel("Stay logged in").uncheck();
-  await press(page, "Create the account");
-  await see(page, "This code is wrong, or it is too old.");
-  await press(page, "Send a new code");
+  await press(page, "Create account");
+  await see(page, "This code is incorrect or has expired.");
+  await press(page, "Resend code");
   await see(page, "A new code is on its way.");
   await inspect(page, "the question for the code", { ownColours: true });
   const kept = () => page.evaluate(() => JSON.stringify([sessionStorage, localStorage]));
   assert.ok(!(await kept()).includes(PASSWORD));
 
   await page.reload();
-  await see(page, "We have sent a code to anna@example.org.");
+  await see(page, "We sent a code to anna@example.org.");
   assert.equal(await page.getByLabel("Stay logged in").isChecked(), false);
   await page.getByLabel("Code").fill("abcd-２３４５ ");
   await page.getByLabel("New password").fill("short");
-  await press(page, "Create the account");
+  await press(page, "Create account");
   await see(page, "This password is too short");
   await page.getByLabel("New password").fill(PASSWORD);
-  await press(page, "Create the account");
+  await press(page, "Create account");
   await page.locator("#me", { hasText: "Alice Moreau" }).waitFor();
   const tries = asked.filter(({ path }) => path === "sign-up");
   assert.match(tries[0].attempt, /^[\da-f-]{36}$/);
@@ -133,18 +133,18 @@ test("a guest without an address is shown the name to log in with", async () => 
   });
   await page.goto(`${server.url}/#invitation=secret`);
   await press(page, "Try again");
-  await see(page, "As a guest you see only");
+  await see(page, "As a guest, you only see");
   await page.getByLabel("New password").fill(PASSWORD);
   await page.keyboard.press("Enter");
-  await see(page, "Note this user name");
+  await see(page, "Save this username");
   const { attempt, ...sent } = asked.at(-1);
   assert.deepEqual(sent, { path: "sign-up", app: "main", invitation: "secret", name: "", password: PASSWORD });
   await inspect(page, "the new id");
 
   await page.reload();
-  await see(page, "Note this user name");
-  assert.equal(await page.getByLabel("User", { exact: true }).inputValue(), "u-7f3a91");
-  await press(page, "I have noted it");
+  await see(page, "Save this username");
+  assert.equal(await page.getByLabel("Username", { exact: true }).inputValue(), "u-7f3a91");
+  await press(page, "I've saved it");
   await page.getByLabel("Password").fill(PASSWORD);
   await press(page, "Log in");
   await page.locator("#me", { hasText: "Jürgen Müller" }).waitFor();
@@ -156,7 +156,7 @@ test("who is logged in chooses, and an invitation that has ended says so", async
   await page.goto(`${server.url}/#invitation=secret`);
   await see(page, "alice is logged in here.");
   await inspect(page, "the choice of an account");
-  await press(page, "Go on as alice");
+  await press(page, "Continue as alice");
   await page.locator("#chat").waitFor();
 
   await page.goto(`${server.url}/#invitation=secret`);
@@ -180,16 +180,16 @@ test("the login leads to the sign-up, and an address that has an account leads b
   await page.reload();
   async function signUp(password) {
     await press(page, "Create an account");
-    await page.getByLabel("Mail address", { exact: true }).fill("anna@example.org");
-    await press(page, "Send me a code");
+    await page.getByLabel("Email", { exact: true }).fill("anna@example.org");
+    await press(page, "Send code");
     await page.getByLabel("Code").fill("ABCD2345");
     await page.getByLabel("Your name").fill("Anna");
     await page.getByLabel("New password").fill(password);
-    await press(page, "Create the account");
+    await press(page, "Create account");
   }
   await signUp("wrong");
-  await see(page, "This mail address has an account already.");
-  assert.equal(await page.getByLabel("User").inputValue(), "anna@example.org");
+  await see(page, "An account with this email already exists.");
+  assert.equal(await page.getByLabel("Username").inputValue(), "anna@example.org");
   await inspect(page, "the login with a way to sign up");
   await signUp(PASSWORD);
   await page.locator("#chat").waitFor();

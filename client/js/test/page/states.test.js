@@ -18,38 +18,38 @@ const see = (page, text) => page.getByText(text).filter({ visible: true }).first
 const gone = (locator) => locator.waitFor({ state: "hidden" });
 const look = (page, place) => inspect(page, place, { ownColours: true });
 
-test("the client knows who is deactivated or limited, also without a profile", () => {
+test("the client knows who is deactivated, a guest or an app, and addresses, also without a profile", () => {
   const talk = new Talk();
-  const users = ["bob", "carol", "dave"];
-  function standingsAfter(answer) {
+  const users = ["bob", "carol", "dave", "constructor"];
+  function knownAfter(answer) {
     talk.store.loadProfiles(users, true);
     talk.later(100);
     talk.answer(talk.asked("profiles")[0], { type: "profiles", profiles: [], ...answer });
-    return users.map((user) => talk.store.people.standings.get(user));
+    const { standings, addresses } = talk.store.people;
+    return users.map((user) => standings.get(user) ?? addresses.get(user));
   }
   talk.up();
-  const marked = { deactivated: ["bob"], limited: ["bob", "carol"] };
-  assert.deepEqual(standingsAfter(marked), ["deactivated", "limited", undefined]);
-  assert.deepEqual(standingsAfter({}), [undefined, undefined, undefined]);
+  const marked = { deactivated: ["bob"], limited: ["bob", "carol"], apps: ["dave"] };
+  assert.deepEqual(knownAfter(marked), ["deactivated", "limited", "app", undefined]);
+  assert.deepEqual(knownAfter({ addresses: { bob: "bob@example.org" } }), ["bob@example.org", ...Array(3).fill()]);
+  assert.deepEqual(knownAfter({}), Array(4).fill());
 });
 
 test("deactivated people and guests are marked, and nobody writes to the former", async (t) => {
   const [server, browser] = await Promise.all([servePage(), launch()]);
   t.after(() => browser.close().then(server.close));
-  const { page, problems } = await enter(browser, { url: server.url, query: "?standings" });
+  const { page, problems } = await enter(browser, {
+    url: server.url,
+    query: "?standings=bob:deactivated,carol:limited",
+  });
   await row(page, "Bob Okafor").click();
-  await see(page.locator("#state"), /^Deactivated$/);
+  await see(page.locator("#about"), /^Deactivated$/);
   await see(page.locator("#compose"), "This account is deactivated.");
   assert.equal(await field(page).isVisible(), false);
   await look(page, "a deactivated person");
   await row(page, "Carol").click();
-  await see(page.locator("#state"), /^Guest · last seen/);
+  await see(page.locator("#about"), /^Guest$/);
   await field(page).waitFor();
-  await row(page, "Bell ringers").click();
-  await page.locator("#details").click();
-  await see(page.locator("[data-user=bob]"), "Deactivated");
-  await see(page.locator("[data-user=carol]"), "Guest");
-  await look(page, "marked members");
   assert.deepEqual(problems, []);
 });
 
@@ -68,14 +68,14 @@ async function answersJoins({ hers, clients: { nina, omar, pia, quin } }) {
   await nina.request({ type: "answer_join", group, user: "pia", accept: true });
   await count("2");
   await row(hers, "Tower").click();
-  await button(hers, "Requests to join 2").waitFor();
+  await button(hers, "Join requests 2").waitFor();
   await look(hers, "a count of requests");
   await button(hers, "Requests 2").click();
   await see(hers, "I ring <b>bells</b>");
   await look(hers, "requests to join");
-  await button(hers, "Let in: Omar Said").click();
+  await button(hers, "Approve: Omar Said").click();
   await button(hers, "Decline: Quin Adler").click();
-  await see(hers, "Nobody is waiting.");
+  await see(hers, "No pending requests.");
   await hers.keyboard.press("Escape");
   for (const selector of [".joins", "#requests", ".request-bar"]) await gone(hers.locator(selector));
   return id;
@@ -91,22 +91,22 @@ async function marksEditedMention({ hers, clients: { omar } }, id) {
 async function asksForContact({ hers, his, command, clients: { nina, quin } }) {
   await command("app", "set", "main", "--strangers", "may-ask");
   await hers.locator(".from", { hasText: "Omar Said" }).locator("bdi").click();
-  await button(hers, "Ask for contact: Omar Said").waitFor();
+  await button(hers, "Add contact: Omar Said").waitFor();
   await look(hers, "a person");
-  await button(hers, "Write a message").click();
+  await button(hers, "Send direct message").click();
   await see(hers.locator("#title"), "Omar Said");
   await hers.keyboard.type("Lunch at noon?\n");
-  await see(hers, "may accept messages from contacts only");
+  await see(hers, "may only accept messages from contacts");
   await look(hers, "the offer to ask");
-  await button(hers, "Ask for contact: Omar Said").click();
-  await see(hers, "Your message is sent once");
+  await button(hers, "Add contact: Omar Said").click();
+  await see(hers, "Your message will be sent once");
   await hers.reload();
-  await see(hers, "Your message is sent once");
+  await see(hers, "Your message will be sent once");
 
   await button(his, "Requests 1").click();
   await look(his, "a request for contact");
   await button(his, "Accept: Nina Berg").click();
-  await see(his, "Nobody is waiting.");
+  await see(his, "No pending requests.");
   await button(his, "Close").click();
   await see(row(his, "Nina Berg"), "Lunch at noon?");
   for (const selector of [".request-bar", ".failed"]) await gone(hers.locator(selector));
@@ -119,7 +119,7 @@ async function asksForContact({ hers, his, command, clients: { nina, quin } }) {
   await see(hers, "It is <i>Quin</i>");
   await look(hers, "contacts");
   await button(hers, "Decline: Quin Adler").click();
-  await button(hers, "Remove the contact").click();
+  await button(hers, "Remove contact").click();
   await button(hers, "Remove for both of you?").click();
   await see(hers, "You have no contacts.");
   await hers.keyboard.press("Escape");
@@ -136,7 +136,7 @@ async function typesAfterClicks({ hers }) {
 
   // A dialog has no message field.
   await hers.locator("#details").click();
-  const pinned = hers.getByLabel("Keep at the top of the list");
+  const pinned = hers.getByLabel("Pin conversation");
   await pinned.click();
   await hers.keyboard.type("a b c d\n");
   assert.equal(await pinned.isChecked(), true);
@@ -161,13 +161,13 @@ async function writesRarerTexts({ hers }) {
   await field(hers).fill(`\`\`\`${code}\n\`\`\``);
   await hers.keyboard.press("Enter");
   await hers.locator(".message:has([data-icon=sent]) code", { hasText: "SELECT" }).waitFor();
-  await button(hers, "Copy the code").click();
+  await button(hers, "Copy code").click();
   await see(hers, "Copied.");
   assert.equal(await hers.evaluate(() => navigator.clipboard.readText()), code);
 
   await field(hers).fill("ä line of a log ".repeat(2_500));
   await look(hers, "a text that is too long");
-  await button(hers, "Attach it as a file").click();
+  await button(hers, "Attach as file").click();
   assert.equal(await field(hers).inputValue(), "");
   await hers.keyboard.press("Enter");
   await hers.locator(".message:has([data-icon=sent])", { hasText: "text.txt" }).waitFor();
@@ -193,7 +193,7 @@ async function keepsPlace({ hers, clients: { nina, omar } }) {
     narrow: () => hers.setViewportSize({ width: 850, height: 720 }),
     wide: () => hers.setViewportSize({ width: 1280, height: 720 }),
     thread: () => line.locator(".to-thread").click(),
-    "no thread": () => button(hers, "Close the thread").click(),
+    "no thread": () => button(hers, "Close thread").click(),
   })) {
     await act();
     assert.ok(Math.abs((await below()) - before) < 5, `${step}: ${await below()} px, and ${before} before`);
@@ -242,13 +242,13 @@ test("the reason why the user may not write replaces the field, and the draft re
   const bar = page.locator("#compose");
 
   await ask("change_group", { change: { mute_all: true } });
-  await see(bar, "You may not write here now.");
+  await see(bar, "You can't send messages here right now.");
   assert.equal(await field(page).isVisible(), false);
   await look(page, "a muted group");
   // The service decides whether a message may be edited.
   await page.locator(".own").click({ button: "right" });
   await page.getByRole("menuitem", { name: "Edit" }).waitFor();
-  assert.equal(await page.getByRole("menuitem", { name: /^Answer/ }).count(), 0);
+  assert.equal(await page.getByRole("menuitem", { name: /^Reply/ }).count(), 0);
   await page.getByRole("menuitem", { name: "Edit" }).click();
   await field(page).press("Escape");
   await gone(field(page));
@@ -257,8 +257,8 @@ test("the reason why the user may not write replaces the field, and the draft re
   assert.equal(await field(page).inputValue(), "Half a thought");
 
   await ask("mute", { user: "omar", duration_ms: 3_600_000 });
-  await see(bar, /^You may not write here until .*\d/);
+  await see(bar, /^You can't send messages here until .*\d/);
   await ask("dissolve");
-  await see(bar, "This group has ended.");
+  await see(bar, "This group is archived and read-only.");
   assert.deepEqual(problems, []);
 });

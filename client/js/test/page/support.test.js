@@ -139,7 +139,7 @@ test("a visitor asks, is answered, comes back, and is erased", async (t) => {
   await row(desk, "Visitor").click();
   await desk.getByRole("textbox", { name: "Message" }).fill("It ships today.");
   await desk.keyboard.press("Enter");
-  const withBadge = page.getByRole("button", { name: "Open the chat: 1 new message" });
+  const withBadge = page.getByRole("button", { name: "Open chat: 1 new message" });
   await withBadge.waitFor();
   await desk.context().close();
   await page.reload();
@@ -154,7 +154,7 @@ test("a visitor asks, is answered, comes back, and is erased", async (t) => {
   await launcher.click();
   await soon(isRead, "the open box reads");
   await page.locator(".message", { has: page.locator(".staff") }).click({ button: "right" });
-  assert.deepEqual(await page.locator("#menu > button").allTextContents(), ["Answer", "Copy text"]);
+  assert.deepEqual(await page.locator("#menu > button").allTextContents(), ["Reply", "Copy text"]);
   await page.keyboard.press("Escape");
   await showsAllKinds(page, user);
   await inspect(page, "the open box", { ownColours: true });

@@ -43,7 +43,7 @@ test("a newcomer sees colleagues and open groups without typing", async () => {
 
   await page.locator("#new").click();
   const dialog = page.locator("#dialog");
-  await dialog.getByRole("button", { name: "Ask to join: Bell founders" }).waitFor();
+  await dialog.getByRole("button", { name: "Request to join: Bell founders" }).waitFor();
   await inspect(page, "a new conversation");
   await press(dialog, "Carol Lindqvist");
   await page.locator("#title", { hasText: "Carol Lindqvist" }).waitFor();
@@ -81,7 +81,7 @@ test("notifications are offered once, after the first message, where they can wo
 
   const page = await loggedIn({ password: "any" });
   assert.equal(await writesToBob(page, "?permission=denied"), "");
-  assert.match(await writesToBob(page), /Do you want to be notified/);
+  assert.match(await writesToBob(page), /Get notified/);
   await inspect(page, "the offer of notifications", { ownColours: true });
   await press(page, "No, thanks");
   assert.deepEqual([await page.locator("#offer").textContent(), await page.evaluate("prompts")], ["", 0]);
@@ -89,7 +89,7 @@ test("notifications are offered once, after the first message, where they can wo
 
   const other = await loggedIn({ password: "any" });
   await writesToBob(other);
-  await press(other, "Notify me");
+  await press(other, "Turn on notifications");
   await other.getByText("Notifications are on.").waitFor();
   assert.equal(await other.evaluate("prompts"), 1);
 });
@@ -100,12 +100,12 @@ test("the meeting button of a group sends a link to a room that nobody can guess
   await row(page, "Bell ringers").click();
   await fieldOf(page).fill("Unfinished");
   await press(page, "Start a meeting");
-  await page.getByText("at meet.example.org. It admits anybody who has it.").waitFor();
+  await page.getByText("at meet.example.org. Anyone with the link can join.").waitFor();
   await inspect(page, "the question before a meeting");
   await page.keyboard.press("Escape");
   for (const place of [0, 1]) {
     await press(page, "Start a meeting");
-    await press(page, "Send the link");
+    await press(page, "Send link");
     assert.match(await links.nth(place).getAttribute("href"), /org\/[\da-f]{32}#lobby$/);
   }
   const rooms = await links.allTextContents();
@@ -127,30 +127,30 @@ test("a limited account has no controls that it cannot use", async () => {
     await page.locator("#new").click();
     // A colleague whom only the service knows.
     await dialog.getByText("Jurgen Muller").waitFor();
-    for (const text of ["As a group", "Bell choir"]) await look(text);
+    for (const text of ["New group", "Bell choir"]) await look(text);
     await page.keyboard.press("Escape");
     await row(page, "Bell ringers").click();
     await page.locator("#details").click();
-    await dialog.getByText("Who may join").waitFor();
-    for (const text of ["Add a member", "Invitation links", "Leave the group"]) await look(text);
+    await dialog.getByText("Who can join").waitFor();
+    for (const text of ["Add members", "Invitation links", "Leave group"]) await look(text);
     await page.keyboard.press("Escape");
     await page.locator("#search").fill("bell c");
     await page
       .getByRole("option", { name: /Bell choir/ })
-      .or(page.locator("#none:visible", { hasText: "Nothing found." }))
+      .or(page.locator("#none:visible", { hasText: "No results." }))
       .waitFor();
     if (await page.getByRole("option", { name: /Bell choir/ }).isVisible()) shown.push("found");
     return shown;
   }
   assert.deepEqual(await controlsOf(""), [
-    "As a group",
+    "New group",
     "Bell choir",
-    "Add a member",
+    "Add members",
     "Invitation links",
-    "Leave the group",
+    "Leave group",
     "found",
   ]);
-  assert.deepEqual(await controlsOf("?kind=limited"), ["Leave the group"]);
+  assert.deepEqual(await controlsOf("?kind=limited"), ["Leave group"]);
 });
 
 test("the drafts of a staff account stay on their device", async () => {

@@ -52,8 +52,8 @@ export async function releaseInThread(she, world) {
   // The author's name draws the message again, and a tap at that moment would miss its button.
   await she.see(".message", "Customer");
   await she.press(she.isPhone ? ".message .more" : ".message", she.isPhone ? "" : "Shall we release");
-  await she.press("[role=menuitem]", "Answer in a thread");
-  await she.see("#thread .note", "No answers yet");
+  await she.press("[role=menuitem]", "Reply in thread");
+  await she.see("#thread .note", "No replies yet");
   await she.write("The tests are green.");
   await she.send();
   await she.see('#thread .own:has([aria-label="sent"])', "The tests are green.");
@@ -76,10 +76,10 @@ export async function releaseInThread(she, world) {
   await support.send(conversation, "Who has the key?");
   await she.write("One more thing");
   await she.reload();
-  await she.see("#thread .note", "2 answers");
+  await she.see("#thread .note", "2 replies");
   assert.equal(await she.draft(), "One more thing");
-  await she.press('#thread [aria-label="Close the thread"]');
-  await she.see(".to-thread", "2 answers");
+  await she.press('#thread [aria-label="Close thread"]');
+  await she.see(".to-thread", "2 replies");
   const stream = await she.see(".message", "Who has the key?", (node) => node.parentNode.textContent);
   assert.doesNotMatch(stream, /Agreed|tests are green/);
 
@@ -93,7 +93,7 @@ export async function releaseInThread(she, world) {
   // Past the outbox, which sends one after the other.
   await Promise.all(Array.from({ length: 54 }, (_, place) => check(place + 1)));
   await check(55);
-  await she.see(".to-thread", "58 answers");
+  await she.see(".to-thread", "58 replies");
   await she.see(".to-thread .badge", "56");
   if (she.isPhone) await she.press("#back");
   await she.see('[role=option][aria-posinset="1"]', "Lunch at one?");

@@ -19,7 +19,7 @@ export async function looksOfThreads(browser, url) {
 
   // Each thread has its own text, and files that are pasted there stay there.
   await field.fill("for the first thread");
-  await page.getByRole("button", { name: "1 answer" }).click();
+  await page.getByRole("button", { name: "1 reply" }).click();
   await panel.getByText("Softly, please.").waitFor();
   assert.equal(await field.inputValue(), "");
   await field.evaluate((node) => {
@@ -41,7 +41,7 @@ export async function looksOfThreads(browser, url) {
   assert.equal(await page.getByRole("textbox").count(), 1, "the conversation is covered");
   await page.goBack();
   await panel.waitFor({ state: "detached" });
-  await page.getByRole("button", { name: "Back to the conversations" }).click();
+  await page.getByRole("button", { name: "Back to conversations" }).click();
   await row(page, "Bell ringers").waitFor();
   assert.deepEqual(problems, []);
 }

@@ -138,12 +138,12 @@ async function journey(t, device) {
   if (tab.page) await install(tab, way.url);
   await tab.press("#me");
   await tick(tab, "Show notifications");
-  await tab.see("small", "Also while this page is closed.");
+  await tab.see("small", "Even when this page is closed.");
   const photo = await sharp({ create: { width: 64, height: 64, channels: 3, background: "teal" } })
     .png()
     .toBuffer();
   await tab.run(`(${chooseFile})([${[...photo]}])`);
-  await tab.press("button", "Choose a picture");
+  await tab.press("button", "Upload photo");
   await tab.see("#dialog .face img");
   assert.ok((await boris.request({ type: "get_picture", of: { user: "annika" } })).picture);
   boris.watchPresence(["annika"]);

@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { bestLanguage, counted, setLanguage } from "../../../chat/src/language.js";
+import english from "../../../chat/src/languages/en.js";
+import { keyOf } from "../../../chat/src/translate.js";
 import { refusal } from "../../../chat/src/words.js";
 import "../../../chat/src/refusals.js";
 
@@ -47,7 +49,13 @@ function shownIn(html) {
     .map((text) => text.trim())
     .filter(Boolean);
   const attributes = [...body.matchAll(/ (?:aria-label|title|placeholder)="([^"]+)"/g)].map(([, text]) => text);
-  return [...texts, ...attributes];
+  // A key in place of its wording would be shown until the scripts run.
+  const all = [...texts, ...attributes];
+  assert.deepEqual(
+    all.filter((text) => english[keyOf(text)] !== text && text in english),
+    [],
+  );
+  return all.map(keyOf);
 }
 
 /** What the files of a folder say. @param {URL} folder */

@@ -17,7 +17,7 @@ const isMade = ({ right, state }) => right === "access" && ["received", "verifie
 
 /** @param {Visit} visit */
 export function copies(visit) {
-  const button = make("button", { className: "main", type: "button" }, t("Get a copy"));
+  const button = make("button", { className: "main", type: "button" }, t("Request export"));
   const ready = make("div", { className: "ready", role: "status" });
   const line = answerLine();
   /** @type {ReturnType<typeof setTimeout> | undefined} */
@@ -44,7 +44,7 @@ export function copies(visit) {
 
   /** @param {any} request @param {any} copy */
   function draw(request, copy) {
-    button.textContent = t(copy ? "Make a new copy" : "Get a copy");
+    button.textContent = t(copy ? "Request new export" : "Request export");
     button.className = copy ? "quiet" : "main";
     button.hidden = Boolean(request && !copy);
     if (ready.dataset.shown === `${request?.request} ${copy?.archive}`) return;
@@ -53,14 +53,14 @@ export function copies(visit) {
       const link = make(
         "a",
         { className: "main", href: `.${copy.archive}?format=zip`, download: "" },
-        t("Download the copy"),
+        t("Download export"),
       );
       const until =
-        copy.archive_until_ms && t("You can fetch it until {time}.", { time: inFull(copy.archive_until_ms) });
-      ready.replaceChildren(make("p", {}, t("Your copy is ready."), " ", until || ""), link);
+        copy.archive_until_ms && t("You can download it until {time}.", { time: inFull(copy.archive_until_ms) });
+      ready.replaceChildren(make("p", {}, t("Your export is ready."), " ", until || ""), link);
     } else if (request) {
-      const due = t("It comes by {time} at the latest.", { time: inFull(request.due_ms) });
-      ready.replaceChildren(make("p", {}, t("Your copy is being made. It appears here by itself."), " ", due));
+      const due = t("It will be ready by {time} at the latest.", { time: inFull(request.due_ms) });
+      ready.replaceChildren(make("p", {}, t("Your export is being prepared. It will appear here."), " ", due));
     } else ready.replaceChildren();
   }
 
@@ -74,12 +74,8 @@ export function copies(visit) {
     );
   filled(ready, () => look(FIRST_LOOK_MS));
   return section(
-    t("Everything about me"),
-    make(
-      "p",
-      {},
-      t("You get a copy of your messages, contacts, groups, devices and logins, to read and to take elsewhere."),
-    ),
+    t("Export your data"),
+    make("p", {}, t("Download your messages, contacts, groups, devices and logins, to read or to move elsewhere.")),
     ready,
     line.nodes,
     make("p", {}, button),

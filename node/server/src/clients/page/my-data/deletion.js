@@ -29,9 +29,9 @@ function lengthOf(ms) {
 
 /** What follows, before one does it. @param {number | undefined} coolingOffMs */
 function consequence(coolingOffMs) {
-  if (coolingOffMs === 0) return t("This is final. Nobody can bring your account or your messages back.");
-  const later = t("After that nobody can read your messages any more, and nobody can bring them back.");
-  if (coolingOffMs === undefined) return `${t("For a while you can change your mind.")} ${later}`;
+  if (coolingOffMs === 0) return t("This is permanent. Your account and messages can't be restored.");
+  const later = t("After that, your messages can no longer be read or restored.");
+  if (coolingOffMs === undefined) return `${t("You can change your mind for a limited time.")} ${later}`;
   return `${t("You can change your mind for {time}.", { time: lengthOf(coolingOffMs) })} ${later}`;
 }
 
@@ -41,7 +41,7 @@ export function deletion(visit, { cooling_off_ms: coolingOffMs }, open) {
   const element = form(
     (elements) => {
       if (elements.sure.value.trim().toLowerCase() !== user.toLowerCase())
-        throw { sentence: t("That is not your user name.") };
+        throw { sentence: t("That isn't your username.") };
       return visit.confirmed(async (auth, login) => {
         const frame = { type: "ask_right", request: crypto.randomUUID(), right: "deletion", auth };
         const { keep_until_ms: until } = await visit.ask(frame);
@@ -59,14 +59,14 @@ export function deletion(visit, { cooling_off_ms: coolingOffMs }, open) {
     make(
       "label",
       {},
-      t("Write your user name to be sure: {user}", { user }),
+      t("Type your username to confirm: {user}", { user }),
       make("input", { name: "sure", required: true, ...idField }),
     ),
   );
   element.querySelector("button").className = "danger";
   return section(
     t("Delete my account"),
-    make("p", {}, t("You are logged out everywhere at once."), " ", consequence(coolingOffMs)),
+    make("p", {}, t("You'll be logged out everywhere immediately."), " ", consequence(coolingOffMs)),
     element,
   );
 }
@@ -89,7 +89,7 @@ export function leaving(login, open) {
       at("gone").hidden = true;
       open({ ...proved, place: undefined });
     },
-    t("Keep my account after all"),
+    t("Keep my account"),
     // A user who stayed logged in here has not typed it yet.
     !login.password &&
       !login.token &&
@@ -97,7 +97,7 @@ export function leaving(login, open) {
       passwordField(t("Password"), { name: "password", autocomplete: "current-password" }),
   );
   const sentence = isOver
-    ? t("Your account is deleted. This is final.")
+    ? t("Your account was permanently deleted.")
     : until
       ? t("Your account is being deleted. You can change your mind until {time}.", { time: inFull(until) })
       : t("Your account is being deleted. You can still change your mind.");
@@ -119,7 +119,7 @@ function loginFirst(login) {
   return make(
     "div",
     { className: "ready" },
-    make("p", {}, t("To keep your account, log in once more.")),
+    make("p", {}, t("To keep your account, log in again.")),
     line.nodes,
     button,
   );

@@ -30,7 +30,7 @@ function about({ place, online, logged_out: isOut, last_login_ms: time }) {
 /** @param {Visit} visit */
 export function devices(visit) {
   const list = make("ul", {}, make("li", {}, t("Loading…")));
-  const others = make("button", { className: "quiet", type: "button", hidden: true }, t("Log out all others"));
+  const others = make("button", { className: "quiet", type: "button", hidden: true }, t("Log out all other devices"));
   const line = answerLine();
   /** @type {string | undefined} */
   let own;
@@ -48,7 +48,7 @@ export function devices(visit) {
     const button = make(
       "button",
       { className: "quiet", type: "button" },
-      t(device.logged_out ? "Let it in again" : "Log out"),
+      t(device.logged_out ? "Allow again" : "Log out"),
     );
     button.setAttribute("aria-label", `${button.textContent}: ${name}`);
     button.onclick = () => run(button, line, () => (device.this ? leave() : turn(device, name)));
@@ -72,7 +72,7 @@ export function devices(visit) {
     here?.querySelector("button").focus();
     return isOut
       ? t("“{name}” can log in again.", { name })
-      : t("“{name}” is logged out. It stays out until you let it in again.", { name });
+      : t("“{name}” was logged out. It can't log in until you allow it again.", { name });
   }
 
   async function leave() {
@@ -91,8 +91,8 @@ export function devices(visit) {
       list.after(...line.nodes);
       await draw();
       if (visit.login.provider) return t("All other devices are logged out.");
-      return t("All other devices are logged out. To log in there, your password is needed.");
+      return t("All other devices are logged out. They need your password to log in again.");
     });
   filled(list, draw);
-  return section(t("Where I am logged in"), list, line.nodes, others);
+  return section(t("Your devices"), list, line.nodes, others);
 }

@@ -5,12 +5,13 @@ import { appNotice, broughtBy, setStaying, staying, stayingAs, stays } from "#ch
 import { deviceName } from "#chat/device-name.js";
 import { at, tellIn } from "#chat/dom.js";
 import { frameRefusal, isFramed } from "#chat/framing.js";
-import { bestLanguage, setLanguage, t, translate } from "#chat/language.js";
+import { bestLanguage, setLanguage, t } from "#chat/language.js";
 import { backFromProvider, offerProviders, providersOf } from "#chat/login/providers.js";
 import { deviceMemory } from "#chat/memory.js";
 import { blockedList } from "#chat/personal/blocked-list.js";
 import { loginRefusal, withoutBlanks } from "#chat/refusals.js";
 import { socketAddress } from "#chat/service.js";
+import { translate } from "#chat/translate.js";
 import { directoryOutage, refusal } from "#chat/words.js";
 import { copies } from "./copies.js";
 import { deletion, leaving } from "./deletion.js";

@@ -9,12 +9,12 @@ import { filled, section } from "./visit.js";
 /** @typedef {import("./visit.js").Visit} Visit */
 
 /** @type {Record<string, string>} */
-const AUDIENCES = { everyone: "Everybody", contacts: "My contacts", nobody: "Nobody" };
+const AUDIENCES = { everyone: "Everybody", contacts: "My contacts", nobody: "No one" };
 /** A function, because the language is not known when this file is loaded. @returns {[string, string, string[]][]} */
 const choices = () => [
-  ["online", t("Who sees that I am online?"), ["everyone", "nobody"]],
-  ["last_seen", t("Who sees when I was last here?"), ["everyone", "nobody"]],
-  ["read", t("Who learns that I have read a message?"), ["everyone", "contacts", "nobody"]],
+  ["online", t("Who can see when I'm online?"), ["everyone", "nobody"]],
+  ["last_seen", t("Who can see when I was last active?"), ["everyone", "nobody"]],
+  ["read", t("Who can see my read receipts?"), ["everyone", "contacts", "nobody"]],
 ];
 
 /** @param {Visit} visit */
@@ -46,7 +46,7 @@ export function privacy(visit) {
       });
     box.replaceChildren(...rows);
   });
-  return section(t("What others learn"), box);
+  return section(t("Privacy"), box);
 }
 
 /** @param {Visit} visit */
@@ -58,7 +58,7 @@ export function consent(visit) {
       box.replaceChildren(t("The app has no privacy policy yet: nothing optional is collected."));
       return;
     }
-    const saved = () => t("Saved. It counts from now on.");
+    const saved = () => t("Saved. This applies from now on.");
     box.replaceChildren(make("p", {}, policyLink(state.policy)), consentForm(visit.client, state, t("Save"), saved));
   });
   return section(
@@ -67,7 +67,7 @@ export function consent(visit) {
       "p",
       {},
       t(
-        "Only your account and your logins are always recorded. Everything else is up to you, and refusing it changes nothing else.",
+        "Your account and logins are always recorded. Everything else is optional, and the chat works the same without it.",
       ),
     ),
     box,

@@ -23,10 +23,10 @@ export function profile(visit, account) {
   const element = form(
     async () => {
       await rename(client, name.value.trim());
-      return t("Saved. Others see your new name.");
+      return t("Saved. Your name was updated.");
     },
     t("Save"),
-    make("label", {}, t("My name"), name),
+    make("label", {}, t("Display name"), name),
   );
   /** The client learns it after it is online. What the user types meanwhile stays. */
   const fill = () => {
@@ -39,12 +39,12 @@ export function profile(visit, account) {
   client.loadProfiles([client.user]);
   fill();
   const owned = [name.parentNode, make("small", {}, t("Your organization manages this. It cannot be changed here."))];
-  return section(t("About me"), isOwned ? owned : element, mailAddress(visit, account));
+  return section(t("Profile"), isOwned ? owned : element, mailAddress(visit, account));
 }
 
 /** Notices about the account go there, so a new one needs the password. @param {Visit} visit @param {any} account */
 function mailAddress(visit, { mail_address: now, may_change_mail_address: isOwn }) {
-  if (!isOwn) return now && make("p", {}, t("My mail address: {address}", { address: now }));
+  if (!isOwn) return now && make("p", {}, t("Email address: {address}", { address: now }));
   const field = make("input", { name: "mail", type: "email", maxLength: 254, autocomplete: "email", value: now ?? "" });
   const save = () =>
     visit.confirmed(async (auth) => {
@@ -54,13 +54,13 @@ function mailAddress(visit, { mail_address: now, may_change_mail_address: isOwn 
       if (address && stored?.toLowerCase() !== address.toLowerCase()) {
         return t("Open the link that we have sent there. The address counts from then on.");
       }
-      return t(address ? "Saved. Notices about your account go there." : "Saved. You get no more mail.");
+      return t(address ? "Saved. Account notices will go to this address." : "Saved. You get no more mail.");
     });
-  return form(save, t("Save the address"), make("label", {}, t("My mail address"), field));
+  return form(save, t("Save email"), make("label", {}, t("Email address"), field));
 }
 
 /** @param {Visit} visit */
-export const password = ({ client }) => section(t("My password"), passwordForm(client));
+export const password = ({ client }) => section(t("Your password"), passwordForm(client));
 
 /** @param {Visit} visit */
 export const secondFactor = ({ client }) => section(t("Second factor"), factorSettings(client));

@@ -12,9 +12,9 @@ import { nameOfDevice } from "./devices.js";
 /** @type {Record<string, string>} */
 const ACTS = {
   login: "A device logged in with your account.",
-  devices_logged_out: "A device logged out other devices of yours.",
+  devices_logged_out: "A device logged out your other devices.",
   password_changed: "Your password was changed.",
-  data_requested: "Somebody asked for a copy of your data, or for another mail address.",
+  data_requested: "Someone requested a data export or an email change.",
 };
 
 /**
@@ -43,8 +43,8 @@ export function questions(visit, password, isManaged) {
         run(button, line, async () => {
           await visit.ask({ type: "answer_login_question", question: id, mine });
           buttons.hidden = true;
-          if (mine) return t("Good. Nothing else is to be done.");
-          if (isManaged) return t("That device is logged out. Now change the password of your organization's account.");
+          if (mine) return t("Thanks. No further action is needed.");
+          if (isManaged) return t("That device was logged out. Now change your work account's password.");
           password?.scrollIntoView({ block: "center" });
           password?.querySelector("input:not([hidden])").focus({ preventScroll: true });
           return t("That device is logged out. Now set a new password, so that the old one stops working.");
@@ -55,7 +55,7 @@ export function questions(visit, password, isManaged) {
       "div",
       { className: "buttons" },
       answer(t("Yes, it was me"), true, "quiet"),
-      answer(t("No, it was not"), false, "danger"),
+      answer(t("No, it wasn't me"), false, "danger"),
     );
     const title = make("h2", {}, t("Was it you?"));
     return make(

@@ -10,18 +10,18 @@ import { filled, section } from "./visit.js";
 
 /** @type {Record<string, string>} */
 const RIGHTS = {
-  access: "A copy of my data",
-  correction: "A correction",
-  deletion: "Deleting my account",
-  review: "A review by people",
-  restriction: "Collecting nothing more",
-  scope: "Collecting less",
+  access: "Data export",
+  correction: "Correction",
+  deletion: "Account deletion",
+  review: "Human review",
+  restriction: "Stop data collection",
+  scope: "Reduce data collection",
 };
 /** @type {Record<string, string>} */
 const STATES = {
   received: "received",
-  verified: "being done",
-  running: "being done",
+  verified: "in progress",
+  running: "in progress",
   delivered: "answered",
   refused: "refused",
   closed: "closed",
@@ -32,7 +32,7 @@ const isOpen = ({ state }) => ["received", "verified", "running"].includes(state
 
 /** @param {Visit} visit */
 export function corrections(visit) {
-  const list = make("ul", { "aria-label": t("My requests") });
+  const list = make("ul", { "aria-label": t("Your requests") });
 
   async function draw() {
     const { rights } = await visit.ask({ type: "rights" });
@@ -53,20 +53,20 @@ export function corrections(visit) {
         });
         element.reset();
         await draw();
-        return t("You get an answer by {time}.", { time: dateOf(due) });
+        return t("You'll get a response by {time}.", { time: dateOf(due) });
       }),
-    t("Ask for a correction"),
+    t("Request correction"),
     make(
       "label",
       {},
-      t("What is to be corrected?"),
+      t("What needs to be corrected?"),
       make("textarea", { name: "text", rows: 3, required: true, maxLength: 500, dir: "auto" }),
     ),
   );
   filled(list, draw);
   return section(
-    t("Something is wrong"),
-    make("p", {}, t("Whatever you cannot change above, people can correct for you.")),
+    t("Correct your data"),
+    make("p", {}, t("An administrator can correct anything you can't change above.")),
     element,
     list,
   );
@@ -78,7 +78,7 @@ function row({ right, state, steps, due_ms: due }) {
   const time = steps[0]?.time_ms ?? due;
   const why = steps.at(-1)?.reason;
   const words = typeof right === "object" && typeof right[kind] === "string" ? right[kind] : "";
-  const until = isOpen({ state }) ? t("answer by {time}", { time: dateOf(due) }) : why;
+  const until = isOpen({ state }) ? t("response by {time}", { time: dateOf(due) }) : why;
   return make(
     "li",
     {},

@@ -41,7 +41,7 @@ export function returnTo({ section, text }) {
   if (text) sheet.querySelector("textarea, [name=sure]").value = text;
   sheet.scrollIntoView({ block: "center" });
   [...sheet.querySelectorAll("button")].at(-1)?.focus();
-  tell(t("It is confirmed that it is you. Press the button once more."));
+  tell(t("Identity confirmed. Select the button again to continue."));
 }
 
 /** Resolves when the dialog is closed. @param {string} title @param {...any} contents */
@@ -136,9 +136,9 @@ export class Visit {
     const line = answerLine();
     const wishes = () => ({ fresh: true, place });
     const say = (/** @type {string} */ sentence) => line.refuse({ sentence });
-    const hint = t("Log in with {name} once more. You then come back to this place.", { name: provider.name });
+    const hint = t("Log in with {name} again. You'll return to this page.", { name: provider.name });
     const button = providerButton({ service, app: this.login.app }, provider, wishes, say);
-    await inDialog(t("Is it you?"), make("p", {}, hint), ...line.nodes, button);
+    await inDialog(t("Confirm it's you"), make("p", {}, hint), ...line.nodes, button);
     return undefined;
   }
 
@@ -155,19 +155,15 @@ export class Visit {
           this.#proved(password);
           dialog.close();
         },
-        t("Go on"),
+        t("Continue"),
         make("input", { name: "user", value: this.login.user, autocomplete: "username", hidden: true, readOnly: true }),
         passwordField(t("Password"), { name: "password", autocomplete: "current-password" }),
       );
       const cancel = make("button", { className: "link", type: "button", onclick: () => dialog.close() }, t("Cancel"));
       element.append(cancel);
       dialog.replaceChildren(
-        make("h2", { id: "sure-title" }, t("Is it you?")),
-        make(
-          "p",
-          {},
-          t("Enter your password once more. So a stranger cannot do this on a phone that you left lying about."),
-        ),
+        make("h2", { id: "sure-title" }, t("Confirm it's you")),
+        make("p", {}, t("For your security, enter your password again.")),
         element,
       );
       dialog.onclose = () => resolve(result);
