@@ -142,11 +142,14 @@ export function makeMembers(client, { views: { parts }, redraw, signal }) {
      * @param {string} text @param {string[]} [picked] @returns {(Mentioned & { search?: Promise<unknown> }) | undefined}
      */
     mentionedIn(text, picked = []) {
-      const { id, isWhole = false } = group;
+      const { id } = group;
       if (!id) return undefined;
       const people = [...new Set([...picked, ...all()])].map((user) => ({ user, name: nameOf(client, user) }));
+      const canSearch = isOnline(client) && client.supports("memberSearch");
+      // Names arrive later than the members.
+      const isWhole = Boolean(group.isWhole) && (!canSearch || people.every(({ user }) => client.getProfile(user)));
       const result = mentionedIn(client, id, text, { people, picked, isWhole });
-      if (!result.unsure.length || !isOnline(client) || !client.supports("memberSearch")) return result;
+      if (!result.unsure.length || !canSearch) return result;
       const renewed = findNamed(client, id, result.unsure).then(
         (found) =>
           Object.assign(

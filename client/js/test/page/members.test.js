@@ -72,7 +72,10 @@ test("the suggestions hear of an answer that does not change the store", async (
 
 test("a text waits only for names that the service may know better, and not for a search that fails or hangs", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  assert.equal((await opened(20, true)).members.mentionedIn("@ben").search, undefined);
+  const small = await opened(20, true);
+  assert.equal(small.members.mentionedIn("@ben").search, undefined);
+  small.client.getProfile = (user) => NAMES[user] && { name: NAMES[user] };
+  assert.ok(small.members.mentionedIn("@ben").search, "a member whose name is still to come may be another Ben");
   const { client, members } = await opened(10_000, true);
   for (const text of ["hi", "@Ben Lee @all", "zoe@example.com @"])
     assert.equal(members.mentionedIn(text).search, undefined);

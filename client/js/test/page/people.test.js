@@ -89,7 +89,15 @@ const PLACES = [
     isOffer: true,
   },
   { place: ".contacts .person", name: "נועם לוי", go: (page) => page.locator("#requests").click() },
-  { place: ".blocked li", name: "Dávid Szabó", go: (page) => page.locator("#me").click().then(() => press(page, "Blocked people")) },
+  {
+    place: ".blocked li",
+    name: "Dávid Szabó",
+    go: (page) =>
+      page
+        .locator("#me")
+        .click()
+        .then(() => press(page, "Blocked people")),
+  },
   { place: ".choose .person", name: "Bob Okafor", go: (page) => page.locator("#new").click() },
   {
     place: ".chosen .chip",
@@ -101,7 +109,12 @@ const PLACES = [
     },
   },
   { place: "#conversations .excerpt", name: "Bob Okafor", go: (page) => page.locator("#search").fill("new ropes") },
-  { place: "#conversations .line:has(.name)", name: "Jurgen Muller", go: (page) => page.locator("#search").fill("u-8"), isOffer: true },
+  {
+    place: "#conversations .line:has(.name)",
+    name: "Jurgen Muller",
+    go: (page) => page.locator("#search").fill("u-8"),
+    isOffer: true,
+  },
   {
     place: "#viewer strong",
     name: "ليلى حداد",
@@ -117,7 +130,11 @@ for (const standing of [undefined, ...STANDINGS])
   test(`each place that shows a person marks ${standing ?? "no ordinary"} accounts`, async () => {
     const standings = standing ? USERS.map((user) => `${user}:${standing}`) : "";
     const query = `?threads&requests&relations&standings=${standings}`;
-    const { page, problems } = await enter(browser, { url: server.url, query, context: { viewport: { width: 1400, height: 1400 } } });
+    const { page, problems } = await enter(browser, {
+      url: server.url,
+      query,
+      context: { viewport: { width: 1400, height: 1400 } },
+    });
     const expected = standing ? MARKS[standing] : undefined;
     assert.ok(!standing || expected, `${standing} has a mark`);
     for (const { place, name, go, isOffer } of PLACES) {
@@ -204,7 +221,11 @@ test("a link's host is not repeated, unless that could hide where the link leads
     await say(page, "bob", `Case ${number}: ${text}`);
     const shown = message(page, `Case ${number}:`);
     await shown.waitFor();
-    assert.equal((await shown.locator(".host").allTextContents()).join(" ").replace(/\(|\.example\)/g, ""), hosts, text);
+    assert.equal(
+      (await shown.locator(".host").allTextContents()).join(" ").replace(/\(|\.example\)/g, ""),
+      hosts,
+      text,
+    );
   }
 });
 
@@ -265,8 +286,13 @@ test("a group notifies of all messages, of mentions, or of nothing", async () =>
   await page.evaluate(() => window.service.say("p:alice:dave", "dave", "The end"));
   await page.waitForFunction(() => window.notified.includes("Dávid Szabó: The end"));
   const inGroup = ["All messages", "All messages, @Alice Moreau", "Mentions, @Alice Moreau"];
-  assert.deepEqual(await page.evaluate(() => window.notified.slice(0, -1)), inGroup.map((text) => `Bob Okafor in Bell ringers: ${text}`));
-  const stored = await page.locator("campanile-chat").evaluate(({ client }, id) => client.getConversation(id).mutedUntil, TEAM);
+  assert.deepEqual(
+    await page.evaluate(() => window.notified.slice(0, -1)),
+    inGroup.map((text) => `Bob Okafor in Bell ringers: ${text}`),
+  );
+  const stored = await page
+    .locator("campanile-chat")
+    .evaluate(({ client }, id) => client.getConversation(id).mutedUntil, TEAM);
   assert.equal(stored, 9_007_199_254_740_990);
   await openGroup(page);
   await page.locator("#details").click();
