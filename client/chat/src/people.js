@@ -1,3 +1,4 @@
+// @ts-check
 // Faces and names. A picture is shown only if it comes from this page's own host: any other host would learn who looks at whom, and when.
 
 import { make } from "./dom.js";
@@ -6,17 +7,21 @@ import { ALL } from "./mentions.js";
 import { initials, toneOf } from "./text.js";
 import { DELETED_USER, SYSTEM } from "./words.js";
 
+/** @import { ChatClient, Message, Standing } from "@campanile/client" */
+
 export { SYSTEM };
 
 /** A site may allow more hosts. site/site.js then replaces `allows`, and warns of those that were `asked` for before. */
 export const otherOrigins = {
   asked: new Set(),
+  /** @param {string} origin @returns {boolean} */
   allows(origin) {
     this.asked.add(origin);
     return false;
   },
 };
 
+/** @param {string} [address] */
 function ownPicture(address) {
   if (!address) return undefined;
   try {
@@ -29,7 +34,10 @@ function ownPicture(address) {
   }
 }
 
-/** A picture or coloured initials, with a dot for a user who is there. Names stand beside it, so it says nothing itself. */
+/**
+ * A picture or coloured initials, with a dot for a user who is there. Names stand beside it, so it says nothing itself.
+ * @param {string} id @param {string} name @param {string} [picture] @param {string} [presence]
+ */
 export function face(id, name, picture, presence) {
   const address = ownPicture(picture);
   const inner = address ? make("img", { src: address, alt: "", loading: "lazy" }) : initials(name);
@@ -43,21 +51,24 @@ export function face(id, name, picture, presence) {
   );
 }
 
-/** How a user is called: by the profile, else by the id. */
+/** How a user is called: by the profile, else by the id. @param {ChatClient} client @param {string} user */
 export function nameOf(client, user) {
   const name = client.getProfile(user)?.name || (user === SYSTEM ? t("Notices") : user);
   return name === DELETED_USER ? t("Deleted user") : name;
 }
 
-/** A site may bring a client of an earlier version. */
-export const isDeactivated = (client, user) => client.getStanding?.(user) === "deactivated";
+/** A site may bring a client of an earlier version. @param {ChatClient} client @param {string} [user] */
+const standingOf = (client, user) => (user ? client.getStanding?.(user) : undefined);
+
+/** @param {ChatClient} client @param {string} [user] */
+export const isDeactivated = (client, user) => standingOf(client, user) === "deactivated";
 
 /** @type {Record<string, string>} */
 const STANDINGS = { deactivated: "Deactivated", limited: "Guest", app: "App" };
 
-/** A name, with the mark of an account that is no colleague's. A long name is cut, and the mark never is. */
+/** A name, with the mark of an account that is no colleague's. A long name is cut, and the mark never is. @param {Node} name @param {Standing} [standing] @returns {Node} */
 export const marked = (name, standing) =>
-  STANDINGS[standing]
+  standing && STANDINGS[standing]
     ? make(
         "span",
         { className: "called" },
@@ -67,20 +78,20 @@ export const marked = (name, standing) =>
       )
     : name;
 
-/** A user's name and mark. `name` is another element for the name. */
-export const personName = (client, user, name = isolated(nameOf(client, user))) =>
-  marked(name, client.getStanding?.(user));
+/** A user's name and mark. `name` is another element for the name. @param {ChatClient} client @param {string} [user] A group has none. */
+export const personName = (client, user = "", name = isolated(nameOf(client, user))) =>
+  marked(name, standingOf(client, user));
 
-/** The same for whoever wrote a message, which may be the user. */
+/** The same for whoever wrote a message, which may be the user. @param {ChatClient} client @param {string} user */
 export const authorName = (client, user) => (user === client.user ? isolated(t("You")) : personName(client, user));
 
-/** Name and mark, where there is only room for a text. */
+/** Name and mark, where there is only room for a text. @param {ChatClient} client @param {string} user */
 export function personText(client, user) {
-  const mark = STANDINGS[client.getStanding?.(user)];
+  const mark = STANDINGS[standingOf(client, user) ?? ""];
   return nameOf(client, user) + (mark ? ` (${t(mark)})` : "");
 }
 
-/** How a user is called in a sentence. "Notices" is the title of a chat, and cannot act. */
+/** How a user is called in a sentence. "Notices" is the title of a chat, and cannot act. @param {ChatClient} client @param {string} user */
 export const actorName = (client, user) =>
   user === SYSTEM && !client.getProfile(user)?.name ? t("The system") : nameOf(client, user);
 
@@ -92,13 +103,13 @@ export function titleIn({ id, peer, title }) {
   return !peer && title === id ? t("Group") : title;
 }
 
-/** Whom a message mentions, with their names. */
+/** Whom a message mentions, with their names. @param {ChatClient} client @param {{ mentions?: { users?: string[], all?: boolean } }} message */
 export function mentioned(client, { mentions }) {
   const people = (mentions?.users ?? []).map((user) => ({ user, name: nameOf(client, user) }));
   return mentions?.all ? [...people, ALL] : people;
 }
 
-/** Everyone whose name a message or a change shows. */
+/** Everyone whose name a message or a change shows. @param {Partial<Message> & { event?: any }} item @returns {string[]} */
 export function peopleIn({ event, from, forwardedFrom, mentions, answers, reactions = [] }) {
   const users = event
     ? [event.by, event.user, ...(event.users?.slice(0, 4) ?? [])]
@@ -106,13 +117,13 @@ export function peopleIn({ event, from, forwardedFrom, mentions, answers, reacti
   return users.filter(Boolean);
 }
 
-/** A name that does not turn the text around it, whatever way it is written. */
+/** A name that does not turn the text around it, whatever way it is written. @param {unknown} name */
 export const isolated = (name) => make("bdi", {}, name);
 
-/** The parts of a sentence as nodes. */
+/** The parts of a sentence as nodes. @param {ChatClient} client @param {any[]} parts */
 export function sentenceNodes(client, parts) {
   // In the other languages "you" would need another form of the verb than a name does.
-  const isYou = (user) => user === client.user && ["en", "zh"].includes(language);
+  const isYou = (/** @type {string} */ user) => user === client.user && ["en", "zh"].includes(language);
   return parts.filter(Boolean).map((part, index) => {
     if (typeof part === "string") return part;
     const you = index && language === "en" ? "you" : t("You");

@@ -1,11 +1,14 @@
+// @ts-check
 // What people write, as text nodes and elements: marks, links, mentions, big emoji.
 
 import { make } from "./dom.js";
 
+/** @import { Piece } from "./markup.js" */
+
 const EMOJI =
   /^(?:(?:\p{Regional_Indicator}{2}|[0-9#*]\uFE0F?\u20E3|\p{Extended_Pictographic}(?:\uFE0F|\p{Emoji_Modifier})?(?:\u200D\p{Extended_Pictographic}(?:\uFE0F|\p{Emoji_Modifier})?)*)\s*){1,3}$/u;
 
-/** One to three emoji and nothing else. */
+/** One to three emoji and nothing else. @param {string} text */
 export const isBigEmoji = (text) => text.length < 60 && EMOJI.test(text);
 
 /** A name of a link that could pass for an address. */
@@ -13,13 +16,16 @@ const LIKE_ADDRESS = /\S[.．․][^\s\d.]|\d\.\d+\.\d+\.\d/;
 /** A text that could pass for the host behind a link. */
 const LIKE_HOST = /\([^\s(.]+\.\S/;
 
-const wordsIn = (pieces) => pieces.map((piece) => (piece.children ? wordsIn(piece.children) : piece)).join("");
+/** @param {Piece[]} pieces @returns {string} */
+const wordsIn = (pieces) =>
+  pieces.map((piece) => (typeof piece === "string" ? piece : wordsIn(piece.children))).join("");
 
 /**
  * The elements of what `parse` of markup.js found. A named link goes without its host if the link before it has the same one,
  * and nothing suggests another.
+ * @param {Piece[]} pieces @param {{ isMisleading: boolean, host?: string }} before @returns {any[]}
  */
-export function textNodes(pieces, before = { isMisleading: LIKE_HOST.test(wordsIn(pieces)), host: "" }) {
+export function textNodes(pieces, before = { isMisleading: LIKE_HOST.test(wordsIn(pieces)) }) {
   return pieces.flatMap((piece) => {
     if (typeof piece === "string") return piece;
     const { tag, children, href, host, start } = piece;
@@ -41,10 +47,10 @@ export function textNodes(pieces, before = { isMisleading: LIKE_HOST.test(wordsI
   });
 }
 
-/** For comparing what people type: without capitals and accents. */
+/** For comparing what people type: without capitals and accents. @param {string} text */
 export const fold = (text) => text.normalize("NFKD").replace(/\p{M}/gu, "").trim().toLowerCase();
 
-/** One or two letters that stand for a name. */
+/** One or two letters that stand for a name. @param {string} name */
 export function initials(name) {
   const words = name.split(/[\s._-]+/).filter((word) => /[\p{L}\p{N}]/u.test(word));
   const letters = words.map((word) => [...word].find((letter) => /[\p{L}\p{N}]/u.test(letter)));
@@ -52,9 +58,9 @@ export function initials(name) {
   return chosen.join("").toLocaleUpperCase() || [...name][0] || "?";
 }
 
-/** The same colour for the same id, everywhere: a number below `count`. */
+/** The same colour for the same id, everywhere: a number below `count`. @param {string} id */
 export function toneOf(id, count = 8) {
   let hash = 0;
-  for (const letter of id) hash = (hash * 31 + letter.codePointAt(0)) >>> 0;
+  for (const letter of id) hash = (hash * 31 + (letter.codePointAt(0) ?? 0)) >>> 0;
   return hash % count;
 }
