@@ -83,7 +83,7 @@ test("a forgotten password, a lost phone, a copy, a new name, and the end", asyn
 
   await data.getByLabel("Display name").fill("Alice Okafor");
   await data.getByRole("button", { name: "Save", exact: true }).first().click();
-  await data.getByText("Name updated.").waitFor();
+  await data.getByText("Your name was updated.").waitFor();
   await page.getByRole("button", { name: "Close" }).click();
   await page.locator("#me", { hasText: "Alice Okafor" }).waitFor();
 
