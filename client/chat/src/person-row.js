@@ -46,7 +46,7 @@ export const personLines = ({ name, standing, handle }, note) =>
     {},
     marked(isolated(name), standing),
     handle && make("small", {}, handle),
-    note && make("small", {}, isolated(note)),
+    note && make("small", { dir: "auto" }, note),
   );
 
 /**
