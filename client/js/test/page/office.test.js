@@ -181,7 +181,7 @@ test("an office has connected its provider, and connects its directory", async (
     await lena.reload();
     await row(lena, "Launch").waitFor();
     await logOut(maria);
-    await see(maria, "You are logged out here. Acme cannot be reached");
+    await see(maria, "You are logged out here. We couldn't reach Acme");
     await button(maria, "Log in with Acme").click();
     await see(maria, "Can't reach Acme. Try again in a moment.");
     await provider.resume();
