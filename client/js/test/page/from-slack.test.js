@@ -107,7 +107,7 @@ async function guestsAreMarked({ ann }) {
   await see(ann, "Bea Birch Guest joined");
   await open(ann, "acme");
   await see(ann.locator(".from"), "Gus Acme Guest");
-  await see(ann, "Guests can read this group.");
+  await see(ann, "This group includes guests.");
   await see(ann.locator("#access"), "Private");
   await inspect(ann, "a group with a guest", { ownColours: true });
 }
@@ -116,7 +116,7 @@ async function namesakesHaveAddresses({ ann, sam }) {
   await open(ann, "general");
   await see(ann, "Our margin is 40 percent");
   await write(ann, "@sam which one?");
-  await see(ann, "@sam did not mention anyone.");
+  await see(ann, "No one was notified for @sam.");
   await field(ann).fill("@sa");
   await ann.getByRole("option", { name: "Sam Lee s.lee@firm.example" }).waitFor();
   await ann.getByRole("option", { name: "Sam Lee sam.lee@firm.example" }).click();
@@ -190,7 +190,7 @@ async function twoTabsWriteOffline({ ann, gus, way }) {
   await devTools.send("Page.setWebLifecycleState", { state: "frozen" });
   await ann.reload();
   await see(ann.locator(".own"), "three");
-  await see(ann, "Guests can read this group.");
+  await see(ann, "This group includes guests.");
   await write(ann, "four");
   way.allow();
 

@@ -70,7 +70,7 @@ async function asks(she, support, id) {
 
 async function tidies(she, { support, laptop, id, name }) {
   await openDetails(she);
-  await she.press("dialog button", "Move to archive");
+  await she.press("dialog button", "Archive for me");
   await she.see("#empty-part", "No conversations here.");
   await until(() => laptop.getConversation(id).shelf === "archive", "the laptop has it in the archive");
   await she.press("#folders button", "Archive");

@@ -392,7 +392,7 @@ test("two people chat, send files, and run a group", async (t) => {
   await button("Conversation details").click();
   await page.getByLabel("Group name").fill("Tower");
   await button("Rename").click();
-  await button("Use emoji").click();
+  await button("Use emoji as picture").click();
   await page.getByRole("dialog", { name: "Emoji" }).getByTitle(":smile:").click();
   await row(bob.page, "Tower")
     .locator("img")

@@ -69,6 +69,6 @@ export async function looksAtPollsAndFolders(browser, url) {
   assert.equal(await button("New poll").count(), 0);
   await button("Conversation details").click();
   await page.getByLabel("Notifications").waitFor();
-  assert.equal(await button("Move to archive").count(), 0, "an older service has no archive");
+  assert.equal(await button("Archive for me").count(), 0, "an older service has no archive");
   assert.deepEqual(problems, []);
 }

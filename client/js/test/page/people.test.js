@@ -152,11 +152,11 @@ test("a group tells of its guests, does not count its apps, and says that it is 
   const query = "?threads&standings=bob:limited,carol:app";
   const { page } = await enter(browser, { url: server.url, query, context: PHONE });
   await openGroup(page);
-  await page.locator("#pane").getByText("Guests can read this group.").waitFor();
+  await page.locator("#pane").getByText("This group includes guests.").waitFor();
   await page.locator("#about", { hasText: /6 members.*Private/ }).waitFor();
   await inspect(page, "a group with a guest and an app", { ownColours: true });
   await page.locator(".to-thread").first().click();
-  await page.locator("#thread").getByText("Guests can read this group.").waitFor();
+  await page.locator("#thread").getByText("This group includes guests.").waitFor();
 
   const { page: without } = await enter(browser, { url: server.url });
   await openGroup(without);

@@ -1,5 +1,5 @@
-import "./page/kit-6JA4VYOR.js";
-import "./page/chunk-65GVPAO4.js";
-import "./page/chunk-5C6CTWNU.js";
-import "./page/chunk-IMDCOXNH.js";
+import "./page/kit-NZFIEFXF.js";
+import "./page/chunk-6OTAD4XL.js";
+import "./page/chunk-LXPMLQV5.js";
+import "./page/chunk-RTROQ4VB.js";
 import "./page/chunk-WOT6VMZA.js";

@@ -1,1 +1,0 @@
-import{C as i,n}from"./chunk-5C6CTWNU.js";function m(e,r,l="input"){let t=n(l,{autocomplete:"off",dir:"auto",...r});return t.addEventListener("input",()=>{let o=new TextEncoder().encode(t.value.trim()).length;t.setCustomValidity(o>e?i("This text is too long: {long} bytes, and {most} are allowed.",{long:o,most:e}):"")}),t}export{m as a};
