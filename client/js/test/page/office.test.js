@@ -211,7 +211,7 @@ test("an office has connected its provider, and connects its directory", async (
     await see(maria, "Select the button again to continue.");
     assert.equal(await maria.getByText("Your password").count(), 0);
     await maria.keyboard.press("Enter");
-    await see(maria, /Your copy is (ready|being made)/);
+    await see(maria, /Your export is (ready|being prepared)/);
   });
 
   await t.test("Lena leaves the company: she is out, and Maria owns her group", async () => {
