@@ -179,7 +179,7 @@ test("namesakes are told apart by their addresses, where the app shows them", as
 
 test("readers see mentions, and the sender sees what mentions nobody: also in an edit, a thread and for later", async () => {
   const { page } = await enter(browser, { url: server.url, query: "?threads" });
-  const told = (place, words) => page.locator(`${place} .problem`, { hasText: `${words} did not mention` }).waitFor();
+  const told = (place, words) => page.locator(`${place} .problem`, { hasText: `No one was notified for ${words}` }).waitFor();
   await openGroup(page);
   await page.locator("#access", { hasText: "Private" }).waitFor();
   await write(page, "@Channel: @CAROL and @nobody, not `@bob`");
@@ -276,7 +276,7 @@ test("a group notifies of all messages, of mentions, or of nothing", async () =>
       close() {}
     };
   });
-  for (const level of ["All messages", "Mentions", "Nothing"]) {
+  for (const level of ["All messages", "Mentions only", "Nothing"]) {
     await row(page, "Bell ringers").click({ button: "right" });
     await pick(page, "Notifications");
     await page.getByRole("menuitemcheckbox", { name: level }).click();
