@@ -285,7 +285,7 @@ test("a group notifies of all messages, of mentions, or of nothing", async () =>
   }
   await page.evaluate(() => window.service.say("p:alice:dave", "dave", "The end"));
   await page.waitForFunction(() => window.notified.includes("Dávid Szabó: The end"));
-  const inGroup = ["All messages", "All messages, @Alice Moreau", "Mentions, @Alice Moreau"];
+  const inGroup = ["All messages", "All messages, @Alice Moreau", "Mentions only, @Alice Moreau"];
   assert.deepEqual(
     await page.evaluate(() => window.notified.slice(0, -1)),
     inGroup.map((text) => `Bob Okafor in Bell ringers: ${text}`),
