@@ -30,14 +30,21 @@ class StepForm(_StepForm, total=False):
     reason: str
 
 
-class RequestForm(TypedDict):
-    """A request of a user about the user's data."""
-
+class _RequestForm(TypedDict):
     due_ms: int
+    """The time limit for the response."""
     request: str
+    """The id, chosen by the client. A repetition with the same id creates no new request."""
     right: Any
     state: str
     steps: list[StepForm]
+
+
+class RequestForm(_RequestForm, total=False):
+    """A data protection request of a user."""
+
+    keep_until_ms: int
+    """The user can cancel the deletion until this time."""
 
 
 class Answer(RequestForm, total=False):
@@ -119,12 +126,19 @@ class CreatedGroup(TypedDict):
     group: str
 
 
-class CreatedInvitation(TypedDict):
+class _CreatedInvitation(TypedDict):
     expires_ms: int
     invitation: str
     """Its id, which lets nobody in."""
     link: str
     """Only this response has it."""
+
+
+class CreatedInvitation(_CreatedInvitation, total=False):
+    claims: str
+    """The address has this imported account, which nobody has used. The person gets it, and it keeps its kind."""
+    mail_waits: str
+    """Why the mail server has not accepted the mail yet. The node keeps trying."""
 
 
 class _Device(TypedDict):
@@ -208,18 +222,21 @@ class FirstPassword(_FirstPassword, total=False):
 
 
 class Permitted(TypedDict):
-    """A set of permissions, and its members."""
+    """A set of permissions, and the users who have it."""
 
     may: list[str]
     users: list[str]
 
 
 class May(TypedDict):
-    """The lowest role that is allowed to."""
+    """The lowest roles for some actions."""
 
     change_info: str
+    """Changing the name, the announcement and attributes."""
     invite: str
+    """Adding users and creating invites."""
     send: str
+    """Sending messages."""
 
 
 class _Group(TypedDict):
@@ -384,16 +401,20 @@ class PollForm(_PollForm, total=False):
     ends_ms: int
     """The time when the poll ends."""
     multiple: bool
+    """A voter can choose several options."""
     secret: bool
+    """Members and backends see the counts, and not who voted."""
     vote_once: bool
+    """A vote cannot be changed or taken back."""
 
 
 class VoteForm(TypedDict):
-    """A user's vote."""
+    """A user's vote in a poll that is not secret."""
 
     choices: list[int]
     """The chosen options, counted from 0."""
     time_ms: int
+    """The time of the vote, or of its last change."""
     user: str
 
 
@@ -425,8 +446,13 @@ class Review(_Review, total=False):
     author: str
     body: Any
     by: str
+    edited: bool
+    """The author has edited the reported message, before or after the report."""
     filter: str
     """The filter that holds the message."""
+    recalled: bool
+    """The reported message was recalled, has expired, or is deleted."""
+    reported_body: Any
     seq: int
     """The number of the reported message in its conversation."""
     text: str
@@ -448,10 +474,10 @@ class _Mentioned(TypedDict):
 
 
 class Mentioned(_Mentioned, total=False):
-    """The users whom a message mentions."""
+    """The users that a message mentions."""
 
     roles: list[str]
-    """`admin`, or the name of a set of permissions."""
+    """Members with a role: `admin`, which includes the owner, or the name of a set of permissions."""
 
 
 class _ScheduledMessageForm(TypedDict):
@@ -460,28 +486,30 @@ class _ScheduledMessageForm(TypedDict):
 
 
 class ScheduledMessageForm(_ScheduledMessageForm, total=False):
+    """A message that is sent later. The fields are those of `send`."""
+
     mentions: Mentioned
     reply_to: int
     thread: int
 
 
 class When(TypedDict, total=False):
-    """An instant (`at_ms`), or a local time in a zone (`local` and `zone`). Responses always have `at_ms`."""
+    """An instant, or a local time in a zone. Responses always have `at_ms`."""
 
     at_ms: int
-    """Unix milliseconds, at most two years ahead."""
+    """Unix milliseconds. A request with `local` and `zone` needs none."""
     local: str
-    """A date and time without an offset."""
+    """A date and time without an offset, such as `2027-03-28T03:00`."""
     zone: str
-    """The IANA name of a time zone."""
+    """The IANA name of a time zone, such as `Europe/Berlin`."""
 
 
 class _ScheduledForm(TypedDict):
     from_backend: bool
+    """The app's backend has scheduled the message in the user's name."""
     later_id: str
     message: ScheduledMessageForm
     state: str
-    """`waiting`, `sending` or `failed`."""
     when: When
 
 
