@@ -68,8 +68,8 @@ impl TeamChange {
     #[cfg(feature = "latest")]
     pub(crate) fn required_level(&self) -> u16 {
         match self {
-            Self::ShowEmails(_) | Self::MembersAddGuests(_) => crate::level::COLLEAGUES,
-            _ => crate::level::TEAMS,
+            Self::ShowEmails(_) | Self::MembersAddGuests(_) => 9,
+            _ => 8,
         }
     }
 

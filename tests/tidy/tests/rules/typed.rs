@@ -12,8 +12,8 @@ const UNTYPED: &str = "
     src/files/attachments.js src/files/intake.js src/files/pictures.js src/files/player.js src/files/recorder.js
     src/files/save.js src/files/tray.js src/files/viewer.js src/finder.js src/forms.js src/head.js src/language.js
     src/languages/ar.js src/languages/de.js src/languages/en.js src/languages/es.js src/languages/fr.js
-    src/languages/zh.js src/list.js src/menu.js src/message.js src/people.js src/scrolling.js src/suggestions.js
-    src/text.js src/time.js src/unusual.js src/words.js
+    src/languages/zh.js src/list.js src/menu.js src/message.js src/scrolling.js src/suggestions.js
+    src/time.js src/unusual.js src/words.js
 ";
 
 #[test]
