@@ -145,7 +145,7 @@ fn add_member<V: View>(
     // The first members have been there from the beginning, unless the import has said otherwise.
     let start: Option<ImportedId> = overlay.load(&key::imported_id(scope.app, scope.conversation, start_id(user)))?;
     let start = start.filter(|_| overlay.level >= LATE_MEMBERS);
-    let joined = if progress.history.is_open { event_seq } else { start.map_or(1, |start| start.seq) };
+    let joined = start.map_or(if progress.history.is_open { event_seq } else { 1 }, |start| start.seq);
     let muted_here_ms = sequence::member(overlay, &scope, user)?.map_or(0, |member| member.muted_until_ms);
     let member = Member { muted_until_ms: muted_until_ms.max(muted_here_ms), ..Member::new(role, joined, event_seq) };
     sequence::store_member(overlay, &scope, user, &member);

@@ -160,6 +160,12 @@ fn a_member_who_joins_later_never_reads_earlier_messages() {
         import(&mut shard, &g, &items);
         assert_eq!(starts(&shard), [1, 3, 4], "{cut}");
     }
+    // A newer export adds a member to the open group.
+    let mut shard = Shard::upgraded();
+    import(&mut shard, &g, &items);
+    let head = query::conversation(&shard.state, &app(), &g).unwrap().unwrap().head;
+    import(&mut shard, &g, &[later("dora", 103), message("dora", 3, None), member("dora")]);
+    assert_eq!(starts(&shard), [1, 3, 4, head + 1]);
 }
 
 #[test]

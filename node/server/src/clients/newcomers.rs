@@ -91,7 +91,7 @@ async fn first_groups(cluster: &Cluster, Identity { app, user }: &Identity) -> R
     // A claimed account keeps its kind. Only a link for any colleague does not let such a guest in.
     let is_claimed = !user.as_str().starts_with(NEWCOMER_PREFIX);
     let own = invitations.into_iter().map(|(_, invitation)| invitation).filter(|invitation| {
-        let is_meant = is_claimed && (invitation.is_limited || invitation.address.is_some());
+        let is_meant = invitation.address.is_some() || is_claimed && invitation.is_limited;
         invitation.taken.contains(&mark) && (is_meant || invitation.is_limited == (kind == AccountKind::Limited))
     });
     let welcome = settings.welcome_groups.into_iter().filter(|_| kind == AccountKind::Person);

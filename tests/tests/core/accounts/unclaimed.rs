@@ -37,11 +37,14 @@ async fn an_imported_account_is_claimed_once_and_keeps_its_id_its_history_and_it
     lines.extend(["ann", "gil"].map(|user| json!({"type": "membership", "group": "G", "user": user})));
     lines.push(json!({"type": "message", "id": 1, "group": "G", "from": "ann", "time": 1_709_285_460, "text": "Old"}));
     import(&stage, &lines).await?;
+    import(&stage, &[person("u-hana", "limited")]).await?;
     for name in ["All", "Sales"] {
         staff(&stage, &format!("group create {name} --owner boss")).await?;
     }
     staff(&stage, "app set main --welcome-group All").await?;
     let link = secret_in(text(&staff(&stage, "invitation add --uses 9 --group Sales").await?["link"])?)?;
+    let as_guest = staff(&stage, "invitation add --limited --mail ben@acme.example").await;
+    ensure!(as_guest.is_err(), "an invitation for a guest opens no full account");
     let mailed = staff(&stage, "invitation add --mail BEN@acme.example").await?;
     assert_eq!(mailed["claims"], "ben", "{mailed}");
     let mailed = secret_in(text(&mailed["link"])?)?;
@@ -64,6 +67,11 @@ async fn an_imported_account_is_claimed_once_and_keeps_its_id_its_history_and_it
     let list = staff(&stage, "invitation list").await?;
     assert_eq!(list["invitations"][0]["accounts"], json!(["ann", "gil"]), "{list}");
     assert_eq!(list["ended"][0]["accounts"], json!(["ben"]), "{list}");
+
+    // A guest joins the groups that were named for her address.
+    let own = staff(&stage, "invitation add --mail u-hana@acme.example --group Sales").await?;
+    sign_up(&visitor, &mail, Some(&secret_in(text(&own["link"])?)?), &address("u-hana")).await?;
+    assert_eq!(groups_after_login(&stage, &backend, &address("u-hana")).await?, ["Sales"]);
 
     let (mut gil, _) = login(&stage, 1, "phone", password("gil", PASSWORD)).await?;
     let mut listed = Value::Null;

@@ -54,8 +54,12 @@ async fn moderators_read_what_was_reported_until_the_review_ends_or_the_author_i
     for request in [edit(2, "thanks"), change("recall", 3), edit(4, "sorry")] {
         seller.does(request).await?;
     }
-    // A repetition does not replace what the first report has kept.
-    assert_eq!(buyer.does(change("report", 2)).await?["duplicate"], true);
+    assert_eq!(buyer.does(change("report", 1)).await?["duplicate"], true);
+    // A second report after an edit is one of its own, and does not replace what the first has kept.
+    buyer.does(change("report", 2)).await?;
+    let second = backend.get("/v1/reviews").await?["reviews"][5].take();
+    ensure!(second["seq"] == 2 && second["body"]["text"] == "thanks" && second["reported_body"].is_null(), "{second}");
+    backend.done("DELETE", &format!("/v1/reviews/{}", second["id"].as_str().context("id")?), None).await?;
     buyer.does(change("read", 5)).await?;
     let history = json!({"type": "history", "conversation": CHAT});
     until("the message expires", async || Ok(buyer.does(history.clone()).await?.to_string().contains("\"expired\"")))

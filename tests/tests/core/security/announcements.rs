@@ -170,10 +170,7 @@ async fn every_inbox_has_exactly_the_text_that_was_approved_in_its_language() ->
     ensure!(text.contains("A laptop with an export of 1,200 profiles was stolen."), "{text}");
     let refused = office.approve(1, "tell", &draft).await?;
     let why = refused.body.to_string();
-    ensure!(
-        refused.status != 200 && why.contains("words are missing") && why.contains("Data affected"),
-        "{refused:?}"
-    );
+    ensure!(refused.status != 200 && why.contains("words are missing") && why.contains("Data affected"), "{refused:?}");
 
     office.write("user_notice.en", ENGLISH).await?;
     office.write("user_notice.zh", CHINESE).await?;

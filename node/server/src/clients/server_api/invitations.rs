@@ -209,7 +209,7 @@ pub(super) async fn add_invitation(
     let address = address.map_err(|reason| invalid(reason.replacen("address", "mail_address", 1)))?;
     let written = address.as_ref().map(ToString::to_string);
     let (claims, kind) = match &written {
-        Some(address) => Box::pin(claimed_account(&call, address)).await?.unzip(),
+        Some(address) => Box::pin(claimed_account(&call, address, new.limited)).await?.unzip(),
         None => (None, None),
     };
     let is_guest = kind.map_or(new.limited, |kind| kind == AccountKind::Limited);
@@ -249,9 +249,18 @@ pub(super) async fn add_invitation(
 }
 
 /// The imported account that the invited person will get. Other accounts of the address refuse the invitation.
-async fn claimed_account(call: &ApiCall, address: &str) -> Result<Option<(UserId, AccountKind)>, ApiProblem> {
+async fn claimed_account(
+    call: &ApiCall,
+    address: &str,
+    is_for_guest: bool,
+) -> Result<Option<(UserId, AccountKind)>, ApiProblem> {
     let message = match unclaimed::account_of(call.services(), &call.app, address).await? {
         AddressAccount::None => return Ok(None),
+        AddressAccount::Unclaimed(user, AccountKind::Person) if is_for_guest => {
+            format!(
+                "user {user} has this mail address, and was imported as a full member: make that account a guest first"
+            )
+        }
         AddressAccount::Unclaimed(user, kind) => return Ok(Some((user, kind))),
         AddressAccount::Deactivated(user) => {
             format!("user {user} has this mail address, and is deactivated: reactivate that account")

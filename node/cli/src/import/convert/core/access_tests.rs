@@ -218,6 +218,7 @@ fn a_member_reads_nothing_that_the_source_hid() {
         (whatsapp("Bo added Ann 7|Bo: old|Ann 7: new"), "old new"),
         (whatsapp("Bo added Cy|Bo: old|Ann 7: new"), "old new"),
         (whatsapp("Bo: old|Bo added Ann 7|Ann 7: new"), "new"),
+        (whatsapp("Bo: old|Bo added +41|Ann 7: new"), "new"),
         (whatsapp("Bo: old|Bo added Cy|Cy: older|Bo added Ann 7|Ann 7: new"), "new"),
         (whatsapp("Ann 7: old|Ann 7 left|Bo: away|Bo added Ann 7|Bo: new"), "new"),
         (whatsapp("Ann 7: old|Ann 7 left|Bo: away|Ann 7: new"), "new"),

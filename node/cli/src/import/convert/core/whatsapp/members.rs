@@ -37,6 +37,8 @@ pub(super) struct ChatMembers<'a> {
     reads_from_ms: BTreeMap<String, u64>,
     /// That time of the last one.
     last_join_ms: u64,
+    /// That time of the last one who joined under a number or an own name, and who has not written under it.
+    unmatched_join_ms: Option<u64>,
     creator: Option<String>,
     has_message: bool,
 }
@@ -56,6 +58,7 @@ impl<'a> ChatMembers<'a> {
             new_numbers: BTreeMap::new(),
             reads_from_ms: BTreeMap::new(),
             last_join_ms: 0,
+            unmatched_join_ms: None,
             creator: None,
             has_message: false,
         }
@@ -92,8 +95,11 @@ impl<'a> ChatMembers<'a> {
 
     /// Somebody who had left has come back by a notice that was not understood.
     fn take_part(&mut self, name: String, draft: &mut Draft) {
-        if self.signs.insert(name.clone(), LastSign::TookPart) == Some(LastSign::Left) {
-            self.hide_earlier(name, draft);
+        match (self.signs.insert(name.clone(), LastSign::TookPart), self.unmatched_join_ms) {
+            (Some(LastSign::Left), _) => self.hide_earlier(name, draft),
+            // This may be that person under another name, and a doubt opens nothing.
+            (None, Some(time_ms)) if self.me.as_ref() != Some(&name) => drop(self.reads_from_ms.insert(name, time_ms)),
+            _ => {}
         }
     }
 
@@ -169,6 +175,9 @@ impl<'a> ChatMembers<'a> {
             }
             if act == NoticeAct::Joins {
                 self.hide_earlier(name.clone(), draft);
+                if name.starts_with(['+', '~']) && !self.authors.contains(&name) {
+                    self.unmatched_join_ms = Some(self.last_join_ms);
+                }
             }
             if act == NoticeAct::Creates && !self.has_message {
                 self.creator.get_or_insert(name);
