@@ -10,7 +10,7 @@ import { isQuiet } from "./notifications/quiet.js";
 import { makeShown } from "./notifications/shown.js";
 import { makeSubscription, notificationWords } from "./notifications/subscription.js";
 import { notificationOf } from "./notifications/wording.js";
-import { nameOf, personText } from "./people.js";
+import { personText } from "./people.js";
 import { whereIs } from "./place.js";
 
 const LOCK_MS = 5_000;
@@ -81,7 +81,7 @@ export function makeAlerts(client, { said, only, isOpen, account, reminderIn, si
     const { service, isWholePage } = account;
     const recipient = { ...settings(), words: notificationWords(), language, service, isWholePage };
     const notification = notificationOf(
-      { type: "message", name: nameOf(client, content.from), ...content },
+      { type: "message", name: personText(client, content.from), ...content },
       recipient,
       new Date(),
     );

@@ -68,9 +68,10 @@ export function inline(line, people, { inTable = false, inList = false } = {}) {
     inMask = run.startsWith("**") || (followsMask && /[\dA-Z *-]/.test(run));
     const mention = word !== "address" && mentions.get(start);
     if (mention) {
-      const [person] = mention.people;
+      const [person, other] = mention.people;
       const written = line.slice(start, mention.end);
-      piece = { tag: "mention", children: [person === ALL ? written : `@${person.name}`], mention, written };
+      const staysAsWritten = person === ALL || other || mention.surname;
+      piece = { tag: "mention", children: [staysAsWritten ? written : `@${person.name}`], mention, written };
       lastContent = start;
       at = mention.end;
     } else if (run[0] === "\\") {

@@ -66,10 +66,16 @@ export function mentionedIn(client, id, text, { people, picked = [], isWhole }) 
         unsure.push(first, first + second);
       }
     } else if (piece.mention && piece.written) {
-      const isGuess = piece.mention.isFirstName && !isWhole;
-      const found = isGuess ? [] : meant(client, piece.mention.people, picked);
-      if (isGuess) unsure.push(piece.written.slice(1));
-      if (!found.length || (found[0] !== ALL && users.size >= USERS_MAX)) missed.add(piece.written);
+      const { people: fitting, isFirstName } = piece.mention;
+      // The suggestions write the whole name, so a first name was chosen there only if it is all of it.
+      const isChosen = fitting.some(({ user, name }) => picked.includes(user) && !name.includes(" "));
+      const isApp = fitting.every(({ user }) => client.getStanding?.(user) === "app");
+      const surname = isChosen || isApp ? "" : piece.mention.surname;
+      const isGuess = surname || (isFirstName && !isWhole && !isChosen);
+      const found = isGuess ? [] : meant(client, fitting, picked);
+      const words = piece.written + surname;
+      if (isGuess) unsure.push(words.slice(1));
+      if (!found.length || (found[0] !== ALL && users.size >= USERS_MAX)) missed.add(words);
       else if (found[0] === ALL) all = true;
       else for (const { user } of found) users.add(user);
     }

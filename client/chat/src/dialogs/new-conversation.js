@@ -42,11 +42,14 @@ async function createGroup(client, name, members, isPublic) {
   const id = await client.createGroup(name, members, { kind: isPublic ? "public" : "work" });
   const change = (/** @type {any} */ change) => client.request({ type: "change_group", group: id.slice(2), change });
   const rights = { send: "member", invite: "member", change_info: "admin" };
-  const changes = isPublic ? [{ rights }, ...(client.supports("findableGroups") ? [{ findable: true }] : [])] : [];
-  // The group exists, so the form must not offer to make it again.
-  for (const one of changes) await change(one).catch((error) => tell(refusal(error)));
-  // An older service refuses it. There only admins pin.
-  await change({ attribute: { key: PINS, value: "member" } }).catch(() => {});
+  const changes = isPublic ? [...(client.supports("findableGroups") ? [{ findable: true }] : []), { rights }] : [];
+  // All are queued at once, so that a lost connection does not leave the later ones unsent.
+  await Promise.all([
+    // The group exists, so the form must not offer to make it again.
+    ...changes.map((one) => change(one).catch((error) => tell(refusal(error)))),
+    // An older service refuses it. There only admins pin.
+    change({ attribute: { key: PINS, value: "member" } }).catch(() => {}),
+  ]);
   return id;
 }
 

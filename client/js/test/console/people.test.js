@@ -60,6 +60,9 @@ test("a pasted list is read in all its forms, and a slip is kept", () => {
     ['"Ann @ home" <mailto:a@x.org> b@x.org A@X.org', both],
     ["a.x.org, Bo <b@x.org>", ["a.x.org", "b@x.org"]],
     ["Ann Berg\neve@ b@x.org", ["Ann Berg", "eve@", "b@x.org"]],
+    ["Ann Berg\ta@x.org\r\nLind, Bo b@x.org", both],
+    ["Bob Typo, Eve Lund <a@x.org>", ["Bob Typo", "a@x.org"]],
+    ["bob, a@x.org c.x.org b@x.org", ["bob", "a@x.org", "c.x.org", "b@x.org"]],
     [" \n,", []],
   ];
   for (const [text, entries] of rows) assert.deepEqual(readAddresses(text), entries, text);

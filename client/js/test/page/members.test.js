@@ -88,7 +88,7 @@ test("a text waits only for names that the service may know better, and not for 
     await turn();
     t.mock.timers.tick(2_000);
     await missed.search;
-    assert.match(missed.notice, /^@yan did not/);
+    assert.match(missed.notice, /^No one was notified for @yan\./);
   }
 });
 
@@ -113,13 +113,20 @@ const PEOPLE = {
   u6: "Dana Ruiz",
   gone: "Ben Gone",
   bot: "张伟",
+  gus: "Gus Acme",
+  u7: "José Díaz",
+  u8: "Kim Park",
+  u9: "Kim",
+  lou: "Lou Reed",
+  u10: "Lou",
+  u11: "Helper",
 };
 
 test("each @word mentions somebody, or the sender is told", () => {
   const people = Object.entries(PEOPLE).map(([user, name]) => ({ user, name }));
   const clientIn = (members) => ({
     user: "me",
-    getStanding: (user) => (user === "gone" ? "deactivated" : undefined),
+    getStanding: (user) => ({ gone: "deactivated", u11: "app" })[user],
     getConversation: () => ({ role: "member", members }),
   });
   for (const [text, expected, told = "", { picked, members = 9, isWhole = true } = {}] of [
@@ -128,12 +135,24 @@ test("each @word mentions somebody, or the sender is told", () => {
     ["@ben okafor thanks", "u1"],
     ["**@BEN**, @U4 and 你好＠张伟你好", "u1 u4 bot"],
     ["@dana", "u6"],
+    ["@Gus Miller what", "", "No one was notified for @Gus Miller."],
+    ["@Gus Miller what", "", "No one was notified for @Gus Miller.", { picked: ["gus"] }],
+    ["@Ben Miller", "", "No one was notified for @Ben Miller."],
+    ["@Gus I think, @Ben I'm here, @张伟 Hello, @Helper What now?", "gus u1 bot u11"],
+    ["@kim", "", "No one was notified for @kim."],
+    ["@Kim Park", "u8"],
+    ["@Kim Thanks", "u9", "", { picked: ["u9"], isWhole: false }],
+    ["@Lou Thanks", "u10", "", { picked: ["u10"] }],
+    ["@ben/@dana done.@gus", "u1 u6 gus"],
+    ["_@dana_ *@ben*", "u6 u1"],
+    ["@jose", "u7"],
+    ["example.com/@ben ann_@ben", ""],
     ["@eve novak", "u5"],
-    ["@eve", "", "@eve did"],
-    ["@Sam Lee", "", "@Sam Lee did"],
+    ["@eve", "", "No one was notified for @eve."],
+    ["@Sam Lee", "", "No one was notified for @Sam Lee."],
     ["@Sam Lee", "u3", "", { picked: ["u3"] }],
-    ["@benjamin, @channels and @ben", "u1", "@benjamin, @channels did"],
-    ["@ben", "", "@ben did", { isWhole: false }],
+    ["@benjamin, @channels and @ben", "u1", "No one was notified for @benjamin, @channels."],
+    ["@ben", "", "No one was notified for @ben.", { isWhole: false }],
     ["@here @ben", "u1", "Only admins", { members: 101 }],
     ["`@ben @all` ben@example.org josé@example.org https://example.org/@ben @ noon\n```\n@here @x\n```", ""],
   ]) {

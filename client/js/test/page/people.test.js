@@ -179,7 +179,8 @@ test("namesakes are told apart by their addresses, where the app shows them", as
 
 test("readers see mentions, and the sender sees what mentions nobody: also in an edit, a thread and for later", async () => {
   const { page } = await enter(browser, { url: server.url, query: "?threads" });
-  const told = (place, words) => page.locator(`${place} .problem`, { hasText: `No one was notified for ${words}` }).waitFor();
+  const told = (place, words) =>
+    page.locator(`${place} .problem`, { hasText: `No one was notified for ${words}` }).waitFor();
   await openGroup(page);
   await page.locator("#access", { hasText: "Private" }).waitFor();
   await write(page, "@Channel: @CAROL and @nobody, not `@bob`");
@@ -232,7 +233,7 @@ test("a link's host is not repeated, unless that could hide where the link leads
 test("a new group is private or public, and its members add colleagues and pin", async () => {
   const pins = { type: "change_group", change: { attribute: { key: "@pins", value: "member" } } };
   const rights = { send: "member", invite: "member", change_info: "admin" };
-  const listed = [{ rights }, { findable: true }].map((change) => ({ type: "change_group", change }));
+  const listed = [{ findable: true }, { rights }].map((change) => ({ type: "change_group", change }));
   for (const [access, kind, changes] of [
     [undefined, "work", []],
     [/^Public/, "public", listed],

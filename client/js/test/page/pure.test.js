@@ -74,6 +74,7 @@ test("marks are the usual ones, and what only looks like one stays", () => {
     "Bring:\n- a *lamp*\n- socks\nThanks": "Bring:ul(li(a em(lamp))li(socks))Thanks",
     "3. c\n4. d\n9. i\n> so\n> be it": "ol3(li(c)li(d))ol9(li(i))blockquote(so\nbe it)",
     "a\n```js\n- *x*\n```\nb": "apre(small(js\n)code(- *x*))b",
+    "@Bob Miller": "mention(@Bob) Miller",
     "@bob, **@Bob Okafor** @bobby a@bob @张伟你好":
       "mention(@Bob Okafor), strong(mention(@Bob Okafor)) @bobby a@bob mention(@张伟)你好",
   };
@@ -288,7 +289,7 @@ test("a scheduled message can mention any member of a large group", async () => 
   const item = { conversation: "g:1", message: { text: "Hello" } };
   const { mentions, notice } = await newMentions(client, item, "Hello @zoe lee and @yan.");
   assert.deepEqual(mentions, { users: ["zoe"], all: false });
-  assert.match(notice, /^@yan did not/);
+  assert.match(notice, /^No one was notified for @yan\./);
 });
 
 test("a search for people that failed is repeated for the same text", async () => {

@@ -136,6 +136,13 @@ function setupForm(app, name, offersPush) {
   const form = deed(
     { verb: t("Set up team"), run },
     [
+      make(
+        "p",
+        null,
+        t(
+          "If you are moving from Slack or another chat, import its history first: this form then reuses your account and its public “general”.",
+        ),
+      ),
       field(t("Team name"), { ...text, name: "title", value: name }, t("Shown on the login page and in the chat.")),
       make(
         "div",

@@ -77,6 +77,8 @@ export const ofTeam = {
   "Guests see only their groups, the members of those groups, and support accounts and bots.":
     "访客只能看到所在的群组及其成员，以及客服账号和机器人。",
   "Set up your team": "设置团队",
+  "If you are moving from Slack or another chat, import its history first: this form then reuses your account and its public “general”.":
+    "如果要从 Slack 或其他聊天工具迁移，请先导入历史记录：此表单随后会沿用你的账号和其中的公开群组“general”。",
   "{name} can now log in as {login}": "{name} 现在可以用 {login} 登录",
   "{name} already has an account. You can reset its password under People.":
     "{name} 已有账号。可在“人员”页面重置其密码。",

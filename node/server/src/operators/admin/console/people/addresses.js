@@ -7,7 +7,7 @@ const PIECES = /<[^<>\n]*>|"[^"\n]*"|[,;\n，；、]|[^\s,;<>"，；、]+/g;
 export const isAddress = (text) => /^[^\s@]+@[^\s@]+$/.test(text);
 
 /**
- * Each entry once, without the names before `<address>`. Other words are entries too, so that a slip is reported.
+ * Each entry once, without the name before an address. Other words are entries too, so that a slip is reported.
  * @param {string} text
  */
 export function readAddresses(text) {
@@ -19,15 +19,18 @@ export function readAddresses(text) {
     if (words.length) entries.push(words.join(" "));
     words = [];
   };
+  const hasDomain = () => words.some((word) => /\w\.\w\w/.test(word));
+  let last = "";
   for (const [piece] of text.matchAll(PIECES)) {
     const inner = piece.replace(/^["<]\s*|\s*[">]$/g, "").replace(/^mailto:/i, "");
-    if (piece.startsWith("<")) words = [];
+    if (piece.startsWith("<") || (isAddress(inner) && last !== "," && !hasDomain())) words = [];
     if (piece.startsWith("<") || isAddress(inner) || /^[^"]*@/.test(piece)) {
       keepWords();
       entries.push(inner);
     } else if (!/^[,;\n，；、]$/.test(piece)) words.push(inner);
-    // A comma may be part of "Berg, Ann", but no name looks like a domain.
-    else if (piece !== "," || words.some((word) => /\w\.\w\w/.test(word))) keepWords();
+    // A comma may be part of "Berg, Ann", but not after a whole name, and no name looks like a domain.
+    else if (piece !== "," || words.length > 1 || hasDomain()) keepWords();
+    last = piece;
   }
   keepWords();
   const small = entries.map((entry) => entry.toLowerCase());

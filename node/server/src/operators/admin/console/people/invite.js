@@ -101,11 +101,15 @@ export async function inviteAll(app, form, terms, show, own = "") {
   const entries = readAddresses(input.value).filter((entry) => entry.toLowerCase() !== own.toLowerCase());
   const addresses = entries.filter(isAddress);
   const failed = new Map(entries.filter((one) => !isAddress(one)).map((one) => [one, t("Not an email address.")]));
-  const sent = make("div", null);
+  /** An imported account has groups of its own, so each list of groups gets its confirmation. @type {Map<string, HTMLElement>} */
+  const confirmed = new Map();
   for (const address of addresses) {
     try {
       const invitation = await ask("POST", `/apps/${part(app)}/invitations`, { ...terms, mail_address: address });
-      if (!sent.childElementCount) show(confirmation(invitation, terms, sent));
+      const groups = JSON.stringify(invitation.leads_into);
+      const sent = confirmed.get(groups) ?? make("div", null);
+      if (!confirmed.has(groups)) show(confirmation(invitation, terms, sent));
+      confirmed.set(groups, sent);
       sent.append(sentLine(app, address, invitation));
     } catch (error) {
       const { problem, message } = Object(error);
