@@ -1,5 +1,5 @@
-import "./page/kit-NZFIEFXF.js";
-import "./page/chunk-6OTAD4XL.js";
-import "./page/chunk-LXPMLQV5.js";
+import "./page/kit-6YAYEH6D.js";
+import "./page/chunk-UFLEGU7H.js";
+import "./page/chunk-UMTHFGJD.js";
 import "./page/chunk-RTROQ4VB.js";
 import "./page/chunk-WOT6VMZA.js";
