@@ -181,11 +181,11 @@ task("who logged in is found, and a correction is answered", async (desk) => {
   };
   await person.goto(cluster.clients.replace("wss:", "https:").replace("/v1/connect", "/my-data"));
   await enter();
-  await person.getByLabel("What is to be corrected?").fill("I am called Carola");
+  await person.getByLabel("What needs to be corrected?").fill("I am called Carola");
   written.add("I am called Carola");
-  await person.getByRole("button", { name: "Ask for a correction" }).click();
+  await person.getByRole("button", { name: "Request correction" }).click();
   await person
-    .getByRole("list", { name: "My requests" })
+    .getByRole("list", { name: "Your requests" })
     .getByText(/correction/i)
     .waitFor();
 

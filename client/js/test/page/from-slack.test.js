@@ -79,6 +79,12 @@ async function moveIn(t) {
 
   async function signUp(link, address, { name = "Typed Name", url = dev.page, context } = {}) {
     const page = await newPage(browser, context);
+    // Otherwise the page would learn the node's own address, and go around a way that is blocked.
+    await page.context().addInitScript(() => {
+      const { fetch } = window;
+      window.fetch = async (what, ...rest) =>
+        what === "v1/nodes" ? Response.json({ nodes: [] }) : fetch(what, ...rest);
+    });
     await page.goto(url + link);
     await page.getByLabel("Email", { exact: true }).fill(address);
     await press(page, "Send code");
@@ -192,6 +198,8 @@ async function twoTabsWriteOffline({ ann, gus, way }) {
   await see(ann.locator(".own"), "three");
   await see(ann, "This group includes guests.");
   await write(ann, "four");
+  const status = await ann.locator("campanile-chat").evaluate(({ client }) => client.getConnection().status);
+  assert.notEqual(status, "online");
   way.allow();
 
   await open(gus, "acme");
