@@ -7,8 +7,8 @@
  * @typedef {{ start: number, end: number, people: Person[], isFirstName: boolean, surname: string }} Mention
  */
 
-/** Not the @ of an email address. Japanese and Chinese keyboards write the wide one. */
-export const AT = /[@＠](?<![\d@\p{Script=Latin}]_*.)(?=\S)/gu;
+/** Not the @ of an email address or in a path. Japanese and Chinese keyboards write the wide one. */
+export const AT = /[@＠](?<![\d@\p{Script=Latin}]_*.|(?:^|\s)[^\s@＠]*\/.)(?=\S)/gu;
 /** A name ends with its word. Scripts without spaces between words go on at once. */
 const WORD_GOES_ON = /^[._-]?[\p{Script=Latin}\p{Script=Cyrillic}\p{Script=Greek}\p{Script=Arabic}\p{N}]/u;
 const SURNAME = /^ (?!I(?!\p{L}))\p{Lu}\p{L}*/u;

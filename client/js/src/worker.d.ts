@@ -41,9 +41,17 @@ export interface WorkerOptions {
 }
 
 /** What `showNotifications` shows unless you change it. An open page can use it for its own notifications. */
-export declare function notificationOf(
-  content: PushContent,
-): NotificationOptions & { title: string; renotify: boolean };
+export declare function notificationOf(content: {
+  type: string;
+  conversation?: string;
+  from?: string;
+  name?: string;
+  group?: string;
+  text?: string;
+  quiet?: boolean;
+  later_id?: string;
+  call?: { state: string };
+}): NotificationOptions & { title: string; renotify: boolean };
 
 /** Call it in your service worker: it shows what the service tells while the app is closed. */
 export declare function showNotifications(options?: WorkerOptions): void;

@@ -63,6 +63,7 @@ test("a pasted list is read in all its forms, and a slip is kept", () => {
     ["Ann Berg\ta@x.org\r\nLind, Bo b@x.org", both],
     ["Bob Typo, Eve Lund <a@x.org>", ["Bob Typo", "a@x.org"]],
     ["bob, a@x.org c.x.org b@x.org", ["bob", "a@x.org", "c.x.org", "b@x.org"]],
+    ["ann lee@x.org", ["ann", "lee@x.org"]],
     [" \n,", []],
   ];
   for (const [text, entries] of rows) assert.deepEqual(readAddresses(text), entries, text);

@@ -146,10 +146,10 @@ test("a conversation without a beginning is empty, and fills with its first mess
 test("timelines that nobody looks at are few, and do not grow without end", () => {
   const talk = new Talk();
   talk.up([]);
-  for (let n = 0; n < 40; n++) talk.store.open(`p:alice:${n}`);
-  for (let n = 0; n < 40; n++) talk.store.unopen(`p:alice:${n}`);
+  for (let n = 0; n < 40; n++) talk.store.open(`p:${n}:alice`);
+  for (let n = 0; n < 40; n++) talk.store.unopen(`p:${n}:alice`);
   assert.equal(talk.store.timelines.all.size, 10);
-  const { conversation } = { conversation: "p:alice:39" };
+  const { conversation } = { conversation: "p:39:alice" };
   for (let seq = 1; seq < 600; seq++) talk.say(message(seq, "x", { conversation }));
   assert.equal(talk.store.timelines.all.size, 9);
 });

@@ -147,6 +147,7 @@ test("each @word mentions somebody, or the sender is told", () => {
     ["_@dana_ *@ben*", "u6 u1"],
     ["@jose", "u7"],
     ["example.com/@ben ann_@ben", ""],
+    ["node_modules/@here/maps src/@all packages/@ben/ui", ""],
     ["@eve novak", "u5"],
     ["@eve", "", "No one was notified for @eve."],
     ["@Sam Lee", "", "No one was notified for @Sam Lee."],

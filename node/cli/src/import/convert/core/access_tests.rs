@@ -219,6 +219,7 @@ fn a_member_reads_nothing_that_the_source_hid() {
         (whatsapp("Bo added Cy|Bo: old|Ann 7: new"), "old new"),
         (whatsapp("Bo: old|Bo added Ann 7|Ann 7: new"), "new"),
         (whatsapp("Bo: old|Bo added +41|Ann 7: new"), "new"),
+        (whatsapp("Bo: old|Bo added Ann 7|~Ann 7: new"), "new"),
         (whatsapp("Bo: old|Bo added Cy|Cy: older|Bo added Ann 7|Ann 7: new"), "new"),
         (whatsapp("Ann 7: old|Ann 7 left|Bo: away|Bo added Ann 7|Bo: new"), "new"),
         (whatsapp("Ann 7: old|Ann 7 left|Bo: away|Ann 7: new"), "new"),
@@ -230,7 +231,7 @@ fn a_member_reads_nothing_that_the_source_hid() {
     ];
     for (row, (draft, expected)) in rows.into_iter().enumerate() {
         let from_ms = lines::of_users_and_groups(&draft).find_map(|line| match line {
-            FormatLine::Membership(line) if line.user.ends_with('7') => Some(line.reads_from.unwrap_or_default().0),
+            FormatLine::Membership(line) if line.user.contains('7') => Some(line.reads_from.unwrap_or_default().0),
             _ => None,
         });
         let read = draft.entries.iter().filter_map(|(_, entry)| match entry {

@@ -1,5 +1,5 @@
-import "./page/kit-6YAYEH6D.js";
-import "./page/chunk-UFLEGU7H.js";
-import "./page/chunk-UMTHFGJD.js";
+import "./page/kit-BWTFBCCG.js";
+import "./page/chunk-237J7JXR.js";
+import "./page/chunk-F7QBSNM6.js";
 import "./page/chunk-RTROQ4VB.js";
 import "./page/chunk-WOT6VMZA.js";

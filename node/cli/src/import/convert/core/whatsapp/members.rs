@@ -175,7 +175,8 @@ impl<'a> ChatMembers<'a> {
             }
             if act == NoticeAct::Joins {
                 self.hide_earlier(name.clone(), draft);
-                if name.starts_with(['+', '~']) && !self.authors.contains(&name) {
+                let has_other_name = name.starts_with(['+', '~']) || self.authors.contains(&format!("~{name}"));
+                if has_other_name && !self.authors.contains(&name) {
                     self.unmatched_join_ms = Some(self.last_join_ms);
                 }
             }

@@ -23,7 +23,9 @@ export function readAddresses(text) {
   let last = "";
   for (const [piece] of text.matchAll(PIECES)) {
     const inner = piece.replace(/^["<]\s*|\s*[">]$/g, "").replace(/^mailto:/i, "");
-    if (piece.startsWith("<") || (isAddress(inner) && last !== "," && !hasDomain())) words = [];
+    // One word in small letters may be the beginning of the address, with a space typed for its dot.
+    const isName = last !== "," && !hasDomain() && !/^\p{Ll}+$/u.test(words.join(" "));
+    if (piece.startsWith("<") || (isAddress(inner) && isName)) words = [];
     if (piece.startsWith("<") || isAddress(inner) || /^[^"]*@/.test(piece)) {
       keepWords();
       entries.push(inner);

@@ -74,7 +74,7 @@ const sentLine = (app, address, { claims, mail_waits }) =>
 /** The node names the holder of an address by id. @param {string} app @param {string} message */
 async function refusal(app, message) {
   const user = /^user (\S+) has this mail address/.exec(message)?.[1];
-  if (!user) return message.replace(/^mail_address: /, "");
+  if (!user || message.includes("imported as a full member")) return message.replace(/^mail_address: /, "");
   const holder = await lookUp(app, { user });
   const name = nameOf(holder);
   return holder.active === false
