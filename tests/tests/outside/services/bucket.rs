@@ -35,6 +35,8 @@ async fn a_store_has_files_and_can_read_none_of_them() -> Result<()> {
     .await?;
     ensure!(with_pieces(store.dir(), &[film[699_990..700_022].to_vec()])?.is_empty(), "the store can read it");
 
+    // A socket that has been silent for 45 seconds is closed, and the steps between can take that long.
+    let mut alice = stage.logged_in("alice", "phone", 1).await?;
     let talk = "p:alice:alice";
     let file = file_of(&mut alice, talk, seq).await?;
     let hers = address(&mut alice, talk, seq, &file).await?;
@@ -55,6 +57,7 @@ async fn a_store_has_files_and_can_read_none_of_them() -> Result<()> {
     done(&mirror).await?;
     ensure!(pieces(temp.path())?.len() == 1 && written(temp.path()) > 1_500_000);
 
+    let mut alice = stage.logged_in("alice", "phone", 1).await?;
     let recall = json!({ "type": "recall", "conversation": talk, "seq": seq });
     ensure!(ask(&mut alice, 1, recall).await?["type"] == "ack");
     until("the store has nothing", async || Ok(store.objects().await? == 0)).await
