@@ -38,7 +38,7 @@ pub enum TeamChange {
     WelcomeGroups(Vec<GroupId>),
     /// Feature level 9: users who are no guests see the mail addresses of the people whom they find.
     ShowEmails(bool),
-    /// Feature level 9: whoever may add members to a group may add guests. Otherwise only its admins may.
+    /// Feature level 9: if true, users who may add members to a group may also add guests. If false, only admins may.
     MembersAddGuests(bool),
 }
 

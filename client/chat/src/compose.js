@@ -235,7 +235,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     if (!emoji && mayHaveShortcode(field.value)) await loadEmoji();
     if (here !== id || sendWaiting) return;
     const typed = field.value;
-    // It would mention nobody before extras.js is here.
+    // Mentions are resolved by extras.js, so a text with an @ waits until that is loaded.
     if (!members && !client.getConversation(id).peer && typed.search(AT) >= 0)
       return withExtras(() => here === id && field.value === typed && submit());
     const named = mentionedIn(typed);

@@ -1,5 +1,5 @@
 // @ts-check
-// What the list does not tell of a group: whether it is private, its guests and apps, and what its members may do.
+// Loads the details of a group that the conversation list lacks: its privacy, guests, apps and permissions.
 
 import { icon, make, set } from "./dom.js";
 import { isOn } from "./features.js";
@@ -19,7 +19,7 @@ import { isLimited } from "./own-account.js";
 export const RANKS = { owner: 2, admin: 1, member: 0 };
 /** If this attribute is `member`, every member may pin. */
 export const PINS = "@pins";
-/** In a larger group, not every member should ask again whenever somebody joins. */
+/** Larger groups are not reloaded when somebody joins, because every member would send a request. */
 const FOLLOWED_MEMBERS_MAX = 500;
 
 /** By a function of the client, because each part of a chat has a copy of it. @type {WeakMap<object, Map<string, Facts>>} */

@@ -1,4 +1,4 @@
-// What the pages say. The sources name each sentence by an English key, and languages/ has one file for each language.
+// The translated texts of the pages. Each has an English key, and languages/ has one file for each language.
 
 import english from "./languages/en.js";
 

@@ -22,8 +22,8 @@ pub struct AppTeam {
     pub has_had_sign_up: bool,
 }
 
-/// What an app's users see of each other, and may do with guests. An app without a record has that of the cluster, which
-/// exists if it was founded at feature level 9 or later.
+/// An app's settings for showing email addresses and adding guests. An app without a record uses the cluster's, which
+/// exists if the cluster was founded at feature level 9 or later.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

@@ -1,4 +1,4 @@
-// What dialogs are made of, and the one about what concerns the user alone.
+// The shared parts of dialogs, and the dialog with the user's own settings.
 
 import { myDataAddress, stays } from "../account.js";
 import { icon, make, tell } from "../dom.js";

@@ -70,7 +70,7 @@ const mark = (client, id, marks) => client.mark(id, marks).catch((error) => tell
 
 /** @param {ChatClient} client @param {string} id @param {Opening} chat */
 function markUnread(client, id, { open, opened }) {
-  // What is on the screen would be read again at once.
+  // An open conversation is closed first, or it would be marked as read again at once.
   if (opened.id() === id) open(undefined);
   mark(client, id, { unread: true });
 }

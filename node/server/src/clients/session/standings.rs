@@ -1,4 +1,4 @@
-//! What tells users apart besides their profiles: the kind of account, and the mail address if the app shows it.
+//! Adds the kind of account to users' profiles, and the email address if the app shows it.
 
 use std::collections::BTreeMap;
 
