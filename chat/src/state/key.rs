@@ -78,7 +78,7 @@ pub(crate) use privacy::{
 pub(crate) use reaction::{further_reactions, reactor_page, reactor_pages};
 pub(crate) use review::{
     all_held, all_reports, filter, filters, held, held_from_backend, held_from_backend_of, held_of, open_report,
-    open_reports, open_reports_in, parse_held, parse_report, parse_review_order, report, reported_message,
+    open_reports, open_reports_in, parse_held, parse_report, parse_review_order, report, reported_in, reported_message,
     reported_messages, reports_of, review_indexing, review_order, review_orders,
 };
 pub(crate) use space::{ConversationPart, StackKey, conversation_of};

@@ -82,7 +82,7 @@ pub use privacy::{consent, consent_lines, known_conversations, policies, request
 pub use reaction::{reactions, reactors};
 pub use review::{
     ReviewPosition, ScannedReviews, StoredReview, filters, held_message, is_held_from_backend, reported_message,
-    reports_of, reviews, scan_reviews,
+    reported_messages, reports_of, reviews, scan_reviews,
 };
 pub use standing::{member_since_ms, refused_until_ms};
 pub use thread::{

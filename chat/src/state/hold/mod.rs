@@ -135,6 +135,14 @@ pub fn open_reviews<V: View>(
         let records = view.scan(&prefix, None, limits::REVIEWS_OF_USER)?;
         all.extend(records.iter().filter_map(|(key, value)| content::of(key, value)));
     }
+    // A message that was recalled before the hold began is nowhere else.
+    let reported = query::reported_messages(view, app, conversation, |message| message.author == *author)?;
+    all.extend(reported.into_iter().map(|message| Preserved {
+        author: message.author,
+        conversation: Some(conversation.clone()),
+        content: PreservedContent::Reviewed { id: message.id, body: message.body },
+        removed_ms: 0,
+    }));
     Ok(all)
 }
 

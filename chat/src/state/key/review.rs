@@ -54,6 +54,11 @@ pub(crate) fn report(app: &AppId, conversation: &ConversationId, by: &UserId, se
     of_app(app, Space::MessageReport, &parts(&ConversationPart::new(conversation), by), &seq.to_be_bytes())
 }
 
+/// The messages that all users have reported in one conversation.
+pub(crate) fn reported_in(app: &AppId, conversation: &ConversationId) -> Bytes {
+    of_app(app, Space::ReportedMessage, &[ConversationPart::new(conversation).get()], b"")
+}
+
 /// The messages that one user has reported in one conversation.
 pub(crate) fn reported_messages(app: &AppId, conversation: &ConversationId, by: &UserId) -> Bytes {
     of_app(app, Space::ReportedMessage, &parts(&ConversationPart::new(conversation), by), b"")

@@ -251,6 +251,29 @@ mod tests {
         assert_eq!(waiting(&shard), []);
     }
 
+    #[cfg(feature = "latest")]
+    #[test]
+    fn a_reported_message_is_once_among_the_open_reviews_of_its_author() {
+        use crate::state::hold::open_reviews;
+        use crate::state::record::PreservedContent;
+
+        let mut shard = Shard::upgraded();
+        shard.act("alice", &group(1), create("g", &["bob", "carol"]));
+        shard.act("alice", &group(1), send(1, "rude"));
+        let ConversationCommand::Send { client_msg_id: id, body, .. } = send(1, "rude") else { panic!() };
+        for reporter in ["bob", "carol"] {
+            let message = Box::new(ReportedMessage::new(user("alice"), id, body.clone()));
+            let report = ConversationCommand::ReportWith { seq: 2, text: SealedText::new("why"), message };
+            assert_eq!(shard.act(reporter, &group(1), report), ok(0));
+        }
+        let contents = |author: &str| -> Vec<PreservedContent> {
+            let open = open_reviews(&shard.state, &app(), &group(1), &user(author)).unwrap();
+            open.into_iter().map(|record| record.content).collect()
+        };
+        assert_eq!(contents("alice"), [PreservedContent::Reviewed { id, body }]);
+        assert_eq!(contents("bob"), [PreservedContent::Report { seq: 2, text: SealedText::new("why") }]);
+    }
+
     #[test]
     fn a_users_open_reports_are_counted_over_all_conversations() {
         let mut shard = Shard::upgraded();

@@ -1,6 +1,6 @@
 //! Filters of apps, and messages that wait for review.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
@@ -87,6 +87,27 @@ pub fn reported_message<V: View>(
     seq: u64,
 ) -> Result<Option<ReportedMessage>, V::Error> {
     load(view, &key::reported_message(app, conversation, by, seq))
+}
+
+/// The wanted ones among the messages that the open reports of a conversation keep, each once.
+pub fn reported_messages<V: View>(
+    view: &V,
+    app: &AppId,
+    conversation: &ConversationId,
+    is_wanted: impl Fn(&ReportedMessage) -> bool,
+) -> Result<Vec<ReportedMessage>, V::Error> {
+    let prefix = key::reported_in(app, conversation);
+    let mut found = BTreeMap::new();
+    let mut after: Option<Bytes> = None;
+    loop {
+        let records = view.scan(&prefix, after.as_deref(), SCAN_STEP)?;
+        let messages = records.iter().map(|(_, value)| ReportedMessage::from_bytes(value)).filter(&is_wanted);
+        found.extend(messages.map(|message| ((message.id.0, message.author.clone()), message)));
+        if records.len() < SCAN_STEP {
+            return Ok(found.into_values().collect());
+        }
+        after = records.last().map(|(key, _)| key.clone());
+    }
 }
 
 /// A user's open reports in a conversation, with the seqs of the messages.
