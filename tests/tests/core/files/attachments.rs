@@ -274,7 +274,7 @@ async fn a_node_that_was_away_learns_which_messages_have_its_files() -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_file_stays_for_the_first_of_a_thousand_messages() -> Result<()> {
+async fn a_file_stays_for_the_first_of_a_thousand_messages_and_for_a_report() -> Result<()> {
     const OTHERS: usize = 1_000;
     // All files are looked at within four seconds.
     let stage = TestStage::configured(1, 1, "\n[retention]\nsweep_every = \"100ms\"\n").await?;
@@ -289,12 +289,32 @@ async fn a_file_stays_for_the_first_of_a_thousand_messages() -> Result<()> {
     let recalled = ask_all(&mut alice, sent.iter().map(recall).collect()).await?;
     ensure!(recalled.iter().all(|answer| answer["type"] == "ack"), "{:?}", recalled.first());
 
+    let mut bob = stage.logged_in("bob", "phone", 1).await?;
+    let threat = content(100_000, 5);
+    let url = brought(&files, &mut bob, &threat).await?;
+    let seq = send(&mut bob, &to, &url, json!({})).await?;
+    let reported = file_of(&mut alice, "p:alice:bob", seq).await?;
+    for (user, kind) in [(&mut alice, "report"), (&mut bob, "recall")] {
+        let answer = ask(user, 1, json!({ "type": kind, "conversation": "p:alice:bob", "seq": seq })).await?;
+        ensure!(answer["type"] != "error", "{answer}");
+    }
+
     let admin = stage.cluster.admin(1)?;
     let before = admin.status().await?.uptime_ms;
     until("all files were looked at", async || Ok(admin.status().await?.uptime_ms > before + 5_000)).await?;
     let file = file_of(&mut alice, talk, first).await?;
     let address = address(&mut alice, talk, first, &file).await?;
     ensure!(fetched(&stage, 1, &address).await?.body == prices);
+
+    ensure!(self::address(&mut alice, "p:alice:bob", 0, &reported).await?["type"] == "error", "it is for moderators");
+    let backend = HttpBackend::of(&stage, 1).await?;
+    let path = |seq: u64| format!("/v1/conversations/p:alice:bob/messages/{seq}/files/{reported}");
+    ensure!(backend.ask("GET", &path(seq), None).await?.name() == "file_not_found");
+    let kept = backend.get(&path(0)).await?;
+    ensure!(fetched(&stage, 1, &kept).await?.body == threat);
+    let review = backend.get("/v1/reviews").await?["reviews"][0]["id"].take();
+    backend.done("DELETE", &format!("/v1/reviews/{}", review.as_str().context("a review")?), None).await?;
+    ensure!(fetched(&stage, 1, &kept).await?.status == 404);
     Ok(())
 }
 

@@ -55,7 +55,7 @@ pub(super) async fn begin_upload(call: ApiCall, new: JsonBody<NewFile>) -> Resul
     Ok(web::Json(address.into()))
 }
 
-/// Returns an address from which a message's file can be downloaded for ten minutes.
+/// Returns an address from which a message's file can be downloaded for ten minutes. Seq 0 finds a reported file.
 #[utoipa::path(tag = "files", params(("conversation" = ConversationId, Path), ("seq" = u64, Path), ("file" = Uuid, Path)), responses((status = 200, description = "The address for the download", body = FilePlace), Refusals), security(("api_key" = ["messages:read"])))]
 #[get("/conversations/{conversation}/messages/{seq}/files/{file}")]
 pub(super) async fn locate_file(

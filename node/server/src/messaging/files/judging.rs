@@ -2,7 +2,8 @@
 //!
 //! The messages themselves show whether they still have a file. So recall, expiry, retention and erasure need no code
 //! for files. One of the nodes that have a file is responsible for it. It removes the file only if every member has
-//! responded, and none of them knows a message that has the file. A legal hold keeps the files of removed messages.
+//! responded, and none of them knows a message that has the file. A legal hold and an open report keep the files of
+//! removed messages.
 
 use std::collections::BTreeSet;
 
@@ -251,8 +252,23 @@ async fn await_shards(cluster: &Cluster, shards: BTreeSet<ShardId>) -> Result<()
     if barriers.iter().all(Result::is_ok) { Ok(()) } else { Err(FileFailure::Unavailable) }
 }
 
-/// True if the message has the file, or is being sent. Blocks on storage.
+/// True if the message has the file, or a report in its conversation keeps it. Blocks on storage.
 fn has_file(history: &HistoryReader, named: &NamedFile, name: &NamedBy) -> Result<bool, FileFailure> {
+    if is_in_message(history, named, name)? {
+        return Ok(true);
+    }
+    // This comes second, so that it includes every report from before the message's removal.
+    for reported in history.reported_with_files(&named.app, &name.conversation).map_err(|_| FileFailure::Unavailable)? {
+        let keys = history.encoder().files(&reported).map_err(|_| FileFailure::Unavailable)?;
+        if keys.iter().any(|key| key.id == named.file) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// True if the message has the file, or is being sent. Blocks on storage.
+fn is_in_message(history: &HistoryReader, named: &NamedFile, name: &NamedBy) -> Result<bool, FileFailure> {
     let NamedBy { conversation, author, message, at_ms } = name;
     let app = &named.app;
     if let Some(keys) = files_of_message(history, app, conversation, author, *message)? {

@@ -12,7 +12,11 @@ use uuid::Uuid;
 
 use super::address::{AddressHolder, DownloadGrant, Grant};
 use super::{FileAddress, FileService};
-use crate::messaging::history::{HistoryReader, Viewer};
+use crate::messaging::history::{HistoryReader, ShownEvent, Viewer};
+
+/// No message has this seq. With it, the app's backend asks for a file that an open report keeps. The message's own seq
+/// must not find that, because a backend may pass its addresses on to users, for whom a recall ends them.
+const REPORTED: u64 = 0;
 
 /// A file, with its description in the message.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,23 +54,30 @@ pub(crate) fn file_for(
         }
         Viewer::member(user, query::deleted(&shard, app, conversation, user).map_err(internal)?, unix_ms())
     };
-    find_in_message(history, identity, (conversation, seq), &viewer, file)
+    let messages = if is_system && seq == REPORTED {
+        history.reported_with_files(app, conversation)
+    } else {
+        history.events(app, conversation, seq, 1, usize::MAX).map(|span| span.events)
+    };
+    for event in messages.map_err(|_| ErrorCode::Internal)?.iter().filter(|event| event.seq() == seq) {
+        if let Some(found) = find_in_message(history, event, &viewer, file)? {
+            return Ok(found);
+        }
+    }
+    Err(ErrorCode::FileNotFound)
 }
 
 fn find_in_message(
     history: &HistoryReader,
-    identity: &Identity,
-    (conversation, seq): (&ConversationId, u64),
+    event: &ShownEvent,
     viewer: &Viewer<'_>,
     file: Uuid,
-) -> Result<MessageFile, ErrorCode> {
+) -> Result<Option<MessageFile>, ErrorCode> {
     let internal = |_| ErrorCode::Internal;
-    let span = history.events(&identity.app, conversation, seq, 1, usize::MAX).map_err(internal)?;
-    let event = span.events.iter().find(|event| event.seq() == seq).ok_or(ErrorCode::FileNotFound)?;
     let EventContent::Message { body: Some(mut body), .. } =
         history.encoder().show(event, viewer).map_err(internal)?.content
     else {
-        return Err(ErrorCode::FileNotFound);
+        return Ok(None);
     };
     let name = file.to_string();
     let mut matching = None;
@@ -79,7 +90,7 @@ fn find_in_message(
     chat::body::for_each_file(&mut body, find)?;
     let keys = history.encoder().files(event).map_err(internal)?;
     let key = keys.into_iter().find(|key| key.id == file);
-    key.zip(matching).map(|(key, attachment)| MessageFile { key, attachment }).ok_or(ErrorCode::FileNotFound)
+    Ok(key.zip(matching).map(|(key, attachment)| MessageFile { key, attachment }))
 }
 
 impl FileService {

@@ -1,9 +1,9 @@
-//! Events as they were written, for the copy of data under a legal hold.
+//! Events as they were written, for the copy of data under a legal hold, and for moderators.
 
 use chat::body::FileKey;
-use chat::event::SequencedEvent;
+use chat::event::{BodyKind, Event, ReportedMessage, SequencedEvent};
 use chat::ids::{AppId, ConversationId};
-use chat::state::query::Located;
+use chat::state::query::{self, Located};
 
 use super::{EventEncoder, HistoryError, HistoryReader, ShownEvent};
 
@@ -20,6 +20,23 @@ impl HistoryReader {
             Err(HistoryError::Missing { .. }) => Ok(None),
             read => Ok(read?.pop().map(|shown| shown.event)),
         }
+    }
+
+    /// The messages with files that the open reports of a conversation keep. They have no seq and no time.
+    pub(crate) fn reported_with_files(
+        &self,
+        app: &AppId,
+        conversation: &ConversationId,
+    ) -> Result<Vec<ShownEvent>, HistoryError> {
+        let shard = self.cluster.conversation_shard(app, conversation);
+        let view = self.cluster.view(shard).ok_or(HistoryError::NoShard)?;
+        let kept = query::reported_messages(&view, app, conversation, |message| message.body.kind == BodyKind::File)?;
+        let to_event = |ReportedMessage { author, id, body, .. }: ReportedMessage| {
+            let event = Event::Message { author, client_msg_id: id, body: Some(body), relations: None };
+            let conversation = conversation.clone();
+            ShownEvent::new(SequencedEvent { app: app.clone(), conversation, seq: 0, time_ms: 0, event }, false, false)
+        };
+        Ok(kept.into_iter().map(to_event).collect())
     }
 }
 
