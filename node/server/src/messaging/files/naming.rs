@@ -77,9 +77,11 @@ impl FileService {
         time_limit: Duration,
         naming: &mut Naming,
     ) {
+        // Under load this node's own disk can take longer. Giving up on it helps only if another node can replace it.
+        let has_no_limit = nodes == [members.own] && time_limit == RESPONSE_TIMEOUT;
         let asked = nodes.into_iter().map(|node| async move {
-            let request = FileRequest::Name(file, Box::new(named.clone()));
-            (node, timeout(time_limit, self.request(node, request)).await.ok().flatten())
+            let answer = self.request(node, FileRequest::Name(file, Box::new(named.clone())));
+            (node, if has_no_limit { answer.await } else { timeout(time_limit, answer).await.ok().flatten() })
         });
         for (node, answer) in join_all(asked).await {
             naming.asked.insert(node);
