@@ -29,9 +29,9 @@ pub(super) fn read(body: &[u8]) -> Result<(String, Mentions), &'static str> {
     record["text"] = record["text"].id().unwrap_or_default().into();
     uncolour(&mut record);
     let plain = (record["mrkdwn"] == false).then(|| record["text"].take());
-    // Slack's tools ask for this with `link_names`. Those of Mattermost get it there without asking.
-    let finds_calls = ![Value::from(false), "false".into()].contains(&record["link_names"])
-        && record["link_names"].number() != Some(0);
+    // As in Slack, a tool has to ask for this: an alert may quote a text that has `@here` in it.
+    let link_names = &record["link_names"];
+    let finds_calls = link_names.is_true() || link_names.text() == "true" || link_names.number() == Some(1);
     let mut content =
         SlackText::new(record["text"].text(), &HashMap::new(), &mut OwnIds).posted(finds_calls).message(&record);
     if let Some(plain) = plain {
@@ -208,22 +208,23 @@ mod tests {
     }
 
     #[test]
-    fn a_call_to_all_is_a_mention_unless_the_tool_declines() {
+    fn a_plain_call_to_all_is_a_mention_only_where_it_is_one_in_slack() {
         let block = |text: Value| json!({ "link_names": false, "blocks": [{ "type": "section", "text": text }] });
         for call in ["@channel", "@here", "@all", "@Everyone"] {
             let text = format!("*{call}*: db is down");
             let quoted = format!("`{call}` ann{call} {call}.example {call}s https://a.example/?to={call}");
             for (body, mentions_all) in [
-                (json!({ "text": text }), true),
+                (json!({ "text": text }), false),
+                (json!({ "text": text, "link_names": true }), true),
                 (json!({ "text": text, "link_names": 1 }), true),
-                (json!({ "attachments": [{ "fields": [{ "title": "To", "value": call }] }] }), true),
+                (json!({ "link_names": 1, "attachments": [{ "fields": [{ "title": "To", "value": call }] }] }), true),
                 (block(json!({ "type": "mrkdwn", "text": text })), true),
                 (block(json!({ "type": "mrkdwn", "text": text, "verbatim": true })), false),
                 (block(json!({ "type": "plain_text", "text": text })), false),
                 (json!({ "text": text, "link_names": 0 }), false),
                 (json!({ "text": text, "link_names": false }), false),
-                (json!({ "text": text, "mrkdwn": false }), false),
-                (json!({ "text": quoted }), false),
+                (json!({ "text": text, "link_names": 1, "mrkdwn": false }), false),
+                (json!({ "text": quoted, "link_names": 1 }), false),
             ] {
                 assert_eq!(read(body.to_string().as_bytes()).unwrap().1.all, mentions_all, "{body}");
             }
