@@ -277,25 +277,6 @@ pub enum ThreadChange {
 }
 
 impl<F: Form> ConversationCommand<F> {
-    /// The members besides the actor, if the command creates a group.
-    pub fn first_members(&self) -> Option<&[UserId]> {
-        match self {
-            Self::CreateGroup { members, .. } => Some(members),
-            #[cfg(feature = "latest")]
-            Self::CreateGroupWith { members, .. } => Some(members),
-            _ => None,
-        }
-    }
-
-    pub(crate) fn is_report(&self) -> bool {
-        match self {
-            Self::Report { .. } => true,
-            #[cfg(feature = "latest")]
-            Self::ReportWith { .. } => true,
-            _ => false,
-        }
-    }
-
     /// Returns true if repeating the command after an unknown outcome changes nothing and has the same result.
     pub fn repeatable(&self) -> bool {
         self.first_members().is_some()

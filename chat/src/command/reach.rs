@@ -37,6 +37,14 @@ pub struct ReadText<'a> {
     pub is_exact: bool,
 }
 
+/// Joins the variants that the rules treat as one command.
+enum CommandFamily<'a> {
+    /// With the members besides the actor.
+    Creation(&'a [UserId]),
+    Report,
+    Other,
+}
+
 impl<F: Form> ConversationCommand<F> {
     pub fn reach(&self) -> Reach {
         match self {
@@ -99,6 +107,65 @@ impl<F: Form> ConversationCommand<F> {
             #[cfg(feature = "latest")]
             Self::ReportWith { .. } => Reach::Protects,
         }
+    }
+
+    fn family(&self) -> CommandFamily<'_> {
+        match self {
+            Self::CreateGroup { members, .. } => CommandFamily::Creation(members),
+            #[cfg(feature = "latest")]
+            Self::CreateGroupWith { members, .. } => CommandFamily::Creation(members),
+            Self::Report { .. } => CommandFamily::Report,
+            #[cfg(feature = "latest")]
+            Self::ReportWith { .. } => CommandFamily::Report,
+            Self::Send { .. }
+            | Self::Join { .. }
+            | Self::Leave
+            | Self::Invite { .. }
+            | Self::Kick { .. }
+            | Self::SetRole { .. }
+            | Self::MarkRead { .. }
+            | Self::ChangeGroup { .. }
+            | Self::Ban { .. }
+            | Self::Unban { .. }
+            | Self::Mute { .. }
+            | Self::Unmute { .. }
+            | Self::SetNickname { .. }
+            | Self::AnswerJoin { .. }
+            | Self::AddInvite { .. }
+            | Self::RevokeInvite { .. }
+            | Self::Dissolve
+            | Self::Edit { .. }
+            | Self::Recall { .. }
+            | Self::React { .. }
+            | Self::Pin { .. }
+            | Self::AskContact { .. }
+            | Self::AnswerContact { .. }
+            | Self::RemoveContact
+            | Self::Block { .. }
+            | Self::MarkDelivered { .. }
+            | Self::DeleteForMe { .. }
+            | Self::ForgetMember
+            | Self::Unlist { .. }
+            | Self::Hold { .. }
+            | Self::EndHold { .. }
+            | Self::EndReport { .. }
+            | Self::MarkReadFor { .. }
+            | Self::Thread { .. }
+            | Self::Poll { .. }
+            | Self::EditWithMentions { .. }
+            | Self::SetPicture { .. }
+            | Self::Call { .. }
+            | Self::SetLive { .. } => CommandFamily::Other,
+        }
+    }
+
+    /// The members besides the actor, if the command creates a group.
+    pub fn first_members(&self) -> Option<&[UserId]> {
+        if let CommandFamily::Creation(members) = self.family() { Some(members) } else { None }
+    }
+
+    pub(crate) fn is_report(&self) -> bool {
+        matches!(self.family(), CommandFamily::Report)
     }
 
     /// The users whom the command puts into a group without asking them. A role makes a member of a live room's writer.
