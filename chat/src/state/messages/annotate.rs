@@ -186,7 +186,7 @@ pub(crate) fn pin<V: View>(
     let private = matches!(scope.conversation, ConversationId::Private(..));
     let may_pin = private
         || has_group_permission(overlay, scope, &member, Permission::Pin)?
-        || overlay.level >= crate::level::GROUP_SETUP && group::settings(overlay, scope)?.lets_members_pin();
+        || group::settings(overlay, scope)?.lets_members_pin();
     require(may_pin, ErrorCode::Forbidden)?;
     // A pin can always be removed, because it takes one of few places.
     if on {
