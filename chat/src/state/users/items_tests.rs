@@ -151,6 +151,12 @@ fn a_desk_archives_for_years_and_a_full_account_still_blocks() {
     (limit + 1..2 * limit + 100).for_each(|n| assert_eq!(serve(&mut shard, n), ok(0), "{n}"));
     assert!(query::arrangements(&shard.state, &app(), &user("alice")).unwrap().is_empty());
 
+    list(&mut shard, 3 * limit);
+    assert_eq!(shard.one(archive(3 * limit)), ok(0));
+    let entry = ListChange { app: app(), user: user("alice"), conversation: group(3 * limit), seq: 0, listed: false };
+    assert_eq!(shard.one(Command::ListsRestored { entries: vec![entry] }), ok(0));
+    assert!(query::arrangements(&shard.state, &app(), &user("alice")).unwrap().is_empty(), "a restore has left one");
+
     let mut shard = full_account();
     shard.one(Command::Upgrade { level: level::ITEMS_MAKE_ROOM });
     assert_eq!(shard.one(news("pest", 1, None, Some(7))), ok(0));

@@ -32,6 +32,9 @@ pub(crate) fn restore<V: View>(work: &mut Overlay<'_, V>, entries: &[ListChange]
     for entry in entries {
         let stored = work.load::<ListEntry>(&key::list_entry(&entry.app, &entry.user, &entry.conversation))?;
         put(work, entry, stored)?;
+        if !entry.listed && !erasing::has_begun(work, &entry.app, &entry.user)? {
+            super::items::remove_if_spent(work, &entry.app, &entry.user, &entry.conversation)?;
+        }
     }
     Ok(done(false))
 }
