@@ -202,7 +202,10 @@ fn store_item<V: View>(
     work.store(head_key, &head);
     work.store(key::user_change(app, user, version), &ItemPlace { key: key.clone() });
     work.store(record_key, &StoredItem { version, stamp, value: value.clone() });
-    if head.items as usize >= limits::USER_ITEMS && work.level >= level::ITEMS_MAKE_ROOM {
+    if head.items as usize >= limits::USER_ITEMS
+        && work.level >= level::ITEMS_MAKE_ROOM
+        && !has_found_room(work, app, user)?
+    {
         // A refusal stores nothing, so the search is done ahead of it.
         let in_use = oldest_deleted(work, app, user)?.map_or(version, |(_, deleted)| deleted - 1);
         work.store(key::user_items_in_use(app, user), &ItemsInUse { version: in_use });
@@ -210,6 +213,15 @@ fn store_item<V: View>(
     let item = Item { version, key, value };
     work.emit(Committed::ItemChanged { app: app.clone(), user: user.clone(), item: Box::new(item) });
     Ok(true)
+}
+
+/// True if the last search has stopped before a removed item that is still there.
+fn has_found_room<V: View>(work: &Overlay<'_, V>, app: &AppId, user: &UserId) -> ApplyResult<bool, V> {
+    let Some(in_use) = work.load::<ItemsInUse>(&key::user_items_in_use(app, user))? else { return Ok(false) };
+    let Some(next) = work.load::<ItemPlace>(&key::user_change(app, user, in_use.version + 1))? else {
+        return Ok(false);
+    };
+    Ok(load_value(work, app, user, &next.key)?.is_none())
 }
 
 /// True if the item only archives a conversation until its next message, and the conversation has left the list.
