@@ -57,6 +57,7 @@ struct LoggedInUser {
     identity: Caller,
     since_ms: u64,
     device: Arc<DeviceId>,
+    platform: Arc<str>,
     /// What detection knows of the device's age.
     device_flags: Flags,
     /// Detection uses them: rules about spam ignore staff and bots.
@@ -550,7 +551,8 @@ impl SessionContext {
 
     fn reader(&self) -> Option<SessionReader> {
         let user = self.user.borrow();
-        let LoggedInUser { identity, device_flags, device, token, since_ms, item_pages, .. } = user.as_ref()?;
+        let LoggedInUser { identity, device_flags, device, platform, token, since_ms, item_pages, .. } =
+            user.as_ref()?;
         let services = self.services.clone();
         Some(SessionReader {
             cluster: services.cluster.clone(),
@@ -559,7 +561,7 @@ impl SessionContext {
             caller: identity.clone(),
             ip: self.connection.client.ip,
             device: device.clone(),
-            platform: self.visitor.borrow().device.as_ref().map(|device| device.platform.clone()).unwrap_or_default(),
+            platform: platform.clone(),
             token: token.get(),
             device_flags: *device_flags,
             since_ms: *since_ms,

@@ -59,7 +59,8 @@ async fn of_user(reader: &SessionReader, user: UserId) -> Result<Option<String>,
         let erasure = query::erasure(&view, app, &user);
         let picture = reader.services.texts.user_picture(&view, app, &user).map_err(internal)?;
         let is_shown = erasure.map_err(internal)?.is_none();
-        Ok((picture.filter(|_| is_shown), reader.strangers(std::slice::from_ref(&user)).unwrap_or_default()))
+        let (strangers, _) = reader.strangers_and_unchecked(std::slice::from_ref(&user)).unwrap_or_default();
+        Ok((picture.filter(|_| is_shown), strangers))
     };
     let (picture, strangers) = reader.gather(read).await?;
     strangers.iter().for_each(|stranger| reader.report_stranger(stranger));

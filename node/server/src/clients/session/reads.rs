@@ -51,7 +51,7 @@ pub(super) struct SessionReader {
     pub(super) caller: Caller,
     pub(super) ip: IpAddr,
     pub(super) device: Arc<DeviceId>,
-    pub(super) platform: String,
+    pub(super) platform: Arc<str>,
     /// The session's current token, for addresses of files.
     pub(super) token: Option<HolderToken>,
     /// What detection knows of the device's age. A new one fetches what another device has.

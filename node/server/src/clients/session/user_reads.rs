@@ -110,11 +110,7 @@ impl SessionReader {
     }
 
     /// Those of `users` who are neither contacts of the reader nor share a conversation with the reader, as far as this
-    /// node knows.
-    pub(super) fn strangers(&self, users: &[UserId]) -> Result<Vec<UserId>, ErrorCode> {
-        Ok(self.strangers_and_unchecked(users)?.0)
-    }
-
+    /// node knows, and those who were not checked.
     pub(super) fn strangers_and_unchecked(&self, users: &[UserId]) -> Result<(Vec<UserId>, Vec<UserId>), ErrorCode> {
         let Identity { app, user: reader } = &*self.caller;
         let home = self.view(self.cluster.home_shard(app, reader))?;

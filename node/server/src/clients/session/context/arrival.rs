@@ -146,8 +146,8 @@ impl SessionContext {
         let id = Arc::new(device.id.clone());
         let key = UserKey { app: identity.app.clone(), user: identity.user.clone() };
         let session = self.slot.number;
-        let platform = device.platform.clone();
-        self.services.presence.send(PresenceInput::LoggedIn { session, key, platform });
+        let platform: Arc<str> = device.platform.as_str().into();
+        self.services.presence.send(PresenceInput::LoggedIn { session, key, platform: device.platform.clone() });
         let place = self.services.detector.place(self.connection.client.ip);
         let services = self.services.clone();
         actix::spawn(login::record_device(
@@ -175,6 +175,7 @@ impl SessionContext {
             identity,
             since_ms,
             device: id,
+            platform,
             device_flags,
             flags,
             token,
