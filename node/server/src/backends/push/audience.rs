@@ -8,10 +8,11 @@ use chat::ids::{AppId, ClientMsgId, ConversationId, DeviceId, ShardId, UserId};
 use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::{FollowedThreads, Member};
-use chat::state::{apps, query, team};
+use chat::state::{apps, query};
 use chat::user::{ItemKey, ItemValue, SILENT_UNTIL_MS};
 use chat::wire::{EventContent, PushTarget};
 use cluster::{Cluster, ShardView};
+use futures_util::future::{join_all, join3};
 use node_base::clock::unix_ms;
 use storage::{StorageError, TextKind, Texts};
 
@@ -428,34 +429,30 @@ impl Audience {
 
     /// `shows_texts`: the app lets notifications show what was written, and so also in which group.
     pub(super) async fn origin(&self, app: &AppId, message: &UnreadMessage, shows_texts: bool) -> MessageOrigin {
-        let name_of = async |user: &UserId| {
-            let name = self
-                .cluster
-                .reading(self.cluster.home_shard(app, user), |view| self.texts.profile_name(view, app, user));
-            name.await.and_then(Result::ok).flatten()
-        };
-        let mut mentioned = Vec::new();
         let text = message.text.as_deref().unwrap_or_default();
-        for user in message.mentioned.iter().filter(|user| text.contains(user.as_str())) {
-            mentioned.extend(name_of(user).await.map(|name| (user.clone(), name)));
-        }
-        let mut group = None;
-        if shows_texts && matches!(message.conversation, ConversationId::Group(_)) {
-            let shard = self.cluster.conversation_shard(app, &message.conversation);
-            let record =
-                self.cluster.reading(shard, |view| query::conversation(view, app, &message.conversation)).await;
-            group = record.and_then(Result::ok).flatten().and_then(|record| record.name);
-        }
-        MessageOrigin { name: name_of(&message.from).await, title: self.title(app), group, mentioned }
+        let users: Vec<&UserId> = message.mentioned.iter().filter(|user| text.contains(user.as_str())).collect();
+        let names = join_all(users.iter().map(|user| self.name_of(app, user)));
+        let group = self.group_name(app, &message.conversation, shows_texts);
+        let (name, names, group) = Box::pin(join3(self.name_of(app, &message.from), names, group)).await;
+        let mentioned = users.into_iter().zip(names).filter_map(|(user, name)| Some((user.clone(), name?))).collect();
+        MessageOrigin { name, title: self.title(app), group, mentioned }
     }
 
-    /// Returns the name on the app's page, or else the app's name.
+    async fn name_of(&self, app: &AppId, user: &UserId) -> Option<String> {
+        let home = self.cluster.home_shard(app, user);
+        self.cluster.reading(home, |view| self.texts.profile_name(view, app, user)).await?.ok()?
+    }
+
+    async fn group_name(&self, app: &AppId, conversation: &ConversationId, is_shown: bool) -> Option<String> {
+        if !is_shown || !matches!(conversation, ConversationId::Group(_)) {
+            return None;
+        }
+        let shard = self.cluster.conversation_shard(app, conversation);
+        self.cluster.reading(shard, |view| query::conversation(view, app, conversation)).await?.ok()??.name
+    }
+
     pub(super) fn title(&self, app: &AppId) -> String {
-        let named = self.cluster.view(ShardId::META).and_then(|meta| {
-            let title = team::settings(&meta, app).ok()?.title;
-            if title.is_empty() { Some(query::app(&meta, app).ok()??.name) } else { Some(title) }
-        });
-        named.unwrap_or_else(|| app.to_string())
+        node_base::apps::name(&self.cluster, app)
     }
 }
 
