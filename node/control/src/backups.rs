@@ -75,4 +75,7 @@ impl BackupPart {
 #[serde(deny_unknown_fields)]
 pub struct BackupDone {
     pub parts: BTreeSet<BackupPart>,
+    /// The copy off site has failed. Earlier releases refuse a request with this field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub copy_failed: bool,
 }

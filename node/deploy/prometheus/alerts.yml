@@ -236,7 +236,7 @@ groups:
 
       - alert: CampanileBackupOld
         # Each part that a restore needs: messages, files and keys, and their copy outside the node's disk.
-        # Earlier releases only count the copies of shards.
+        # Earlier releases only count the copies of shards. A copy that has only ever failed has the time 0.
         expr: |
           time() - (
             max by (job, part) (campanile_backup_part_timestamp_seconds{part!="settings"})
@@ -247,8 +247,9 @@ groups:
         annotations:
           summary: The newest backup of {{ $labels.job }} is too old
           description: >-
-            The last complete {{ if eq $labels.part "elsewhere" }}backup outside the node's disk{{ else }}copy of its
-            {{ $labels.part }}{{ end }} was made {{ $value | humanizeDuration }} ago.
+            {{ if gt $value 1e9 }}No copy off site has succeeded yet.{{ else }}The last complete
+            {{ if eq $labels.part "elsewhere" }}backup outside the node's disk{{ else }}copy of its
+            {{ $labels.part }}{{ end }} was made {{ $value | humanizeDuration }} ago.{{ end }}
           runbook: docs/operate/alerts.md#campanilebackupold
       - alert: CampanileBackupMissing
         expr: |

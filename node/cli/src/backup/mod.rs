@@ -47,7 +47,7 @@ pub(crate) use files::{MirrorError, MirrorOptions, Mirrored, mirror};
 pub(crate) use keep::KeepRule;
 pub(crate) use later::{LaterHistory, LaterSearch};
 pub(crate) use nightly::{NightlyBackup, NightlyOptions, NightlySource, back_up};
-pub(crate) use off_site::copy_off_site;
+pub(crate) use off_site::{COPY_TIMEOUT, copy_off_site};
 pub(crate) use repair::{NodeRepair, RepairError, RepairReport};
 pub(crate) use rescue::{RescueError, Survivors};
 pub(crate) use reserve::is_on_own_disk;

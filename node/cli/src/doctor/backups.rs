@@ -16,7 +16,9 @@ pub(super) fn judge(page: &MetricsPage, uptime_ms: u64, config: &str, now_ms: u6
     let age_ms = |at_s: f64| now_ms.saturating_sub((at_s * 1e3) as u64);
     let next = format!("campanile backup run --config {config} --key backup.key --to DIR makes one with everything");
     let shards = page.by_label("campanile_backup_timestamp_seconds").map(|(_, at_s)| age_ms(at_s)).max();
-    let known: Vec<(&str, f64)> = page.by_label("campanile_backup_part_timestamp_seconds").collect();
+    // A copy that has never succeeded has the time zero.
+    let known: Vec<(&str, f64)> =
+        page.by_label("campanile_backup_part_timestamp_seconds").filter(|(_, at_s)| *at_s > 0.0).collect();
     let part = |name: &str| known.iter().find(|(part, _)| *part == name).map(|(_, at_s)| age_ms(*at_s));
     let ages = PARTS.map(|name| (name, if name == "messages" { part(name).or(shards) } else { part(name) }));
     if ages.iter().all(|(_, age)| age.is_none()) {

@@ -66,6 +66,9 @@ impl BackupService {
     /// Notes that parts of a backup are complete. Only the program that makes a backup knows that.
     pub(crate) fn note(&self, done: &BackupDone) {
         self.backup_times.add_parts(&done.parts, unix_ms());
+        if done.copy_failed {
+            self.backup_times.add_failed_copy();
+        }
     }
 
     /// Starts to copy the audit logs of all nodes, and sends frames while they are read.

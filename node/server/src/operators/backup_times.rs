@@ -42,6 +42,11 @@ impl BackupTimes {
         self.update(|times| times.parts.extend(parts.iter().map(|part| (*part, unix_ms))));
     }
 
+    /// If no copy has ever succeeded, its time is zero. Without a time, monitoring would not know that one is wanted.
+    pub(crate) fn add_failed_copy(&self) {
+        self.update(|times| _ = times.parts.entry(BackupPart::Elsewhere).or_insert(0));
+    }
+
     fn update(&self, change: impl FnOnce(&mut LastCopies)) {
         let mut times = self.times.lock();
         change(&mut times);
@@ -93,6 +98,17 @@ mod tests {
         assert_eq!(found.parts, [(BackupPart::Files, 9), (BackupPart::Keys, 9)].into());
         fs::write(dir.path().join(FILE), "\u{1}\nx 1\n3 4\n").unwrap();
         assert_eq!(BackupTimes::open(dir.path()).all().shards, [(ShardId(3), 4)].into());
+    }
+
+    #[test]
+    fn a_failed_copy_has_the_time_of_the_last_good_one_or_zero() {
+        let dir = tempfile::tempdir().unwrap();
+        let times = BackupTimes::open(dir.path());
+        times.add_failed_copy();
+        assert_eq!(times.all().parts, [(BackupPart::Elsewhere, 0)].into());
+        times.add_parts(&[BackupPart::Elsewhere].into(), 9);
+        times.add_failed_copy();
+        assert_eq!(times.all().parts, [(BackupPart::Elsewhere, 9)].into());
     }
 
     #[test]

@@ -23,6 +23,8 @@ async fn the_slot_changes_only_after_a_success_and_a_failure_is_reported() -> Re
     let absent = site.run(&site.backups(), &with_program).await?;
     ensure!(absent.code == Some(1) && absent.err.contains("was made, but not copied"), "{absent:?}");
     ensure!(is_warned().await?);
+    let metrics = site.stage.cluster.admin(1)?.metrics().await?;
+    ensure!(metrics.contains("part=\"elsewhere\"} 0"), "the alert needs a time: {metrics}");
 
     for (code, slot) in [(0, "a"), (3, "b"), (3, "b"), (0, "b"), (0, "a")] {
         fs::write(&program, format!("#!/bin/sh\ntest -f \"$1/manifest\" && echo \"got $2 $3\"\nexit {code}\n"))?;

@@ -114,6 +114,10 @@ async fn the_bucket_has_the_last_finished_copy_and_no_key_of_an_erased_user() ->
         office.write("alice", words).await?;
         ensure!(office.back_up(HALFWAY).await? == Some(1));
     }
+    // Without the bucket's own note, a wrong note on this disk would spoil the only whole slot.
+    let cluster = &office.stage.cluster.config(1)?.cluster.id;
+    fs::write(office.path(&format!("backups/{cluster}.slot")), "a\n")?;
+    ensure!(office.back_up(HALFWAY).await? == Some(1));
     let read = office.restored(&office.download("after failures")?).await?;
     ensure!(read.contains("of Eve") && read.contains("the second") && !read.contains("never copied"), "{read}");
 

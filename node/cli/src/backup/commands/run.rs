@@ -10,7 +10,7 @@ use super::args::{PruneArgs, RunArgs};
 use super::failures::{backup_failure, create_failure, interrupted_backup, report_all};
 use super::key::load_key;
 use super::lacks;
-use super::note::note_backup;
+use super::note::{note_backup, note_failed_copy};
 use super::report::{WITHOUT_MAJORITY, sizes, summary, warn_of_moments};
 use super::rescue::rescue_failure;
 use super::restore::listen_for_signals;
@@ -71,8 +71,10 @@ pub(super) async fn run(args: RunArgs) -> Result<(), CommandFailure> {
         copied = copy(&args, &config, &made.dir) => copied,
         () = interrupt.signalled() => Err(not_copied(&made.dir).detail("interrupted")),
     };
-    if copied.as_ref().is_ok_and(|slot| slot.is_some() || !backup::is_on_own_disk(&args.to, &config)) {
-        note_backup(&admin, [BackupPart::Elsewhere]).await;
+    match &copied {
+        Ok(None) if backup::is_on_own_disk(&args.to, &config) => {}
+        Ok(_) => note_backup(&admin, [BackupPart::Elsewhere]).await,
+        Err(_) => note_failed_copy(&admin).await,
     }
     report(&made, &rotation, copied.as_ref().ok().copied().flatten(), &args);
     let removal = rotation.error.as_ref().map(|error| removal_failure(error, &made.dir));
@@ -90,7 +92,8 @@ async fn with_way_out(failure: CommandFailure, admin: &AdminClient) -> CommandFa
 async fn copy(args: &RunArgs, config: &NodeConfig, made: &Path) -> Result<Option<&'static str>, CommandFailure> {
     // An empty variable switches the copy off.
     let Some(program) = args.copy_with.as_ref().filter(|program| !program.is_empty()) else { return Ok(None) };
-    let copied = backup::copy_off_site(Path::new(program), &args.to, &config.cluster.id, made).await;
+    let copied =
+        backup::copy_off_site(Path::new(program), &args.to, &config.cluster.id, made, backup::COPY_TIMEOUT).await;
     copied.map(Some).map_err(|error| not_copied(made).because(&error))
 }
 

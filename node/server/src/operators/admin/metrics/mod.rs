@@ -315,7 +315,7 @@ impl NodeReadings {
         };
         writer.gauge("campanile_disk_space", "0: ample, 1: low, 2: tight, 3: full", None, space)?;
         let parts = self.backups.parts.iter().map(|(part, ms)| (("part", part.name().to_owned()), *ms as f64 / 1e3));
-        let help = "Time of the last complete backup of messages, files, keys and settings, and of one outside the node's disk (elsewhere), in Unix time; absent if there is none";
+        let help = "Time of the last complete backup of messages, files, keys and settings, and of one outside the node's disk (elsewhere), in Unix time; absent if there is none, and 0 if copies off site have only failed";
         writer.gauges("campanile_backup_part_timestamp", help, Some(Unit::Seconds), parts)?;
         let backups = self.backups.shards.iter().map(|(shard, ms)| (shard_label(*shard), *ms as f64 / 1e3));
         let help =
