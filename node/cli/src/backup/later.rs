@@ -58,6 +58,16 @@ impl LaterSearch<'_> {
     pub(crate) fn run(self, named: &[PathBuf]) -> Result<LaterHistory, BackupError> {
         let (disks, catalogs): (Vec<_>, Vec<_>) = named.iter().partition(|dir| dir.join("audit").is_dir());
         let mut catalogs = catalogs.into_iter().map(|dir| Catalog::of(dir)).collect::<Result<Vec<_>, _>>()?;
+        let mut later = LaterHistory::default();
+        for other in catalogs.iter().flat_map(Catalog::newest_of_each_cluster) {
+            let cluster = &other.manifest.cluster;
+            if *cluster != self.found.manifest.cluster {
+                let dir = other.dir.display();
+                later
+                    .warnings
+                    .push(format!("{dir} is of another cluster, {cluster}: its acts and erasures were not read"));
+            }
+        }
         let parent = self.found.dir.canonicalize().ok().and_then(|dir| Catalog::within(dir.parent()?).ok());
         catalogs.extend(parent);
         let age = |backup: &FoundBackup| (backup.position(), backup.manifest.backup);
@@ -65,7 +75,6 @@ impl LaterSearch<'_> {
         let mut newer: Vec<&FoundBackup> = all.filter(|other| age(other) > age(self.found)).collect();
         newer.sort_by_key(|other| std::cmp::Reverse(age(other)));
 
-        let mut later = LaterHistory::default();
         let unreadable = catalogs.iter().flat_map(|catalog| &catalog.unreadable);
         later.warnings.extend(unreadable.map(ToString::to_string));
         for file in newer.iter().filter_map(|other| other.part(PEOPLE)) {

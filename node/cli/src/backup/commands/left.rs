@@ -30,7 +30,8 @@ pub(super) fn left_to_do(restored: &RestoredCluster, args: &RestoreArgs, without
     match &restored.settings {
         Some(settings) => left.extend(settings_left(settings, restored, needs_sudo)),
         None => left.push(
-            "this backup has no settings: copy yours from the old campanile.toml, with the key files that it names"
+            "this backup has no settings: copy yours from the old campanile.toml, with the key files that it names. \
+             [client] guard_users is on now: set it to false if your apps ran without it (docs/operate/upgrade.md)"
                 .to_owned(),
         ),
     }
@@ -265,6 +266,7 @@ mod tests {
     fn an_older_backup_leaves_the_settings_to_the_operator() {
         let left = numbered(&left_to_do(&restored(None, Vec::new()), &args(""), 0));
         assert!(left.contains("copy yours from the old campanile.toml") && left.contains("127.0.0.1:7411"), "{left}");
+        assert!(left.contains("guard_users is on"), "{left}");
     }
 
     #[test]
