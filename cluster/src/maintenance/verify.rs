@@ -136,7 +136,12 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
 /// Returns the number of records if the replicas are equal, or else 0.
 async fn compare(inner: &ClusterInner, replica: &Replica, mut round: JobRound) -> u64 {
     let shard = replica.shard;
-    match verify(inner, shard).await {
+    let compared = verify(inner, shard).await;
+    if compared.as_ref().is_ok_and(|comparison| comparison.agreed.is_none()) {
+        // No replica is rebuilt then, and none reports that it differs.
+        round.fail(&format!("no majority of the replicas of shard {shard} agrees"));
+    }
+    match compared {
         Ok(comparison) if comparison.divergent().is_empty() => {
             tracing::debug!(%shard, index = comparison.index, silent = ?comparison.silent(), "the replicas are equal");
             return comparison.replicas.iter().find_map(|replica| replica.records).unwrap_or(0);
