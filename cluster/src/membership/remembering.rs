@@ -1,6 +1,7 @@
 //! Stores what this node knows about its own and its peers' data directories (`crate::identity`). The same write shows
 //! whether the disk still answers.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,6 +30,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
     let identity = &inner.peers.identity;
     let mut log_ends = Vec::new();
     let mut stored = Instant::now();
+    let mut checkpoints = BTreeMap::new();
     loop {
         let _ = timeout(INTERVAL, identity.urgent.notified()).await;
         let ends: Vec<_> = inner.replicas().into_iter().map(|replica| replica.log.bounds().last).collect();
@@ -45,8 +47,11 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
             // After a crash, no leader tells such a replica that its last entries were committed.
             for replica in inner.replicas().iter().filter(|replica| identity.is_kept_apart(replica.shard)) {
                 let state = replica.state.clone();
-                // A failure of the engine ends this task at the next store.
-                let _ = blocking(move || state.checkpoint()).await;
+                let applied = state.applied().position;
+                if checkpoints.insert(replica.shard, applied) != Some(applied) {
+                    // A failure of the engine ends this task at the next store.
+                    let _ = blocking(move || state.checkpoint()).await;
+                }
             }
         }
     }
