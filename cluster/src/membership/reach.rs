@@ -34,7 +34,12 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, peer: NodeId, connection: Peer
             let asked = Instant::now();
             let is_answered = exchange(&inner, peer, &connection).await;
             let is_late = is_answered && asked.elapsed() > inner.timing.election_min * 3 / 4;
-            late_answers = if is_late { LATE_ANSWERS.min(late_answers + 1) } else { 0 };
+            late_answers = match is_late {
+                // The wait behind this node's own files says nothing about the link. The peer still measures it.
+                true if connection.carries_files() => late_answers,
+                true => LATE_ANSWERS.min(late_answers + 1),
+                false => 0,
+            };
             inner.peer_reach.set_slow(peer, late_answers == LATE_ANSWERS);
         }
         sleep(PAUSE).await;

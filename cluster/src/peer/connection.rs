@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chat::ids::{NodeId, ShardId};
-use chat::limits::{PEER_FRAME_BYTES, PEER_QUEUE};
+use chat::limits::{FILE_PART_BYTES, PEER_FRAME_BYTES, PEER_QUEUE};
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use tokio::io::{AsyncWrite, BufReader};
@@ -89,6 +89,8 @@ struct ConnectionShared {
     peer_hello: Mutex<PeerHello>,
     heard: Arc<Mutex<Instant>>,
     has_ended: AtomicBool,
+    /// When the last peer message with the size of a file's part was sent.
+    part_sent: Mutex<Option<Instant>>,
 }
 
 /// The reason why a handshake has failed.
@@ -137,9 +139,9 @@ impl PeerConnection {
     pub(crate) fn start(options: ConnectionOptions) -> Self {
         let (queue, waiting) = mpsc::channel(PEER_QUEUE);
         let (connected_sender, connected) = watch::channel(false);
-        let (reset, peer_hello, has_ended) = Default::default();
+        let (reset, peer_hello, has_ended, part_sent) = Default::default();
         let heard = Arc::new(Mutex::new(Instant::now()));
-        let shared = Arc::new(ConnectionShared { reset, peer_hello, heard, has_ended });
+        let shared = Arc::new(ConnectionShared { reset, peer_hello, heard, has_ended, part_sent });
         tokio::spawn(run(options, waiting, connected_sender, shared.clone()));
         Self { queue, connected, shared }
     }
@@ -170,7 +172,15 @@ impl PeerConnection {
 
     /// Sends a peer message, which has no response.
     pub(crate) fn send_message(&self, message: Bytes) -> Result<(), CallError> {
+        if message.len() >= FILE_PART_BYTES {
+            *self.shared.part_sent.lock() = Some(Instant::now());
+        }
         self.enqueue_if_connected(OutgoingMessage::PeerMessage(message))
+    }
+
+    /// Returns whether requests may wait behind parts of files. These have a window of their own, which no request passes.
+    pub(crate) fn carries_files(&self) -> bool {
+        self.shared.part_sent.lock().is_some_and(|sent| sent.elapsed() < SILENT_AFTER)
     }
 
     /// Reports that this node leads these quiet shards. Best effort: the next heartbeat interval repeats it.
@@ -218,10 +228,7 @@ impl PeerConnection {
             // The sender is dropped then, or with the connection, which ends if the peer falls silent.
             let _ = has_left.await;
         }
-        match timeout(deadline, response).await {
-            Ok(Ok(answer)) => Ok(answer),
-            Ok(Err(_)) | Err(_) => Err(CallError::NoAnswer),
-        }
+        timeout(deadline, response).await.ok().and_then(Result::ok).ok_or(CallError::NoAnswer)
     }
 
     /// Sends a request that the peer answers at once, and waits as long as the peer is not silent.
