@@ -48,15 +48,18 @@ pub(super) struct ChatAudience {
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum DraftChat {
-    Group {
-        line: Box<GroupLine>,
-        members: BTreeMap<String, Role>,
-        banned: Vec<String>,
-        muted: Vec<String>,
-        /// For members who joined later, the time from which they read.
-        reads_from_ms: BTreeMap<String, u64>,
-    },
+    Group(DraftGroup),
     Private([String; 2]),
+}
+
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct DraftGroup {
+    pub(super) line: Box<GroupLine>,
+    pub(super) members: BTreeMap<String, Role>,
+    pub(super) banned: Vec<String>,
+    pub(super) muted: Vec<String>,
+    /// For members who joined later, the time from which they read.
+    pub(super) reads_from_ms: BTreeMap<String, u64>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -210,10 +213,15 @@ impl Draft {
         members.keys().for_each(|user| self.add_unlisted_user(user, ""));
         let created_by = line.created_by.clone().filter(|user| self.people.user_id(user).is_some());
         let line = Box::new(GroupLine { created_by, ..line });
-        self.chats.insert(
-            key.to_owned(),
-            DraftChat::Group { line, members, banned: Vec::new(), muted: Vec::new(), reads_from_ms: BTreeMap::new() },
-        );
+        self.chats.insert(key.to_owned(), DraftChat::Group(DraftGroup { line, members, ..DraftGroup::default() }));
+    }
+
+    /// `None` for a private chat, and for an unknown key.
+    pub(super) fn group_mut(&mut self, key: &str) -> Option<&mut DraftGroup> {
+        match self.chats.get_mut(key)? {
+            DraftChat::Group(group) => Some(group),
+            DraftChat::Private(_) => None,
+        }
     }
 
     pub(crate) fn add_private_chat(&mut self, key: &str, users: [&str; 2]) {
@@ -245,14 +253,14 @@ impl Draft {
     /// The name of a chat for the report.
     pub(crate) fn chat_name(&self, key: &str) -> String {
         match self.chats.get(key) {
-            Some(DraftChat::Group { line, members, .. }) if line.name.is_empty() => {
+            Some(DraftChat::Group(DraftGroup { line, members, .. })) if line.name.is_empty() => {
                 if members.is_empty() {
                     key.to_owned()
                 } else {
                     self.people.names(members.keys())
                 }
             }
-            Some(DraftChat::Group { line, .. }) => line.name.clone(),
+            Some(DraftChat::Group(group)) => group.line.name.clone(),
             Some(DraftChat::Private([one, other])) => {
                 format!("{} and {}", self.people.name(one), self.people.name(other))
             }

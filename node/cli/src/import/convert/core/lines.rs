@@ -6,7 +6,7 @@ use chat::group::Role;
 use chat::wire::{Body, Degrees};
 use node_interchange::{FormatLine, LineTime, MembershipLine, MentionsOfLine, MessageLine, ReactionLine};
 
-use super::draft::{Draft, DraftChange, DraftChat, DraftContent, DraftMessage};
+use super::draft::{Draft, DraftChange, DraftChat, DraftContent, DraftGroup, DraftMessage};
 use super::omissions::Omitted;
 
 /// The format allows ids of 255 bytes.
@@ -43,7 +43,7 @@ impl ChatPlace {
 
     pub(crate) fn of(chat: &DraftChat) -> Self {
         match chat {
-            DraftChat::Group { line, .. } => Self::Group(short_id(&line.id)),
+            DraftChat::Group(group) => Self::Group(short_id(&group.line.id)),
             DraftChat::Private(users) => Self::Private(users.clone()),
         }
     }
@@ -58,7 +58,7 @@ pub(crate) fn of_users_and_groups(draft: &Draft) -> impl Iterator<Item = FormatL
 
 /// The group and its memberships. A private chat has no lines of its own.
 fn of_chat(chat: &DraftChat) -> Vec<FormatLine> {
-    let DraftChat::Group { line, members, banned, muted, reads_from_ms } = chat else { return Vec::new() };
+    let DraftChat::Group(DraftGroup { line, members, banned, muted, reads_from_ms }) = chat else { return Vec::new() };
     let mut group = (**line).clone();
     group.id = short_id(&line.id);
     let membership = |(user, role): (&String, &Role)| {

@@ -9,7 +9,7 @@ use node_interchange::{GroupLine, LineTime, UserLine};
 use reqwest::Url;
 use serde_json::Value;
 
-use super::draft::{Draft, DraftChange, DraftChat, DraftContent, DraftFile, DraftMessage, DraftReaction, rights};
+use super::draft::{Draft, DraftChange, DraftContent, DraftFile, DraftMessage, DraftReaction, rights};
 use super::json::LooseValue;
 use super::markup;
 use super::omissions::Omitted;
@@ -204,15 +204,18 @@ impl MatrixRoom {
     /// Takes from a state event of the timeline who could read the messages so far.
     fn follow_history(&self, event: &Value, draft: &mut Draft) {
         let end_ms = draft.audience(&self.id).end_ms;
-        let Some(DraftChat::Group { line, reads_from_ms, .. }) = draft.chats.get_mut(&self.id) else { return };
+        let Some(group) = draft.group_mut(&self.id) else { return };
         // A new name or picture is also an event with the membership `join`.
         let joins = event["type"] == "m.room.member"
             && event["content"]["membership"] == "join"
             && event["unsigned"]["prev_content"]["membership"] != "join";
-        if let Some(time_ms) = reads_from_ms.get_mut(event["state_key"].text()).filter(|_| joins) {
+        if let Some(time_ms) = group.reads_from_ms.get_mut(event["state_key"].text()).filter(|_| joins) {
             *time_ms = end_ms;
         }
-        if line.history.is_none() && event["type"] == "m.room.history_visibility" && hides_history(&event["content"]) {
+        if group.line.history.is_none()
+            && event["type"] == "m.room.history_visibility"
+            && hides_history(&event["content"])
+        {
             draft.omissions.add_once(Omitted::EarlierHistory, &self.name);
         }
     }
@@ -316,13 +319,13 @@ fn add_group(room: &MatrixRoom, is_listed: bool, state: &[Value], members: &[&Va
     for event in members.iter().filter(|event| event["content"]["membership"] == "invite") {
         draft.omit(Omitted::ChangedRight, &format!("{name}: {} is not invited", event["state_key"].text()));
     }
-    if let Some(DraftChat::Group { banned, muted, reads_from_ms, .. }) = draft.chats.get_mut(&room.id) {
-        *banned = banned_users;
-        *muted = muted_users;
+    if let Some(group) = draft.group_mut(&room.id) {
+        group.banned = banned_users;
+        group.muted = muted_users;
         // This holds unless the timeline shows when the member joined.
         for event in members.iter().filter(|_| hides_history(visibility)) {
             let time_ms = event["origin_server_ts"].number().unwrap_or(u64::MAX);
-            reads_from_ms.insert(event["state_key"].text().to_owned(), time_ms);
+            group.reads_from_ms.insert(event["state_key"].text().to_owned(), time_ms);
         }
     }
 }

@@ -282,8 +282,8 @@ fn add_user(record: &Value, is_bot: bool, is_guest: bool, draft: &mut Draft) -> 
         for channel in team["channels"].list() {
             let Some(key) = channel_key(&team["name"], &channel["name"]) else { continue };
             let role = if channel["roles"].text().contains("channel_admin") { Role::Admin } else { Role::Member };
-            if let Some(DraftChat::Group { members, .. }) = draft.chats.get_mut(&key) {
-                members.insert(id.to_owned(), role);
+            if let Some(group) = draft.group_mut(&key) {
+                group.members.insert(id.to_owned(), role);
             }
         }
     }

@@ -6,7 +6,7 @@ use chat::group::{GroupSettings, JoinMode, Role};
 use node_base::clock::rfc3339;
 use node_interchange::GroupLine;
 
-use super::draft::{ChatAudience, Draft, DraftChat};
+use super::draft::{ChatAudience, Draft, DraftChat, DraftGroup};
 use super::omissions::{Omissions, Omitted, one_line};
 use super::people::SourcePeople;
 use crate::import::readable::GroupReach;
@@ -21,7 +21,7 @@ pub(crate) fn settle(draft: &mut Draft, reader: Option<&str>) -> String {
         let audience = audiences.remove(key).unwrap_or_default();
         let mut settling = ChatSettling { name, audience, people, admins, omissions };
         let [source, here] = match chat {
-            DraftChat::Group { line, members, banned, .. } => {
+            DraftChat::Group(DraftGroup { line, members, banned, .. }) => {
                 settling.audience.seen.retain(|user, _| !banned.contains(user));
                 settling.group(line, members, reader)
             }

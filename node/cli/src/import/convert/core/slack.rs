@@ -6,7 +6,7 @@ use chat::group::{GroupKind, Role};
 use node_interchange::{GroupLine, LineTime, UserLine};
 use serde_json::Value;
 
-use super::draft::{Draft, DraftChange, DraftChat, DraftContent, DraftFile, DraftMessage, DraftReaction, rights};
+use super::draft::{Draft, DraftChange, DraftContent, DraftFile, DraftMessage, DraftReaction, rights};
 use super::json::LooseValue;
 use super::mrkdwn::SlackText;
 use super::omissions::Omitted;
@@ -337,8 +337,8 @@ fn add_notice(chat: &str, record: &Value, time_ms: u64, draft: &mut Draft) {
         Some("archive") => record["members"].list().iter().for_each(|user| draft.saw(chat, user.text(), time_ms, true)),
         // The notice does not say who may write.
         Some("posting_permissions") => {
-            if let Some(DraftChat::Group { line, .. }) = draft.chats.get_mut(chat) {
-                rights(line).send = Role::Admin;
+            if let Some(group) = draft.group_mut(chat) {
+                rights(&mut group.line).send = Role::Admin;
             }
             draft.omissions.add_once(Omitted::ChangedRight, &format!("{}: only admins write", draft.chat_name(chat)));
         }

@@ -8,7 +8,7 @@ use node_interchange::{GroupLine, UserLine};
 use super::WhatsappChoices;
 use super::notices::{GroupNotice, NoticeAct, YOU, names_two};
 use super::phrases::{is_call, is_same_name, spelled, tidy};
-use crate::import::convert::core::draft::{Draft, DraftChat, rights};
+use crate::import::convert::core::draft::{Draft, rights};
 use crate::import::convert::core::lines::short_id;
 use crate::import::convert::core::omissions::Omitted;
 
@@ -227,8 +227,8 @@ impl<'a> ChatMembers<'a> {
         rights(&mut line).invite = Role::Admin;
         draft.add_group(chat, line, members);
         draft.audience(chat).at_source = Some("its members, whom the export does not list");
-        if let Some(DraftChat::Group { reads_from_ms, .. }) = draft.chats.get_mut(chat) {
-            *reads_from_ms = late;
+        if let Some(group) = draft.group_mut(chat) {
+            group.reads_from_ms = late;
         }
     }
 }

@@ -68,7 +68,7 @@ fn chat_in(draft: &Draft, key: &str) -> KnownChat {
         _ => None,
     };
     let members = match &draft.chats[key] {
-        DraftChat::Group { members, .. } => members.clone(),
+        DraftChat::Group(group) => group.members.clone(),
         DraftChat::Private(users) => users.iter().map(|user| (user.clone(), Role::Member)).collect(),
     };
     KnownChat {
