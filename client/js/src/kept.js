@@ -23,7 +23,7 @@ export class Kept {
   };
 
   /**
-   * @param {KeyValueStorage} storage
+   * @param {import("./storage.js").NotingStorage} storage
    * @param {string} account One user of one service.
    * @param {boolean} [seals] What the user writes is to be encrypted.
    */
@@ -99,7 +99,10 @@ export class Kept {
    */
   #write(key, value, maySeal) {
     const write = (storage = this.storage) => (value ? storage.set(key, value) : this.storage.delete(key));
-    const atOnce = () => write(this.#clear);
+    const atOnce = () => {
+      this.#clear.noteNow?.(key, value);
+      write(this.#clear);
+    };
     this.waiting.set(key, atOnce);
     globalThis.addEventListener?.("pagehide", this.#writeAll);
     return this.queued(() => Promise.resolve(write()).then(() => true), maySeal).finally(() => {

@@ -1,4 +1,8 @@
 /** @import { KeyValueStorage } from "./types.js" */
+/**
+ * `noteNow` keeps a change before it returns, until the key is written again. Without a value the key is to be deleted.
+ * @typedef {KeyValueStorage & { noteNow?: (key: string, value: unknown) => void }} NotingStorage
+ */
 
 /**
  * Keeps values as long as the page or program lives.
@@ -18,9 +22,20 @@ export function memoryStorage() {
 /**
  * Keeps values in the browser. Where that is forbidden, as in some private windows, its promises reject.
  * @param {IDBFactory} factory
- * @returns {KeyValueStorage}
+ * @returns {NotingStorage}
  */
 export function browserStorage(factory) {
+  /** A page that is left loses a transaction that waits behind another one. So it notes its last changes in `localStorage`. */
+  const NOTES = "campanile-left/";
+  /** @template Value @param {(notes: Storage) => Value} access */
+  const withNotes = (access) => {
+    try {
+      return access(localStorage);
+    } catch {
+      // Workers have none, and it may be full or forbidden.
+    }
+  };
+
   /** @type {Promise<IDBDatabase> | undefined} */
   let opening;
 
@@ -86,13 +101,23 @@ export function browserStorage(factory) {
     if (refusal) throw refusal;
   };
 
+  /** @param {string} key @param {Parameters<typeof write>[0]} change */
+  const replace = (key, change) => write(change).finally(() => withNotes((notes) => notes.removeItem(NOTES + key)));
+  const remove = (/** @type {string} */ key) => replace(key, (values) => values.delete(key));
+
   return {
-    get: (key) => use("readonly", (values) => values.get(key)),
-    set: (key, value) => write((values) => values.put(value, key)),
-    delete: (key) => write((values) => values.delete(key)),
+    async get(key) {
+      const note = withNotes((notes) => notes.getItem(NOTES + key));
+      return note ? JSON.parse(note) || remove(key) : use("readonly", (values) => values.get(key));
+    },
+    set: (key, value) => replace(key, (values) => values.put(value, key)),
+    delete: remove,
     keys: async (prefix) => {
       const range = IDBKeyRange.bound(prefix, `${prefix}\uffff`);
-      return /** @type {string[]} */ (await use("readonly", (values) => values.getAllKeys(range)));
+      const noted = (withNotes(Object.keys) ?? []).filter((name) => name.startsWith(NOTES + prefix));
+      const stored = /** @type {string[]} */ (await use("readonly", (values) => values.getAllKeys(range)));
+      return [...new Set([...stored, ...noted.map((name) => name.slice(NOTES.length))])];
     },
+    noteNow: (key, value) => withNotes((notes) => notes.setItem(NOTES + key, JSON.stringify(value || null))),
   };
 }

@@ -71,16 +71,21 @@ test("a value that cannot be stored spoils no other write of its moment", async 
   ]);
 });
 
-test("messages that are sent as the page is left are not lost, also if they are to be encrypted", async (t) => {
+test("messages that are sent as the page is left are not lost, also behind an earlier write and if they are to be encrypted", async (t) => {
   const options = { url: way.url, user: "bob", peer: "bob", token: node.users.bob.token, offline: true };
   const tab = await openTab(await newContext(t), pages, options);
   await until(() => isReady(tab), "online");
   const said = ["one", "two", "three"];
   const loaded = tab.waitForEvent("load");
-  await tab.evaluate((all) => {
+  await tab.evaluate(async (all) => {
     WebSocket.prototype.send = () => {};
-    // As on a busy device.
+    // As on a busy device, neither the encryption nor an earlier write ends.
     crypto.subtle.encrypt = () => new Promise(() => {});
+    const opening = indexedDB.open("campanile");
+    await new Promise((resolve) => opening.addEventListener("success", resolve));
+    const values = opening.result.transaction("values", "readwrite").objectStore("values");
+    const keepBusy = () => values.count().addEventListener("success", keepBusy);
+    keepBusy();
     for (const text of all) window.chat.send(window.peer, text);
     location.reload();
   }, said);
@@ -90,6 +95,7 @@ test("messages that are sent as the page is left are not lost, also if they are 
   await until(async () => (await sent()).length === said.length, "all are sent");
   assert.deepEqual(await sent(), said);
   await until(() => keptMessages(tab).then((count) => count === 0), "nothing is left");
+  await until(() => tab.evaluate(() => localStorage.length === 0), "no note is left");
 });
 
 test("four tabs share one connection, and go on when the one that has it is closed", async (t) => {
