@@ -8,11 +8,11 @@ import { removeRow, rowOf, showRow, yieldRow } from "./rows.js";
 
 /** @import { Entry } from "../core/list.js" */
 /** @import { Store } from "../core/store.js" */
-/** @import { Folder, Message, MessageList, Profile } from "../types.js" */
+/** @import { Folder, Message, MessageList, Profile, Standing } from "../types.js" */
 /** @import { StoredPage } from "./pages.js" */
 /**
  * @typedef {{ rows: import("./rows.js").StoredRow[], hasMore: boolean, folders: Folder[], profiles: [string, Profile][],
- *   blocked: string[], limits: Store["limits"] }} StoredList
+ *   standings?: [string, Standing][], blocked: string[], limits: Store["limits"] }} StoredList
  */
 /** Whose data it is, and how far that service's clock is ahead. @typedef {{ app?: string, epoch?: number, clockOffsetMs: number }} CopySource */
 /** @typedef {{ version: number, at: number, source: CopySource, list: StoredList, pages: [string, StoredPage][] }} CopyRecord */
@@ -77,6 +77,8 @@ export class OfflineCopy {
       store.people.blocked = list.blocked;
       Object.assign(store.list, { loading: false, stored: true, hasMore: list.hasMore, folders: list.folders });
       for (const [user, profile] of list.profiles) store.people.know(user, profile);
+      // The copies of earlier releases have none.
+      store.people.standings = new Map(list.standings);
       for (const row of list.rows) showRow(store, row, acts);
       this.#rows = new Set(list.rows.map(({ id }) => store.conversation(id)));
       store.list.changed();
@@ -150,6 +152,7 @@ export class OfflineCopy {
       for (const [user] of this.#list?.profiles ?? []) store.people.know(user, undefined);
       store.list.folders = [];
       store.people.blocked = [];
+      store.people.standings.clear();
     }
     for (const row of this.#rows) removeRow(store, row);
     this.#yield();
@@ -305,7 +308,9 @@ export class OfflineCopy {
       return profile ? [[one, one === user ? profile : { ...profile, fields: {} }]] : [];
     });
     const hasMore = list.hasMore || list.order.length > ROWS;
-    this.#list = stable(before, { rows, hasMore, folders: list.folders, profiles, blocked: people.blocked, limits });
+    const standings = [...people.standings].filter(([one]) => users.includes(one));
+    const { blocked } = people;
+    this.#list = stable(before, { rows, hasMore, folders: list.folders, profiles, standings, blocked, limits });
     return this.#list !== before;
   }
 

@@ -80,6 +80,17 @@ test("the copy has the user's blocks and own status", () => {
   assert.deepEqual(store.people.blocked, []);
 });
 
+test("the copy says who is a guest", () => {
+  const online = filled();
+  online.later(1_000);
+  for (const request of online.asked("profiles")) online.answer(request, { profiles: [], limited: ["bob"] });
+  online.store.copy.flush();
+  const { store } = new Device(online.saved);
+  assert.deepEqual([...store.people.standings], [["bob", "limited"]]);
+  store.copy.clear();
+  assert.equal(store.people.standings.size, 0);
+});
+
 for (const [cause, frame] of Object.entries({
   "a recall": change(3, "recalled", 1),
   "a recall behind a gap": change(9, "recalled", 1),
