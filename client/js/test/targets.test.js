@@ -1,13 +1,15 @@
 // @ts-check
 // targets.json has ways to name a conversation, each with its id or with null. The other packages and the phone core run them too.
+// Its `userFields` are where requests have ids of users, which each package also takes as numbers.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { spellIds } from "../src/core/ids.js";
 import { createClient, createLater } from "../src/index.js";
 import { until } from "./node.js";
 import { pretendService } from "./pretended.js";
 
-const { user, cases } = JSON.parse(readFileSync(new URL("targets.json", import.meta.url), "utf8"));
+const { user, cases, userFields } = JSON.parse(readFileSync(new URL("targets.json", import.meta.url), "utf8"));
 const UNSAFE = { target: { user: 2 ** 53 }, id: null };
 
 for (const { target, id } of [...cases, UNSAFE]) {
@@ -50,4 +52,54 @@ test("users that are given as numbers reach the service as texts, and an app's o
   chat.loadProfiles([7]);
   await until(() => chat.getProfile(7)?.name === "Seven", "the profile");
   assert.ok(service.heard.some(({ type, users }) => type === "profiles" && users.includes("7")));
+});
+
+/** @param {string} name */
+const described = (name) => JSON.parse(readFileSync(new URL(`../../../docs/${name}.json`, import.meta.url), "utf8"));
+
+/**
+ * The paths of the fields that are wanted, such as `to.user`. Lists add nothing to a path.
+ * @param {any} schema @param {any} schemas @param {(schema: any, name?: string) => unknown} isWanted @param {string[]} path
+ * @returns {string[]}
+ */
+function pathsIn(schema, schemas, isWanted, path = []) {
+  // A message's content stays as the app gave it, a login is no request, and `after` may be a seq.
+  if (!schema || /^(body|auth|after)$/.test(path.at(-1) ?? "")) return [];
+  if (isWanted(schema, path.at(-1))) return [path.join(".")];
+  const { $ref, items, oneOf = [], anyOf = [], allOf = [], properties = {} } = schema;
+  const forms = [schemas[$ref?.split("/").pop()], items, ...oneOf, ...anyOf, ...allOf];
+  return [
+    ...forms.flatMap((form) => pathsIn(form, schemas, isWanted, path)),
+    ...Object.entries(properties).flatMap(([name, field]) => pathsIn(field, schemas, isWanted, [...path, name])),
+  ];
+}
+
+/** @param {any[]} requests @param {any} schemas @param {Parameters<typeof pathsIn>[2]} isWanted */
+const fieldsOf = (requests, schemas, isWanted) =>
+  [...new Set(requests.flatMap((request) => pathsIn(request, schemas, isWanted)))].sort();
+
+test("the list of fields with users is that of the schemas", () => {
+  const { messages, schemas } = described("asyncapi").components;
+  const frames = Object.keys(messages).flatMap((name) => (name.startsWith("ask_") ? messages[name].payload : []));
+  assert.deepEqual(
+    userFields.frames,
+    fieldsOf(frames, schemas, ({ $ref }) => $ref?.endsWith("/UserId")),
+  );
+
+  // The server API describes an id as any text, so only its name tells it.
+  const names = [...userFields.frames, ...userFields.api].map((path) => path.split(".").pop());
+  const { paths, components } = described("openapi");
+  const operations = Object.values(paths).flatMap((methods) => Object.values(methods));
+  const bodies = operations.map(({ requestBody }) => requestBody?.content["application/json"]?.schema);
+  assert.deepEqual(
+    userFields.api,
+    fieldsOf(bodies, components.schemas, ({ type }, name) => names.includes(name) && [type].flat().includes("string")),
+  );
+});
+
+test("each field of a frame with users takes a number", () => {
+  for (const path of /** @type {string[]} */ (userFields.frames)) {
+    const frame = (/** @type {any} */ id) => path.split(".").reduceRight((inner, name) => ({ [name]: inner }), id);
+    assert.deepEqual(spellIds(frame(7)), frame("7"));
+  }
 });

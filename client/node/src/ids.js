@@ -39,7 +39,7 @@ export const isQuestionId = (id) => /-8\w{3}-b000-0000/.test(id);
 /** @param {string} id @param {string} mark @param {number} seq */
 const marked = (id, mark, seq) => `${id.slice(0, 18)}-${mark}-${seq.toString(16).padStart(12, "0")}`;
 
-/** The fields of requests that name users. */
+/** The fields of requests that name users. client/js/test/targets.json lists where they stand. */
 export const USER_FIELDS = /^(users?|members|owner|by|from|only_to)$/;
 
 /** A whole number stands for its digits. One that is too large has become another one, so the service is to refuse it. @param {any} user */

@@ -5,9 +5,17 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { Bot, Server } from "@campanile/server";
 import { startNode, until } from "../../js/test/node.js";
+import { withIds } from "../src/ids.js";
 
 const CASES = new URL("../../js/test/targets.json", import.meta.url);
-const { user, others, group, cases } = JSON.parse(readFileSync(CASES, "utf8"));
+const { user, others, group, cases, userFields } = JSON.parse(readFileSync(CASES, "utf8"));
+
+test("each field of the server API with users takes a number", () => {
+  for (const path of /** @type {string[]} */ (userFields.api)) {
+    const body = (/** @type {any} */ id) => path.split(".").reduceRight((inner, name) => ({ [name]: inner }), id);
+    assert.deepEqual(withIds({ body: body(7) }), { body: body("7") });
+  }
+});
 
 test("the backend and a bot reach the conversation that a target names, or fail", async (t) => {
   const node = await startNode();

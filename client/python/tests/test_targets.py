@@ -12,9 +12,21 @@ from node import Node
 from test_bot import Memory
 
 from campanile import Bot, Message, Server, ServiceError
+from campanile.ids import with_ids
 
 CASES = json.loads((Path(__file__).resolve().parents[2] / "js/test/targets.json").read_text("utf-8"))
 USER = CASES["user"]
+
+
+def request_with(path: str, value: Any) -> Any:
+    name, _, rest = path.partition(".")
+    return {name: request_with(rest, value) if rest else value}
+
+
+class UserFields(unittest.TestCase):
+    def test_each_field_with_users_takes_a_number(self) -> None:
+        for path in CASES["userFields"]["frames"] + CASES["userFields"]["api"]:
+            self.assertEqual(with_ids(request_with(path, 7)), request_with(path, "7"))
 
 
 class Targets(unittest.IsolatedAsyncioTestCase):

@@ -43,6 +43,7 @@ export function checkedId(user, target) {
 
 /**
  * Makes texts of the users in a request that are numbers. Other numbers stay, such as those in an app's own data.
+ * `test/targets.json` lists the fields.
  * @param {any} fields It is changed.
  */
 export function spellIds(fields) {
@@ -52,7 +53,7 @@ export function spellIds(fields) {
     if (/^(users?|members|only_to|from)$/.test(name)) fields[name] = value?.map?.(spelled) ?? spelled(value);
     else if (name === "group") fields.group &&= groupOf(value);
     else if (name === "conversation") fields.conversation &&= conversationId("", value);
-    else if (/^(to|of|mentions|message|more|change|permissions)$/.test(name)) spellIds(value);
+    else if (/^(to|of|mentions|message|more|change|permissions|forwarded)$/.test(name)) spellIds(value);
   }
   return fields;
 }

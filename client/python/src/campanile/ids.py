@@ -13,9 +13,10 @@ from collections.abc import Mapping
 from typing import Any
 
 _STEP_DIGITS = 4
+# client/js/test/targets.json lists where these stand.
 _USER_FIELDS = {"user", "users", "members", "owner", "by", "from", "only_to"}
 # Only these have ids inside. Others may have an app's own data.
-_NESTING_FIELDS = {"", "to", "of", "mentions", "message", "change", "permissions", "users"}
+_NESTING_FIELDS = {"", "to", "of", "mentions", "message", "forwarded", "change", "permissions", "users"}
 
 
 def new_id() -> str:
