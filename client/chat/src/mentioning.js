@@ -19,6 +19,8 @@ import { isDeactivated } from "./people.js";
 const USERS_MAX = 50;
 const ALL_MEMBERS_MAX = 100;
 const FOUND = 20;
+/** More searches at once would hold up the other requests, and the message itself. */
+const SEARCHES_AT_ONCE = 8;
 /** The word after an @, and the next one, which may belong to the name. */
 const NAMED = new RegExp(String.raw`${AT.source}([\p{L}\p{N}]+(?:[._-][\p{L}\p{N}]+)*)( [\p{L}\p{N}]+)?`, "gu");
 
@@ -96,11 +98,14 @@ export function mentionedIn(client, id, text, { people, picked = [], isWhole }) 
 
 /** The members of a group whose names begin with these words. @param {ChatClient} client @param {string} id @param {string[]} words @returns {Promise<Person[]>} */
 export async function findNamed(client, id, words) {
-  const found = [];
-  for (const text of words) {
+  /** @param {string} text */
+  async function find(text) {
     /** @type {any} */
     const frame = { type: "find_people", group: id.slice(2), text, limit: FOUND };
-    found.push(...foundIn(client, /** @type {any} */ (await client.request(frame))));
+    return foundIn(client, /** @type {any} */ (await client.request(frame)));
   }
+  const found = [];
+  for (let from = 0; from < words.length; from += SEARCHES_AT_ONCE)
+    found.push(...(await Promise.all(words.slice(from, from + SEARCHES_AT_ONCE).map(find))).flat());
   return found;
 }

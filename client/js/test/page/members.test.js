@@ -92,6 +92,15 @@ test("a text waits only for names that the service may know better, and not for 
   }
 });
 
+test("the names of a text are searched side by side, and at most eight at once", async () => {
+  const { group, members } = await opened(10_000, true);
+  const { search } = members.mentionedIn([..."abcdefghij"].map((letter) => `@${letter}x`).join(", "));
+  const searches = () => group.asked.filter((type) => type === "find_people").length;
+  assert.equal(searches(), 8);
+  await search;
+  assert.equal(searches(), 10);
+});
+
 test("the members of recent groups can be mentioned without a connection", async () => {
   const { client, group, members } = await opened(20, true);
   const other = { ...group, id: "g:2" };
