@@ -42,7 +42,7 @@ export function makeArranging(client, { at, open, opened, signal }) {
     const all = [
       { to: "main", drawing: "go-on", label: t("Back to the list") },
       { to: "archive", drawing: "archive", label: t("Move to the archive") },
-      { to: "hidden", drawing: "hidden", label: t("Hide") },
+      { to: "hidden", drawing: "hidden", label: t("Hide from all lists") },
     ];
     return all
       .filter(({ to }) => to !== client.getConversation(id).shelf)

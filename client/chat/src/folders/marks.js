@@ -21,7 +21,7 @@ const levels = (isGroup) => [
   ...(isGroup
     ? [
         { label: t("Mentions"), until: () => MENTIONS_MS },
-        { label: t("Nothing"), until: () => NOTHING_MS },
+        { label: t("None, not even mentions"), until: () => NOTHING_MS },
       ]
     : []),
 ];

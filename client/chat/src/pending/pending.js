@@ -40,7 +40,7 @@ function labelOf(request) {
       return t(request.on ? "Follow" : "Unfollow");
     case "arrange":
       if (request.shelf === "archive") return t("Move to the archive");
-      if (request.shelf === "hidden") return t("Hide");
+      if (request.shelf === "hidden") return t("Hide from all lists");
       return t(request.shelf ? "Back to the list" : "Folders");
     case "set_folder":
     case "remove_folder":

@@ -277,7 +277,7 @@ test("a group notifies of all messages, of mentions, or of nothing", async () =>
       close() {}
     };
   });
-  for (const level of ["All messages", "Mentions only", "Nothing"]) {
+  for (const level of ["All messages", "Mentions only", "None, not even mentions"]) {
     await row(page, "Bell ringers").click({ button: "right" });
     await pick(page, "Notifications");
     await page.getByRole("menuitemcheckbox", { name: level }).click();
@@ -297,7 +297,10 @@ test("a group notifies of all messages, of mentions, or of nothing", async () =>
   assert.equal(stored, 9_007_199_254_740_990);
   await openGroup(page);
   await page.locator("#details").click();
-  assert.equal(await page.getByLabel("Notifications").evaluate((select) => select.selectedOptions[0].text), "Nothing");
+  assert.equal(
+    await page.getByLabel("Notifications").evaluate((select) => select.selectedOptions[0].text),
+    "None, not even mentions",
+  );
 });
 
 test("a folder's count follows at once when a mute ends", async () => {
