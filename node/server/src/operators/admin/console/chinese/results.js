@@ -116,6 +116,10 @@ export const ofResults = {
   "the first password must be replaced": "必须更换初始密码",
   "the first password has expired": "初始密码已过期",
 
+  // Settings of apps
+  "the node that counts the app's files does not respond, so nothing was changed: try again":
+    "统计该应用文件用量的节点没有响应，未做任何更改，请重试",
+
   // What only an app's admin may do.
   "your role may only send {name} the link by mail. Without mail, {rest}":
     "你的角色只能通过邮件向 {name} 发送链接。如无邮件，{rest}",
