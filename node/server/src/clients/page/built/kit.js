@@ -1,5 +1,5 @@
-import "./page/kit-BWTFBCCG.js";
-import "./page/chunk-237J7JXR.js";
-import "./page/chunk-F7QBSNM6.js";
+import "./page/kit-Y67U2J5V.js";
+import "./page/chunk-WKO3RMXN.js";
+import "./page/chunk-YCCWOUMG.js";
 import "./page/chunk-RTROQ4VB.js";
 import "./page/chunk-WOT6VMZA.js";
