@@ -45,6 +45,13 @@ pub(crate) fn apply<V: View>(
             overlay.emit(Committed::PrivacySet { app: app.clone(), user: user.clone() });
             overlay.queue_account_event(app, user, AccountEvent::DeletionCancelled);
         }
+        #[cfg(feature = "latest")]
+        ErasureStep::KeepIfOwn => {
+            if !is_own(overlay, app, user)? {
+                return Ok(done(true));
+            }
+            return apply(overlay, app, user, ErasureStep::Keep);
+        }
         ErasureStep::Begin | ErasureStep::Again => {
             let begun_ms = erasure.begun_ms.or(Some(overlay.time_ms));
             overlay.store(key, &Erasure { begun_ms, ..erasure });

@@ -78,6 +78,7 @@ fn staff_or_the_app_takes_over_the_erasure_that_a_session_has_asked_for() {
         let is_own = |home: &Shard| query::own_erasure(&home.state, &app(), &user("alice")).unwrap().is_some();
         assert!(is_own(&home), "a request that is not verified changes nothing");
         assert_eq!((home.one(by_staff), is_own(&home)), (ok(0), false));
+        assert_eq!(home.one(step(ErasureStep::KeepIfOwn)), duplicate(0), "the response to an intrusion came late");
         assert_eq!(query::erasures(&home.state, None, 9).unwrap().len(), 1);
         assert_eq!(home.one(wants_to_go(5)), rejected(ErrorCode::AccountErasing));
     }

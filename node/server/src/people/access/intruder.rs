@@ -6,12 +6,12 @@ use chat::erasure::ErasureStep;
 use chat::errors::ErrorCode;
 use chat::factor::{FactorAction, FactorCommand, FactorEdit, StoredFactors};
 use chat::ids::{DeviceId, ShardId, UserId};
-use chat::limits;
 use chat::login::LoginCommand;
 use chat::state::record::Device;
 use chat::state::{apps, containment, factors, query, reset_links};
+use chat::{level, limits};
 use cluster::ShardView;
-use cluster::outcome::propose;
+use cluster::outcome::{propose, propose_for};
 use futures_util::future::join_all;
 use node_auth::Identity;
 use node_auth::ways_in::{AccessLoss, Remedy};
@@ -199,7 +199,10 @@ impl AccountAccess {
         if !self.read_home(identity, own).await?.is_some_and(|it| it.begun_ms.is_none() && it.asked_ms >= *since_ms) {
             return Ok(false);
         }
-        self.change(identity, UserCommand::Erase { step: ErasureStep::Keep }).await.map(|()| true)
+        // Staff may ask for the erasure between that read and this command.
+        let is_checked = self.0.cluster.level() >= level::KEEP_IF_OWN;
+        let step = if is_checked { ErasureStep::KeepIfOwn } else { ErasureStep::Keep };
+        propose_for(&self.0.cluster, app, user, UserCommand::Erase { step }).await.map(|is_duplicate| !is_duplicate)
     }
 
     async fn restore_address(
