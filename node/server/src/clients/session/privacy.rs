@@ -4,13 +4,16 @@ use chat::errors::ErrorCode;
 use chat::privacy::{FieldGroup, Right};
 use chat::wire::privacy::parse_hash;
 use chat::wire::{Credentials, ServerFrame};
-use node_auth::LoginPurpose;
+use node_auth::{Identity, LoginPurpose};
+use node_base::clock::{display_utc, unix_ms};
 use security::Visitor;
 use uuid::Uuid;
 
 use super::reads::SessionReader;
 use super::work::{Checked, RequestRefusal, SessionTask, TaskInput, TaskResult, answer};
 use crate::clients::credentials;
+use crate::clients::services::Services;
+use crate::people::notify::NoticeTo;
 use crate::people::privacy::service::{ConsentInput, FiledRequest};
 
 /// A task about the user's consent, personal data or credentials.
@@ -85,9 +88,20 @@ async fn ask_deletion(reader: &SessionReader, re: u64, id: Uuid) -> TaskResult {
                 code,
                 "cannot start the erasure of a user: the user has to repeat the request"
             );
+        } else if let Err(code) = Box::pin(tell_of_erasure(&services, &identity)).await {
+            tracing::warn!(event = "notice_given_up", why = code.name(), "a user was not told about the erasure");
         }
     });
     answer(&ServerFrame::Right { re, item, archive: None, archive_until_ms: None, certificate })
+}
+
+/// The session may have been an intruder's, and an owner who does not log in would not notice until it is too late.
+async fn tell_of_erasure(services: &Services, identity: &Identity) -> Result<(), ErrorCode> {
+    let keep_until_ms = services.erasures.state(identity).await?.keep_until_ms;
+    let Some(until_ms) = keep_until_ms.filter(|until_ms| *until_ms > unix_ms()) else { return Ok(()) };
+    let texts = vec![("until", display_utc(until_ms))];
+    services.notifier.prepare(identity, NoticeTo::Mailbox, "erasure_asked", texts).await?.send();
+    Ok(())
 }
 
 /// Requires credentials again, so that an unlocked phone does not give access to all data of its user. They are
