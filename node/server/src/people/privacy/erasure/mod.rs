@@ -82,8 +82,9 @@ impl Eraser {
         let mut turns = ErasureTurns::new(TURN, WARN_EVERY);
         loop {
             let mut round = timer.next().await;
-            for running in turns.overdue(Instant::now()) {
-                tracing::warn!(event = "erasure_waits", running_s = running.as_secs(), "an erasure has not ended yet");
+            for (shard, running) in turns.overdue(Instant::now()) {
+                let running_s = running.as_secs();
+                tracing::warn!(event = "erasure_waits", %shard, running_s, "an erasure has not ended yet");
             }
             // The times for cooling off and the certificates are in the metadata shard.
             let meta_applied = self.cluster.applied(ShardId::META);
@@ -135,10 +136,10 @@ impl Eraser {
                 let work = async move {
                     let round = eraser.cluster.jobs().round_of_part(Job::Erasures, &part);
                     if let Err(error) = async { eraser.advance(&due, step?.0).await }.await {
-                        report_interruption(error, round);
+                        report_interruption(shard, error, round);
                     }
                 };
-                turns.run(key, Box::pin(work)).await;
+                turns.run(shard, key, Box::pin(work)).await;
             }
         }
         Ok(0)
@@ -297,10 +298,10 @@ impl Eraser {
     }
 }
 
-fn report_interruption(error: ErasureError, mut round: JobRound) {
+fn report_interruption(shard: ShardId, error: ErasureError, mut round: JobRound) {
     if !matches!(error, ErasureError::Held) {
         round.fail(&error);
-        tracing::warn!(event = "erasure_waits", %error, "an erasure is interrupted, will retry");
+        tracing::warn!(event = "erasure_waits", %shard, %error, "an erasure is interrupted, will retry");
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use chat::ids::ShardId;
 use futures_util::future::BoxFuture;
 use tokio::task::JoinHandle;
 
@@ -15,6 +16,8 @@ pub(super) struct ErasureTurns {
 }
 
 struct SlowErasure {
+    /// The user's home shard.
+    shard: ShardId,
     task: JoinHandle<()>,
     begun: Instant,
     warn_at: Instant,
@@ -27,24 +30,24 @@ impl ErasureTurns {
 
     /// Returns when the work or its turn has ended. It is not begun if earlier work on this erasure ran at the last
     /// call of [`Self::overdue`]: its step would be outdated.
-    pub(super) async fn run(&mut self, key: Bytes, work: BoxFuture<'static, ()>) {
+    pub(super) async fn run(&mut self, shard: ShardId, key: Bytes, work: BoxFuture<'static, ()>) {
         if self.slow.contains_key(&key) {
             return;
         }
         let begun = Instant::now();
         let mut task = tokio::spawn(work);
         if tokio::time::timeout(self.turn, &mut task).await.is_err() {
-            self.slow.insert(key, SlowErasure { task, begun, warn_at: begun + self.warn_every });
+            self.slow.insert(key, SlowErasure { shard, task, begun, warn_at: begun + self.warn_every });
         }
     }
 
-    /// Forgets the work that has ended. Returns the age of each erasure that is due for a warning.
-    pub(super) fn overdue(&mut self, now: Instant) -> Vec<Duration> {
+    /// Forgets the work that has ended. Returns the shard and the age of each erasure that is due for a warning.
+    pub(super) fn overdue(&mut self, now: Instant) -> Vec<(ShardId, Duration)> {
         self.slow.retain(|_, slow| !slow.task.is_finished());
         let due = self.slow.values_mut().filter(|slow| slow.warn_at <= now);
         due.map(|slow| {
             slow.warn_at = now + self.warn_every;
-            now - slow.begun
+            (slow.shard, now - slow.begun)
         })
         .collect()
     }
@@ -62,16 +65,17 @@ mod tests {
     async fn an_erasure_that_hangs_is_reported_and_holds_up_no_other() {
         let mut turns = ErasureTurns::new(Duration::from_millis(1), HOUR);
         let (release, released) = oneshot::channel();
-        turns.run("stuck".into(), Box::pin(async { released.await.unwrap() })).await;
+        turns.run(ShardId(3), "stuck".into(), Box::pin(async { released.await.unwrap() })).await;
         let (begin_again, begun_again) = oneshot::channel();
-        turns.run("stuck".into(), Box::pin(async { begin_again.send(()).unwrap() })).await;
+        turns.run(ShardId(3), "stuck".into(), Box::pin(async { begin_again.send(()).unwrap() })).await;
         assert!(begun_again.await.is_err(), "one erasure never runs twice at once");
         let (finish, finished) = oneshot::channel();
-        turns.run("other".into(), Box::pin(async { finish.send(()).unwrap() })).await;
+        turns.run(ShardId(4), "other".into(), Box::pin(async { finish.send(()).unwrap() })).await;
         finished.await.unwrap();
 
         let now = Instant::now();
-        assert_eq!([now, now + HOUR, now + HOUR, now + 2 * HOUR].map(|at| turns.overdue(at).len()), [0, 1, 0, 1]);
+        let reported = |at| turns.overdue(at).pop().map(|(shard, _)| shard.0);
+        assert_eq!([now, now + HOUR, now + HOUR, now + 2 * HOUR].map(reported), [None, Some(3), None, Some(3)]);
         release.send(()).unwrap();
         tokio::task::yield_now().await;
         assert!(turns.overdue(now + 3 * HOUR).is_empty());
