@@ -34,18 +34,19 @@ impl ClaimsService {
 
     /// Checks all promises now. Broken ones are recorded.
     pub async fn verify(&self) -> Vec<ClaimVerdict> {
-        self.verify_changed(&mut BTreeMap::new()).await
+        self.verify_changed(&mut BTreeMap::new(), true).await
     }
 
     /// `quiet` has, for each promise, the shards in which it has held. They are skipped until they change.
-    async fn verify_changed(&self, quiet: &mut BTreeMap<String, QuietShards>) -> Vec<ClaimVerdict> {
+    /// `is_shown`: a person reads the verdicts.
+    async fn verify_changed(&self, quiet: &mut BTreeMap<String, QuietShards>, is_shown: bool) -> Vec<ClaimVerdict> {
         let test_login = self.probes.record_test_login().await;
         let newest = self.probes.newest_records().await;
         let mut verdicts = Vec::new();
         for claim in shipped() {
             let quiet = quiet.entry(claim.id.clone()).or_default();
             let Evidence { holds, words: evidence } =
-                self.probes.run(claim.probe, &test_login, newest.as_ref(), quiet).await;
+                self.probes.run(claim.probe, &test_login, newest.as_ref(), quiet, is_shown).await;
             let id = claim.id.clone();
             let promise = claim.promise.clone();
             verdicts.push(ClaimVerdict { claim: id, promise, holds, evidence, at_ms: unix_ms() });
@@ -84,7 +85,7 @@ impl ClaimsService {
         let mut quiet = BTreeMap::new();
         loop {
             let _round = timer.next().await;
-            self.verify_changed(&mut quiet).await;
+            self.verify_changed(&mut quiet, false).await;
         }
     }
 }

@@ -40,8 +40,9 @@ impl ProbeParts {
         meta.map_or_else(|| Ok(Vec::new()), |meta| query::apps(&meta, limits::APPS))
     }
 
-    /// No request of a user about personal data is overdue.
-    pub(super) fn requests(&self, quiet: &mut QuietShards) -> ProbeResult {
+    /// No request of a user about personal data is overdue. Unless the result `is_shown`, it does not matter whether
+    /// there ever was one, which takes a scan to find out.
+    pub(super) fn requests(&self, quiet: &mut QuietShards, is_shown: bool) -> ProbeResult {
         let now_ms = unix_ms();
         let mut open = 0;
         let apps = self.apps()?;
@@ -67,7 +68,7 @@ impl ProbeParts {
             }
             quiet.insert(*shard, *applied, next_ms);
         }
-        if open == 0 && !has_requests(&shards, &apps)? {
+        if is_shown && open == 0 && !has_requests(&shards, &apps)? {
             return Ok(nothing_yet("no user has requested anything about personal data yet"));
         }
         Ok(evidence(true, format!("{open} requests are open, none is overdue")))
@@ -133,7 +134,7 @@ impl ProbeParts {
             self.apps()?.into_iter().map(|(app, record)| (app, record.settings.cooling_off_ms)).collect();
         let mut waiting = 0;
         let mut overdue = Vec::new();
-        for ChangedShard { view, .. } in self.led_shards(&QuietShards::default()) {
+        for view in self.cluster.led_shards().into_iter().filter_map(|shard| self.cluster.view(shard)) {
             for (_, due, erasure) in query::erasures(&view, None, SAMPLE)? {
                 let cooling_ms = times.get(&due.app).copied().unwrap_or(limits::COOLING_OFF_MS);
                 if erasure.gone.is_none() && now_ms > erasure.asked_ms.saturating_add(cooling_ms + DAY_MS) {

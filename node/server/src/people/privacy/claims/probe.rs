@@ -133,6 +133,7 @@ impl ProbeParts {
         test_login: &TestLogin,
         newest: Option<&NewestRecords>,
         quiet: &mut QuietShards,
+        is_shown: bool,
     ) -> Evidence {
         let in_newest = |check: fn(&NewestRecords) -> Evidence| {
             newest.map_or_else(|| evidence(false, "the newest records cannot be read"), check)
@@ -150,7 +151,7 @@ impl ProbeParts {
             ClaimProbe::Dictionary => in_newest(NewestRecords::dictionary),
             ClaimProbe::Consent => in_newest(NewestRecords::consent),
             ClaimProbe::Retention => self.retention(),
-            ClaimProbe::Requests => evidence_of(self.requests(quiet)),
+            ClaimProbe::Requests => evidence_of(self.requests(quiet, is_shown)),
             ClaimProbe::DataMap => data_map(),
             ClaimProbe::Playbooks => playbooks(),
             ClaimProbe::Isolated => self.isolated(),
