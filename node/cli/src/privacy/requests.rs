@@ -83,7 +83,8 @@ pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -
         }
     };
     let since_ms = since.map(first).transpose()?.unwrap_or(0);
-    let admin = at.client()?;
+    // The node waits for a peer that hangs as long as an ordinary request may take, and then reads a copy.
+    let admin = at.client()?.patient();
     let mut all = DataReads { reads: Vec::new(), missing: Vec::new(), gaps: Vec::new(), more_until_ms: Some(u64::MAX) };
     while let Some(until_ms) = all.more_until_ms {
         let page = admin.readers(&app, &user, &json!({ "since_ms": since_ms, "until_ms": until_ms })).await?;
@@ -127,7 +128,7 @@ fn read_table(reads: &[DataRead]) -> String {
 
 pub(super) async fn instructions(InstructionsArgs { at, app }: InstructionsArgs) -> Result<(), CommandFailure> {
     let admin = at.client()?;
-    let response = admin.instructions(&app).await?;
+    let response = admin.patient().instructions(&app).await?;
     warn_unknown_app(&admin, app.as_str()).await;
     at.print(&response, || {
         let Instructions { instructions, missing, gaps } = &response;
