@@ -33,6 +33,15 @@ pub struct ContainmentChanged {
     pub changed: bool,
 }
 
+/// The result of starting a measure.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Blocked {
+    pub changed: bool,
+    /// Present if the measure names a user, a group or a token key that does not exist. It is in force all the same.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
+}
+
 /// The result of ending a block, or of a false alarm.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

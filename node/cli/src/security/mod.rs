@@ -12,7 +12,7 @@ use serde_json::json;
 use crate::deferred::work_of_key;
 use crate::shared::admin::warn_unknown;
 use crate::shared::at::AdminTarget;
-use crate::shared::output::{confirm, table};
+use crate::shared::output::{confirm, eprint, table};
 use crate::{Code, CommandFailure, Exit};
 use args::{BlockArgs, SecuritySubcommand};
 use node_base::clock::unix_ms;
@@ -44,6 +44,9 @@ pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailur
             };
             let new = NewContainment { what, for_ms, reason };
             let done = admin.call(&new).await?;
+            if let Some(warning) = &done.warning {
+                eprint(format_args!("warning: {warning}"));
+            }
             if let Contained::StaffSuspended { name } = &new.what
                 && let Ok(staff) = admin.list_staff().await
             {

@@ -57,6 +57,14 @@ async fn commands_name_the_nearest_value() -> Result<()> {
     ] {
         warns(&with_config(line, &config), &format!("did you mean `{meant}`?")).await?;
     }
+    for (target, warning) in [
+        ("--user nobody", "there is no user nobody"),
+        ("--user nobody --how signed-out", "there is no user nobody"),
+        ("--group g:01936f3e-7c00-7000-8000-00000000000a", "there is no conversation"),
+        ("--token-key lost", "there is no token key lost"),
+    ] {
+        warns(&with_config(&format!("security block {target} --for 1h --reason test"), &config), warning).await?;
+    }
     for (line, code, meant) in [
         ("audit search --log logins", 2, "login"),
         ("security mute A01.brust --for 1h --reason test", 5, "A01.burst"),

@@ -1,10 +1,12 @@
 //! `/v1/containments`: lists, starts and ends containment measures.
 
+use std::time::Duration;
+
 use actix_web::{HttpResponse, web};
 use chat::command::Command;
-use chat::containment::{Contained, SecurityCommand};
+use chat::containment::{Contained, LoginScope, SecurityCommand};
 use chat::errors::ErrorCode;
-use chat::ids::ShardId;
+use chat::ids::{ConversationId, ShardId};
 use chat::limits;
 use chat::restore::RestoreLock;
 use chat::state::{containment, query};
@@ -13,19 +15,22 @@ use node_base::apps::secret::is_api_key_id;
 use node_base::clock::unix_ms;
 use node_base::metadata;
 use node_base::operator_error::OperatorRefusal;
-use node_control::containments::{ActiveContainment, ContainmentChanged, NewContainment, Release, Unblocked};
+use node_control::containments::{ActiveContainment, Blocked, ContainmentChanged, NewContainment, Release, Unblocked};
+use tokio::time::timeout;
 
 use super::incidents::IncidentService;
 use super::names::{Named, user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
 use super::staff::AdminCaller;
-use super::targets::{require_api_key, require_conversation, require_user};
+use super::targets::{require_api_key, require_conversation, require_token_key, require_user};
 use crate::people::containment::{check_quorum, end_mild_form};
 use crate::people::privacy::readers::PeopleRead;
 
 /// Number of measures whose users and groups are named in the list.
 const NAMED: usize = 500;
+/// The time for which the answer to a block waits for the shard of its user or group.
+const TARGET_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) async fn list(node: web::Data<NodeParts>, people: web::ReqData<PeopleRead>) -> HttpResponse {
     let mut all = match show(&node.cluster).await {
@@ -45,15 +50,20 @@ async fn name(node: &NodeParts, what: &Contained, people: &PeopleRead) -> Option
         people.add(app, user);
         return user_name(node, app, user).await;
     }
+    let conversation = conversation_of(what)?;
+    let read = |view: &ShardView| query::conversation(view, app, conversation);
+    let record = node.cluster.reading(node.cluster.conversation_shard(app, conversation), read).await?;
+    record.ok().flatten()?.name
+}
+
+fn conversation_of(what: &Contained) -> Option<&ConversationId> {
     let (Contained::GroupQuarantined { conversation, .. }
     | Contained::GroupSlowed { conversation, .. }
     | Contained::ConversationKept { conversation, .. }) = what
     else {
         return None;
     };
-    let read = |view: &ShardView| query::conversation(view, app, conversation);
-    let record = node.cluster.reading(node.cluster.conversation_shard(app, conversation), read).await?;
-    record.ok().flatten()?.name
+    Some(conversation)
 }
 
 pub(super) async fn contain(
@@ -64,7 +74,7 @@ pub(super) async fn contain(
     respond(Box::pin(begin(&node, new.into_inner(), caller.by().to_owned())).await)
 }
 
-async fn begin(node: &NodeParts, new: NewContainment, by: String) -> Result<ContainmentChanged, OperatorRefusal> {
+async fn begin(node: &NodeParts, new: NewContainment, by: String) -> Result<Blocked, OperatorRefusal> {
     let NewContainment { what, for_ms, reason } = new;
     let cluster = &node.cluster;
     require_app(cluster, &what)?;
@@ -91,7 +101,27 @@ async fn begin(node: &NodeParts, new: NewContainment, by: String) -> Result<Cont
             return Err(OperatorRefusal::new(ErrorCode::IdConflict, message));
         }
     }
-    Ok(done)
+    let warning = timeout(TARGET_TIMEOUT, Box::pin(unknown_target(node, &what))).await.ok().flatten();
+    Ok(Blocked { changed: done.changed, warning })
+}
+
+/// Says which name of a measure stands for nothing. It is probably misspelt, and the one that was meant is still free.
+async fn unknown_target(node: &NodeParts, what: &Contained) -> Option<String> {
+    let app = what.app()?;
+    let checked = match what {
+        Contained::LoginsEnded { whose: LoginScope::Tokens { key: Some(key), .. }, .. } => {
+            require_token_key(node, app, key).await
+        }
+        Contained::LoginsEnded { whose: LoginScope::User(user) | LoginScope::Device(user, _), .. } => {
+            require_user(node, app, user).await
+        }
+        other => match other.user() {
+            Some(user) => require_user(node, app, user).await,
+            None => require_conversation(node, app, conversation_of(other)?).await,
+        },
+    };
+    let OperatorRefusal { code, message } = checked.err()?;
+    matches!(code, ErrorCode::UserNotFound | ErrorCode::UserErased | ErrorCode::NoSuchResource).then_some(message)
 }
 
 pub(super) async fn release(

@@ -8,6 +8,7 @@ use cluster::ShardView;
 use node_base::apps::secret::is_api_key_id;
 use node_base::fresh_read::read_fresh;
 use node_base::operator_error::OperatorRefusal;
+use security::data::nearest::did_you_mean;
 use storage::StorageError;
 
 use super::node_parts::NodeParts;
@@ -38,6 +39,16 @@ pub(super) async fn require_conversation(
         return Ok(());
     }
     let message = format!("there is no conversation {conversation} in app {app}");
+    Err(OperatorRefusal::new(ErrorCode::NoSuchResource, message))
+}
+
+pub(super) async fn require_token_key(node: &NodeParts, app: &AppId, id: &KeyId) -> Result<(), OperatorRefusal> {
+    let record = read_fresh(&node.cluster, ShardId::META, |meta: &ShardView| query::app(meta, app)).await?;
+    let known: Vec<&str> = record.iter().flat_map(|record| &record.token_keys).map(|key| key.id.as_str()).collect();
+    if known.contains(&id.as_str()) {
+        return Ok(());
+    }
+    let message = format!("there is no token key {id} in app {app}{}", did_you_mean(id.as_str(), &known));
     Err(OperatorRefusal::new(ErrorCode::NoSuchResource, message))
 }
 
