@@ -92,6 +92,15 @@ async fn an_office_that_was_freed_as_a_false_alarm_is_believed_afterwards() -> R
     .await?;
     ensure!(ask(&mut colleague, json!({"id": 2, "type": "devices"})).await?["type"] == "devices", "he goes on");
     ensure!(office.incidents().await?.is_empty(), "{:?}", office.incidents().await?);
+
+    let of_user = json!({"rule": "A02", "value": "bob", "for_ms": 60_000, "reason": "a test"});
+    admin.post::<Value>("/v1/security/mutes", &of_user).await?;
+    admin.get::<Value>("/v1/security/rules").await?;
+    until("the look at a mute of a user is recorded", async || {
+        let records: Value = admin.get("/v1/security/log?limit=1000&reason=tests").await?;
+        Ok(records.to_string().contains("request=list_rules without_app="))
+    })
+    .await?;
     Ok(())
 }
 

@@ -2,6 +2,7 @@
 //! muted. `/v1/security/trials`: rules whose alerts have no consequences yet.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use actix_web::{HttpResponse, web};
 use chat::errors::ErrorCode;
@@ -19,12 +20,17 @@ use security::response::{RuleView, Trial};
 use super::incidents::IncidentService;
 use super::server::respond;
 use super::staff::AdminCaller;
+use crate::people::privacy::readers::PeopleRead;
 
 /// Number of incidents that are read at once.
 const PAGE_SIZE: usize = 500;
 
-pub(super) async fn list(service: web::Data<IncidentService>) -> HttpResponse {
-    respond(service.rules().await)
+pub(super) async fn list(service: web::Data<IncidentService>, people: web::ReqData<PeopleRead>) -> HttpResponse {
+    let rules = service.rules().await;
+    // A mute holds in all apps, and does not say whether its value is a user, a group or a key.
+    let values = rules.iter().flat_map(|rules| &rules.mutes).filter_map(|mute| mute.value.as_deref());
+    people.add_without_app(values.filter(|value| value.parse::<IpAddr>().is_err()).count());
+    respond(rules)
 }
 
 pub(super) async fn mute(

@@ -43,7 +43,7 @@ impl PeopleRead {
                 WrittenId::App(written) => app = Some(written),
                 WrittenId::User(user) => match &app {
                     Some(app) => self.add(app, &user),
-                    None => _ = self.without_app.fetch_add(1, Ordering::Relaxed),
+                    None => self.add_without_app(1),
                 },
             }
         }
@@ -55,6 +55,11 @@ impl PeopleRead {
         if !is_reserved(user) {
             self.people.lock().insert((app.clone(), user.clone()));
         }
+    }
+
+    /// Adds ids that the response shows without their app. The read is recorded with their number.
+    pub(crate) fn add_without_app(&self, count: usize) {
+        self.without_app.fetch_add(count, Ordering::Relaxed);
     }
 
     /// The number of user ids that no record can name, because neither request nor response has their app.
