@@ -284,7 +284,7 @@ async fn check_roles(
     if let Some(caller) = caller.as_ref().filter(|caller| caller.is_allowed(roles, app.as_ref())) {
         let Some(endpoint) = endpoint else { return Ok(request.into_response(not_found())) };
         if let Some(staff) = request.app_data::<web::Data<StaffService>>().cloned()
-            && let Err(refusal) = staff.check_approver(endpoint, caller).await
+            && let Err(refusal) = staff.check_approver(endpoint, caller, &request).await
         {
             return Ok(request.into_response(refusal_response(&refusal)));
         }
