@@ -100,6 +100,11 @@ impl Verb {
         matches!(self, Self::KeyDestroy | Self::ReportSubmit)
     }
 
+    /// True if its targets get a notice when it is done with these arguments.
+    pub fn tells_targets(self, args: &BTreeMap<String, Vec<String>>) -> bool {
+        self == Self::NotifyUser || args.contains_key("tell")
+    }
+
     pub fn limits(self) -> ActionLimits {
         let defaults = ActionLimits {
             automatic_targets: u64::MAX,

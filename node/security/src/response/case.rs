@@ -26,6 +26,8 @@ const LINES: usize = 200;
 const WIDEN_PAUSES: [(u32, u64); 4] = [(300, 1_000), (700, 10_000), (1_200, 60_000), (u32::MAX, 600_000)];
 /// The result of a step in which the coordinator records the targets.
 pub const COVERED: &str = "covered";
+/// A result with this name says that the step has told its targets. The playbook may have changed since.
+pub const TOLD: &str = "told";
 
 /// A run of a playbook, with its results.
 #[derive(Debug, Clone, Default)]

@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use storage::StorageError;
 use tokio::sync::Notify;
 
-use super::case::{COVERED, IncidentCase, PlanInputs};
+use super::case::{COVERED, IncidentCase, PlanInputs, TOLD};
 use super::muting::Mutes;
 use super::tables::{Tables, playbook_id};
 use super::words::{IncidentSealer, IncidentText};
@@ -295,10 +295,13 @@ impl Coordinator {
     }
 }
 
-/// Records on what the step has acted, so that later alerts widen it to the rest.
+/// Records on what the step has acted, so that later alerts widen it to the rest, and a false alarm corrects its notices.
 pub(super) fn with_targets(given: &StepResult, effect: &PlaybookEffect) -> StepResult {
     let mut given = given.clone();
     given.values.insert(COVERED.to_owned(), effect.action.targets.clone());
+    if !effect.key.undo && effect.action.verb.tells_targets(&effect.action.args) {
+        given.values.insert(TOLD.to_owned(), Vec::new());
+    }
     given
 }
 

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use super::automatic_steps;
+use super::coordinator::with_targets;
+use super::{StepResult, TOLD, automatic_steps};
 use crate::detect::alert::AlertStanding;
 use crate::detect::trace::positive_signals;
 use crate::detect::{Flag, Flags, Kind, RuleEngine, Ruleset, Signal, SignalFacts};
 use crate::playbook::file::PlaybookStep;
-use crate::playbook::{Verb, shipped};
+use crate::playbook::{Action, EffectKey, PlaybookEffect, Verb, shipped};
 
 /// How the twin's day differs from the trace in which the rule fires.
 #[derive(Clone, Copy)]
@@ -117,4 +118,17 @@ fn whoever_a_shipped_step_restricts_is_told() {
             assert!(step.verb == Verb::AccountMute || step.costs_owner_nothing(), "{} {}", playbook.id, step.id);
         }
     }
+}
+
+#[test]
+fn the_result_of_a_step_says_that_it_has_told_its_targets() {
+    let has_told = |verb: Verb, argument: &str, undo: bool| {
+        let args = [(argument.to_owned(), Vec::new())].into();
+        let action = Action { verb, targets: vec!["ann".to_owned()], args, verify: None };
+        let key = EffectKey { incident: 1, playbook: "pb.test".to_owned(), step: 0, attempt: 1, undo };
+        let effect = PlaybookEffect { key, action, drill: false, ttl_ms: None };
+        with_targets(&StepResult::default(), &effect).values.contains_key(TOLD)
+    };
+    assert!(has_told(Verb::NotifyUser, "template", false) && has_told(Verb::AccountLock, "tell", false));
+    assert!(!has_told(Verb::AccountLock, "devices", false) && !has_told(Verb::AccountLock, "tell", true));
 }

@@ -39,7 +39,7 @@ use super::watch::Detector;
 pub use crate::response::planner::MANUAL_RULE;
 pub use asked::pending_effect;
 pub use attacks::SubjectReader;
-pub use case::{COVERED, automatic_steps};
+pub use case::{COVERED, TOLD, automatic_steps};
 use coordinator::Coordinator;
 pub use crew::ActionDispatcher;
 pub use muting::{Mutes, Trial};

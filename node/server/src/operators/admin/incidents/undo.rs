@@ -21,10 +21,9 @@ use node_base::operator_error::OperatorRefusal;
 use node_control::containments::Unblocked;
 use security::detect::attack::{AttackSubjects, source_name};
 use security::detect::{Field, Mute};
-use security::playbook::Verb;
 use security::playbook::decide::{BY_ADDRESS, STRANGER_LOGINS};
 use security::response::words::IncidentText;
-use security::response::{COVERED, StepResult};
+use security::response::{COVERED, StepResult, TOLD};
 
 use super::service::{IncidentService, not_found};
 use crate::operators::admin::staff::AdminCaller;
@@ -287,11 +286,12 @@ impl IncidentService {
 
     fn told_users(&self, meta: &ShardView, incident: u64) -> Result<ToldUsers, OperatorRefusal> {
         let runs = query::incident_runs(meta, incident)?;
+        // Earlier releases did not note that a step has told its targets, so only an unchanged playbook shows it.
         let tells = |name: &str, step: u16| {
             let playbook = self.security.tables().playbook(name)?;
             runs.iter().find(|(run, stored)| run == name && stored.digest == playbook.digest)?;
             let step = playbook.steps.get(usize::from(step))?;
-            Some(step.verb == Verb::NotifyUser || step.args.contains_key("tell"))
+            Some(step.verb.tells_targets(&step.args))
         };
         let mut users = ToldUsers::default();
         for line in query::incident_lines(meta, incident, 0, limits::INCIDENT_LINES as usize)? {
@@ -311,7 +311,7 @@ impl IncidentService {
                             values(&given, name).filter_map(|it| it.split(' ').next().zip(it.rsplit(' ').next()));
                         ends.for_each(|(user, address)| users.add_login(user, address, name == BY_ADDRESS));
                     }
-                    if tells(&playbook, step) == Some(true) {
+                    if given.values.contains_key(TOLD) || tells(&playbook, step) == Some(true) {
                         users
                             .told
                             .extend(values(&given, COVERED).filter_map(|it| it.rsplit('/').next()).map(str::to_owned));
