@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use chat::ids::NodeId;
 use chat::limits;
 use cluster::Cluster;
+use cluster::pending_calls::Unanswered;
 use cluster::process_clock::{sure_ms, unix_ms};
 use futures_util::future::join_all;
 use storage::audit::copies::{LogKeepers, LogPiece, LogSource, caught_up, read_piece};
@@ -26,6 +27,22 @@ const EXPIRY_INTERVAL: Duration = Duration::from_millis(limits::AUDIT_EXPIRE_MS)
 const LENGTHS_INTERVAL: Duration = Duration::from_secs(300);
 /// The end of a file is fetched again, to see that the new bytes continue it. That covers a hash or a signature.
 const OVERLAP_BYTES: u64 = 64;
+/// A peer that restarts loses the questions before its end and during its start. Only a longer silence is a failure.
+const SILENCE: Duration = Duration::from_secs(30);
+
+/// The failed rounds in a row with a peer that is connected.
+pub(super) struct FetchFailure {
+    since: Instant,
+    is_logged: bool,
+}
+
+impl FetchFailure {
+    /// Returns true for at most one of the errors.
+    fn is_news(&mut self, error: &io::Error, now: Instant) -> bool {
+        let is_unanswered = error.get_ref().is_some_and(|cause| cause.is::<Unanswered>());
+        (!is_unanswered || now >= self.since + SILENCE) && !std::mem::replace(&mut self.is_logged, true)
+    }
+}
 
 /// An original is compared by its version, because its time goes on while nothing is recorded.
 fn is_behind(kept: &LogCopyHead, offered: &LogCopyHead, is_original: bool) -> bool {
@@ -57,7 +74,9 @@ impl LogKeeper {
             sleep(INTERVAL).await;
             rounds.retain(|_, round| !round.is_finished());
             let keepers = Arc::new(keepers(&cluster));
-            let (mut asked, others): (Vec<NodeId>, Vec<NodeId>) = peers(&cluster).into_iter().partition(|peer| {
+            let connected = peers(&cluster);
+            self.failing.lock().retain(|peer, _| connected.contains(peer));
+            let (mut asked, others): (Vec<NodeId>, Vec<NodeId>) = connected.into_iter().partition(|peer| {
                 is_kept(&keepers, own, &source_of(&cluster, *peer)) || self.leaving.lock().contains_key(peer)
             });
             // One of the others may have more of a node that is absent or gone.
@@ -78,7 +97,9 @@ impl LogKeeper {
             self.failing.lock().remove(&peer);
             return;
         };
-        if peers(&cluster).contains(&peer) && self.failing.lock().insert(peer) {
+        let now = Instant::now();
+        let first = FetchFailure { since: now, is_logged: false };
+        if peers(&cluster).contains(&peer) && self.failing.lock().entry(peer).or_insert(first).is_news(&error, now) {
             tracing::warn!(event = "audit_copy_failed", peer, %error, "cannot copy the audit logs of another node");
         }
     }
@@ -268,5 +289,21 @@ impl LogFetch<'_> {
             offset = next;
         }
         Ok(true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_silence_is_logged_once_it_lasts_and_any_other_failure_at_once() {
+        let since = Instant::now();
+        let logged = |error: io::Error| {
+            let mut failure = FetchFailure { since, is_logged: false };
+            [since, since + TIMEOUT, since + SILENCE, since + 2 * SILENCE].map(|now| failure.is_news(&error, now))
+        };
+        assert_eq!(logged(io::Error::other(Unanswered::Late)), [false, false, true, false]);
+        assert_eq!(logged(unexpected()), [true, false, false, false]);
     }
 }

@@ -10,7 +10,7 @@ mod message;
 mod repair;
 mod serve;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,6 +29,7 @@ use storage::audit::{CommittedLengths, Day, LogCopyHead, LogCopyState, LogName};
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex as AsyncMutex, MutexGuard, OwnedMutexGuard};
 
+use self::fetch::FetchFailure;
 pub use self::find::{HeldLogs, OtherLogs};
 pub use self::message::{LogCopyAnswer, LogCopyMessage, LogCopyQuestion};
 use self::repair::LogChecks;
@@ -59,7 +60,7 @@ pub struct LogKeeper {
     /// Nodes whose removal waits for nothing else, and whether this node has all of their logs.
     leaving: Mutex<BTreeMap<NodeId, bool>>,
     /// Nodes from which the last fetch failed, so that a failure is logged once.
-    failing: Mutex<BTreeSet<NodeId>>,
+    failing: Mutex<BTreeMap<NodeId, FetchFailure>>,
     /// When the files of a copy were last compared with their lengths, in a round with a peer.
     lengths_checked: Mutex<BTreeMap<(LogSource, NodeId), Instant>>,
     /// Held while this node has clients.
