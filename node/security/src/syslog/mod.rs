@@ -20,7 +20,7 @@ use rustls_pki_types::pem::{self, PemObject};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use serde::Deserialize;
 use storage::audit::{self, AuditRecord, LogDirectory, LogName, Segment};
-use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -166,21 +166,10 @@ impl Sink {
             }
             if is_stopping || records_left == 0 || first_sent.is_some_and(|at| at.elapsed() >= CONFIRM_AFTER) {
                 within_deadline(write.shutdown()).await?;
-                self.await_end(&mut read).await?;
+                await_end(&mut read, DEADLINE, async { self.connect().await.map(drop) }).await?;
                 return self.save_cursor(&sent).map_err(|error| error.to_string());
             }
         }
-    }
-
-    /// Succeeds if the collector has read to the end of the connection.
-    async fn await_end(&self, read: &mut ReadHalf<TlsStream<TcpStream>>) -> Result<(), String> {
-        if let Ok(end) = timeout(DEADLINE, closed(read)).await {
-            return end.map_err(|error| error.to_string());
-        }
-        // Some collectors never close. One that hangs makes no handshake, and a new process has reset the old connection.
-        self.connect().await?;
-        let end = timeout(Duration::from_millis(limits::SYSLOG_SETTLE_MS), closed(read)).await;
-        end.unwrap_or(Ok(())).map_err(|error| error.to_string())
     }
 
     async fn connect(&self) -> Result<(ReadHalf<TlsStream<TcpStream>>, WriteHalf<TlsStream<TcpStream>>), String> {
@@ -291,8 +280,23 @@ async fn within_deadline(step: impl Future<Output = io::Result<()>>) -> Result<(
     timeout(DEADLINE, step).await.map_err(|_| "the collector does not read")?.map_err(|error| error.to_string())
 }
 
+/// Succeeds if the collector has read to the end of the connection. `handshake` opens another one.
+async fn await_end(
+    read: &mut (impl AsyncRead + Unpin),
+    patience: Duration,
+    handshake: impl Future<Output = Result<(), String>>,
+) -> Result<(), String> {
+    if let Ok(end) = timeout(patience, closed(read)).await {
+        return end.map_err(|error| error.to_string());
+    }
+    // Some collectors never close. One that hangs makes no handshake, and a new process has reset the old connection.
+    handshake.await?;
+    let end = timeout(Duration::from_millis(limits::SYSLOG_SETTLE_MS), closed(read)).await;
+    end.unwrap_or(Ok(())).map_err(|error| error.to_string())
+}
+
 /// Waits until the collector closes its side. One that dies with unread data resets the connection, which is an error.
-async fn closed(read: &mut ReadHalf<TlsStream<TcpStream>>) -> io::Result<()> {
+async fn closed(read: &mut (impl AsyncRead + Unpin)) -> io::Result<()> {
     loop {
         match read.read(&mut [0; 64]).await {
             Ok(0) => return Ok(()),
@@ -341,4 +345,21 @@ fn find_position(directory: &LogDirectory, names: &[String], from: u64) -> Resul
         position = Some(start);
     }
     Ok(position)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::ready;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_collector_that_never_closes_has_the_records_only_if_it_makes_a_handshake() {
+        let (mut read, collector) = tokio::io::duplex(1);
+        let hangs = || ready(Err("connecting timed out".to_owned()));
+        assert!(await_end(&mut read, Duration::ZERO, hangs()).await.is_err());
+        assert_eq!(await_end(&mut read, Duration::ZERO, ready(Ok(()))).await, Ok(()));
+        drop(collector);
+        assert_eq!(await_end(&mut read, DEADLINE, hangs()).await, Ok(()), "a close needs no handshake");
+    }
 }
