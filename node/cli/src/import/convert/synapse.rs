@@ -94,7 +94,7 @@ impl SynapseApi {
             }
             Err(error) => return Err(self.failure(id, &error)),
         };
-        let Some(room) = server.add_room(id, is_listed, state["state"].list(), &mut conversion.draft) else {
+        let Some(mut room) = server.add_room(id, is_listed, state["state"].list(), &mut conversion.draft) else {
             return Ok(());
         };
         let mut from: Option<String> = None;
@@ -104,15 +104,17 @@ impl SynapseApi {
             let page =
                 self.admin(&["v1", "rooms", id, "messages"], &query).await.map_err(|error| self.failure(id, &error))?;
             for event in page["chunk"].list() {
-                server.add_event(&room, event, &mut conversion.draft);
+                server.add_event(&mut room, event, &mut conversion.draft);
             }
             conversion.store()?;
             // A page may be empty before the end.
             match page["end"].id() {
                 Some(position) if Some(&position) != from.as_ref() => from = Some(position),
-                _ => return Ok(()),
+                _ => break,
             }
         }
+        room.finish(&mut conversion.draft);
+        Ok(())
     }
 
     fn failure(&self, what: &str, error: &FetchError) -> CommandFailure {

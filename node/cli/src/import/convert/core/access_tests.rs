@@ -64,29 +64,41 @@ fn matrix(account: Option<Value>, is_listed: bool, settings: &[(&str, Value)]) -
     let usual = [("m.room.create", json!({})), ("m.room.name", json!({ "name": "plans" }))];
     let mut state: Vec<Value> = settings.iter().chain(&usual).map(|(kind, content)| event(kind, "", content)).collect();
     state.push(event("m.room.member", "@a:7", &json!({ "membership": "join" })));
-    let room = server.add_room("!1", is_listed, &state, &mut draft).unwrap();
+    let mut room = server.add_room("!1", is_listed, &state, &mut draft).unwrap();
     let message = json!({ "type": "m.room.message", "event_id": "$1", "sender": "@a:7", "origin_server_ts": 1 });
-    server.add_event(&room, &message, &mut draft);
+    server.add_event(&mut room, &message, &mut draft);
+    room.finish(&mut draft);
     draft
 }
 
-/// A room whose timeline has the messages `old` and `new`. Between them stands a state event of the user.
-fn matrix_with(visibility: &str, kind: &str, fields: &Value) -> Draft {
+/// A room with this present `visibility`. In its `timeline`, the user `joins` or is `renamed`, the room `hides` or
+/// `opens` its history, and `reopens` it after a hiding that the timeline lacks. Other words are messages.
+fn matrix_with(visibility: &str, timeline: &str) -> Draft {
     let mut draft = Draft::default();
     let mut server = MatrixServer::new(&"https://matrix.example".parse().unwrap(), &Value::Null);
     server.add_user(&json!({ "name": "@a:7" }), &mut draft);
     let content = json!({ "membership": "join" });
     let member = json!({ "type": "m.room.member", "state_key": "@a:7", "content": content, "origin_server_ts": 9 });
-    let content = json!({ "history_visibility": visibility });
-    let setting = json!({ "type": "m.room.history_visibility", "state_key": "", "content": content });
-    let room = server.add_room("!1", false, &[member.clone(), setting], &mut draft).unwrap();
-    let message = |text: &str, time_ms: u64| {
-        let content = json!({ "body": text });
-        json!({ "type": "m.room.message", "event_id": text, "sender": "@b:1", "origin_server_ts": time_ms,
-            "content": content })
+    let setting = |visibility: &str| {
+        let content = json!({ "history_visibility": visibility });
+        json!({ "type": "m.room.history_visibility", "state_key": "", "content": content })
     };
-    let between = with(with(member, &json!({ "type": kind })), fields);
-    [message("old", 1), between, message("new", 5)].iter().for_each(|event| server.add_event(&room, event, &mut draft));
+    let after =
+        |event: Value, before: &Value| with(event, &json!({ "unsigned": { "prev_content": before["content"] } }));
+    let mut room = server.add_room("!1", false, &[member.clone(), setting(visibility)], &mut draft).unwrap();
+    for (time_ms, word) in (1_u64..).zip(timeline.split(' ')) {
+        let event = match word {
+            "joins" => member.clone(),
+            "renamed" => after(member.clone(), &member),
+            "hides" => setting("joined"),
+            "opens" => setting("shared"),
+            "reopens" => after(setting("shared"), &setting("invited")),
+            text => json!({ "type": "m.room.message", "event_id": text, "sender": "@b:1", "origin_server_ts": time_ms,
+                "content": { "body": text } }),
+        };
+        server.add_event(&mut room, &event, &mut draft);
+    }
+    room.finish(&mut draft);
     draft
 }
 
@@ -213,7 +225,6 @@ fn each_kind_of_account_of_each_source_keeps_its_limits() {
 
 #[test]
 fn a_member_reads_nothing_that_the_source_hid() {
-    let renamed = json!({ "unsigned": { "prev_content": { "membership": "join" } } });
     let rows = [
         (whatsapp("Bo added Ann 7|Bo: old|Ann 7: new"), "old new"),
         (whatsapp("Bo added Cy|Bo: old|Ann 7: new"), "old new"),
@@ -224,10 +235,15 @@ fn a_member_reads_nothing_that_the_source_hid() {
         (whatsapp("Ann 7: old|Ann 7 left|Bo: away|Bo added Ann 7|Bo: new"), "new"),
         (whatsapp("Ann 7: old|Ann 7 left|Bo: away|Ann 7: new"), "new"),
         (whatsapp("Bo: old|Bo added +41|+41: new|+41 changed to +47|+47: newer"), "new newer"),
-        (matrix_with("shared", "m.room.member", &json!({})), "old new"),
-        (matrix_with("joined", "m.room.member", &json!({})), "new"),
-        (matrix_with("invited", "m.room.member", &json!({})), "new"),
-        (matrix_with("joined", "m.room.member", &renamed), ""),
+        (matrix_with("shared", "old joins new"), "old new"),
+        (matrix_with("joined", "old joins new"), "new"),
+        (matrix_with("invited", "old joins new"), "new"),
+        (matrix_with("joined", "old renamed new"), ""),
+        (matrix_with("shared", "hides secret opens old joins new"), "old new"),
+        (matrix_with("shared", "hides secret joins old opens new"), "old new"),
+        (matrix_with("shared", "hides secret opens old renamed new"), "old new"),
+        (matrix_with("shared", "old joins hides new opens newer"), "old new newer"),
+        (matrix_with("shared", "secret joins old reopens new"), "old new"),
     ];
     for (row, (draft, expected)) in rows.into_iter().enumerate() {
         let from_ms = lines::of_users_and_groups(&draft).find_map(|line| match line {
@@ -240,9 +256,7 @@ fn a_member_reads_nothing_that_the_source_hid() {
         });
         assert_eq!(Vec::from_iter(read).join(" "), expected, "row {row}");
     }
-    let hidden = json!({ "content": { "history_visibility": "joined" } });
-    let warnings =
-        |now| matrix_with(now, "m.room.history_visibility", &hidden).omissions.count(Omitted::EarlierHistory);
+    let warnings = |now| matrix_with(now, "hides secret opens").omissions.count(Omitted::EarlierHistory);
     assert_eq!(["shared", "joined"].map(warnings), [1, 0]);
 }
 
@@ -268,6 +282,8 @@ fn each_kind_of_group_of_each_source_keeps_its_limits() {
         (of_matrix(false, "m.room.join_rules", json!({ "join_rule": "public" })), "join history write"),
         (of_matrix(true, "m.room.join_rules", json!({ "join_rule": "knock" })), "history write invite"),
         (of_matrix(true, "m.room.history_visibility", json!({ "history_visibility": "joined" })), "write invite"),
+        (matrix_with("shared", "hides secret opens"), "write invite ownerless"),
+        (matrix_with("shared", "hides opens old"), "history write invite ownerless"),
         (levels(json!({ "invite": "50" })), "history write ownerless"),
         (levels(json!({ "events_default": 10 })), "history invite ownerless"),
         (discord(none), "history write ownerless"),

@@ -140,8 +140,9 @@ fn mangled_matrix_events_name_no_address_but_those_of_media() {
     let server = MatrixServer::new(&Url::parse("https://matrix.example/").unwrap(), &json!({ "versions": ["v1.11"] }));
     each_export(&examples, |input, draft| {
         let Some(event) = json::parse(input) else { return false };
-        let room = server.add_room("!1", true, std::slice::from_ref(&event), draft).unwrap();
-        server.add_event(&room, &event, draft);
+        let mut room = server.add_room("!1", true, std::slice::from_ref(&event), draft).unwrap();
+        server.add_event(&mut room, &event, draft);
+        room.finish(draft);
         for (_, entry) in &draft.entries {
             let DraftEntry::Message(message) = entry else { continue };
             for url in message.files.iter().filter_map(|file| file.url.as_deref()) {

@@ -35,6 +35,12 @@ pub(crate) struct MatrixRoom {
     name: String,
     /// The names of its present and former members.
     names: HashMap<String, String>,
+    /// At this point of the timeline, the room hides its messages from those who join later.
+    is_hiding: bool,
+    /// All messages that it has hidden so far are older than this. 0 without any.
+    hidden_until_ms: u64,
+    /// That time at the last join of each member.
+    missed_until_ms: HashMap<String, u64>,
 }
 
 /// An address of the homeserver. Each part of the path is escaped.
@@ -86,7 +92,7 @@ impl MatrixServer {
     }
 
     /// Adds a room by its state events. Returns none for a space, which has rooms instead of messages.
-    /// It `is_listed` if the directory of the server has it.
+    /// It `is_listed` if the directory of the server has it. Its events and [`MatrixRoom::finish`] must follow.
     pub(crate) fn add_room(&self, id: &str, is_listed: bool, state: &[Value], draft: &mut Draft) -> Option<MatrixRoom> {
         let members: Vec<&Value> = state.iter().filter(|event| event["type"] == "m.room.member").collect();
         let named =
@@ -97,6 +103,9 @@ impl MatrixServer {
             id: id.to_owned(),
             name: name.unwrap_or_default().to_owned(),
             names: members.iter().map(named).collect(),
+            is_hiding: false,
+            hidden_until_ms: 0,
+            missed_until_ms: HashMap::new(),
         };
         if setting(state, "m.room.create")["type"] == "m.space" {
             draft.omit(Omitted::UnsupportedChat, &format!("{} (space)", room.name));
@@ -118,7 +127,7 @@ impl MatrixServer {
         Some(room)
     }
 
-    pub(crate) fn add_event(&self, room: &MatrixRoom, event: &Value, draft: &mut Draft) {
+    pub(crate) fn add_event(&self, room: &mut MatrixRoom, event: &Value, draft: &mut Draft) {
         let kind = event["type"].text();
         let unsigned = &event["unsigned"];
         let is_removed =
@@ -138,6 +147,9 @@ impl MatrixServer {
             _ if is_written || kind == "m.reaction" => {
                 if self.add_written(room, event, draft).is_none() {
                     draft.omit(Omitted::UnreadableRecord, &room.name);
+                }
+                if is_written && room.is_hiding {
+                    room.hidden_until_ms = draft.audience(&room.id).end_ms;
                 }
             }
             _ => draft.omit(Omitted::UnsupportedMessage, &format!("{kind} in {}", room.name)),
@@ -202,21 +214,38 @@ impl MatrixServer {
 
 impl MatrixRoom {
     /// Takes from a state event of the timeline who could read the messages so far.
-    fn follow_history(&self, event: &Value, draft: &mut Draft) {
+    fn follow_history(&mut self, event: &Value, draft: &mut Draft) {
         let end_ms = draft.audience(&self.id).end_ms;
-        let Some(group) = draft.group_mut(&self.id) else { return };
+        let user = event["state_key"].text();
+        let before = &event["unsigned"]["prev_content"];
         // A new name or picture is also an event with the membership `join`.
         let joins = event["type"] == "m.room.member"
             && event["content"]["membership"] == "join"
-            && event["unsigned"]["prev_content"]["membership"] != "join";
-        if let Some(time_ms) = group.reads_from_ms.get_mut(event["state_key"].text()).filter(|_| joins) {
-            *time_ms = end_ms;
+            && before["membership"] != "join";
+        if joins && let Some(group) = draft.group_mut(&self.id) {
+            group.reads_from_ms.insert(user.to_owned(), end_ms);
+            self.missed_until_ms.insert(user.to_owned(), self.hidden_until_ms);
         }
-        if group.line.history.is_none()
-            && event["type"] == "m.room.history_visibility"
-            && hides_history(&event["content"])
-        {
-            draft.omissions.add_once(Omitted::EarlierHistory, &self.name);
+        if event["type"] == "m.room.history_visibility" && user.is_empty() {
+            // A timeline whose beginning was purged may lack the event that began the hiding.
+            if hides_history(before) && !self.is_hiding {
+                self.hidden_until_ms = end_ms;
+                self.missed_until_ms.clear();
+            }
+            self.is_hiding = hides_history(&event["content"]);
+        }
+    }
+
+    /// Ends the timeline. A room that has opened its history still hides the messages from before that, so its members
+    /// read only behind the last one that they have missed.
+    pub(crate) fn finish(self, draft: &mut Draft) {
+        let Some(group) = draft.group_mut(&self.id).filter(|group| group.line.history.is_none()) else { return };
+        for (user, time_ms) in &mut group.reads_from_ms {
+            *time_ms = self.missed_until_ms.get(user).copied().unwrap_or(self.hidden_until_ms.min(*time_ms));
+        }
+        if self.hidden_until_ms > 0 {
+            group.line.history = Some(Visibility::SinceJoin);
+            draft.omit(Omitted::EarlierHistory, &self.name);
         }
     }
 
@@ -323,7 +352,7 @@ fn add_group(room: &MatrixRoom, is_listed: bool, state: &[Value], members: &[&Va
         group.banned = banned_users;
         group.muted = muted_users;
         // This holds unless the timeline shows when the member joined.
-        for event in members.iter().filter(|_| hides_history(visibility)) {
+        for event in members {
             let time_ms = event["origin_server_ts"].number().unwrap_or(u64::MAX);
             group.reads_from_ms.insert(event["state_key"].text().to_owned(), time_ms);
         }

@@ -95,7 +95,7 @@ impl Omitted {
                 "Users that the export does not list. Their messages are kept, with deactivated accounts"
             }
             Self::EarlierHistory => {
-                "Groups that once hid earlier messages from new members. After the import, members read all of them"
+                "Groups that once hid earlier messages from new members. Here they go on hiding them"
             }
             Self::AnonymousReaction => "Reactions whose users the export does not name",
             Self::CustomEmoji => "Reactions with custom emoji. They show the name of the emoji, if it has one",
