@@ -62,9 +62,11 @@ impl Omitted {
             Self::NoReader => "Groups whose history nobody could read",
             Self::OwnMessagesOnly => "Groups in which only the exporting account writes. Export each from its own menu",
             Self::TypedLine => "Lines that look like messages, and stay in the one above. If they are: --trust-lines",
-            Self::DisorderedLine => "Messages that go back in time. If one was pasted, put a blank before its line",
+            Self::DisorderedLine => {
+                "Messages that go back in time, and make no member. If one was pasted, put a blank before its line"
+            }
             Self::DoubtfulNotice => "Texts that are left out as the app's own. If people wrote them: --trust-lines",
-            Self::UnknownNotice => "Notices about two people that are not understood. Check the members of the group",
+            Self::UnknownNotice => "Notices about two people that are not understood. Each may have joined or left",
             Self::Namesakes => "People with one name, who stay apart. If they are one: --same-person",
             Self::SharedName => "Names that may be those of several people, who become one. Rename them in the file",
             Self::UnknownYou => "Notices about the phone's user, whose name is not known. Give it with --me",

@@ -6,7 +6,7 @@ use chat::group::{GroupKind, Role, Visibility};
 use node_interchange::{GroupLine, UserLine};
 
 use super::WhatsappChoices;
-use super::notices::{GroupNotice, NoticeAct, YOU, names_two};
+use super::notices::{GroupNotice, NoticeAct, YOU, names_in, names_two};
 use super::phrases::{is_call, is_same_name, spelled, tidy};
 use crate::import::convert::core::draft::{Draft, rights};
 use crate::import::convert::core::lines::short_id;
@@ -24,37 +24,53 @@ enum LastSign {
 /// Names are [`spelled`].
 pub(super) struct ChatMembers<'a> {
     pub(super) chat: &'a str,
+    /// The converter knows the chat's language, so most notices that it does not understand are not about members.
+    pub(super) knows_language: bool,
     choices: &'a WhatsappChoices,
     /// The phone's user, as the chat spells the name.
     me: Option<String>,
     authors: BTreeSet<String>,
     /// The authors, and those whom the notices so far have named.
     known: BTreeSet<String>,
+    /// The authors who are no contacts, without their tildes. A notice may spell them so.
+    strangers: BTreeSet<String>,
     signs: BTreeMap<String, LastSign>,
+    /// Those who may have left by a notice that is not understood, with the end of the messages before it.
+    doubted_ms: BTreeMap<String, u64>,
     /// For each new number under which a person has never written, the name of that person.
     new_numbers: BTreeMap<String, String>,
     /// For those who joined later, the time from which they read.
     reads_from_ms: BTreeMap<String, u64>,
     /// That time of the last one.
     last_join_ms: u64,
-    /// That time of the last one who joined under a number or an own name, and who has not written under it.
+    /// That time of the last one who joined under a number or an own name, and who has not written under it, or
+    /// of the last notice that is not understood.
     unmatched_join_ms: Option<u64>,
     creator: Option<String>,
     has_message: bool,
 }
 
 impl<'a> ChatMembers<'a> {
-    pub(super) fn new(chat: &'a str, authors: BTreeSet<String>, choices: &'a WhatsappChoices) -> Self {
+    pub(super) fn new(
+        chat: &'a str,
+        authors: BTreeSet<String>,
+        knows_language: bool,
+        choices: &'a WhatsappChoices,
+    ) -> Self {
         let author = |me: &str| authors.iter().find(|author| is_same_name(author, me)).cloned();
         let me = choices.me.as_deref().map(|me| author(me).unwrap_or_else(|| spelled(me)));
         let known = authors.clone();
+        let strangers = authors.iter().filter_map(|name| name.strip_prefix('~')).map(str::to_owned).collect();
         Self {
             chat,
+            knows_language,
             choices,
             me,
             authors,
             known,
+            strangers,
             signs: BTreeMap::new(),
+            doubted_ms: BTreeMap::new(),
             new_numbers: BTreeMap::new(),
             reads_from_ms: BTreeMap::new(),
             last_join_ms: 0,
@@ -82,11 +98,11 @@ impl<'a> ChatMembers<'a> {
         id
     }
 
-    /// Returns the author's id at the source. A message that `is_late` may be a quotation, and brings back nobody who has left.
+    /// Returns the author's id at the source. A message that `is_late` may be a quotation, and makes nobody a member.
     pub(super) fn take_author(&mut self, name: &str, is_late: bool, draft: &mut Draft) -> String {
         let name = self.joined(name);
         let id = self.add_user(&name, draft);
-        if !is_late || self.signs.get(&name) != Some(&LastSign::Left) {
+        if !is_late || self.choices.trusts(self.chat) && !self.signs.contains_key(&name) {
             self.take_part(name, draft);
         }
         self.has_message = true;
@@ -95,6 +111,7 @@ impl<'a> ChatMembers<'a> {
 
     /// Somebody who had left has come back by a notice that was not understood.
     fn take_part(&mut self, name: String, draft: &mut Draft) {
+        self.doubted_ms.remove(&name);
         match (self.signs.insert(name.clone(), LastSign::TookPart), self.unmatched_join_ms) {
             (Some(LastSign::Left), _) => self.hide_earlier(name, draft),
             // This may be that person under another name, and a doubt opens nothing.
@@ -125,6 +142,25 @@ impl<'a> ChatMembers<'a> {
     /// True for a notice that was not understood, and may be about members.
     pub(super) fn is_doubtful(&self, notice: &str) -> bool {
         names_two(notice, &self.known)
+    }
+
+    /// Anybody may have joined by a notice that is not understood, and those whom it names may have left.
+    pub(super) fn take_unknown_notice(&mut self, text: &str, draft: &mut Draft) {
+        let end_ms = draft.audience(self.chat).end_ms;
+        self.last_join_ms = end_ms;
+        self.unmatched_join_ms = Some(end_ms);
+        let strangers = names_in(text, &self.strangers).into_iter().map(|name| format!("~{name}"));
+        for name in names_in(text, &self.known).into_iter().chain(strangers) {
+            // Notices call the phone's user "you", and the export has only what that one could read.
+            if self.me.as_ref() == Some(&name) {
+                continue;
+            }
+            let name = self.joined(&name);
+            // Somebody who may have left before the last messages may be coming back.
+            if *self.doubted_ms.entry(name.clone()).or_insert(end_ms) < end_ms {
+                self.hide_earlier(name, draft);
+            }
+        }
     }
 
     /// Each number under which a person has written has an account. Only that of the newest one stays a member.
@@ -169,6 +205,7 @@ impl<'a> ChatMembers<'a> {
                 continue;
             };
             let name = self.meant(name, act, draft);
+            self.doubted_ms.remove(&name);
             let sign = if act == NoticeAct::Leaves { LastSign::Left } else { LastSign::Joined };
             if self.signs.insert(name.clone(), sign) == Some(LastSign::Joined) && act == NoticeAct::Joins {
                 draft.omit(Omitted::SharedName, &format!("{chat}: {name}"));
@@ -211,13 +248,19 @@ impl<'a> ChatMembers<'a> {
         let mut late = BTreeMap::new();
         for (name, _) in self.signs.iter().filter(|(_, sign)| **sign != LastSign::Left) {
             let is_creator = self.creator.as_ref() == Some(name);
-            if is_creator || self.choices.silent_members || authors.contains(name) {
+            if self.doubted_ms.contains_key(name) {
+                draft.omit(Omitted::ChangedRight, &format!("{chat}: {name} may have left, and is no member"));
+            } else if is_creator || self.choices.silent_members || authors.contains(name) {
                 let id = self.add_user(name, draft);
                 late.extend(self.reads_from_ms.get(name).map(|time_ms| (id.clone(), *time_ms)));
                 members.insert(id, if is_creator { Role::Owner } else { Role::Member });
             } else {
                 draft.omit(Omitted::SilentMember, &format!("{chat}: {name}"));
             }
+        }
+        if !self.knows_language && self.last_join_ms > 0 {
+            let why = "its notices are not understood, so members may read less. Export it in English";
+            draft.omit(Omitted::ChangedRight, &format!("{chat}: {why}"));
         }
         // No erasure changes the name of a group, so it must not be that of a person.
         let name = if authors.iter().any(|name| tidy(name) == chat) { String::new() } else { chat.to_owned() };

@@ -22,7 +22,8 @@ use self::members::ChatMembers;
 pub(crate) use self::members::report_namesakes;
 use self::notices::{GroupNotice, NoticeAct};
 use self::phrases::{
-    APP_MARK, ATTACHED, EDITED, NO_MEDIA, TITLES, is_among, is_deleted, is_same_name, is_timer_notice, tidy,
+    APP_MARK, ATTACHED, EDITED, NO_MEDIA, TITLES, has_known_words, is_among, is_deleted, is_same_name, is_timer_notice,
+    tidy,
 };
 use self::records::{ChatTranscript, PASTED_LINES, WhatsappRecord};
 pub(crate) use self::records::{DateProblem, read_chat};
@@ -54,6 +55,12 @@ pub(crate) struct WhatsappChoices {
     /// Also make members of those who have joined a group and never written in it
     #[arg(long)]
     pub(crate) silent_members: bool,
+}
+
+impl WhatsappChoices {
+    fn trusts(&self, chat: &str) -> bool {
+        self.trust_lines.iter().any(|trusted| is_same_name(trusted, chat))
+    }
 }
 
 pub(crate) struct WhatsappChat<'a> {
@@ -89,11 +96,15 @@ impl WhatsappChat<'_> {
             return Ok(Vec::new());
         }
         transcript.find_titles(&name);
-        let is_trusted = self.choices.trust_lines.iter().any(|chat| is_same_name(chat, &name));
+        let is_trusted = self.choices.trusts(&name);
         if !is_trusted {
             transcript.sift_by_form();
         }
         let order = transcript.date_order(self.choices.date_order)?;
+        if transcript.records.iter().all(|record| record.times(order, self.time_zone).is_none()) {
+            draft.omit(Omitted::UnsupportedChat, &format!("{}: its dates cannot be read", self.path));
+            return Ok(Vec::new());
+        }
         let authors = transcript.authors();
         // Sifting needs these names, and changes who is known. So `ChatMembers` reads the remaining notices again.
         let notices =
@@ -109,8 +120,9 @@ impl WhatsappChat<'_> {
             }
         }
         transcript.typed.iter().for_each(|line| draft.omit(Omitted::TypedLine, &format!("{name}: {line}")));
-        let mut members = ChatMembers::new(&name, transcript.authors(), self.choices);
-        let sent = self.add_records(&transcript.records, (order, is_trusted), &mut members, draft);
+        let knows_language = is_group || transcript.records.iter().any(|it| it.written().is_err_and(has_known_words));
+        let mut members = ChatMembers::new(&name, transcript.authors(), knows_language, self.choices);
+        let sent = self.add_records(&transcript.records, order, &mut members, draft);
         members.add_chat(is_group, draft);
         Ok(sent)
     }
@@ -118,7 +130,7 @@ impl WhatsappChat<'_> {
     fn add_records(
         &self,
         records: &[WhatsappRecord<'_>],
-        (order, is_trusted): (DateOrder, bool),
+        order: DateOrder,
         members: &mut ChatMembers<'_>,
         draft: &mut Draft,
     ) -> Vec<String> {
@@ -141,13 +153,16 @@ impl WhatsappChat<'_> {
                 Err(notice) if members.take_notice(notice, draft) => continue,
                 // The app has no other sign for its words than a character that people can paste, too.
                 Err(notice) => match record.named().filter(|(name, text)| members.may_have_typed(name, text)) {
-                    Some(written) if is_trusted => written,
+                    Some(written) if self.choices.trusts(chat) => written,
                     typed => {
                         let why = match typed {
                             Some(_) => Omitted::DoubtfulNotice,
                             None if members.is_doubtful(notice) => Omitted::UnknownNotice,
                             None => Omitted::SystemMessage,
                         };
+                        if why == Omitted::UnknownNotice || !members.knows_language {
+                            members.take_unknown_notice(notice, draft);
+                        }
                         draft.omit(why, &format!("{chat}: {}", tidy(notice)));
                         continue;
                     }

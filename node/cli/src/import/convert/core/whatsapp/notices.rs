@@ -96,6 +96,21 @@ pub(super) fn names_two(text: &str, known: &BTreeSet<String>) -> bool {
     named.len() > 1
 }
 
+/// The `known` names in a notice of any language. Some put a name in quotes, or no blank beside it.
+pub(super) fn names_in(text: &str, known: &BTreeSet<String>) -> BTreeSet<String> {
+    let is_in_word = |c: char| c.is_ascii_alphanumeric();
+    let text = spelled(&text[..text.floor_char_boundary(64 * limits::NAME_BYTES)]);
+    let mut rest = text.as_str();
+    let mut named = BTreeSet::new();
+    while let Some(first) = rest.chars().next() {
+        let name = known_start(rest, known, |after| !after.starts_with(is_in_word));
+        named.extend(name.map(|end| rest[..end].to_owned()));
+        let word = rest.len() - rest.trim_start_matches(is_in_word).len();
+        rest = &rest[name.unwrap_or(word.max(first.len_utf8()))..];
+    }
+    named
+}
+
 /// The length of the longest known name with which the text begins.
 fn known_start(text: &str, known: &BTreeSet<String>, may_follow: impl Fn(&str) -> bool) -> Option<usize> {
     let ends = (1..=text.len().min(limits::NAME_BYTES)).rev().filter(|end| text.is_char_boundary(*end));

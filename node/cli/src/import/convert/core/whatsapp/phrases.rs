@@ -25,6 +25,14 @@ const CALLS: &str = "voice call|video call|missed voice call|missed video call|m
 const TIMER: &str = "updated the message timer. New messages|turned on disappearing messages. New messages|\
     turned off disappearing messages. Tap to|use a default timer for disappearing messages in new chats.|\
     uses a default timer for disappearing messages in new chats.";
+/// Words that show an English or a German phone, also in a chat that nobody has joined or left.
+const KNOWN_WORDS: [&str; 4] = ["end-to-end encrypt", " changed ", " added ", "Ende-zu-Ende"];
+
+/// The subjects that a notice quotes do not count.
+pub(super) fn has_known_words(notice: &str) -> bool {
+    let own_words = notice.split(QUOTES).next().unwrap_or_default();
+    KNOWN_WORDS.into_iter().any(|words| own_words.contains(words))
+}
 
 pub(super) fn is_among(phrases: &str, text: &str) -> bool {
     let text = text.trim_matches(|c: char| is_direction(c) || c == '.' || c.is_whitespace()).to_lowercase();

@@ -204,6 +204,8 @@ fn what_is_quoted_adds_no_reader_and_a_late_notice_counts() {
         ("Ben", "09:00 - Ben: a|09:10 - Zoe: look|09:09 - Kim: b|09:09 - Kim: c|09:11 - Ben: d", "Ben Zoe"),
         ("Team", "09:00 - Ben: a|10:30 - Zoe: look|09:01 - Kim: b|10:31 - Ben: c", "Ben Zoe"),
         ("Team", "09:00 - Ben: a|09:02 - Zoe removed Ben|10:01 - Zoe: he wrote|09:00 - Ben: a|09:01 - Ben: b", "Zoe"),
+        ("Team", "09:00 - Ben: a|09:10 - Zoe: look|09:09 - Kim: b|09:11 - Ben: c", "Ben Zoe"),
+        ("Team", "09:00 - Ben: a|09:10 - Zoe: b|09:09 - Kim: c|09:11 - Kim: d", "Ben Kim Zoe"),
         ("Team", "09:00 - Zoe: a|09:00 - Cem: b|15:00 - Zoe: c|11:00 - Cem left", "Zoe"),
         ("Team", "09:00 - 3P3 Sam: a|09:01 - Zoe: b|09:02 - 3P3 Sam left", "Zoe"),
         ("Team", "09:00 - Zoe: a|09:01 - Zoe added this group to the community: Foo", "Zoe"),
@@ -254,7 +256,11 @@ fn a_new_number_takes_the_place_of_the_old_one_and_an_unknown_notice_is_a_doubt(
         ("+49 01 changed to +49 02|+49 02 changed to +49 03|Zoe removed +49 03", "Zoe", 0),
         ("+49 01 changed to +49 02|+49 02: c", "+49 02, Zoe", 0),
         ("+49 01 changed to +49 02", "+49 01, Zoe", 0),
-        ("Zoe poisti henkilön +49 01", "+49 01, Zoe", 1),
+        ("Zoe poisti henkilön +49 01|Zoe: c", "Zoe", 1),
+        ("Zoe added Cy|Zoe threw out +49 01|Zoe: c", "Zoe", 1),
+        ("+49 01님이 나갔습니다", "Zoe", 0),
+        ("~Cy: c|Cy poistui", "+49 01, Zoe", 0),
+        ("+49 01 vaihtoi kuvakkeen|+49 01: c", "+49 01, Zoe", 0),
         ("Zoe changed the subject to “+49 01”", "+49 01, Zoe", 0),
     ] {
         let lines = ["Zoe: a", "+49 01: b"].into_iter().chain(lines.split('|'));
@@ -315,6 +321,12 @@ fn dates_keep_the_order_of_the_file_and_contradict_a_wrong_option() {
     };
     let minutes: BTreeMap<_, _> = draft.entries.iter().filter_map(time).collect();
     assert_eq!(minutes["Ben"], minutes["Zoe"] + 15);
+}
+
+#[test]
+fn a_file_without_a_readable_date_is_no_chat() {
+    let draft = convert(&[("Team", "[06/2018/13, 21:25:15] Zoe: a")], &WhatsappChoices::default()).unwrap();
+    assert_eq!((draft.chats.len(), draft.omissions.count(Omitted::UnsupportedChat)), (0, 1));
 }
 
 #[test]
