@@ -340,6 +340,12 @@ pub enum UserCommand {
         address: SealedText,
         hash: [u8; 8],
     },
+    /// Feature level 9: the first password of an account that its owner claims. Rejected with `AccountExists` if the
+    /// account has another one.
+    #[cfg(feature = "latest")]
+    ClaimAccount {
+        password: SealedText,
+    },
 }
 
 /// Changes of a user's marks on a conversation. Fields that are none stay unchanged.
@@ -473,6 +479,8 @@ impl Command {
                 UserCommand::IndexPush { addresses, .. } => IDS + 16 * addresses.len(),
                 #[cfg(feature = "latest")]
                 UserCommand::IndexAddress { address, .. } => address.len() + 8,
+                #[cfg(feature = "latest")]
+                UserCommand::ClaimAccount { password } => password.len(),
                 #[cfg(feature = "latest")]
                 UserCommand::CreateAccountWith { password, details } => {
                     let name = details.profile.as_ref().map(|profile| &profile.name);

@@ -155,6 +155,9 @@ pub const LISTS_HAVE_SLACK: u16 = 9;
 /// From this level on, accounts are found by a hash of their mail address.
 pub const ADDRESS_INDEX: u16 = 9;
 
+/// From this level on, people claim the accounts that an import has made for them.
+pub const ACCOUNT_CLAIMS: u16 = 9;
+
 /// From this level on, an import can hide earlier messages from a member who joined later.
 pub const LATE_MEMBERS: u16 = 9;
 
@@ -263,6 +266,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
         level: 9,
         description: "invitations and incoming webhooks end with the staff account that made them; \
                  imported members read only from when they joined, if their group hides earlier messages; \
+                 imported people claim their accounts with an invitation; \
                  an invite stays ended when its maker gets the right back; \
                  groups know who let a member in, so that what an intruder granted is taken back; \
                  only a colleague inherits the group of an erased owner; newcomers wait for a quarantined group; \
@@ -478,6 +482,8 @@ pub fn required_level(command: &Command) -> u16 {
             UserCommand::IndexPush { .. } => PUSH_OWNERS,
             #[cfg(feature = "latest")]
             UserCommand::IndexAddress { .. } => ADDRESS_INDEX,
+            #[cfg(feature = "latest")]
+            UserCommand::ClaimAccount { .. } => ACCOUNT_CLAIMS,
         },
         Command::Conversation { command, .. } => required_level_in_conversation(command),
         Command::FromBackend { command, .. } => required_level_in_conversation(command).max(6),

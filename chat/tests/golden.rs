@@ -1997,6 +1997,16 @@ fn the_index_of_addresses() {
 }
 
 #[test]
+fn claimed_accounts() {
+    let mut claimed = chat::state::record::ClaimedAccount::default();
+    claimed.claimed_ms = TIME_MS;
+    state("claimed_account", claimed);
+    let command = UserCommand::ClaimAccount { password: SealedText::new("hash") };
+    let commands = vec![Command::User { app: app(), user: user("ann"), command }];
+    golden(Kind::Entry, "entry_claim_account", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
 fn teams_and_marketplaces() {
     use chat::app::AppChange;
     use chat::event::ReportedMessage;

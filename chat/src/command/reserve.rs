@@ -39,9 +39,10 @@ fn of_user(command: &UserCommand) -> bool {
         UserCommand::RevokeLogins { .. } | UserCommand::SetPassword { .. } | UserCommand::Erase { .. } => true,
         UserCommand::SetActive { active } => !active,
         #[cfg(feature = "latest")]
-        UserCommand::IndexPush { .. } | UserCommand::CreateAccountWith { .. } | UserCommand::IndexAddress { .. } => {
-            false
-        }
+        UserCommand::IndexPush { .. }
+        | UserCommand::CreateAccountWith { .. }
+        | UserCommand::IndexAddress { .. }
+        | UserCommand::ClaimAccount { .. } => false,
         UserCommand::SetPush { target, .. } => target.is_none(),
         UserCommand::SetMailAddress { address } => address.is_none(),
         UserCommand::Login { command } => of_login(command),

@@ -67,8 +67,9 @@ pub(crate) use ledger::{
 pub(crate) use list::{crowded_list, crowded_lists, unlisted};
 pub(crate) use login::{
     address_hash, address_holder, address_holders, app_address_index, app_directory, app_ids, app_logins,
-    app_mail_addresses, app_receipts, app_spellings, asked_login, asked_logins, device_place, first_password,
-    kept_login, kept_logins, logged_out_device, logged_out_devices, read_privacy, reset_links, spelling,
+    app_mail_addresses, app_receipts, app_spellings, asked_login, asked_logins, claimed_account, claimed_accounts,
+    device_place, first_password, kept_login, kept_logins, logged_out_device, logged_out_devices, read_privacy,
+    reset_links, spelling,
 };
 pub(crate) use notice::{draft_part, drafts, mail_address, mail_addresses, mailed, notice, notice_count, notices};
 pub(crate) use poll::{ballot, ballots, parse_poll, poll, poll_due, polls, polls_due};

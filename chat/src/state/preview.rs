@@ -42,9 +42,10 @@ pub fn may_end_consent(command: &UserCommand) -> bool {
         | UserCommand::Arrange { .. }
         | UserCommand::SetPicture { .. } => false,
         #[cfg(feature = "latest")]
-        UserCommand::IndexPush { .. } | UserCommand::CreateAccountWith { .. } | UserCommand::IndexAddress { .. } => {
-            false
-        }
+        UserCommand::IndexPush { .. }
+        | UserCommand::CreateAccountWith { .. }
+        | UserCommand::IndexAddress { .. }
+        | UserCommand::ClaimAccount { .. } => false,
     }
 }
 

@@ -69,8 +69,8 @@ pub use list::{
 pub use live::{is_live_writer, live_room, member_or_newcomer, watched_room};
 pub use load::Page;
 pub use login::{
-    address_holders, asked_logins, device_place, first_password, has_address_index, is_address_indexed, is_logged_out,
-    kept_login, logged_out_devices, read_privacy, spelled_account,
+    address_holders, asked_logins, claimed_accounts, device_place, first_password, has_address_index,
+    is_address_indexed, is_logged_out, is_unused, kept_login, logged_out_devices, read_privacy, spelled_account,
 };
 pub use messages::{
     Located, annotation, annotations, count_messages_from, floor, last_message, locate, oldest_seq, pins,

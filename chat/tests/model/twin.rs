@@ -438,6 +438,7 @@ impl Twin {
                 | UserCommand::SetPush { .. }
                 | UserCommand::IndexPush { .. }
                 | UserCommand::IndexAddress { .. }
+                | UserCommand::ClaimAccount { .. }
                 | UserCommand::CreateAccountWith { .. }
                 | UserCommand::Later { .. }
                 | UserCommand::Mailed { .. }

@@ -145,6 +145,8 @@ pub(crate) fn apply_local_command<V: View>(
                 command: LoginCommand::ChangePassword { .. } | LoginCommand::SetFirstPassword { .. }
             }
     );
+    #[cfg(feature = "latest")]
+    let sets_password = sets_password || matches!(command, UserCommand::ClaimAccount { .. });
     let may_be_owned = sets_password
         || matches!(
             command,

@@ -10,6 +10,14 @@ pub(crate) fn first_password(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::FirstPassword, &[], user.as_str().as_bytes())
 }
 
+pub(crate) fn claimed_accounts(app: &AppId) -> Bytes {
+    of_app(app, Space::ClaimedAccount, &[], b"")
+}
+
+pub(crate) fn claimed_account(app: &AppId, user: &UserId) -> Bytes {
+    of_app(app, Space::ClaimedAccount, &[], user.as_str().as_bytes())
+}
+
 pub(crate) fn reset_links(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::ResetLinks, &[], user.as_str().as_bytes())
 }

@@ -210,6 +210,7 @@ pub(crate) enum Space {
     ItemsInUse = 78,
     ReportedMessage = 79,
     AppPeople = 86,
+    ClaimedAccount = 87,
 }
 
 /// Passes the bytes of a key to `write`, in pieces. The pieces of `last` form one part.

@@ -2,15 +2,15 @@
 
 use uuid::Uuid;
 
-use super::load::{last_part, load};
+use super::load::{Page, last_part, load, page_by_user};
 use crate::ids::{AppId, DeviceId, UserId};
 use crate::limits;
 use crate::login::KeptLogin;
 use crate::sealed::SealedText;
 use crate::state::key;
 use crate::state::record::{
-    Account, AddressHolder, AppAddressIndex, AskedLogin, DevicePlace, FirstPassword, LoggedOutDevice, ReadPrivacy,
-    Record, Spelling,
+    Account, AddressHolder, AppAddressIndex, AskedLogin, ClaimedAccount, DevicePlace, FirstPassword, LoggedOutDevice,
+    ReadPrivacy, Record, Spelling,
 };
 use crate::state::view::View;
 use crate::wire::ReadAudience;
@@ -18,6 +18,23 @@ use crate::wire::ReadAudience;
 /// The time until which the user has to replace the password. None if the password can stay.
 pub fn first_password<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Option<u64>, V::Error> {
     Ok(load::<V, FirstPassword>(view, &key::first_password(app, user))?.map(|first| first.until_ms))
+}
+
+/// Returns true if nobody has logged in to the account yet.
+pub fn is_unused<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<bool, V::Error> {
+    // Both are asked for before either fails, so that one request fetches them from another node.
+    let last_seen = super::last_seen(view, app, user);
+    Ok(super::devices(view, app, user)?.is_empty() && last_seen?.is_none())
+}
+
+/// The users after `after` who have claimed their accounts, in byte order of their ids.
+pub fn claimed_accounts<V: View>(
+    view: &V,
+    app: &AppId,
+    after: Option<&UserId>,
+    limit: usize,
+) -> Result<Page<(UserId, ClaimedAccount)>, V::Error> {
+    page_by_user(view, &key::claimed_accounts(app), after.map(|user| key::claimed_account(app, user)), limit)
 }
 
 /// The secret with which the device can log in.

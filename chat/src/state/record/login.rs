@@ -16,6 +16,14 @@ pub struct FirstPassword {
     pub until_ms: u64,
 }
 
+/// The user in the key has claimed the account. The list of invitations finds it by this record, which only repeats the
+/// usage record of the sign-up.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ClaimedAccount {
+    pub claimed_ms: u64,
+}
+
 /// The links for a forgotten password that were made in the day up to the newest one, the oldest first. Erasure removes
 /// them with the account, and a hold does not keep them from ending. They are credentials, so neither a user's copy nor
 /// an export has them. A backup has them, and a restored link still ends at its time.
@@ -89,6 +97,7 @@ pub struct ReadPrivacy {
 
 stored! {
     FirstPassword in FirstPassword: ACCOUNT { until_ms: G2 } => SECRETS;
+    ClaimedAccount in ClaimedAccount: ACCOUNT { claimed_ms: G2 } => USER_INDEX;
     ResetLinks in ResetLinks: ACCOUNT { links: G2 } => SECRETS;
     KeptLogin in KeptLogin: DEVICE { hash: G1, until_ms: G2 } => SECRETS.erased(ByUserPrefix);
     LoggedOutDevice in LoggedOutDevice: DEVICE { since_ms: G2 } => DEVICES;

@@ -36,6 +36,8 @@ pub(crate) fn apply<V: View>(
             create_with(work, app, user, password.as_ref(), details)
         }
         UserCommand::SetPassword { password } => set_password(work, app, user, password.as_ref()),
+        #[cfg(feature = "latest")]
+        UserCommand::ClaimAccount { password } => claim(work, app, user, password),
         UserCommand::SeeDevice { device, platform, name } => see_device(work, app, user, device, platform, name),
         UserCommand::RevokeLogins { which } => revoke(work, app, user, which),
         UserCommand::SeeUser { at_ms } => presence::see_user(work, app, user, *at_ms),
@@ -172,6 +174,24 @@ fn set_password<V: View>(
     login::password_was_set(work, app, user)?;
     work.queue_account_event(app, user, AccountEvent::PasswordChanged);
     Ok(done(false))
+}
+
+/// Of two claims at once, only the first sets its password.
+#[cfg(feature = "latest")]
+fn claim<V: View>(
+    work: &mut Overlay<'_, V>,
+    app: &AppId,
+    user: &UserId,
+    password: &SealedText,
+) -> ApplyResult<Outcome, V> {
+    let account: Account = work.load(&key::account(app, user))?.ok_or(ApplyError::Rejected(ErrorCode::UserNotFound))?;
+    if let Some(stored) = &account.password {
+        require(stored == password, ErrorCode::AccountExists)?;
+        return Ok(done(true));
+    }
+    let claimed = crate::state::record::ClaimedAccount { claimed_ms: work.time_ms };
+    work.store(key::claimed_account(app, user), &claimed);
+    set_password(work, app, user, Some(password))
 }
 
 fn set_mail_address<V: View>(
@@ -361,6 +381,26 @@ mod tests {
         assert_eq!(home.one(create(None)), rejected(ErrorCode::AccountExists));
         let account = query::account(&home.state, &app(), &user("alice")).unwrap().unwrap();
         assert_eq!((account.created_ms, account.password), (1_000, Some(SealedText::new("$argon2id$2"))));
+    }
+
+    #[test]
+    #[cfg(feature = "latest")]
+    fn only_the_first_claim_sets_its_password_and_an_erasure_forgets_it() {
+        use crate::erasure::ErasureStep;
+
+        let mut home = Shard::upgraded();
+        let claim = |hash: &str| alice(UserCommand::ClaimAccount { password: SealedText::new(hash) });
+        let claimed = |home: &Shard| query::claimed_accounts(&home.state, &app(), None, 9).unwrap().items.len();
+        assert_eq!(home.one(claim("first")), rejected(ErrorCode::UserNotFound));
+        home.one(create(None));
+        let outcomes = ["first", "second", "first"].map(|hash| home.one(claim(hash)));
+        assert_eq!(outcomes, [ok(0), rejected(ErrorCode::AccountExists), duplicate(0)]);
+        let account = query::account(&home.state, &app(), &user("alice")).unwrap().unwrap();
+        assert_eq!((account.password, claimed(&home)), (Some(SealedText::new("first")), 1));
+        for step in [ErasureStep::Again, ErasureStep::Part { conversations: 0, messages: 0 }, ErasureStep::Remove] {
+            home.one(alice(UserCommand::Erase { step }));
+        }
+        assert_eq!(claimed(&home), 0);
     }
 
     #[test]

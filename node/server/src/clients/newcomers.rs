@@ -21,9 +21,6 @@ use super::services::Services;
 use crate::messaging::conversation::{ActionFailure, RequestOrder, new_backend_session};
 use crate::messaging::router::ConversationRequest;
 
-/// The beginning of the ids that sign-up chooses.
-pub(super) const NEWCOMER_PREFIX: &str = "u-";
-
 /// `may_be_first`: the user has not used the device before.
 pub(super) async fn join_first_groups(
     services: &Services,
@@ -81,18 +78,16 @@ async fn first_groups(cluster: &Cluster, Identity { app, user }: &Identity) -> R
     }
     let read = |home: &ShardView| {
         let kind = query::account_kind(home, app, user);
-        let last_seen = query::last_seen(home, app, user);
-        Ok((query::devices(home, app, user)?.is_empty() && last_seen?.is_none()).then_some(kind?))
+        Ok(query::is_unused(home, app, user)?.then_some(kind?))
     };
     let Some(kind) = read_fresh(cluster, cluster.home_shard(app, user), read).await? else { return Ok(Vec::new()) };
     let invitations = read_fresh(cluster, ShardId::META, |meta| team::invitations(meta, app)).await?;
     let mark = newcomer_mark(user);
-    // An attempt with another invitation may have failed after it took a use. Its groups are not for this account.
-    // A claimed account keeps its kind. Only a link for any colleague does not let such a guest in.
-    let is_claimed = !user.as_str().starts_with(NEWCOMER_PREFIX);
+    // A guest may have taken a use of a link for any colleague: by a claim, or in an attempt that failed. Its groups are
+    // not for guests.
     let own = invitations.into_iter().map(|(_, invitation)| invitation).filter(|invitation| {
-        let is_meant = invitation.address.is_some() || is_claimed && invitation.is_limited;
-        invitation.taken.contains(&mark) && (is_meant || invitation.is_limited == (kind == AccountKind::Limited))
+        let is_for_colleagues = invitation.address.is_none() && !invitation.is_limited;
+        invitation.taken.contains(&mark) && !(is_for_colleagues && kind == AccountKind::Limited)
     });
     let welcome = settings.welcome_groups.into_iter().filter(|_| kind == AccountKind::Person);
     Ok(own.flat_map(|invitation| invitation.groups).chain(welcome).collect())

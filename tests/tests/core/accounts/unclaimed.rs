@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tests::cli::refused;
+use tests::cli::{done, refused};
 use tests::http::HttpBackend;
 use tests::logins::{ask, login, password};
 use tests::scim::{hire, scim_key};
@@ -70,6 +70,9 @@ async fn an_imported_account_is_claimed_once_and_keeps_its_id_its_history_and_it
 
     // A guest joins the groups that were named for her address.
     let own = staff(&stage, "invitation add --mail u-hana@acme.example --group Sales").await?;
+    let list = staff(&stage, "invitation list").await?;
+    let mut open = list["invitations"].as_array().context("invitations")?.iter();
+    ensure!(open.any(|one| one["invitation"] == own["invitation"] && one["limited"] == true), "{list}");
     sign_up(&visitor, &mail, Some(&secret_in(text(&own["link"])?)?), &address("u-hana")).await?;
     assert_eq!(groups_after_login(&stage, &backend, &address("u-hana")).await?, ["Sales"]);
 
@@ -133,5 +136,8 @@ async fn no_account_with_another_way_in_or_a_doubtful_address_is_claimed() -> Re
     let with_password = accounts["users"].as_array().context("users")?.iter().filter(|it| it["has_password"] == true);
     assert_eq!(with_password.map(|account| &account["user"]).collect::<Vec<_>>(), ["password"]);
     assert_eq!(staff(&stage, "invitation add --mail free@acme.example").await?["claims"], "free");
+    // In a named domain, the directory is the way in.
+    done(&["identity", "domains", "acme", "acme.example", "--config", &config]).await?;
+    refused(&["invitation", "add", "--mail", &address("free"), "--config", &config], 5, "add that account").await?;
     Ok(())
 }

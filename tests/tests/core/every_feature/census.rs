@@ -20,6 +20,7 @@ const OUT_OF_REACH: &[(&str, &str)] = &[
     ("ItemsInUse", "it takes a user with 10,000 items, which the journey `full_limits` has"),
     ("Turn", "it lives while a node restarts by itself to compact a database that is mostly dead"),
     ("WaitingNewcomer", "it takes a first login while a welcome group is quarantined, and names no user"),
+    ("ClaimedAccount", "it takes a sign-up with a mailed code, and the test of its command erases it"),
     ("FileFacts", "it lies beside each file of the fixture, and has no key in the state"),
     ("NamedBy", "it is a part of FileFacts"),
 ];

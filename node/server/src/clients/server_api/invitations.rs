@@ -16,7 +16,6 @@ use chat::team::{
 use chat::user::AccountKind;
 use chat::{limits, text};
 use cluster::ShardView;
-use node_base::apps::quota;
 use node_base::apps::secret::ApiSecret;
 use node_base::clock::{display_utc, unix_ms};
 use node_base::mail_address;
@@ -26,16 +25,16 @@ use tokio::time::timeout;
 use utoipa::ToSchema;
 
 use super::Done;
-use super::call::{ApiCall, read_all, storage_problem, view};
+use super::call::{ApiCall, read_all, view};
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use super::unclaimed::{self, AddressAccount};
-use crate::clients::newcomers::{NEWCOMER_PREFIX, first_missing_group};
+use crate::clients::newcomers::first_missing_group;
 use crate::people::access::makers::GrantMakers;
 use crate::people::notify::SendError;
 
-/// In apps up to this size, the list of invitations also names the imported accounts that were claimed.
-const READ_ACCOUNTS: u64 = 20_000;
+/// The beginning of the ids that sign-up chooses.
+pub(super) const NEWCOMER_PREFIX: &str = "u-";
 const DAY_MS: u64 = 24 * 3_600 * 1_000;
 const USUAL_LIFETIME_MS: u64 = 7 * DAY_MS;
 const LIFETIME_MS_MAX: u64 = 90 * DAY_MS;
@@ -222,12 +221,12 @@ pub(super) async fn add_invitation(
     invitation.name = new.name;
     invitation.hash = secret.hash();
     invitation.by = maker_of(&call);
-    invitation.is_limited = new.limited;
+    invitation.is_limited = is_guest;
     invitation.groups = new.groups;
     invitation.address = written.as_deref().map(|address| address_hash(&secret, address));
     invitation.expires_ms = expires_ms;
     invitation.uses = new.uses.unwrap_or(1);
-    call.write_audit_record("api.invitation.add", &format!("invitation={id} limited={}", new.limited)).await?;
+    call.write_audit_record("api.invitation.add", &format!("invitation={id} limited={is_guest}")).await?;
     call.change_team(TeamCommand::AddInvitation { id: id.clone(), invitation }).await.map_err(|code| match code {
         ErrorCode::LimitReached => ApiProblem::new(code, format!("an app may have {INVITATIONS} open invitations")),
         code => code.into(),
@@ -236,7 +235,9 @@ pub(super) async fn add_invitation(
     let mut mail_waits = None;
     if let Some(address) = address {
         let texts = vec![("link", link.clone()), ("until", display_utc(expires_ms))];
-        match call.services().notifier.mail_newcomer(&call.app, address, "invitation", texts, expires_ms).await {
+        let notifier = &call.services().notifier;
+        let sent = notifier.mail_newcomer(&call.app, address, Some(&id), "invitation", texts, expires_ms).await;
+        match sent {
             Ok(state) => mail_waits = state.reason_to_wait(),
             Err(SendError { reason, retry }) => {
                 call.change_team(TeamCommand::RevokeInvitation { id }).await?;
@@ -303,27 +304,30 @@ pub(crate) struct OpenInvitation {
     accounts: Option<Vec<UserId>>,
 }
 
-/// The accounts that sign-up has made, by their marks. An invitation keeps no ids, so that an erasure need not find it.
+/// The accounts that sign-up has made or opened, by their marks. An invitation keeps no ids, so that an erasure need not
+/// find it.
 async fn newcomers(call: &ApiCall) -> Result<BTreeMap<[u8; 16], UserId>, ApiProblem> {
-    let mut found = BTreeMap::new();
-    // Claimed accounts have other ids, and are only found where all accounts can be read.
-    let cluster = &call.services().cluster;
-    quota::load_remote_counts(cluster, &call.app).await;
-    let prefix =
-        if quota::users(cluster, &call.app).map_err(storage_problem)? > READ_ACCOUNTS { NEWCOMER_PREFIX } else { "" };
+    let mut found = Vec::new();
     for shard in call.data_shards() {
-        let mut after = UserId::new(prefix).ok();
-        loop {
+        let mut after = UserId::new(NEWCOMER_PREFIX).ok();
+        while after.as_ref().is_some_and(|user| user.as_str().starts_with(NEWCOMER_PREFIX)) {
             let page =
                 call.read(shard, |view| apps::accounts(view, &call.app, after.as_ref(), limits::LIST_PAGE)).await?;
-            after = page.items.last().map(|(user, _)| user.clone()).filter(|user| user.as_str().starts_with(prefix));
-            found.extend(page.items.into_iter().map(|(user, _)| (newcomer_mark(&user), user)));
-            if after.is_none() || !page.more {
+            after = page.items.last().filter(|_| page.more).map(|(user, _)| user.clone());
+            found.extend(page.items.into_iter().map(|(user, _)| user));
+        }
+        let mut after: Option<UserId> = None;
+        loop {
+            let read = |view: &ShardView| query::claimed_accounts(view, &call.app, after.as_ref(), limits::LIST_PAGE);
+            let page = call.read(shard, read).await?;
+            after = page.items.last().filter(|_| page.more).map(|(user, _)| user.clone());
+            found.extend(page.items.into_iter().map(|(user, _)| user));
+            if after.is_none() {
                 break;
             }
         }
     }
-    Ok(found)
+    Ok(found.into_iter().map(|user| (newcomer_mark(&user), user)).collect())
 }
 
 /// Lists the invitations that can still be used.

@@ -40,11 +40,10 @@ use storage::TextKind;
 use uuid::Uuid;
 
 use super::call::Api;
-use super::invitations::address_hash;
+use super::invitations::{NEWCOMER_PREFIX, address_hash};
 use super::sessionless::{self, attempt_error, login_error, plain_error, respond};
 use super::unclaimed::{self, AddressAccount};
 use crate::clients::credentials::{self, AttemptRefusal, StatelessChallenge};
-use crate::clients::newcomers::NEWCOMER_PREFIX;
 use crate::clients::services::Services;
 use crate::people::access::makers::GrantMakers;
 use crate::people::containment::in_force;
@@ -216,7 +215,7 @@ async fn mail_code(api: &Api, visitor: &Visitor, form: &SignUpForm) -> Result<Va
     code.insert(CODE_LETTERS / 2, '-');
     let until_ms = unix_ms() + 2 * CODE_PERIOD_MS;
     let sent =
-        services.notifier.mail_newcomer(&form.app, address, "sign_up_code", vec![("code", code)], until_ms).await;
+        services.notifier.mail_newcomer(&form.app, address, None, "sign_up_code", vec![("code", code)], until_ms).await;
     sent.map_err(|error| match error.retry {
         true => login_error((ErrorCode::Unavailable, "the mail could not be sent: try again later")),
         false => login_error((ErrorCode::InvalidField, "address: the mail server refuses it: check its spelling")),
@@ -299,24 +298,24 @@ async fn require_not_banned(services: &Services, app: &AppId, address: &str) -> 
 async fn make_account(services: &Services, visitor: &Visitor, form: &SignUpForm) -> Result<Value, WireError> {
     let right = admit(services, visitor, form, false).await?;
     let address = proved_address(services, &right, form)?;
-    if let Some(address) = &address {
-        match Box::pin(unclaimed::account_of(services, &form.app, address)).await.map_err(plain_error)? {
-            AddressAccount::None => {}
-            AddressAccount::Unclaimed(user, _) => {
-                if right.invitation.is_none() {
-                    Box::pin(require_not_banned(services, &form.app, address)).await?;
-                }
-                return Box::pin(claim(services, visitor, form, right, user)).await;
-            }
-            AddressAccount::Deactivated(_) => return Err(login_error((ErrorCode::AccountExists, IS_DEACTIVATED))),
-            AddressAccount::InUse(_) => return Err(login_error((ErrorCode::AccountExists, HAS_ACCOUNT))),
-        }
-    }
-    let (user, is_made) = choose_id(services, form, address.as_deref()).await?;
-    right.require_use(Some(&user))?;
+    let account = match &address {
+        Some(address) => Box::pin(unclaimed::account_of(services, &form.app, address)).await.map_err(plain_error)?,
+        None => AddressAccount::None,
+    };
+    let imported = match account {
+        AddressAccount::None => None,
+        AddressAccount::Unclaimed(user, _) => Some(user),
+        AddressAccount::Deactivated(_) => return Err(login_error((ErrorCode::AccountExists, IS_DEACTIVATED))),
+        AddressAccount::InUse(_) => return Err(login_error((ErrorCode::AccountExists, HAS_ACCOUNT))),
+    };
     if let Some(address) = address.as_deref().filter(|_| right.invitation.is_none()) {
         Box::pin(require_not_banned(services, &form.app, address)).await?;
     }
+    if let Some(user) = imported {
+        return Box::pin(claim(services, visitor, form, right, user)).await;
+    }
+    let (user, is_made) = choose_id(services, form, address.as_deref()).await?;
+    right.require_use(Some(&user))?;
     if is_made {
         return Ok(json!({ "user": user }));
     }
@@ -363,10 +362,13 @@ async fn claim(
     right.require_use(Some(&user))?;
     let identity = Identity { app: form.app.clone(), user };
     let password = credentials::seal_new_password(services, &identity, form.password.as_deref().unwrap_or_default());
-    let set = UserCommand::SetPassword { password: Some(password.await.map_err(login_error)?) };
+    let claim = UserCommand::ClaimAccount { password: password.await.map_err(login_error)? };
     use_right(services, visitor, right, &identity).await?;
-    propose_for(&services.cluster, &identity.app, &identity.user, set).await.map_err(plain_error)?;
-    Ok(json!({ "user": identity.user }))
+    match propose_for(&services.cluster, &identity.app, &identity.user, claim).await {
+        Ok(_) => Ok(json!({ "user": identity.user })),
+        Err(ErrorCode::AccountExists) => Err(login_error((ErrorCode::AccountExists, HAS_ACCOUNT))),
+        Err(code) => Err(plain_error(code)),
+    }
 }
 
 /// Takes a use of the invitation, and records the sign-up.

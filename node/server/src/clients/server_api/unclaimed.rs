@@ -2,6 +2,7 @@
 
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
+use chat::level;
 use chat::state::query;
 use chat::user::AccountKind;
 use cluster::ShardView;
@@ -39,7 +40,7 @@ pub(super) async fn account_of(services: &Services, app: &AppId, address: &str) 
     let has_no_login = !first.has_password && !first.has_factor && first.directory.is_none();
     let is_claimable = active.len() == 1 && first.has_vouched_address(address) && has_no_login;
     let identity = Identity { app: app.clone(), user: user.clone() };
-    let kind = if is_claimable && is_imported(services, app, address).await? {
+    let kind = if is_claimable && allows_claims(services, app, address).await? {
         kind_if_unused(services, identity).await?
     } else {
         None
@@ -47,19 +48,17 @@ pub(super) async fn account_of(services: &Services, app: &AppId, address: &str) 
     Ok(kind.map_or(AddressAccount::InUse(user.clone()), |kind| AddressAccount::Unclaimed(user, kind)))
 }
 
-/// Outside the app's named domains, only an import vouches for an address. Inside, a directory or a provider is the way in.
-async fn is_imported(services: &Services, app: &AppId, address: &str) -> Result<bool, ErrorCode> {
+/// In the app's named domains, a directory or a provider is the way in.
+async fn allows_claims(services: &Services, app: &AppId, address: &str) -> Result<bool, ErrorCode> {
     let domains = read_fresh(&services.cluster, ShardId::META, |meta| query::app_domains(meta, app)).await?;
-    Ok(!is_in_domains(address, &domains))
+    Ok(services.cluster.level() >= level::ACCOUNT_CLAIMS && !is_in_domains(address, &domains))
 }
 
 async fn kind_if_unused(services: &Services, identity: Identity) -> Result<Option<AccountKind>, ErrorCode> {
     let Identity { app, user } = &identity;
     let read = |home: &ShardView| {
         let kind = query::account_kind(home, app, user);
-        let last_seen = query::last_seen(home, app, user);
-        let has_no_device = query::devices(home, app, user)?.is_empty();
-        let is_unused = has_no_device && last_seen?.is_none();
+        let is_unused = query::is_unused(home, app, user)?;
         Ok(Some(kind?).filter(|kind| is_unused && matches!(kind, AccountKind::Person | AccountKind::Limited)))
     };
     let kind = read_fresh(&services.cluster, services.cluster.home_shard(app, user), read).await?;
