@@ -17,11 +17,12 @@ use tests::attachments::ask;
 use tests::http::HttpBackend;
 use tests::outside::HookReceiver;
 use tests::slow_mail::{SlowMailServer, SmtpFault, SmtpStep};
-use tests::{TestStage, app, sample, secret, until};
+use tests::{DEADLINE, TestStage, app, sample, secret, until};
 use uuid::Uuid;
 
 use crate::accounts::invitations::{post, staff};
 use crate::accounts::password_reset::proved_wish;
+use crate::accounts::second_factor::text;
 
 /// A kind of mail that is sent in a way of its own.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -264,6 +265,43 @@ async fn each_kind_of_mail_outlasts_each_fault_but_a_final_refusal() -> Result<(
     // A mail that was wrongly repeated has had the time of the later kinds.
     assert_eq!(KINDS.map(|(kind, _)| office.wrong(kind)).concat(), [""; 0]);
     assert_eq!(office.mail.turned_away(), 0);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stop_sends_the_waiting_mail_that_is_still_wanted_or_names_it_in_the_log() -> Result<()> {
+    let outage = [(SmtpStep::Recipient, SmtpFault::Temporary); 100];
+    let mail = SlowMailServer::start(Duration::ZERO).await?;
+    let mut stage = TestStage::configured(1, 1, &mail.settings()).await?;
+    let backend = HttpBackend::of(&stage, 1).await?;
+    let log = stage.cluster.log(1);
+    let is_given_up = |words: &str| -> Result<bool> {
+        Ok(std::fs::read_to_string(&log)?.lines().any(|line| line.contains("mail_given_up") && line.contains(words)))
+    };
+    let invite =
+        async |user: &str| backend.done("POST", "/v1/invitations", Some(json!({"mail_address": address(user)}))).await;
+    let moved = json!({"user": "moved", "mail_address": address("moved")});
+    backend.done("POST", "/v1/users/import", Some(json!({"users": [moved]}))).await?;
+
+    mail.plan(&outage);
+    invite("wanted").await?;
+    let revoked = invite("revoked").await?;
+    backend.done("DELETE", &format!("/v1/invitations/{}", text(&revoked["invitation"])?), None).await?;
+    backend.done("POST", "/v1/users/moved/password/reset", Some(json!({"mail": true}))).await?;
+    backend.done("PUT", "/v1/users/moved/mail-address", Some(json!({"address": address("new")}))).await?;
+    let have_ended = async || Ok(is_given_up("the invitation has ended")? && is_given_up("has another address")?);
+    until("the mails that are no longer wanted end", have_ended).await?;
+    mail.plan(&[]);
+    ensure!(stage.cluster.stop(1, DEADLINE).await?, "it stops in time");
+    let texts = mail.addressed_texts();
+    ensure!(texts.iter().any(|(to, _)| *to == address("wanted")), "{texts:?}");
+
+    stage.cluster.start(1)?;
+    stage.cluster.wait_ready(1, DEADLINE).await?;
+    mail.plan(&outage);
+    let lost = staff(&stage, &format!("invitation add --mail {}", address("lost"))).await?;
+    ensure!(stage.cluster.stop(1, DEADLINE).await?, "it stops in time");
+    ensure!(is_given_up(text(&lost["invitation"])?)?, "the log does not name the invitation");
     Ok(())
 }
 

@@ -4,14 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::errors::ErrorCode;
-use chat::ids::AppId;
+use chat::ids::{AppId, KeyId};
 use lettre::Address;
 use node_auth::Identity;
 use node_base::clock::{display_utc, unix_ms};
 use security::incident::Draft;
 use uuid::Uuid;
 
-use super::mail::OutgoingMail;
 use super::mail_queue::{Addressee, MailState, QueuedMail};
 use super::tell::Reader;
 use super::{Notifier, NotifierInner, SendError};
@@ -68,11 +67,12 @@ impl Notifier {
         Ok(AccountNotice { inner, identity: identity.clone(), route, draft })
     }
 
-    /// Mails somebody who has no account yet, and waits for the first attempt.
+    /// Mails somebody who has no account yet, and waits for the first attempt. The mail ends with its `invitation`.
     pub(crate) async fn mail_newcomer(
         &self,
         app: &AppId,
         to: Address,
+        invitation: Option<&KeyId>,
         template: &str,
         texts: Vec<(&str, String)>,
         until_ms: u64,
@@ -80,9 +80,8 @@ impl Notifier {
         let draft = self
             .draft(app, &Reader::default(), template, texts)
             .map_err(|code| SendError::retryable(code.message()))?;
-        self.0
-            .send_mail(QueuedMail { mail: OutgoingMail::new(to, draft), until_ms, addressee: Addressee::Anybody })
-            .await
+        let addressee = invitation.map_or(Addressee::Anybody, |id| Addressee::Invited(app.clone(), id.clone()));
+        self.0.send_mail(QueuedMail::new(to, draft, addressee).until(until_ms)).await
     }
 
     fn draft(
@@ -112,11 +111,7 @@ impl AccountNotice {
             let subject = draft.subject.clone();
             let is_sent = match route {
                 AccountRoute::Mail(address) => {
-                    let queued = QueuedMail {
-                        mail: OutgoingMail::new(address, draft),
-                        until_ms: u64::MAX,
-                        addressee: Addressee::User(identity),
-                    };
+                    let queued = QueuedMail::new(address, draft, Addressee::User(identity));
                     inner.deliver_mail(&queued, &mut None).await.is_ok()
                 }
                 AccountRoute::App => send_in_app(&inner, &identity, &draft).await,
@@ -132,7 +127,12 @@ async fn send_in_app(inner: &NotifierInner, Identity { app, user }: &Identity, d
     let key = Uuid::now_v7().into_bytes();
     for pause_s in PAUSES_S {
         match inner.app_notices.send(app, user, draft, key).await {
-            Err(SendError { retry: true, .. }) => tokio::time::sleep(Duration::from_secs(pause_s)).await,
+            Err(SendError { retry: true, reason: why }) => {
+                // A stop ends these attempts, and this line is then their only trace.
+                let subject = draft.subject.as_str();
+                tracing::warn!(event = "notice_missed", %app, subject, why, "cannot tell a user yet, will retry");
+                tokio::time::sleep(Duration::from_secs(pause_s)).await;
+            }
             sent => return sent.is_ok(),
         }
     }

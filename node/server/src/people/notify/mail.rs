@@ -34,6 +34,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_millis(limits::MAIL_ANSWER_MS);
 const OTHER_NODE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Microsoft 365 accepts no more from one account.
 pub(super) const CONNECTIONS: usize = 3;
+/// An attempt that takes longer no longer counts among the connections, so that a few that hang do not stop all mail.
+pub(super) const LONGEST_TURN: Duration = Duration::from_secs(30);
 
 /// One mail to one recipient.
 #[derive(Debug, Clone)]
@@ -48,6 +50,20 @@ impl OutgoingMail {
     pub(super) fn new(to: Address, draft: Draft) -> Self {
         Self { to, draft, unsubscribe: None }
     }
+}
+
+/// Waits for a turn, and runs the attempt to its end. The next one gets the turn after `longest` at the latest.
+pub(super) async fn in_turn<T>(
+    turns: &Semaphore,
+    longest: Duration,
+    mut attempt: impl Future<Output = T> + Unpin,
+) -> T {
+    let turn = turns.acquire().await;
+    if let Ok(result) = timeout(longest, &mut attempt).await {
+        return result;
+    }
+    drop(turn);
+    attempt.await
 }
 
 /// Logs in at the mail server. Sends nothing.
@@ -92,7 +108,15 @@ impl Mailer {
         once: &NoticeLedger,
         mark: &NoticeMark,
     ) -> Result<SendOutcome, SendError> {
-        let _turn = self.connections.acquire().await;
+        in_turn(&self.connections, LONGEST_TURN, Box::pin(self.send_now(mail, once, mark))).await
+    }
+
+    async fn send_now(
+        &self,
+        mail: &OutgoingMail,
+        once: &NoticeLedger,
+        mark: &NoticeMark,
+    ) -> Result<SendOutcome, SendError> {
         let mut of_recipient = self.jobs.round_of_part(Job::Mail, &mail.to.to_string());
         let result = Box::pin(self.converse(mail, once, mark)).await;
         let mut of_server = self.jobs.round_of_part(Job::Mail, &self.host);
@@ -322,4 +346,28 @@ fn tls_parameters(
         }
     }
     Ok(builder.build_rustls()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::oneshot;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn an_attempt_that_hangs_lets_the_next_one_begin_and_goes_on() {
+        let turns = Semaphore::new(1);
+        let (answer, answered) = oneshot::channel();
+        let hanging = in_turn(&turns, Duration::ZERO, answered);
+        let next = in_turn(&turns, Duration::ZERO, Box::pin(async move { answer.send("accepted") }));
+        let both = timeout(LONGEST_TURN, futures_util::future::join(hanging, next)).await;
+        assert_eq!(both.unwrap(), (Ok("accepted"), Ok(())));
+    }
+
+    #[test]
+    fn a_relays_refusal_of_the_sender_is_not_taken_for_a_wrong_recipient() {
+        assert!(is_about_sender("answers 554: 5.7.1 <ann@example.org>: Relay access denied"));
+        assert!(is_about_sender("answers 530: 5.7.0 Authentication required"));
+        assert!(!is_about_sender("answers 550: 5.1.1 <ann@example.org>: Recipient address rejected: User unknown"));
+    }
 }

@@ -1,44 +1,81 @@
 //! Keeps each mail until the mail server accepts it, refuses it for good, or it is of no use any more. The queue is in
-//! memory, because mails have links that open accounts. Notices of incidents are repeated by their steps instead, which
-//! outlast the node.
+//! memory, because mails have links that open accounts. So a node that stops tries each mail once more, and its log has
+//! the beginning and the end of each: after a kill, those without an end are the lost ones. Notices of incidents are
+//! repeated by their steps instead, which outlast the node.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use chat::ids::{AppId, KeyId, ShardId};
+use chat::state::team;
+use cluster::ShardView;
+use lettre::Address;
 use node_auth::Identity;
 use node_base::clock::unix_ms;
+use node_base::fresh_read::read_fresh;
+use security::incident::Draft;
 use storage::Texts;
 use tokio::sync::oneshot;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
-use super::mail::OutgoingMail;
+use super::mail::{LONGEST_TURN, OutgoingMail, in_turn};
 use super::once::NoticeMark;
-use super::{NotifierInner, SendError, SendOutcome};
+use super::{Notifier, NotifierInner, SendError, SendOutcome};
 
 pub(super) const WAITING_MAILS: usize = 10_000;
 /// The time for which a mail is kept at most.
 pub(super) const MAIL_LIFE_MS: u64 = 24 * 3_600 * 1_000;
 /// The time for which a caller waits for the first attempt. It ends before the deadline of the caller's request.
 const PATIENCE: Duration = Duration::from_secs(10);
+/// The time for which a node that stops waits for the last attempts.
+const STOP_PATIENCE: Duration = Duration::from_secs(5);
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// A mail whose last answer is missing may have arrived. Its copies have one id, but not every mailbox drops them.
 const UNANSWERED_ATTEMPTS: usize = 3;
+const NODE_STOPS: &str = "the node stops";
 
 pub(super) struct QueuedMail {
     pub(super) mail: OutgoingMail,
     /// It is of no use after this time, for example because its link has expired.
-    pub(super) until_ms: u64,
-    pub(super) addressee: Addressee,
+    until_ms: u64,
+    addressee: Addressee,
+    mark: NoticeMark,
+}
+
+impl QueuedMail {
+    pub(super) fn new(to: Address, draft: Draft, addressee: Addressee) -> Self {
+        let until_ms = unix_ms() + MAIL_LIFE_MS;
+        Self { mail: OutgoingMail::new(to, draft), until_ms, addressee, mark: NoticeMark::untracked() }
+    }
+
+    pub(super) fn until(self, until_ms: u64) -> Self {
+        Self { until_ms: self.until_ms.min(until_ms), ..self }
+    }
+
+    /// The beginning of its `Message-ID`.
+    fn id(&self) -> String {
+        storage::hex(&self.mark.key)
+    }
 }
 
 /// Decides whether a mail that has waited may still be sent.
 pub(super) enum Addressee {
     Anybody,
+    /// The mail ends with this invitation.
+    Invited(AppId, KeyId),
     /// The mail ends with the user's erasure.
     User(Identity),
     /// It opens the account, so it also ends when the account gets another address.
     Mailbox(Identity),
+}
+
+/// The steps in which the queue ends with its node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum QueuePhase {
+    Open,
+    LastAttempts,
+    Closed,
 }
 
 /// A mail after its first attempt.
@@ -56,6 +93,16 @@ impl MailState {
 
 type FirstAttempt = oneshot::Sender<Result<MailState, SendError>>;
 
+impl Notifier {
+    /// Tries each waiting mail once more, and gives up the rest. The threads that have queued them must still run.
+    pub(crate) async fn close_mail_queue(&self) {
+        for phase in [QueuePhase::LastAttempts, QueuePhase::Closed] {
+            self.0.mail_phase.send_replace(phase);
+            let _ = timeout(STOP_PATIENCE, self.0.mail_phase.closed()).await;
+        }
+    }
+}
+
 impl NotifierInner {
     /// Adds a mail to the queue, and waits for its first attempt. After an error it is not in the queue.
     pub(super) async fn send_mail(self: &Arc<Self>, queued: QueuedMail) -> Result<MailState, SendError> {
@@ -64,52 +111,60 @@ impl NotifierInner {
         tokio::spawn(async move {
             let mut first = Some(first);
             let result = inner.deliver_mail(&queued, &mut first).await;
-            if let Err(SendError { reason: why, .. }) = &result {
-                tracing::warn!(event = "mail_given_up", why, "a mail was not sent, and is not tried again");
-            }
             if let Some(first) = first {
                 let _ = first.send(result.map(|()| MailState::Accepted));
             }
         });
         match timeout(PATIENCE, attempted).await {
-            Ok(result) => result.unwrap_or_else(|_| Err(SendError::retryable("the node stops"))),
+            Ok(result) => result.unwrap_or_else(|_| Err(SendError::retryable(NODE_STOPS))),
             Err(_) => Ok(MailState::Waiting("the mail server has not answered yet".to_owned())),
         }
     }
 
-    async fn is_still_for(&self, addressee: &Addressee, mail: &OutgoingMail) -> bool {
-        match addressee {
-            Addressee::Anybody => true,
-            Addressee::User(Identity { app, user }) => !Texts::new(self.vault.clone()).is_erased(app, user),
-            Addressee::Mailbox(Identity { app, user }) => {
-                let reader = self.reader(app, user).await.ok().flatten();
-                reader.is_some_and(|reader| reader.address.as_ref() == Some(&mail.to))
-            }
-        }
-    }
-
-    /// Ends when the mail leaves the queue. `first` is told if the first attempt fails, and another will follow.
+    /// Ends when the mail leaves the queue. The log names no recipient, because no erasure reaches it.
     pub(super) async fn deliver_mail(
         &self,
-        QueuedMail { mail, until_ms, addressee }: &QueuedMail,
+        queued: &QueuedMail,
         first: &mut Option<FirstAttempt>,
     ) -> Result<(), SendError> {
-        let mailer = self.mail.as_ref().ok_or_else(|| SendError::permanent("there is no mail server"))?;
+        // A node that stops waits until the last receiver is gone.
+        let _awaited = self.mail_phase.subscribe();
+        let id = queued.id();
+        let mail = id.as_str();
+        let subject = queued.mail.draft.subject.as_str();
+        let invitation = if let Addressee::Invited(_, id) = &queued.addressee { Some(id.as_str()) } else { None };
+        tracing::info!(event = "mail_queued", mail, subject, invitation, "a mail is to be sent");
+        let result = tokio::select! {
+            biased;
+            () = self.await_phase(QueuePhase::Closed) => Err(SendError::retryable(NODE_STOPS)),
+            result = Box::pin(self.repeat_mail(queued, first)) => result,
+        };
+        match &result {
+            Ok(()) => tracing::info!(event = "mail_sent", mail, "the mail server has accepted a mail"),
+            Err(SendError { reason: why, .. }) => tracing::warn!(
+                event = "mail_given_up",
+                mail,
+                subject,
+                invitation,
+                why,
+                "a mail was not sent, and is not tried again"
+            ),
+        }
+        result
+    }
+
+    /// Makes the attempts. `first` is told if the first one fails, and another will follow.
+    pub(super) async fn repeat_mail(
+        &self,
+        queued: &QueuedMail,
+        first: &mut Option<FirstAttempt>,
+    ) -> Result<(), SendError> {
         let _place = self.mail_places.try_acquire().map_err(|_| SendError::retryable("too many mails wait"))?;
-        let until_ms = (*until_ms).min(unix_ms() + MAIL_LIFE_MS);
-        let mark = NoticeMark::untracked();
         let mut pause = FIRST_PAUSE;
         let mut unanswered = 0;
         loop {
-            let turn = self.mail_turns.acquire().await;
-            if unix_ms() > until_ms {
-                let reason = "the mail has waited too long for the mail server".to_owned();
-                return Err(SendError { reason, retry: unanswered == 0 });
-            }
-            if !self.is_still_for(addressee, mail).await {
-                return Err(SendError::permanent("the recipient was erased, or has another address"));
-            }
-            let why = match mailer.send(mail, &self.once, &mark).await {
+            let is_last = *self.mail_phase.borrow() != QueuePhase::Open;
+            let why = match in_turn(&self.mail_turns, LONGEST_TURN, Box::pin(self.attempt_mail(queued))).await {
                 Ok(SendOutcome::Sent | SendOutcome::SentBefore) => return Ok(()),
                 Ok(SendOutcome::Unknown) => {
                     unanswered += 1;
@@ -118,21 +173,60 @@ impl NotifierInner {
                 Err(SendError { reason, retry: true }) => reason,
                 Err(refusal) => return Err(refusal),
             };
-            drop(turn);
             if unanswered == UNANSWERED_ATTEMPTS {
                 return Err(SendError::permanent(why));
             }
-            if unix_ms() + pause.as_millis() as u64 > until_ms {
-                return Err(SendError { reason: why, retry: unanswered == 0 });
+            if is_last || unix_ms() + pause.as_millis() as u64 > queued.until_ms {
+                let reason = if is_last { format!("{NODE_STOPS}, and {why}") } else { why };
+                return Err(SendError { reason, retry: unanswered == 0 });
             }
             if pause == FIRST_PAUSE {
-                tracing::warn!(event = "mail_missed", why, "cannot send a mail, will retry");
+                tracing::warn!(event = "mail_missed", mail = queued.id(), why, "cannot send a mail, will retry");
             }
             if let Some(first) = first.take() {
                 let _ = first.send(Ok(MailState::Waiting(why)));
             }
-            sleep(pause).await;
+            let _ = timeout(pause, self.await_phase(QueuePhase::LastAttempts)).await;
             pause = (pause * 2).min(LONGEST_PAUSE);
         }
+    }
+
+    async fn attempt_mail(&self, queued: &QueuedMail) -> Result<SendOutcome, SendError> {
+        let mailer = self.mail.as_ref().ok_or_else(|| SendError::permanent("there is no mail server"))?;
+        if unix_ms() > queued.until_ms {
+            return Err(SendError::retryable("the mail has waited too long for the mail server"));
+        }
+        self.check_addressee(queued).await?;
+        mailer.send(&queued.mail, &self.once, &queued.mark).await
+    }
+
+    /// A shard that cannot be read now only delays the mail.
+    async fn check_addressee(&self, queued: &QueuedMail) -> Result<(), SendError> {
+        let require = |holds: bool, why: &str| if holds { Ok(()) } else { Err(SendError::permanent(why)) };
+        match &queued.addressee {
+            Addressee::Anybody => Ok(()),
+            Addressee::Invited(app, id) => {
+                let read = |meta: &ShardView| match team::invitation(meta, app, id)? {
+                    Some(invitation) => team::is_open(meta, &invitation, unix_ms()),
+                    None => Ok(false),
+                };
+                let is_open = read_fresh(&self.cluster, ShardId::META, read).await;
+                require(is_open.map_err(|code| SendError::retryable(code.message()))?, "the invitation has ended")
+            }
+            Addressee::User(Identity { app, user }) => {
+                require(!Texts::new(self.vault.clone()).is_erased(app, user), "the recipient was erased")
+            }
+            Addressee::Mailbox(Identity { app, user }) => {
+                let reader = self.reader(app, user).await.map_err(|error| SendError::retryable(error.to_string()))?;
+                let is_own = reader.is_some_and(|reader| reader.address.as_ref() == Some(&queued.mail.to));
+                require(is_own, "the recipient was erased, or has another address")
+            }
+        }
+    }
+
+    async fn await_phase(&self, phase: QueuePhase) {
+        let mut phases = self.mail_phase.subscribe();
+        // The sender is a part of `self`, so this does not fail.
+        let _ = phases.wait_for(|now| *now >= phase).await;
     }
 }

@@ -52,7 +52,7 @@ use security::response::{ActionError, Actions, StepResult};
 use storage::WordSealer;
 use storage::audit::BlindIndex;
 use storage::vault::Vault;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 
 use crate::messaging::router::Router;
 pub(crate) use account::NoticeTo;
@@ -156,6 +156,8 @@ struct NotifierInner {
     mail_places: Semaphore,
     /// Only as many queued mails as there are connections ask for one, so that a page does not wait behind the rest.
     mail_turns: Semaphore,
+    /// Each mail in the queue holds a receiver.
+    mail_phase: watch::Sender<mail_queue::QueuePhase>,
     webhooks: Option<Webhooks>,
     /// Notices that are still being retried after their step has ended.
     retrying: Mutex<HashSet<[u8; 16]>>,
@@ -201,6 +203,7 @@ impl Notifier {
             mail: notify.mail.as_ref().map(|mail| Mailer::new(&notify, mail, cluster.jobs().clone())).transpose()?,
             mail_places: Semaphore::new(mail_queue::WAITING_MAILS),
             mail_turns: Semaphore::new(mail::CONNECTIONS),
+            mail_phase: watch::Sender::new(mail_queue::QueuePhase::Open),
             webhooks: Webhooks::new(&notify, outbound.for_purpose(CallPurpose::Notices))?,
             retrying: Mutex::default(),
             steps: Semaphore::new(limits::NOTIFY_STEPS),

@@ -21,7 +21,6 @@ use storage::{TextKind, Texts};
 use super::audience::addresses;
 use super::away::{AwayMailer, MissedMessages};
 use super::drafts::LANGUAGES;
-use super::mail::OutgoingMail;
 use super::mail_queue::{Addressee, MailState, QueuedMail};
 use super::once::NoticeMark;
 use super::tell::Reader;
@@ -43,11 +42,7 @@ impl NotifierInner {
         for to in to {
             for address in addresses(to) {
                 if self.mail.is_some() {
-                    let queued = QueuedMail {
-                        mail: OutgoingMail::new(address, draft.clone()),
-                        until_ms: u64::MAX,
-                        addressee: Addressee::Anybody,
-                    };
+                    let queued = QueuedMail::new(address, draft.clone(), Addressee::Anybody);
                     sent.push(self.send_mail(queued).await.map(drop));
                 }
             }
@@ -83,10 +78,11 @@ impl Notifier {
                 return Err(SendError::permanent(error));
             }
         };
-        let mail = OutgoingMail { to: address, draft, unsubscribe };
         let addressee = Addressee::User(Identity { app: missed.app.clone(), user: missed.user.clone() });
-        let queued = QueuedMail { mail, until_ms: unix_ms() + AWAY_MAIL_LIFE_MS, addressee };
-        inner.deliver_mail(&queued, &mut None).await.inspect_err(|SendError { reason, retry }| {
+        let mut queued = QueuedMail::new(address, draft, addressee).until(unix_ms() + AWAY_MAIL_LIFE_MS);
+        queued.mail.unsubscribe = unsubscribe;
+        // A stop loses no such mail, because it counts only once it is sent.
+        inner.repeat_mail(&queued, &mut None).await.inspect_err(|SendError { reason, retry }| {
             tracing::warn!(event = "away_mail_missed", app = %missed.app, why = reason, again = retry, "cannot send the mail about missed messages");
         })
     }
@@ -179,11 +175,7 @@ impl Notifier {
             vec![("app", inner.app_name(&identity.app)), ("link", link.to_owned()), ("until", display_utc(until_ms))];
         let draft = inner.render_for(&reader, template, texts)?;
         let Some(address) = reader.address.filter(|_| inner.mail.is_some()) else { return Ok(None) };
-        let queued = QueuedMail {
-            mail: OutgoingMail::new(address, draft),
-            until_ms,
-            addressee: Addressee::Mailbox(identity.clone()),
-        };
+        let queued = QueuedMail::new(address, draft, Addressee::Mailbox(identity.clone())).until(until_ms);
         inner.send_mail(queued).await.map(Some).map_err(|error| error.reason)
     }
 
@@ -219,10 +211,7 @@ impl Notifier {
         let sent = match reader.address.filter(|_| inner.mail.is_some()) {
             Some(address) => {
                 let addressee = Addressee::User(Identity { app: app.clone(), user: user.clone() });
-                inner
-                    .send_mail(QueuedMail { mail: OutgoingMail::new(address, draft), until_ms: u64::MAX, addressee })
-                    .await
-                    .map(drop)
+                inner.send_mail(QueuedMail::new(address, draft, addressee)).await.map(drop)
             }
             // The question's id makes a repeated message a duplicate.
             None => inner.app_notices.send(app, user, &draft, *question.id.as_bytes()).await.map(drop),

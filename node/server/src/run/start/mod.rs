@@ -287,6 +287,7 @@ async fn stop(node: RunningNode) -> anyhow::Result<NodeEnd> {
     replicas.security.begin_stop();
     parts.drain_control.drain(RECONNECT_SPREAD).await;
     response::announce_stop(&replicas.cluster, &replicas.detector, |message| Topic::Detection.try_encode(&message));
+    parts.notifier.close_mail_queue().await;
     listeners.stop().await;
     // The threads of a listener end their remaining sessions only after it has stopped.
     let sessions_ended = tokio::time::timeout(SESSIONS_END_TIMEOUT, replicas.sessions.wait_until_empty()).await;
