@@ -59,6 +59,16 @@ pub fn last_revocation_ms(home: &ShardView, app: &AppId, user: &UserId) -> Resul
     Ok(devices?.iter().map(|(_, device)| device.revoked_ms).fold(of_account, u64::max))
 }
 
+/// The device's record, if it counts as the user's own.
+pub fn known_device(
+    home: &ShardView,
+    app: &AppId,
+    user: &UserId,
+    device: &DeviceId,
+) -> Result<Option<record::Device>, StorageError> {
+    Ok(query::device(home, app, user, device)?.filter(is_known))
+}
+
 /// True if the device counts as the user's own. One that was put out does so only after another login.
 pub fn is_known(device: &record::Device) -> bool {
     device.revoked_ms < device.last_login_ms

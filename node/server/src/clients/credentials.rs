@@ -277,11 +277,9 @@ fn not_recorded(error: NotRecorded) -> LoginRefusal {
 
 /// Returns true if the user has not used this device before, or not since it was put out, as far as this node knows. `None` if that cannot be read.
 pub(crate) async fn is_new_device(services: &Services, identity: &Identity, device: &DeviceId) -> Option<bool> {
-    let Identity { app, user } = identity.clone();
-    let device = device.clone();
-    let home = services.cluster.home_shard(&app, &user);
-    let device_record = services.cluster.reading(home, move |view| query::device(view, &app, &user, &device).ok());
-    device_record.await.flatten().map(|device_record| !device_record.as_ref().is_some_and(devices::is_known))
+    let Identity { app, user } = identity;
+    let read = |home: &ShardView| devices::known_device(home, app, user, device).ok();
+    services.cluster.reading(services.cluster.home_shard(app, user), read).await.flatten().map(|known| known.is_none())
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -304,7 +302,7 @@ pub(crate) async fn device_age(
             // This requests all missing data together.
             let _ = query::devices(home, app, user);
         }
-        let Some(known) = query::device(home, app, user, device).ok()?.filter(devices::is_known) else {
+        let Some(known) = devices::known_device(home, app, user, device).ok()? else {
             return Some(DeviceAge::New);
         };
         let is_recent = unix_ms() < known.first_seen_ms + RECENT_DEVICE_MS
