@@ -4,7 +4,7 @@ use anyhow::{Context, Result, ensure};
 use node_control::init::InitOptions;
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
-use tests::cli::{done, refused};
+use tests::cli::{Operator, done, refused};
 use tests::http::HttpBackend;
 use tests::{TestStage, until};
 
@@ -220,6 +220,12 @@ async fn staff_name_people_by_their_addresses_and_api_keys_get_none() -> Result<
         let answer = backend.get(&format!("/v1/{path}")).await?.to_string();
         ensure!(answer.contains("u-3") && !answer.contains("bell.example"), "{path}: {answer}");
     }
+
+    // Other staff than the app's admins see only an address that they have typed.
+    let officer = Operator::hired(&stage, "pia", "privacy", 1).await?;
+    let listed = officer.does(&["user", "list"]).await?;
+    ensure!(listed.contains("u-3") && !listed.contains("bell.example"), "{listed}");
+    assert_eq!(officer.asks(&["user", "show", "ann@bell.example"]).await?["user"], "u-3");
 
     staff(&stage, "app set main --title Ringers").await?;
     staff(&stage, "user reset ann@bell.example --mail").await?;
