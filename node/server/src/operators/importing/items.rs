@@ -8,11 +8,12 @@ use chat::body::{BodyKind, FileKey, check_body, for_each_file, kind_of, plain_bo
 use chat::errors::ErrorCode;
 use chat::event::{Forwarded, Life, Relations};
 use chat::files::NamedBy;
+use chat::group::{GroupSettings, PINS_ATTRIBUTE};
 use chat::ids::{ClientMsgId, UserId};
 use chat::import::{ImportContent, ImportItem};
 use chat::picture::AVATAR;
 use chat::wire::{Attachment, Body};
-use chat::{limits, text};
+use chat::{level, limits, text};
 use node_base::clock::unix_ms;
 use node_base::picture;
 use node_control::imports::{HistoryPart, ImportCounts, PartLine};
@@ -48,8 +49,8 @@ pub(super) struct ItemSealer {
     pub(super) sealer: BodySealer,
     pub(super) owner: Owner,
     pub(super) files: FileService,
-    /// The cluster's feature level allows pictures of groups.
-    pub(super) has_pictures: bool,
+    /// The cluster's feature level.
+    pub(super) level: u16,
 }
 
 fn reserved_user(id: &str) -> UserId {
@@ -75,13 +76,17 @@ impl ItemSealer {
                 (PartLine::Membership(membership), LineChoice::Membership { .. }) => {
                     self.add_membership(&mut sealed, membership)
                 }
+                (PartLine::Group(group), LineChoice::Group) => {
+                    self.add_group(&mut sealed, group, &selection.present, now_ms);
+                    Ok(())
+                }
                 (PartLine::Open(group), LineChoice::Open) => {
                     let added = self.add_picture(&mut sealed, group, &selection.present);
-                    add_plain(&mut sealed, line, LineChoice::Open, (&selection.present, now_ms));
+                    add_plain(&mut sealed, line, LineChoice::Open);
                     added
                 }
                 (line, choice) => {
-                    add_plain(&mut sealed, line, choice, (&selection.present, now_ms));
+                    add_plain(&mut sealed, line, choice);
                     Ok(())
                 }
             };
@@ -136,6 +141,17 @@ impl ItemSealer {
         Ok(())
     }
 
+    fn add_group(&self, sealed: &mut PartItems, group: &CheckedGroup, present: &BTreeSet<UserId>, now_ms: u64) {
+        let CheckedGroup { name, settings, created_by, created_ms, .. } = group;
+        let creator = match created_by {
+            Some(user) if present.contains(user) => user.clone(),
+            Some(_) => reserved_user(DELETED_USER),
+            None => reserved_user(SYSTEM),
+        };
+        let content = ImportContent::Group { name: name.clone(), settings: first_settings(settings, self.level) };
+        sealed.push(ids::of_group(group.group, "group"), &creator, created_ms.unwrap_or(now_ms).min(now_ms), content);
+    }
+
     fn add_picture(
         &self,
         sealed: &mut PartItems,
@@ -143,7 +159,7 @@ impl ItemSealer {
         present: &BTreeSet<UserId>,
     ) -> Result<(), Destroyed> {
         let avatar = group.settings.attributes.get(AVATAR);
-        let avatar = avatar.filter(|url| self.has_pictures && picture::is_imported(url));
+        let avatar = avatar.filter(|url| self.level >= level::PICTURES && picture::is_imported(url));
         let Some(url) = &avatar.and_then(|url| picture::cleaned(url).ok()) else { return Ok(()) };
         let uploader = match &group.picture_by {
             Some(user) => present.get(user).ok_or(Destroyed)?.clone(),
@@ -169,6 +185,18 @@ impl ItemSealer {
         sealed.push(ids::of_member(*group, user), user, 0, content);
         Ok(())
     }
+}
+
+/// The settings with which a group is created. Its permissions and its picture come with later items.
+fn first_settings(settings: &GroupSettings, cluster_level: u16) -> Box<GroupSettings> {
+    let mut settings = Box::new(settings.clone());
+    settings.permissions.clear();
+    settings.attributes.retain(|_, value| !picture::is_imported(value));
+    // Below this level the shard would refuse the whole group.
+    if cluster_level < level::GROUP_SETUP {
+        settings.attributes.remove(PINS_ATTRIBUTE);
+    }
+    settings
 }
 
 /// Adds what a message has besides its bodies, after those.
@@ -197,7 +225,7 @@ fn add_pin_and_poll(sealed: &mut PartItems, line: &CheckedMessage, parts: &Messa
 }
 
 /// Adds a line without a text of a user.
-fn add_plain(sealed: &mut PartItems, line: &PartLine, choice: LineChoice, (present, now_ms): (&BTreeSet<UserId>, u64)) {
+fn add_plain(sealed: &mut PartItems, line: &PartLine, choice: LineChoice) {
     match (line, choice) {
         (_, LineChoice::Expired) => sealed.counts.expired += 1,
         (PartLine::Message(message), choice) => {
@@ -214,24 +242,6 @@ fn add_plain(sealed: &mut PartItems, line: &PartLine, choice: LineChoice, (prese
         }
         (PartLine::JoinsLater { user, after }, LineChoice::JoinsLater) => {
             sealed.push(ids::of_late_member(*after, user), user, 0, ImportContent::JoinsLater);
-        }
-        (PartLine::Group(group), LineChoice::Group) => {
-            let CheckedGroup { name, settings, created_by, created_ms, .. } = &**group;
-            let creator = match created_by {
-                Some(user) if present.contains(user) => user.clone(),
-                Some(_) => reserved_user(DELETED_USER),
-                None => reserved_user(SYSTEM),
-            };
-            let mut settings = Box::new(settings.clone());
-            settings.permissions.clear();
-            settings.attributes.retain(|_, value| !picture::is_imported(value));
-            let content = ImportContent::Group { name: name.clone(), settings };
-            sealed.push(
-                ids::of_group(group.group, "group"),
-                &creator,
-                created_ms.unwrap_or(now_ms).min(now_ms),
-                content,
-            );
         }
         (PartLine::Open(group), LineChoice::Open) => {
             let permissions = group.settings.permissions.clone();
@@ -298,6 +308,14 @@ mod tests {
     use chat::body::{files_of, open_body};
 
     use super::*;
+
+    #[test]
+    fn a_cluster_that_cannot_let_members_pin_still_gets_the_group() {
+        let mut settings = GroupSettings::new(Default::default());
+        settings.attributes.insert(PINS_ATTRIBUTE.to_owned(), "member".to_owned());
+        let has_pins = |cluster_level| first_settings(&settings, cluster_level).attributes.contains_key(PINS_ATTRIBUTE);
+        assert_eq!([level::GROUP_SETUP - 1, level::GROUP_SETUP].map(has_pins), [false, true]);
+    }
 
     #[test]
     fn a_body_gets_the_keys_of_its_files_and_a_missing_file_leaves_its_name() {

@@ -139,7 +139,7 @@ impl ImportService {
         self.check_quotas(&key.app, &settings, &selection).await?;
         let (head, head_ms) = selection.head;
         let sealer = ItemSealer {
-            has_pictures: self.cluster.level() >= level::PICTURES,
+            level: self.cluster.level(),
             owner: message_owner(&self.cluster, &key),
             sealer: BodySealer::new(self.vault.clone()),
             files: self.files.clone(),

@@ -1,6 +1,6 @@
 //! No converter gives an account or a group more access than it had at the source.
 
-use chat::group::{GroupSettings, JoinMode, Role, Visibility};
+use chat::group::{GroupSettings, JoinMode, PINS_ATTRIBUTE, Role, Visibility};
 use chat::user::AccountKind;
 use jiff::tz::TimeZone;
 use node_interchange::FormatLine;
@@ -156,6 +156,7 @@ fn access(mut draft: Draft) -> [String; 2] {
                     (line.history.unwrap_or(usual.history) == Visibility::All, "history"),
                     (rights.send == Role::Member, "write"),
                     (rights.invite == Role::Member, "invite"),
+                    (line.attributes.contains_key(PINS_ATTRIBUTE), "pin"),
                     (line.ownerless, "ownerless"),
                 ]);
             }
@@ -274,9 +275,9 @@ fn each_kind_of_group_of_each_source_keeps_its_limits() {
     let of_matrix = |is_listed, kind, content: Value| matrix(Some(json!({})), is_listed, &[(kind, content)]);
     let levels = |levels: Value| of_matrix(true, "m.room.power_levels", levels);
     let rows = [
-        (of_slack(["users.json", "channels.json"]), "find join history write"),
-        (of_slack(["users.json", "groups.json"]), "history write invite"),
-        (of_slack(["org_users.json", "channels.json"]), "history write invite"),
+        (of_slack(["users.json", "channels.json"]), "find join history write pin"),
+        (of_slack(["users.json", "groups.json"]), "history write invite pin"),
+        (of_slack(["org_users.json", "channels.json"]), "history write invite pin"),
         (slack(Some(json!({})), ["users.json", "channels.json"], &restricted), "find join history"),
         (of_mattermost(json!({})), "find join history write ownerless"),
         (of_mattermost(json!({ "type": "P" })), "history write invite ownerless"),

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use chat::group::{GroupKind, Role};
+use chat::group::{GroupKind, PINS_ATTRIBUTE, Role};
 use node_interchange::{GroupLine, LineTime, UserLine};
 use serde_json::Value;
 
@@ -200,6 +200,8 @@ impl SlackExport {
             created: time_ms(&record["created"]).map(LineTime),
             created_by: Some(creator.to_owned()),
             announcement: announcement.text,
+            // In Slack, all who may write in a channel may pin there.
+            attributes: BTreeMap::from([(PINS_ATTRIBUTE.to_owned(), "member".to_owned())]),
             findable: is_public,
             dissolved: record["is_archived"].is_true(),
             ..GroupLine::default()
@@ -339,6 +341,7 @@ fn add_notice(chat: &str, record: &Value, time_ms: u64, draft: &mut Draft) {
         Some("posting_permissions") => {
             if let Some(group) = draft.group_mut(chat) {
                 rights(&mut group.line).send = Role::Admin;
+                group.line.attributes.remove(PINS_ATTRIBUTE);
             }
             draft.omissions.add_once(Omitted::ChangedRight, &format!("{}: only admins write", draft.chat_name(chat)));
         }
