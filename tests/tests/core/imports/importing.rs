@@ -230,6 +230,12 @@ async fn history_moves_in_once_and_quietly_and_what_was_removed_stays_away() -> 
     let of_alice = messages(&mut stage.logged_in("alice", "desk", 1).await?, &channel.to_string()).await?;
     ensure!(texts(&of_alice) == texts(&all[1..]), "Alice reads from when she joined: {:?}", of_alice.first());
 
+    // A later export has one more message from before Alice joined.
+    let early =
+        json!({ "type": "message", "id": "early", "group": "G", "from": "B", "time": team.time_of(0), "text": "a" });
+    team.write("carol", vec![early])?;
+    tests::cli::refused(&unasked, 1, "General: members who joined later, such as alice, would read").await?;
+
     // A message is recalled, a reaction taken back, and Carol is erased.
     let (alice, _events) = stage.connect("alice", &[1]).await?;
     let seq_of = |number: usize| all[number]["seq"].as_u64().context("a seq");

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::atomic::AtomicU64;
 
+use chat::group::Visibility;
 use chat::ids::{ConversationId, UserId};
 use chat::limits;
 use chat::user::AccountKind;
@@ -41,13 +42,15 @@ struct FolderGroup {
     first: Option<CheckedMessage>,
 }
 
-/// A group whose readers differ.
+/// A group whose readers differ, or that has members who must not read older messages.
 struct GroupDoubt {
     name: String,
     readers: SourceReaders,
     reasons: Vec<String>,
     /// Most differences only matter once a message is known to be new.
     matters: bool,
+    /// Of its members here, the one who joined last at the source, with the time from which that one reads.
+    last_joined: Option<(UserId, u64)>,
 }
 
 struct FolderSurvey<'a> {
@@ -93,8 +96,7 @@ pub(super) async fn check(
         let doubt = Box::pin(survey.compare_group(&id, group, has_names_for_ids)).await?;
         doubts.extend(doubt.map(|doubt| (id, doubt)));
     }
-    Box::pin(survey.find_new_messages(&args.folder, &mut doubts)).await?;
-    doubts.retain(|_, doubt| doubt.matters);
+    Box::pin(survey.keep_what_matters(&args.folder, &mut doubts)).await?;
     if !args.accept_readers {
         let groups = doubts.values().map(|doubt| format!("{}: {}", doubt.name, doubt.reasons.join("; ")));
         let leavers = survey.leavers.iter().map(|user| format!("{user} is deactivated at the source, and active here"));
@@ -220,11 +222,18 @@ impl FolderSurvey<'_> {
             let listed = memberships.iter().filter(|membership| (membership.banned_until_ms > 0) == is_banned);
             listed.filter_map(|membership| self.account(&membership.user)).collect()
         };
+        let hides_history = line.settings.history == Visibility::SinceJoin;
+        let reads_from_ms: BTreeMap<UserId, u64> = memberships
+            .iter()
+            .filter(|membership| hides_history && membership.reads_from_ms > 0 && membership.banned_until_ms == 0)
+            .filter_map(|membership| Some((self.account(&membership.user)?, membership.reads_from_ms)))
+            .collect();
         let readers = SourceReaders {
             join: line.settings.join,
             history: line.settings.history,
             members: accounts(false),
             banned: accounts(true),
+            late_members: reads_from_ms.keys().cloned().collect(),
             is_accepted: false,
         };
         let found = self.difference(id, &readers).await?;
@@ -239,37 +248,70 @@ impl FolderSurvey<'_> {
         if is_other_group {
             reasons.push("it has another history here, which its new members would read".to_owned());
         }
-        let doubt = GroupDoubt { name: line.name, readers, reasons, matters: is_other_group };
-        Ok((!doubt.reasons.is_empty()).then_some(doubt))
+        let late_members = reads_from_ms.into_iter().filter(|(user, _)| found.late_members.contains(user));
+        let last_joined = late_members.max_by_key(|(_, time_ms)| *time_ms);
+        let doubt = GroupDoubt { name: line.name, readers, reasons, matters: is_other_group, last_joined };
+        Ok((!doubt.reasons.is_empty() || doubt.last_joined.is_some()).then_some(doubt))
     }
 
-    /// Reads the folder again, as long as a group in doubt has shown no new message.
-    async fn find_new_messages(
+    /// Keeps the groups to which the import would add something that the wrong people read.
+    async fn keep_what_matters(
         &self,
         folder: &Path,
         doubts: &mut BTreeMap<ConversationId, GroupDoubt>,
     ) -> Result<(), CommandFailure> {
+        let mut any_time = BTreeMap::new();
+        let mut before_join = BTreeMap::new();
+        for (id, doubt) in doubts.iter() {
+            if !doubt.matters && !doubt.reasons.is_empty() {
+                any_time.insert(id.clone(), u64::MAX);
+            }
+            if let Some((_, time_ms)) = &doubt.last_joined {
+                before_join.insert(id.clone(), *time_ms);
+            }
+        }
+        let with_new = Box::pin(self.find_new_messages(folder, any_time)).await?;
+        let with_older = Box::pin(self.find_new_messages(folder, before_join)).await?;
+        doubts.retain(|id, doubt| {
+            if let Some((user, _)) = doubt.last_joined.as_ref().filter(|_| with_older.contains(id)) {
+                doubt.reasons.push(format!("members who joined later, such as {user}, would read earlier messages"));
+            }
+            doubt.matters || with_new.contains(id) || with_older.contains(id)
+        });
+        Ok(())
+    }
+
+    /// Returns the groups in which a message from before their time in `before_ms` is new, or has a new edit. It reads
+    /// the folder again, as long as one of them has shown none.
+    async fn find_new_messages(
+        &self,
+        folder: &Path,
+        mut before_ms: BTreeMap<ConversationId, u64>,
+    ) -> Result<BTreeSet<ConversationId>, CommandFailure> {
+        let mut found = BTreeSet::new();
         let mut lines = FolderLines::open(folder)?;
         let mut waiting: BTreeMap<ConversationId, Vec<CheckedMessage>> = BTreeMap::new();
         let mut is_read = false;
-        while !is_read && doubts.values().any(|doubt| !doubt.matters) {
+        while !is_read && !before_ms.is_empty() {
             let read = lines.read().await?;
             is_read = read.is_none();
             for line in read.unwrap_or_default() {
                 if let CheckedLine::Message(message) = line
-                    && doubts.get(&message.conversation).is_some_and(|doubt| !doubt.matters)
+                    && before_ms.get(&message.conversation).is_some_and(|time_ms| message.time_ms < *time_ms)
                 {
                     waiting.entry(message.conversation.clone()).or_default().push(without_content(*message));
                 }
             }
             if is_read || waiting.values().map(Vec::len).sum::<usize>() >= ASKED_AT_ONCE {
                 for (id, messages) in std::mem::take(&mut waiting) {
-                    let is_new = self.is_any_new(&id, messages).await?;
-                    doubts.entry(id).and_modify(|doubt| doubt.matters = is_new);
+                    if self.is_any_new(&id, messages).await? {
+                        before_ms.remove(&id);
+                        found.insert(id);
+                    }
                 }
             }
         }
-        Ok(())
+        Ok(found)
     }
 
     async fn is_any_new(&self, id: &ConversationId, messages: Vec<CheckedMessage>) -> Result<bool, CommandFailure> {

@@ -68,6 +68,7 @@ impl ImportService {
             // The listener has only one thread.
             tokio::task::yield_now().await;
         }
+        found.late_members = source.late_members.difference(&absent).cloned().collect();
         found.gets_members = imported.is_open && self.adds_any(key, &absent).await?;
         Ok(found)
     }
