@@ -50,6 +50,7 @@ pub(super) fn of(mut matches: &ArgMatches) -> OutputRole {
         "cluster join-token" if !has("withdraw") => {
             shows_once("the new token", "create another; --withdraw makes all unused tokens invalid")
         }
+        "filter hook" => shows_once("the filter's secret", "remove the filter, and add it again"),
         "hooks add" | "hooks rotate" => shows_once("the webhook's secret", "campanile hooks rotate makes another"),
         "hooks incoming add" => {
             shows_once("the new address", "find it with campanile hooks incoming list, remove it, and add another")

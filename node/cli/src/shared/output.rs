@@ -11,6 +11,7 @@ use std::sync::OnceLock;
 use node_base::descriptor;
 use node_control::exit::Exit;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::fs::{fstat, stat};
 use rustix::io::retry_on_intr;
 use serde::Serialize;
 
@@ -49,6 +50,13 @@ pub(crate) fn begin(role: OutputRole) {
 
 /// Prints why the command has failed, if it has, and returns its exit code.
 pub(crate) fn finish(outcome: Result<(), CommandFailure>) -> u8 {
+    // It is no failure, because a script may discard a secret that it does not need.
+    if let OutputRole::ShowsOnce { secret, next, .. } = role()
+        && outcome.is_ok()
+        && is_discarded()
+    {
+        eprint(format_args!("warning: standard output is discarded, and {secret} cannot be shown again\nnext: {next}"));
+    }
     let loss = LOSS.get().and_then(|error| loss_failure(error, outcome.is_ok()));
     let failures: Vec<CommandFailure> = outcome.err().into_iter().chain(loss).collect();
     failures.iter().for_each(eprint);
@@ -78,6 +86,12 @@ fn loss_failure(error: &io::Error, is_done: bool) -> Option<CommandFailure> {
         ),
         _ => Some(failure),
     }
+}
+
+/// Also true after `>&-`: Rust's runtime opens `/dev/null` for a closed standard output, so no write fails.
+fn is_discarded() -> bool {
+    let (Ok(out), Ok(null)) = (fstat(io::stdout()), stat("/dev/null")) else { return false };
+    out.st_mode == null.st_mode && out.st_rdev == null.st_rdev
 }
 
 /// Some parents give their children sockets instead of pipes.

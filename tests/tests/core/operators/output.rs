@@ -160,6 +160,7 @@ impl Scene {
                 ended = self.run(row, sink.open()?) => ended?,
                 failed = self.keep_chatting() => failed?,
             },
+            "discards" => self.run(row, Stdio::null()).await?,
             _ => self.run(row, sink.open()?).await?,
         };
         let is_lost = ended.err.contains(LOST);
@@ -173,6 +174,7 @@ impl Scene {
             }
             ("changes", _) => ended.code == Some(1) && is_done && ended.err.contains("only its output is lost"),
             ("once", _) => ended.code == Some(1) && is_done && ended.err.contains("cannot be shown again"),
+            ("discards", _) => ended.code == Some(0) && ended.err.contains("cannot be shown again"),
             _ => bail!("there is no such kind of row"),
         };
         ensure!(is_right, "{ended:?}");
