@@ -21,7 +21,8 @@ use tokio::sync::oneshot;
 use zeroize::Zeroizing;
 
 use super::{Code, CommandFailure, Exit};
-use crate::shared::output::{print, print_json_line};
+use crate::shared::files::load_config_with_warnings;
+use crate::shared::output::{eprint, print, print_json_line};
 use crate::shared::stop_signals;
 use access::DevAccess;
 use card::DevCard;
@@ -98,6 +99,9 @@ pub(crate) async fn run(args: DevArgs) -> Result<(), CommandFailure> {
     let host = args.host.unwrap_or(Ipv4Addr::LOCALHOST.into());
     let node = home.open(host, args.port.unwrap_or(PORT), args.tls).await?;
     let DevNode { mut cluster, addresses, has_moved } = node;
+    // The node writes them only to its log, which a developer does not see.
+    let (_, warnings) = load_config_with_warnings(&home.layout().config(NODE))?;
+    warnings.iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
     let stop = stop_signals::listen()
         .map_err(|error| CommandFailure::new(Code::Dev, Exit::Failed, "cannot handle signals").because(&error))?;
     let ended = tokio::select! {

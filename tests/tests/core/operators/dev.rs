@@ -174,8 +174,9 @@ async fn dev_and_demo_run_from_a_file_of_any_name() -> Result<()> {
         command
     };
 
-    let mut dev = Dev::run(&mut renamed(), &path("dev"), &["--json", "--port", "0"])?;
+    let mut dev = Dev::run(renamed().env("CAMPANILE_LOG_LEVEL", "info"), &path("dev"), &["--json", "--port", "0"])?;
     let card = dev.card()?;
+    dev.says("warning: environment variable CAMPANILE_LOG_LEVEL: it sets nothing").await?;
     logged_in(Raw::connect(text(&card, "/client")?, &[]).await?, text(&card, "/users/alice/token")?, "phone").await?;
     ensure!(dev.end()?.success());
 
