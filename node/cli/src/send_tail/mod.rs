@@ -14,7 +14,7 @@ use chat::wire::{Body, ConversationItem, EventContent, Target, WireError, WireEv
 use serde_json::json;
 use uuid::Uuid;
 
-use crate::shared::output::{eprint, print, print_json_line, print_result};
+use crate::shared::output::{eprint, print, print_json_line, print_result, without_colours};
 use crate::user::import::decode;
 use crate::{Code, CommandFailure, Exit};
 use args::{SendArgs, TailArgs};
@@ -48,7 +48,7 @@ fn piped_text() -> Result<String, CommandFailure> {
     let mut bytes = Vec::new();
     let read = io::stdin().take(BYTES).read_to_end(&mut bytes);
     read.map_err(|error| CommandFailure::unreadable(Path::new("the standard input"), &error))?;
-    Ok(decode(&bytes).text.replace("\r\n", "\n").trim_end().to_owned())
+    Ok(without_colours(&decode(&bytes).text).trim_end().to_owned())
 }
 
 fn send_failure(error: &SendError) -> CommandFailure {

@@ -215,6 +215,19 @@ pub(crate) fn is_terminal_control(c: char) -> bool {
         || matches!(c, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}')
 }
 
+/// Removes the sequences with which other programs colour their output. `grep` also clears the line's end with each.
+pub(crate) fn without_colours(text: &str) -> String {
+    let mut parts = text.split("\u{1b}[");
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        match part.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').strip_prefix(['m', 'K']) {
+            Some(rest) => plain.push_str(rest),
+            None => plain.extend(["\u{1b}[", part]),
+        }
+    }
+    plain
+}
+
 /// Escapes characters that would control the terminal.
 fn escape_controls(text: &str) -> String {
     escaped(text, |c| c != '\n' && c != '\t', |c| c.escape_unicode().to_string())
@@ -283,6 +296,12 @@ mod tests {
         assert!(json.contains("\\u009b") && !json.chars().any(|c| is_terminal_control(c) && c != '\n'), "{json}");
         assert_eq!(serde_json::from_str::<String>(&json).unwrap(), name, "for programs it is the same");
         assert_eq!(table(&[vec!["a\nb\u{9b}".into(), "c".into()]]), "a\\nb\\u{9b}  c");
+    }
+
+    #[test]
+    fn only_colours_are_removed() {
+        assert_eq!(without_colours("\u{1b}[01;31m\u{1b}[KERROR\u{1b}[m: 5m"), "ERROR: 5m");
+        assert_eq!(without_colours("a\u{1b}[2J more"), "a\u{1b}[2J more");
     }
 
     #[test]

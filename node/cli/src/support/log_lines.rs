@@ -9,6 +9,8 @@ use std::time::Duration;
 use serde_json::{Map, Value, json};
 use tokio::process::Command;
 
+use crate::shared::output::without_colours;
+
 /// Limits of the log that is read: the newest lines, and the end of a file.
 const LINES: usize = 5_000;
 const FILE_BYTES: u64 = 8 << 20;
@@ -157,12 +159,6 @@ fn is_word(text: &str) -> bool {
 /// The number in `No space left on device (os error 28)`, which tells most about the error.
 fn os_error(text: &str) -> Option<u32> {
     text.split_once("(os error ")?.1.split(')').next()?.parse().ok()
-}
-
-fn without_colours(line: &str) -> String {
-    let mut parts = line.split("\u{1b}[");
-    let first = parts.next().unwrap_or_default().to_owned();
-    parts.filter_map(|part| Some(part.split_once('m')?.1)).fold(first, |text, part| text + part)
 }
 
 #[cfg(test)]

@@ -67,7 +67,7 @@ async fn the_manuals_first_conversation_is_pasted_and_a_text_is_piped() -> Resul
     let mut send = Command::new(find_binary().context("the program")?);
     send.args(["send", "--url", url, "--user", "bob", "--app-key", key, "--to", "alice", "-"]);
     let mut send = send.stdin(Stdio::piped()).stdout(Stdio::null()).spawn()?;
-    send.stdin.take().context("a pipe")?.write_all(b"Gr\xfc\xdfe\r\nof two lines\r\n")?;
+    send.stdin.take().context("a pipe")?.write_all(b"Gr\xfc\xdfe\r\nof \x1b[31mtwo\x1b[0m lines\r\n")?;
     ensure!(send.wait()?.success());
 
     let mut tool = Raw::connect_plainly(url).await?;

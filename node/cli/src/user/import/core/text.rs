@@ -67,12 +67,13 @@ fn utf_16(bytes: &[u8]) -> Option<&'static Encoding> {
     }
 }
 
-/// UTF-8 in which few characters are broken, for example after a row was pasted from another file.
+/// UTF-8 in which few characters are broken, for example after a row was pasted from another file, or a text was
+/// cut. Other encodings hardly ever look like UTF-8 in all places but one.
 fn damaged_utf_8(bytes: &[u8]) -> Option<(String, &'static str)> {
     let text = String::from_utf8_lossy(bytes);
     let broken = text.chars().filter(|c| *c == char::REPLACEMENT_CHARACTER).count();
     let others = text.chars().filter(|c| !c.is_ascii()).count() - broken;
-    (others > 4 * broken).then(|| (text.into_owned(), "UTF-8"))
+    (others > 4 * broken || broken == 1 && others > 0).then(|| (text.into_owned(), "UTF-8"))
 }
 
 fn decode_legacy(bytes: &[u8]) -> (String, &'static str) {
@@ -211,6 +212,7 @@ mod tests {
         let mut bytes = LIST.as_bytes().to_vec();
         bytes.extend(b"J\xfcrgen;j@example.de");
         assert!(decode(&bytes).text.ends_with("J\u{fffd}rgen;j@example.de"));
+        assert_eq!(decode(b"Gr\xc3\xbc\xc3\x9fe \xe2\x82").text, "Grüße \u{fffd}");
     }
 
     #[test]
