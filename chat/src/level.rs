@@ -152,6 +152,9 @@ pub const COLLEAGUES: u16 = 9;
 /// From this level on, a full list grows to [`crate::limits::LIST_CUT_ABOVE`] before it is cut.
 pub const LISTS_HAVE_SLACK: u16 = 9;
 
+/// From this level on, the log checks who has asked for an erasure when the response to an intrusion cancels it.
+pub const KEEP_IF_OWN: u16 = 9;
+
 /// From this level on, accounts are found by a hash of their mail address.
 pub const ADDRESS_INDEX: u16 = 9;
 
@@ -180,101 +183,104 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
     },
     FeatureLevel {
         level: 4,
-        description: "temporary restrictions for users, groups, apps and addresses on every node (campanile security block); \
-                 security incidents and playbooks for the whole cluster; staff accounts with roles (campanile staff); \
-                 sets of permissions in groups; privacy policies, consent, and data protection requests; \
-                 destruction and renewal of user keys (campanile keys), and erasure of users; copies of user data for staff and authorities, with a ledger (campanile disclosure)",
+        description: "temporary restrictions for users, groups, apps and IP addresses (campanile security block); \
+                 security incidents and playbooks; \
+                 staff accounts with roles (campanile staff); \
+                 permission sets in groups; \
+                 privacy policies, consent and data protection requests; \
+                 erasure of users, and destruction and renewal of their keys (campanile keys); \
+                 recorded disclosure of user data to staff and authorities (campanile disclosure)",
     },
     FeatureLevel {
         level: 5,
         // One line for each feature, so that concurrent changes do not conflict.
-        description: "messages count as read, and expire after reading, only once they were seen; \
-                 a full list of conversations keeps the most recently active ones; \
+        description: "pictures, voice messages, videos and files; \
+                 webhooks and event feeds for backends; \
+                 push notifications; \
+                 message filters, moderation and reports; \
+                 buttons in messages; \
                  accounts marked as staff or bots; \
                  names and pictures that only the app sets; \
-                 a node's renewed certificate invalidates the previous one; \
-                 no user names in the database's keys; \
-                 pictures, voice messages, films and files; \
-                 webhooks, and event feeds for backends; \
-                 push notifications for devices whose app is closed; \
-                 message filters, moderation of held messages, and reports; \
-                 buttons in messages; \
-                 up to 64 nodes, each with a part of the shards",
+                 messages count as read only once they were seen; \
+                 a full conversation list drops its least active entries; \
+                 up to 64 nodes, each with a part of the shards; \
+                 renewing a node's certificate invalidates the previous one; \
+                 database keys contain no user names",
     },
     FeatureLevel {
         level: 6,
         // One line for each feature, so that concurrent changes do not conflict.
-        description: "new webhooks leave out what the app's own backend sent; \
-                 events say that they came from the backend; \
-                 backends learn of changed passwords, of devices that were logged out, and of accounts that end; \
-                 the app itself edits its messages in groups; \
-                 API keys that may copy all data, with a reason; \
-                 users change their passwords, and replace those that the office set; \
-                 devices stay logged in, or logged out until the user allows them again; \
-                 a second factor for users and staff; \
-                 questions to users about unusual logins; \
-                 addresses of files end with their login or API key, and users have at most 100 unsent uploads; \
-                 users and apps decide who sees read receipts; \
+        description: "threads, polls, and more than 500 reactions to a message; \
                  scheduled messages, reminders and broadcasts; \
-                 users find each other by name; \
-                 threads, and more than 500 reactions to one message; \
-                 accounts and groups from an organization's directory, and SCIM; \
-                 polls; \
-                 exports of whole apps; \
-                 history from other services (campanile import); \
-                 search in messages of shards on other nodes; \
-                 logins at OpenID Connect providers, key sets, and tokens with RS256 and ES256; \
-                 logins with the passwords of LDAP directories; \
-                 archived and hidden conversations, folders, and groups that users find by name; \
-                 apps list clients by origins such as capacitor://localhost; \
+                 archived and hidden conversations, and folders; \
+                 search for users and groups by name, and for messages across nodes; \
+                 privacy settings for read receipts; \
+                 password changes, persistent logins and remote logout; \
+                 a second factor for users and staff; \
+                 users are asked about unusual logins; \
+                 login with OpenID Connect or LDAP, key sets, and RS256 and ES256 tokens; \
+                 directory accounts and groups, and SCIM; \
+                 history imports (campanile import) and exports of whole apps; \
+                 events mark the backend's own messages, and new webhooks omit them; \
+                 events for password changes, logouts and closed accounts; \
+                 apps can edit their messages in groups; \
+                 API keys that may read all data, with a reason; \
+                 file URLs expire with their login or API key; \
+                 limits on each user's unsent uploads and open reports; \
+                 client origins such as capacitor://localhost; \
                  nodes sign and share certificates; \
-                 a limit for the open reports of each user; \
-                 one attack is one incident, whose containment covers addresses that join it later",
+                 one incident covers all IP addresses of an attack",
     },
     FeatureLevel {
         level: 7,
-        description: "identities join by a verified address in a named domain, or by an administrator's decision; \
-                 providers require claims, select groups, and log out by session; \
-                 the root token can be replaced; \
-                 revoked staff stay out, and keep their second factor; \
-                 token keys name their issuer; \
-                 links by mail for forgotten passwords; \
-                 apps can require a second factor; \
-                 legal holds preserve recalled and replaced texts; \
-                 nodes keep copies of each other's audit logs, and backups contain them; \
-                 backups of a busy cluster are of one moment; \
-                 overdue work waits after a restore, and a replaced API key can keep its work; \
-                 edits replace mentions, and all whom an answer is meant for follow its thread; \
-                 imports appoint no deactivated owner; \
-                 pictures of users and groups; \
-                 voice and video calls; \
+        description: "voice and video calls; \
                  live rooms; \
-                 old history moves into segment files, and backups are incremental; \
-                 the key file has pages, groups have an index by author, and the search keeps its signatures in files",
+                 profile and group pictures; \
+                 edits can change mentions, and mentioned users follow the thread; \
+                 password reset links by email; \
+                 apps can require a second factor; \
+                 identities are linked by verified email address or by administrators; \
+                 providers can require claims, select groups and log out single sessions; \
+                 token keys can be bound to an issuer; \
+                 the root token can be replaced; \
+                 revoked staff stay locked out, and keep their second factor; \
+                 legal holds preserve recalled and edited texts; \
+                 other nodes and backups keep copies of audit logs; \
+                 backups are incremental, and consistent across a busy cluster; \
+                 overdue scheduled messages wait after a restore, and can outlast a replaced API key; \
+                 imports appoint no deactivated group owner; \
+                 old history moves into segment files; \
+                 faster erasures, and persistent search data",
     },
     FeatureLevel {
         level: 8,
-        description: "a contained incident is declared again while a stranger may be in an account; \
-                 an invite ends with its maker's rights, and does not let a removed member back in; \
-                 a push address has one owner; a muted member sets no nickname and adds nobody; \
-                 a report makes no member of a live room, and its writers leave when the group closes; \
-                 audit logs keep one checkpoint a minute, and each is on three nodes; \
-                 typing and signals go only to the nodes that they concern; an erasure that an intruder asked for is cancelled; \
-                 invitations, sign-up, limited accounts, incoming webhooks, and an app's own name and logo",
+        description: "invitations, sign-up, limited accounts, incoming webhooks, and an app's own name and logo; \
+                 a group invite needs its creator's right to add members, and readmits no removed member; \
+                 a push token has one owner; \
+                 muted members cannot set a nickname or add members; \
+                 reporting in a live room grants no membership, and users who only wrote there leave when it closes; \
+                 a contained incident is declared again while an intruder may have access; \
+                 erasures requested by an intruder are cancelled; \
+                 each audit log is stored on three nodes, with one checkpoint a minute; \
+                 typing indicators and signals reach only nodes that need them",
     },
     FeatureLevel {
         level: 9,
-        description: "invitations and incoming webhooks end with the staff account that made them; \
-                 imported members read only from when they joined, if their group hides earlier messages; \
-                 imported people claim their accounts with an invitation; \
-                 an invite stays ended when its maker gets the right back; \
-                 groups know who let a member in, so that what an intruder granted is taken back; \
-                 only a colleague inherits the group of an erased owner; newcomers wait for a quarantined group; \
-                 an account archives any number of conversations until their next message, and can always block; \
-                 a full list grows by 200 before it is cut; accounts are indexed by their mail addresses; \
-                 a report keeps the message; a group is created with its settings, also without an owner; \
-                 members can be allowed to pin; apps choose who adds guests and who sees mail addresses; \
-                 a logout also ends the push registration of the app's earlier installation",
+        description: "invitations and incoming webhooks expire with their creator's staff account; \
+                 a group invite stays invalid when its creator regains the right to add members; \
+                 playbooks remove group members and roles that an intruder added; \
+                 imported members cannot read previously hidden history; \
+                 guests and webhooks never inherit an erased owner's group; \
+                 new users join a quarantined default group after its quarantine; \
+                 users can archive any number of conversations until their next message, and can always block others; \
+                 a full conversation list grows by 200 before it is cut; \
+                 login by email address supports over a million accounts; \
+                 a report preserves the reported message; \
+                 backends can create groups with settings, and without an owner; \
+                 groups can allow members to pin messages; \
+                 apps choose who adds guests and who sees email addresses; \
+                 a logout also removes the push token of the app's earlier installation; \
+                 imported people claim their accounts with an invitation",
     },
 ];
 
@@ -467,6 +473,8 @@ pub fn required_level(command: &Command) -> u16 {
             UserCommand::SetMailAddress { .. } => 4,
             #[cfg(feature = "latest")]
             UserCommand::Right { command: crate::privacy::RightCommand::VerifyOwnErasure { .. } } => OWN_ERASURES,
+            #[cfg(feature = "latest")]
+            UserCommand::Erase { step: crate::erasure::ErasureStep::KeepIfOwn } => KEEP_IF_OWN,
             UserCommand::Consent { .. } | UserCommand::Right { .. } | UserCommand::Erase { .. } => 4,
             UserCommand::SetKind { kind } if kind.is_outsider() => TEAMS,
             #[cfg(feature = "latest")]

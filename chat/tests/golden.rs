@@ -1546,6 +1546,9 @@ fn records_and_commands_of_erasures() {
     let command = UserCommand::Right { command: RightCommand::VerifyOwnErasure { id } };
     let commands = vec![Command::User { app: app(), user: user("alice"), command }];
     golden(Kind::Entry, "entry_own_erasure", &EntryBatch { time_ms: TIME_MS, commands });
+    let command = UserCommand::Erase { step: ErasureStep::KeepIfOwn };
+    let commands = vec![Command::User { app: app(), user: user("alice"), command }];
+    golden(Kind::Entry, "entry_keep_if_own", &EntryBatch { time_ms: TIME_MS, commands });
     let subject = Subject { app: 300, user: Some(7) };
     let asked_ms = TIME_MS;
     let begun_ms = TIME_MS + 1;

@@ -27,7 +27,7 @@ use crate::audit::{Agree, PersonSearch};
 use crate::backups::{AuditFilesQuery, BackupDone, CutIndexes, CutSteps};
 use crate::claims::ClaimVerdict;
 use crate::client::{AdminCall, AdminClient, AdminRequest, Stream, url_encode};
-use crate::containments::{ActiveContainment, ContainmentChanged, NewContainment, Release, Unblocked};
+use crate::containments::{ActiveContainment, Blocked, ContainmentChanged, NewContainment, Release, Unblocked};
 use crate::deferred::{DeferredList, DeferredQuery, StopDeferred};
 use crate::disclosures::{DisclosureInfo, ErasedQuery, NewDisclosure, NewExport};
 use crate::files::{ClusterFiles, FileList};
@@ -485,7 +485,7 @@ endpoints! {
     /// current [blocks](../operate/block.md). Command: `security blocks`
     GET "/v1/containments" list_containments() => Vec<ActiveContainment>, [Security, Auditor], Read("security.read_blocks", "");
     /// adds one: `{"what": {"account_locked": {"app": "main", "user": "eve"}}, "for_ms": 3600000, "reason": "…"}`. Command: `security block`
-    POST "/v1/containments" contain() body: NewContainment => ContainmentChanged,
+    POST "/v1/containments" contain() body: NewContainment => Blocked,
         [Security], Change("security.block", ".what .for_ms .reason");
     /// lifts one: `what`. Command: `security unblock`
     POST "/v1/containments/release" release() body: Release => Unblocked, [Security], Change("security.unblock", ".what");

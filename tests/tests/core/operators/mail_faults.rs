@@ -45,7 +45,8 @@ const KINDS: [(MailKind, &str); 8] = [
     (MailKind::ResetLink, "reset_link"),
     (
         MailKind::AccountNotice,
-        "confirm_address address_changed password_changed staff_change restricted grants_ended false_alarm account_secured",
+        "confirm_address address_changed password_changed staff_change restricted grants_ended false_alarm account_secured \
+         erasure_asked",
     ),
     (MailKind::Reminder, "webhook_off requests login_question"),
     (MailKind::Away, "away"),

@@ -366,6 +366,12 @@ async fn staff_come_and_go(office: &Office) -> Result<()> {
     let second = office.admin(log_in("ben", PASSWORD).await?.body["token"].as_str().context("a token")?)?;
     let agreed = second.ask("POST", "/v1/disclosures/1/agree", None).await?;
     assert!(agreed.body.to_string().contains("ben-bell and ben may be one person"), "{agreed:?}");
+    // He could get the other account back afterwards, or use what it has asked for.
+    root(&["staff", "revoke", "ben"]).await?;
+    let agreed =
+        second.ask("POST", "/v1/security/log/agree", Some(json!({"reader": "ben", "reason": "a test"}))).await?;
+    assert!(agreed.body.to_string().contains("ben-bell and ben may be one person"), "{agreed:?}");
+    root(&["staff", "add", "ben", "--role", "security"]).await?;
     root(&["staff", "revoke", "ben-bell"]).await?;
     root(&["staff", "forget", "ben-bell"]).await?;
     root(&["staff", "assign", "ben", "--provider", "bell", subject.as_str()]).await?;
