@@ -256,9 +256,13 @@ pub fn visible_from<V: View>(
     member: &Member,
 ) -> Result<u64, V::Error> {
     let oldest = oldest_seq(view, app, conversation)?;
-    let since_join = matches!(conversation, ConversationId::Group(_))
-        && group_settings(view, app, conversation)?.is_some_and(|settings| settings.history == Visibility::SinceJoin);
-    Ok(if since_join { oldest.max(member.joined) } else { oldest })
+    Ok(if hides_history(view, app, conversation)? { oldest.max(member.joined) } else { oldest })
+}
+
+/// Returns true if the members of a group read only from the event that made them members.
+pub fn hides_history<V: View>(view: &V, app: &AppId, conversation: &ConversationId) -> Result<bool, V::Error> {
+    Ok(matches!(conversation, ConversationId::Group(_))
+        && group_settings(view, app, conversation)?.is_some_and(|settings| settings.history == Visibility::SinceJoin))
 }
 
 /// The conversation's own retention policy, if it has one.

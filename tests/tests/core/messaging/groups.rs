@@ -8,7 +8,7 @@ use chat::errors::ErrorCode;
 use chat::event::Role;
 use chat::group::{GroupChange, GroupKind, JoinMode};
 use chat::ids::{ConversationId, GroupId};
-use chat::wire::{EventContent, Target as To};
+use chat::wire::{Body, EventContent, Target as To};
 use tests::{DEADLINE, TestStage, app, sized, until, user};
 use uuid::Uuid;
 
@@ -155,6 +155,20 @@ async fn what_newcomers_see(owner: &Client, bob: &Client, bobs: &mut Events) -> 
     let item = bob.conversations(None).await?.items.into_iter().find(|item| item.conversation == g.into());
     assert_eq!(item.context("it is listed")?.unread, 1);
     assert_eq!(owner.history(g.into(), Range::After(0)).await?.events.len() as u64, joined + 1);
+
+    // An edit has the whole text of its message.
+    for (message, is_shown) in [(joined - 1, false), (joined + 1, true)] {
+        let edit = owner.edit(g.into(), message, Body::Text { text: "corrected".to_owned() }).await?.seq;
+        let is_edit = |event| match event {
+            ClientEvent::Event(event) if event.conversation == g.into() && event.seq == edit => Some(event),
+            _ => None,
+        };
+        let live = next(bobs, is_edit).await?;
+        let stored = bob.history(g.into(), Range::After(edit - 1)).await?.events.remove(0);
+        for event in [format!("{live:?}"), format!("{stored:?}")] {
+            assert_eq!(event.contains("corrected"), is_shown, "{event}");
+        }
+    }
     Ok(())
 }
 

@@ -51,15 +51,19 @@ impl Cursors {
     }
 
     /// Returns true if a live event can be written now. If not, it is a repetition, or it will be read from history.
-    pub(super) fn accept(&mut self, conversation: &ConversationId, seq: u64, has_space: bool) -> bool {
+    pub(super) fn accept(&mut self, conversation: &ConversationId, seq: u64, may_write: bool) -> bool {
         let Some(cursor) = self.cursors.get_mut(conversation) else { return false };
-        if cursor.next == seq && !cursor.lagging && has_space {
+        if cursor.next == seq && !cursor.lagging && may_write {
             cursor.next = seq + 1;
             cursor.head = cursor.head.max(seq);
             return true;
         }
         self.advance_head(conversation, seq);
         false
+    }
+
+    pub(super) fn is_before_join(&self, conversation: &ConversationId, seq: u64) -> bool {
+        self.cursors.get(conversation).is_some_and(|cursor| seq < cursor.joined)
     }
 
     /// Events up to `head` exist.

@@ -84,8 +84,7 @@ impl<'a> MemberReader<'a> {
     pub(super) fn viewer(&self, conversation: &ConversationId) -> Result<Viewer<'a>, ErrorCode> {
         let view = self.view(self.shard(conversation))?;
         let Self { app, user, .. } = *self;
-        let deleted = query::deleted(&view, app, conversation, user).map_err(internal)?;
-        Ok(Viewer::member(user, deleted, unix_ms()).with_threads(self.knows_threads))
+        Ok(Viewer::read(&view, app, conversation, user, unix_ms()).map_err(internal)?.with_threads(self.knows_threads))
     }
 
     /// The user's membership, and the conversation. `None` if the user is not a member.

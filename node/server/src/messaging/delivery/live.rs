@@ -18,6 +18,8 @@ pub(crate) struct LiveEvent {
     pub(crate) removed: Option<UserId>,
     /// Author and id, if the event is a message. For the author's session it is also the ack.
     pub(crate) sent: Option<(UserId, ClientMsgId)>,
+    /// The message that this event edits.
+    pub(crate) edited: Option<u64>,
     /// Set if only some members may read the message.
     pub(crate) audience: Option<Arc<RestrictedAudience>>,
 }
@@ -52,7 +54,8 @@ impl LiveEvent {
             }
             _ => None,
         };
-        Self { seq: event.seq, frame, removed, sent, audience: only }
+        let edited = if let Event::Edited { target, .. } = event.event { Some(target) } else { None };
+        Self { seq: event.seq, frame, removed, sent, edited, audience: only }
     }
 
     /// The frame as `user` sees it.

@@ -52,7 +52,7 @@ pub(crate) fn file_for(
         if seq < query::visible_from(&shard, app, conversation, &member).map_err(internal)? {
             return Err(ErrorCode::FileNotFound);
         }
-        Viewer::member(user, query::deleted(&shard, app, conversation, user).map_err(internal)?, unix_ms())
+        Viewer::read(&shard, app, conversation, user, unix_ms()).map_err(|_| ErrorCode::Internal)?
     };
     let messages = if is_system && seq == REPORTED {
         history.reported_with_files(app, conversation)

@@ -185,6 +185,8 @@ pub(crate) struct Viewer<'a> {
     pub(super) user: &'a UserId,
     /// `None` for the app's backend, which sees all messages.
     deleted: Option<Deleted>,
+    /// The group hides the messages before this one from the user, and so also their later edits.
+    hidden_before: u64,
     pub(super) now_ms: u64,
     /// Answers in threads are neither unread messages of the conversation nor its last message.
     pub(super) knows_threads: bool,
@@ -193,11 +195,30 @@ pub(crate) struct Viewer<'a> {
 impl<'a> Viewer<'a> {
     /// A member. `deleted` are the messages that they deleted for themselves.
     pub(crate) fn member(user: &'a UserId, deleted: Deleted, now_ms: u64) -> Self {
-        Self { user, deleted: Some(deleted), now_ms, knows_threads: false }
+        Self { user, deleted: Some(deleted), hidden_before: 0, now_ms, knows_threads: false }
+    }
+
+    /// A user who is shown edits, or the files in them.
+    pub(crate) fn read(
+        view: &ShardView,
+        app: &AppId,
+        conversation: &ConversationId,
+        user: &'a UserId,
+        now_ms: u64,
+    ) -> Result<Self, HistoryError> {
+        // Both are read before a failure is returned, so that missing data is requested at once.
+        let deleted = query::deleted(view, app, conversation, user);
+        let hidden_before = if query::hides_history(view, app, conversation)? {
+            // A removed member still catches up with the events until the removal.
+            query::member(view, app, conversation, user)?.map_or(u64::MAX, |member| member.joined)
+        } else {
+            0
+        };
+        Ok(Self { hidden_before, ..Self::member(user, deleted?, now_ms) })
     }
 
     pub(crate) fn backend(user: &'a UserId, now_ms: u64) -> Self {
-        Self { user, deleted: None, now_ms, knows_threads: false }
+        Self { user, deleted: None, hidden_before: 0, now_ms, knows_threads: false }
     }
 
     pub(crate) fn with_threads(self, knows_threads: bool) -> Self {
@@ -217,8 +238,9 @@ impl<'a> Viewer<'a> {
             _ => true,
         };
         // An edit shows the text of its message.
-        let is_edit_of_deleted = matches!(&event.event, Event::Edited { target, .. } if deleted.has(*target));
-        is_recipient && !is_edit_of_deleted && !deleted.has(event.seq)
+        let is_hidden = |seq| seq < self.hidden_before || deleted.has(seq);
+        let is_edit_of_hidden = matches!(event.event, Event::Edited { target, .. } if is_hidden(target));
+        is_recipient && !is_edit_of_hidden && !deleted.has(event.seq)
     }
 
     pub(super) fn is_expired(&self, shown: &ShownEvent) -> bool {

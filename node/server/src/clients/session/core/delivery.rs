@@ -157,8 +157,9 @@ impl SessionCore {
 
     fn on_events(&mut self, now_ms: u64, conversation: &ConversationId, events: &[LiveEvent]) {
         for event in events {
-            let has_space = self.has_space();
-            if self.cursors.accept(conversation, event.seq, has_space) {
+            // The group may hide the edited message from this user. History knows that, so the edit is read from there.
+            let may_be_hidden = event.edited.is_some_and(|seq| self.cursors.is_before_join(conversation, seq));
+            if self.cursors.accept(conversation, event.seq, self.has_space() && !may_be_hidden) {
                 self.ack_own_message(now_ms, conversation, event);
                 self.write_event(conversation, event);
             } else {

@@ -81,6 +81,7 @@ pub(super) fn event(seq: u64) -> LiveEvent {
         frame: format!(r#"{{"type":"event","seq":{seq}}}"#).into(),
         removed: None,
         sent: None,
+        edited: None,
         audience: None,
     }
 }
