@@ -95,7 +95,8 @@ async fn the_first_link_opens_the_team_and_goes_on_when_its_node_is_killed() {
 
     // The second attack joins the incident of the first.
     for attacked in [(); 2].map(|()| terminal.press("a", "next:")) {
-        for wanted in ["erin's password fits", "rule A03.ip", "as erin has ended", "is refused", "/#/incidents/"] {
+        for wanted in ["it guesses erin's password", "rule A03.ip", "as erin has ended", "is refused", "/#/incidents/"]
+        {
             assert!(attacked.contains(wanted), "{wanted} is not in {attacked}");
         }
     }

@@ -101,6 +101,8 @@ export class Kept {
     const write = (storage = this.storage) => (value ? storage.set(key, value) : this.storage.delete(key));
     const atOnce = () => {
       this.#clear.noteNow?.(key, value);
+      // An older, encrypted value would be read first.
+      if (this.sealed) this.#clear.noteNow?.(key.replace(this.account, "$&/sealed"), undefined);
       write(this.#clear);
     };
     this.waiting.set(key, atOnce);

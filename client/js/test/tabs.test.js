@@ -77,8 +77,13 @@ test("messages that are sent as the page is left are not lost, also behind an ea
   await until(() => isReady(tab), "online");
   const said = ["one", "two", "three"];
   const loaded = tab.waitForEvent("load");
-  await tab.evaluate(async (all) => {
+  await tab.evaluate(() => {
     WebSocket.prototype.send = () => {};
+    // Only a message that waits behind another one can be discarded.
+    for (const text of ["zero", "discarded"]) window.chat.send(window.peer, text);
+  });
+  await until(() => keptMessages(tab, "/sealed/outbox/").then((count) => count === 2), "they are stored encrypted");
+  await tab.evaluate(async (all) => {
     // As on a busy device, neither the encryption nor an earlier write ends.
     crypto.subtle.encrypt = () => new Promise(() => {});
     const opening = indexedDB.open("campanile");
@@ -86,14 +91,15 @@ test("messages that are sent as the page is left are not lost, also behind an ea
     const values = opening.result.transaction("values", "readwrite").objectStore("values");
     const keepBusy = () => values.count().addEventListener("success", keepBusy);
     keepBusy();
+    window.chat.discard(window.chat.getMessages(window.peer).items.at(-1).id);
     for (const text of all) window.chat.send(window.peer, text);
     location.reload();
   }, said);
   await loaded;
   await startChat(tab, options);
   const sent = async () => (await shown(tab)).filter(([, state]) => state === "sent").map(([text]) => text);
-  await until(async () => (await sent()).length === said.length, "all are sent");
-  assert.deepEqual(await sent(), said);
+  await until(async () => (await sent()).includes("three"), "all are sent");
+  assert.deepEqual(await sent(), ["zero", ...said]);
   await until(() => keptMessages(tab).then((count) => count === 0), "nothing is left");
   await until(() => tab.evaluate(() => localStorage.length === 0), "no note is left");
 });

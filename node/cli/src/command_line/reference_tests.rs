@@ -26,6 +26,8 @@ const LOST_OUTPUT: &str = "\
 | `tail`, `hooks listen` | ends at once, with 0 | error `C2007`, exit code 1 |
 | one that changes something | is carried out, then fails with `C2007`, and says how to replace a lost secret | the same |
 | `node start`, `demo`, `dev`, `hooks listen --forward` | goes on | goes on |
+
+A closed output (`>&-`) counts as `/dev/null`: the command succeeds, and warns if a new secret is lost.
 ";
 
 /// The page of the commands that are in no group.

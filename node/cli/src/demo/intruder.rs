@@ -123,7 +123,7 @@ pub(super) async fn attack(cluster: &LocalCluster, node: NodeId) -> Result<Strin
         }
     };
 
-    let hit = if inside.is_some() { format!("{name}'s password fits") } else { "no password fits".to_owned() };
+    let hit = if inside.is_some() { format!("it guesses {name}'s password") } else { "it guesses none".to_owned() };
     let mut lines = vec![format!("{from} tries passwords on {NAMES} names; {hit}")];
     let IncidentInfo { id, rule, title, .. } = &view.incident;
     lines.push(format!("rule {rule}: {title}"));
@@ -146,11 +146,11 @@ fn containing_steps(view: &IncidentView) -> impl Iterator<Item = &StepInfo> {
 fn step_line(step: &StepInfo) -> Option<String> {
     let what = match step.verb? {
         Verb::NetChallenge => "logins from the address need a known device",
-        Verb::NetThrottle => "the address is slowed",
+        Verb::NetThrottle => "the address is rate limited",
         Verb::NetBlock => "the address is blocked",
-        Verb::AccountLock => "the guessed password opens no further device",
-        Verb::SessionKill => "who got in before the alarm is put out",
-        Verb::PasswordForceReset => "the guessed password becomes void",
+        Verb::AccountLock => "new devices cannot log in with the guessed password",
+        Verb::SessionKill => "sessions that began during the attack are ended",
+        Verb::PasswordForceReset => "the guessed password must be reset",
         other => other.name(),
     };
     match step.status {

@@ -14,7 +14,8 @@ use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use campanile_client::{Client, ClientEvent, Events};
 use chat::app::AppChange;
 use chat::event::{Life, Relations};
-use chat::ids::{AppId, ClientMsgId, ConversationId};
+use chat::group::GroupKind;
+use chat::ids::{AppId, ClientMsgId, ConversationId, GroupId};
 use chat::wire::{Body, Target};
 use node_control::push_credentials::PushCredentials;
 use serde_json::{Value, json};
@@ -155,6 +156,25 @@ async fn the_messages_of_an_erased_author_leave_lock_screens() -> Result<()> {
     let after = Screens::after(&service.calls())?.texts();
     ensure!(!after.concat().contains(&shown[0].to_owned()), "{after:?}");
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_recall_brings_no_message_from_before_the_join_to_a_lock_screen() -> Result<()> {
+    let service = HookReceiver::plain(0).await?;
+    let stage = TestStage::configured(1, 2, &service.settings()).await?;
+    set_up(&stage, &service).await?;
+    let (alice, _events) = stage.connect("alice", &[1]).await?;
+    let group = GroupId(Uuid::now_v7());
+    alice.create_group_of(GroupKind::Meeting, group, "Meeting", vec![]).await?;
+    alice.send_text(Target::Group(group), "before bob came").await?;
+    alice.invite(group, vec![user("bob")]).await?;
+    let seq = alice.send_text(Target::Group(group), "welcome").await?.seq;
+    until("bob is notified", async || {
+        Ok(format!("{:?}", Screens::after(&service.calls())?.texts()).contains("welcome"))
+    })
+    .await?;
+    alice.recall(group.into(), seq).await?;
+    shows(&service, &[RECALLED], &[RECALLED], &[]).await
 }
 
 /// Apple's rule for a connection: tokens of one team alone.

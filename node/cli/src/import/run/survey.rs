@@ -270,8 +270,9 @@ impl FolderSurvey<'_> {
                 before_join.insert(id.clone(), *time_ms);
             }
         }
-        let with_new = Box::pin(self.find_new_messages(folder, any_time)).await?;
-        let with_older = Box::pin(self.find_new_messages(folder, before_join)).await?;
+        let with_new = Box::pin(self.find_new_messages(folder, any_time, true)).await?;
+        // Late members are not shown the edits of messages that are hidden from them.
+        let with_older = Box::pin(self.find_new_messages(folder, before_join, false)).await?;
         doubts.retain(|id, doubt| {
             if let Some((user, _)) = doubt.last_joined.as_ref().filter(|_| with_older.contains(id)) {
                 doubt.reasons.push(format!("members who joined later, such as {user}, would read earlier messages"));
@@ -281,12 +282,13 @@ impl FolderSurvey<'_> {
         Ok(())
     }
 
-    /// Returns the groups in which a message from before their time in `before_ms` is new, or has a new edit. It reads
-    /// the folder again, as long as one of them has shown none.
+    /// Returns the groups in which a message from before their time in `before_ms` is new. It reads the folder again,
+    /// as long as one of them has shown none.
     async fn find_new_messages(
         &self,
         folder: &Path,
         mut before_ms: BTreeMap<ConversationId, u64>,
+        counts_edits: bool,
     ) -> Result<BTreeSet<ConversationId>, CommandFailure> {
         let mut found = BTreeSet::new();
         let mut lines = FolderLines::open(folder)?;
@@ -299,7 +301,9 @@ impl FolderSurvey<'_> {
                 if let CheckedLine::Message(message) = line
                     && before_ms.get(&message.conversation).is_some_and(|time_ms| message.time_ms < *time_ms)
                 {
-                    waiting.entry(message.conversation.clone()).or_default().push(without_content(*message));
+                    let edited_ms = message.edited_ms.filter(|_| counts_edits);
+                    let message = CheckedMessage { edited_ms, ..without_content(*message) };
+                    waiting.entry(message.conversation.clone()).or_default().push(message);
                 }
             }
             if is_read || waiting.values().map(Vec::len).sum::<usize>() >= ASKED_AT_ONCE {

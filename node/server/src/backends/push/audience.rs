@@ -224,7 +224,7 @@ impl Audience {
         let conversation = &message.conversation;
         let shard = self.cluster.conversation_shard(app, conversation);
         let Some(view) = self.cluster.view(shard) else { return Ok(Vec::new()) };
-        let is_unread = |member: &Member| member.read < message.seq;
+        let is_unread = |member: &Member| member.seen(0) < message.seq;
         let mut users = Vec::new();
         let live_room = query::live_room(&view, app, conversation);
         let members = query::conversation(&view, app, conversation)?.map_or(0, |known| known.members);
@@ -368,7 +368,7 @@ impl Audience {
             });
             let only_mentions = record?.is_some_and(|known| known.members > limits::PUSH_MEMBERS);
             let filters = members?.into_iter().filter_map(|(user, member, muted_until_ms, followed)| {
-                Some((user.clone(), MemberFilter { read: member?.read, muted_until_ms, only_mentions, followed }))
+                Some((user.clone(), MemberFilter { read: member?.seen(0), muted_until_ms, only_mentions, followed }))
             });
             Ok(filters.collect())
         });
@@ -470,7 +470,7 @@ fn has_read_in(
         Some(thread) => query::followed_threads(view, app, conversation, user)?.read(thread),
         None => None,
     };
-    Ok(member?.is_none_or(|member| member.read.max(thread_read.unwrap_or(0)) >= seq))
+    Ok(member?.is_none_or(|member| member.seen(0).max(thread_read.unwrap_or(0)) >= seq))
 }
 
 /// Returns true if the user has devices with notifications, and all of them show threads. They share one badge, which
