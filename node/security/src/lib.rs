@@ -9,7 +9,7 @@
 //! - [`record`]: audit records in clear. `envelope`: their stored form. `graded`: the sensitivity of stored fields.
 //!   [`lifecycle`]: what becomes of them.
 //! - `witness`, `cosign`, `checkpoint_history`: nodes cosign each other's checkpoints and detect forked logs.
-//! - [`copies`]: every node keeps the logs of all others.
+//! - [`copies`]: two other nodes keep copies of each node's logs.
 //! - `core`: decides when to sync. `journal`: writes the logs.
 //! - `usage`: counts requests. [`backend_reads`]: gathers what backends read. `texts`: selects notable messages.
 

@@ -16,9 +16,7 @@ pub(super) fn judge(page: &MetricsPage, uptime_ms: u64, config: &str, now_ms: u6
     let age_ms = |at_s: f64| now_ms.saturating_sub((at_s * 1e3) as u64);
     let next = format!("campanile backup run --config {config} --key backup.key --to DIR makes one with everything");
     let shards = page.by_label("campanile_backup_timestamp_seconds").map(|(_, at_s)| age_ms(at_s)).max();
-    // A copy that has never succeeded has the time zero.
-    let known: Vec<(&str, f64)> =
-        page.by_label("campanile_backup_part_timestamp_seconds").filter(|(_, at_s)| *at_s > 0.0).collect();
+    let known: Vec<(&str, f64)> = page.by_label("campanile_backup_part_timestamp_seconds").collect();
     let part = |name: &str| known.iter().find(|(part, _)| *part == name).map(|(_, at_s)| age_ms(*at_s));
     let ages = PARTS.map(|name| (name, if name == "messages" { part(name).or(shards) } else { part(name) }));
     if ages.iter().all(|(_, age)| age.is_none()) {
@@ -37,6 +35,11 @@ pub(super) fn judge(page: &MetricsPage, uptime_ms: u64, config: &str, now_ms: u6
     let is_recent = |age: Option<u64>| age.is_some_and(|age| age < AGE_MS_MAX);
     if !ages.iter().all(|(_, age)| is_recent(*age)) {
         return Finding::warning(BACKUPS, found, next);
+    }
+    // A copy that has never succeeded has the time zero.
+    if known.contains(&("elsewhere", 0.0)) {
+        let next = "run campanile backup run by hand, to see the error of its --copy-with program";
+        return Finding::warning(BACKUPS, format!("{found}, but every off-site copy has failed"), next);
     }
     // Only `backup run` saves the settings, and only it says where the backup is.
     match part("elsewhere") {
@@ -84,12 +87,16 @@ mod tests {
     fn backups_that_stay_on_the_nodes_disk_are_a_warning() {
         let names = ["messages", "files", "keys", "settings", "elsewhere"];
         let labels = names.map(|name| format!("part_timestamp_seconds{{part=\"{name}\"}}"));
-        for (copied_on, expected) in
-            [(None, Severity::Warning), (Some(90), Severity::Warning), (Some(99), Severity::Ok)]
-        {
+        for (copied_on, expected, words) in [
+            (None, Severity::Warning, "own disk"),
+            (Some(0), Severity::Warning, "every off-site copy has failed"),
+            (Some(90), Severity::Warning, "own disk since 10 d ago"),
+            (Some(99), Severity::Ok, "keys 1 d ago"),
+        ] {
             let days = [Some(99), Some(99), Some(99), Some(99), copied_on];
             let metrics: Vec<_> = labels.iter().zip(days).filter_map(|(label, day)| Some((&**label, day?))).collect();
-            assert_eq!(judged(&metrics, 0).severity, expected, "{copied_on:?}");
+            let Finding { severity, found, .. } = judged(&metrics, 0);
+            assert_eq!((severity, found.ends_with(words)), (expected, true), "{found}");
         }
     }
 

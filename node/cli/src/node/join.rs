@@ -142,6 +142,11 @@ fn join_failure(error: &NodeJoinError) -> CommandFailure {
             }
             .next("campanile --version shows which release this is")
         }
+        NodeJoinError::Refused(error @ AdminError::Refused { problem })
+            if problem.code == ErrorCode::LimitReached.number() =>
+        {
+            admin_failure(error).next("campanile node remove makes room for another node")
+        }
         NodeJoinError::Refused(error) => admin_failure(error).next("campanile cluster join-token creates a new token"),
         NodeJoinError::Unreachable(_) => {
             CommandFailure::new(Code::AdminUnreachable, Exit::Unreachable, error.to_string()).because(error).next(

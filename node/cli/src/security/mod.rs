@@ -208,17 +208,22 @@ pub(crate) fn describe(what: &Contained) -> String {
         Contained::NetThrottled { net } => format!("{net} is slowed down"),
         Contained::GroupQuarantined { app, conversation } => format!("group {conversation} of {app} is quarantined"),
         Contained::GroupSlowed { app, conversation, interval_ms } => {
-            format!("members of group {conversation} of {app} say something each {} s", interval_ms.div_ceil(1_000))
+            format!(
+                "members of group {conversation} of {app} may send one message every {} s",
+                interval_ms.div_ceil(1_000)
+            )
         }
-        Contained::ClientDenied { package, signature: None } => format!("client {package} is not let in"),
+        Contained::ClientDenied { package, signature: None } => format!("client {package} is refused"),
         Contained::ClientDenied { package, signature: Some(signature) } => {
-            format!("client {package} signed by {signature} is not let in")
+            format!("client {package} signed by {signature} is refused")
         }
-        Contained::ApiKeyDisabled { app, key } => format!("API key {key} of {app} is good for nothing"),
-        Contained::LoginsEnded { app, whose } => format!("{} of {app} from before are over", describe_logins(whose)),
+        Contained::ApiKeyDisabled { app, key } => format!("API key {key} of {app} is disabled"),
+        Contained::LoginsEnded { app, whose } => {
+            format!("{} of {app} from before now are refused", describe_logins(whose))
+        }
         Contained::AppFrozen { app } => format!("app {app} is frozen"),
-        Contained::AppReadOnly { app } => format!("no user of app {app} changes anything"),
-        Contained::AppClosed { app } => format!("app {app} lets no user in"),
+        Contained::AppReadOnly { app } => format!("app {app} is read-only"),
+        Contained::AppClosed { app } => format!("app {app} refuses all logins"),
         Contained::NodeIsolated { node } => format!("node {node} leads nothing, votes nowhere, serves no client"),
         Contained::NodeResting { node } => format!("node {node} leads nothing"),
         Contained::LogRaised { part } => format!("nodes log more about {}", json!(part).as_str().unwrap_or_default()),
@@ -227,9 +232,9 @@ pub(crate) fn describe(what: &Contained) -> String {
             format!("conversation {conversation} of {app} is on legal hold")
         }
         Contained::LinkBlocked { app, host } => format!("no user of app {app} names {host}"),
-        Contained::ExportsPaused { app, user: None } => format!("no user of app {app} gets a copy of any data"),
+        Contained::ExportsPaused { app, user: None } => format!("data copies are paused in app {app}"),
         Contained::ExportsPaused { app, user: Some(user) } => {
-            format!("no copy is made of the data of {user} of {app}")
+            format!("data copies are paused for user {user} of {app}")
         }
         Contained::StaffSuspended { name } => format!("the account {name} of staff cannot log in"),
     }

@@ -286,6 +286,6 @@ mod tests {
         let args =
             [("duty".to_owned(), vec!["The users".to_owned()]), ("percent".to_owned(), vec!["80".to_owned()])].into();
         let [page, _] = render(&facts(&incident, "duty.users", &args), "page", TextPurpose::Automatic, None);
-        assert!(page.body.starts_with("80 % of the time are over for: The users.\n"), "{}", page.body);
+        assert!(page.body.starts_with("80 % of the time has passed for: The users.\n"), "{}", page.body);
     }
 }

@@ -15,9 +15,8 @@ async fn the_slot_changes_only_after_a_success_and_a_failure_is_reported() -> Re
     let mut site = Site::start().await?;
     site.write(3_000).await?;
     let config = site.stage.config_file(1);
-    let is_warned = async || -> Result<bool> {
-        Ok(campanile(&["doctor", "--config", &config]).await?.out.contains("not off the node's own disk"))
-    };
+    let is_warned =
+        async || -> Result<bool> { Ok(campanile(&["doctor", "--config", &config]).await?.out.contains(", but ")) };
     let program = site.temp.path().join("copy it");
     let with_program = ["--copy-with", &text(&program)];
     let absent = site.run(&site.backups(), &with_program).await?;

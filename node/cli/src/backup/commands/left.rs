@@ -174,7 +174,7 @@ fn settings_left(settings: &RestoredSettings, restored: &RestoredCluster, needs_
         };
         let commands: Vec<_> = (1..=restored.created.addresses.len() as u64).map(append).collect();
         left.push(format!(
-            "notices, syslog, ACME and the S3 store are off for the same reason. Once the old cluster is gone, append their \
+            "notices, syslog, ACME and the S3 store are off, because the old cluster may still use them. Once the old cluster is gone, append their \
              settings and restart:\n{}",
             commands.join("\n")
         ));

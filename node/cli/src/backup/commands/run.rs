@@ -100,7 +100,7 @@ async fn copy(args: &RunArgs, config: &NodeConfig, made: &Path) -> Result<Option
 fn not_copied(made: &Path) -> CommandFailure {
     let message = format!("the backup {} was made, but not copied off site", made.display());
     CommandFailure::new(Code::Backup, Exit::Failed, message)
-        .next("mend the copy, and run this command again. The last finished copy is still whole")
+        .next("fix the copy program, and run this command again. A copy that had finished earlier is intact")
 }
 
 /// Describes what a new backup lacks, and what the cluster has lost.

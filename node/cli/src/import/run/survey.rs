@@ -34,6 +34,7 @@ const READERS_NEXT: &str = "\
 if this is a second server, convert it with --source NAME
   otherwise have these groups changed, and run campanile user deactivate for those who have left
   for a guest, run campanile user kind USER limited
+  if members who joined later must not read the earlier messages, leave their group out of the export
   or confirm all of it with --accept-readers";
 
 struct FolderGroup {
