@@ -32,7 +32,7 @@ export function pretendService(t) {
     ignored: undefined,
   };
 
-  function answer({ type, auth, before, after }) {
+  function answer({ type, users, auth, before, after }) {
     const { epoch, refusal } = service;
     if (type === "login" && refusal) return { type: "error", name: refusal, message: refusal, retryable: false };
     if (type === "login") {
@@ -43,7 +43,7 @@ export function pretendService(t) {
     if (type === "resume") return { type: "resumed", conversations: [line(BOB, 9, service.counts)] };
     // An empty file needs no request by HTTP.
     if (type === "upload") return { type, url: "/v1/files/empty" };
-    if (type === "profiles") return { type, profiles: service.profiles };
+    if (type === "profiles") return { type, profiles: service.profiles.filter(({ user }) => users.includes(user)) };
     if (type === "send") return { type: "ack", seq: 10 };
     if (!type.endsWith("history")) return { type: "done", ...EMPTY };
     const isNewest = after === undefined && !(before <= 9);
