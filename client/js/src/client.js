@@ -1,7 +1,7 @@
 /** @import { Body, ChatClient, ClientOptions, FileContent } from "./types.js" */
 import * as folders from "./core/folders.js";
 import * as groups from "./core/groups.js";
-import { checkedId, spellIds, userId } from "./core/ids.js";
+import { spellIds, userId } from "./core/ids.js";
 import * as marks from "./core/marks.js";
 import * as polls from "./core/polls.js";
 import * as reading from "./core/reading.js";
@@ -77,10 +77,9 @@ export function createClient(given) {
 
     send(target, content, options) {
       checkSendOptions(options);
-      return engine.settled(() => writing.send(store(), checkedId(user, target), copied(content), plain(options)));
+      return engine.settled(() => writing.send(store(), target, copied(content), plain(options)));
     },
-    forward: (target, message) =>
-      engine.settled(() => writing.forward(store(), checkedId(user, target), plain(message))),
+    forward: (target, message) => engine.settled(() => writing.forward(store(), target, plain(message))),
     resend: (id) => engine.settled(() => writing.resend(store(), id)),
     discard: (id) => engine.act(() => writing.discard(store(), id)),
     pauseUpload: (id) => engine.act(() => store().outbox.pause(id, true)),

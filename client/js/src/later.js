@@ -1,6 +1,7 @@
 // The user's scheduled messages and reminders, the same on all devices.
 
-import { laterItem, recipientOf, repeated, wireTime } from "./core/later-items.js";
+import { recipientOf } from "./core/ids.js";
+import { laterItem, repeated, wireTime } from "./core/later-items.js";
 import { serviceError } from "./core/link-error.js";
 import { stable } from "./core/stable.js";
 import { checkSendOptions } from "./options.js";

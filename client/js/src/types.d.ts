@@ -495,8 +495,7 @@ export interface ChatClient {
 
   /**
    * Resolves when it is known what became of the message; the message is in `getMessages` at once. Messages of a conversation leave in
-   * their order, but texts overtake a file that is paused, or takes over 10 seconds. Rejects with a `TypeError` if the target cannot be
-   * a conversation of this user.
+   * their order, but texts overtake a file that is paused, or takes over 10 seconds.
    */
   send(target: Target, content: string | Body | FileContent, options?: SendOptions): Promise<SendResult>;
   /** A failed message once more, as a new one, or never again. */

@@ -4,32 +4,47 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { WebSocket } from "ws";
 import { spellIds } from "../src/core/ids.js";
 import { createClient, createLater } from "../src/index.js";
-import { until } from "./node.js";
+import { startNode, until } from "./node.js";
 import { pretendService } from "./pretended.js";
 
 const { user, cases, userFields } = JSON.parse(readFileSync(new URL("targets.json", import.meta.url), "utf8"));
 const UNSAFE = { target: { user: 2 ** 53 }, id: null };
 
-for (const { target, id } of [...cases, UNSAFE]) {
-  test(`${JSON.stringify(target)} names ${id ?? "no conversation"}`, async (t) => {
+for (const { target, id } of cases.filter((/** @type {any} */ one) => one.id)) {
+  test(`${JSON.stringify(target)} names ${id}`, (t) => {
     const chat = createClient({ url: "wss://chat.example", user, getToken: () => "" });
     t.after(() => chat.close());
-    const sent = chat.send(target, "Hello");
+    chat.send(target, "Hello");
     const listed = chat.getConversations().items.map((row) => row.id);
-    assert.deepEqual(listed, id ? [id] : []);
-    // A view does not throw, because apps draw it before they know its target.
-    assert.equal(chat.getMessages(target).items.length, listed.length);
-    if (id) {
-      const thread = { conversation: typeof target === "string" ? target : id, thread: 5 };
-      assert.deepEqual([chat.conversationId(target), chat.conversationId(thread)], [id, `t:5:${id}`]);
-    } else {
-      await assert.rejects(sent, TypeError);
-      await assert.rejects(async () => createLater(chat).schedule(target, "Hello", 1), TypeError);
-    }
+    assert.deepEqual([listed, chat.getMessages(target).items.length], [[id], 1]);
+    const thread = { conversation: typeof target === "string" ? target : id, thread: 5 };
+    assert.deepEqual([chat.conversationId(target), chat.conversationId(thread)], [id, `t:5:${id}`]);
   });
 }
+
+test("a message to a target that cannot exist is refused by the service, as released programs expect", async (t) => {
+  const node = await startNode();
+  const getToken = () => node.users.alice.token;
+  const chat = createClient({ url: node.client, user: "alice", getToken, WebSocket: /** @type {any} */ (WebSocket) });
+  t.after(() => {
+    chat.close();
+    return node.stop();
+  });
+  chat.connect();
+  const impossible = [...cases, UNSAFE].filter(({ id }) => !id).map(({ target }) => target);
+  // The last two must not reach bob.
+  for (const target of [...impossible, "p:bob:carol", { user: "bob:carol" }]) {
+    const { status } = await chat.send(target, "Hello");
+    assert.deepEqual([target, status, chat.getMessages(target).items.at(-1)?.status], [target, "refused", "failed"]);
+    await assert.rejects(createLater(chat).schedule(target, "Hello", Date.now() + 3_600_000), {
+      name: /^(invalid_field|user_not_found)$/,
+    });
+  }
+  assert.equal((await chat.send({ user: "bob" }, "Hello")).status, "acked");
+});
 
 test("users that are given as numbers reach the service as texts, and an app's own numbers stay", async (t) => {
   const service = pretendService(t);

@@ -2,7 +2,6 @@
 
 /** How the id of a thread begins. The id of its conversation follows. */
 export const THREAD = /^t:(\d+):/;
-const USER = /^[!$(-+\-.0-9;=?A-~]{1,64}$/;
 /** Each form of a UUID that the service reads. */
 const UUID = /^(?:urn:uuid:|\{)?(\w{8})-?(\w{4})-?(\w{4})-?(\w{4})-?(\w{12})\}?$/;
 
@@ -29,16 +28,13 @@ export function conversationId(user, target) {
 }
 
 /**
- * The same for a message, which throws unless it can be one of the user's conversations. Views of others are only empty, because apps
- * draw them before they know their target.
- * @param {string} user @param {Target} target
+ * The `to` of a message. A pair without this user stays whole, so that the service refuses it instead of delivering it to one of them.
+ * @param {string} user @param {string} conversation
  */
-export function checkedId(user, target) {
-  const id = conversationId(user, target);
-  const place = id.replace(THREAD, "");
-  const peer = peerOf(user, place) ?? "";
-  if (/^g:[\da-f-]{36}$/.test(place) || (USER.test(peer) && place === conversationId(user, { user: peer }))) return id;
-  throw new TypeError(`${id} is no conversation of ${user}`);
+export function recipientOf(user, conversation) {
+  const peer = peerOf(user, conversation);
+  if (peer === undefined) return { group: groupOf(conversation) };
+  return { user: conversation === conversationId(user, { user: peer }) ? peer : conversation };
 }
 
 /**

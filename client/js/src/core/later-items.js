@@ -1,5 +1,5 @@
 // Scheduled messages, reminders and saved messages: what is asked of the service, and what an app sees of the answers.
-import { checkedId, conversationId, groupOf, peerOf } from "./ids.js";
+import { conversationId } from "./ids.js";
 import { serviceError } from "./link-error.js";
 import { shown } from "./message.js";
 
@@ -13,12 +13,6 @@ export function wireTime(when, deviceZone) {
   // Some devices know only their offset.
   const isNamed = /^[A-Z]/.test(deviceZone ?? "") && deviceZone !== "Etc/Unknown";
   return isNamed ? { local, zone: deviceZone } : { at_ms: new Date(local).getTime() };
-}
-
-/** The `to` of a message. @param {string} user @param {string} conversation */
-export function recipientOf(user, conversation) {
-  const peer = peerOf(user, checkedId(user, conversation));
-  return peer === undefined ? { group: groupOf(conversation) } : { user: peer };
 }
 
 /** @param {any} event @param {string} user */

@@ -231,7 +231,8 @@ export class List {
   resumed(conversations) {
     const items = conversations.filter(({ item }) => item).length;
     const stale = () => [...this.stale].filter(({ listed }) => listed);
-    const renew = () => this.ask(stale().map(({ id }) => id));
+    // A row without events may have an invalid id, for which the service would refuse the whole request.
+    const renew = () => this.ask(stale().flatMap(({ id, view }) => (view.head ? id : [])));
     // Rows that were never loaded may belong between the others, but not between pinned ones.
     if (stale().some(({ view }) => !view.pinned) || (conversations.length && !items))
       return this.load(this.order.length, undefined, renew);

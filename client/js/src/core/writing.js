@@ -1,5 +1,5 @@
 // Messages that the user sends and changes.
-import { groupOf } from "./ids.js";
+import { recipientOf } from "./ids.js";
 import { serviceError } from "./link-error.js";
 import { pollBody } from "./polls.js";
 import { NOT_FOUND } from "./requests.js";
@@ -21,8 +21,8 @@ export function send(store, target, content, { replyTo, mentions, more } = {}) {
 /** @param {Store} store @param {Target} target @param {any} frame @param {Parameters<Outbox["send"]>[2]} [more] */
 function queue(store, target, frame, more) {
   const conversation = store.find(target);
-  const { id, view } = conversation;
-  const to = view.peer === undefined ? { group: groupOf(id) } : { user: view.peer };
+  const { id } = conversation;
+  const to = recipientOf(store.user, id);
   const place = store.place(target);
   const { thread } = place.view;
   // A node without threads makes a plain reply of it.

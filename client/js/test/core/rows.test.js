@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addLateCode } from "../../src/core/extras.js";
 import { Overlay } from "../../src/core/overlay.js";
+import { send } from "../../src/core/writing.js";
 import { Service } from "./service.js";
 import { line, Talk } from "./talk.js";
 
@@ -322,4 +323,14 @@ test("names are read again on opening, and with a private message at most once a
   assert.deepEqual([talk.store.getConversation(bob).title, talk.store.getProfile("eve").name], ["Written", "Opened"]);
   write(bob, "bob");
   assert.deepEqual([renamed("Soon"), renamed("Later", 60_000), renamed("Never", 60_000)], [[], ["bob"], []]);
+});
+
+test("the row of a target that cannot exist is not asked for, because the service would refuse the others with it", () => {
+  const talk = new Talk();
+  talk.up([line(customer(1), 3)]);
+  send(talk.store, { user: "a b" }, "Hello");
+  talk.store.down();
+  talk.up([line(customer(2), 4), { conversation: customer(1), live_after: 3, head: 3 }]);
+  talk.answer(talk.asked("recent_conversations")[0], { items: [] });
+  assert.deepEqual(talk.asked("recent_conversations")[0].only, [customer(1)]);
 });

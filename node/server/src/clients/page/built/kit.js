@@ -1,5 +1,5 @@
-import "./page/kit-J272KF2H.js";
-import "./page/chunk-DAZ3SX3A.js";
-import "./page/chunk-ER54BFMQ.js";
+import "./page/kit-LPQEVW5Y.js";
+import "./page/chunk-DH6D7MEP.js";
+import "./page/chunk-MGKSB3IQ.js";
 import "./page/chunk-RTROQ4VB.js";
 import "./page/chunk-WOT6VMZA.js";
