@@ -122,6 +122,8 @@ const searchMessages = tool({
     }
     // The search comes first, because it also finds authors whose accounts are deactivated.
     const note = filters.from && found.length === 0 ? await doubtAboutUser(filters.from, context) : undefined;
+    // An error would lose the cursor of an unfinished search.
+    if (note && !cursor) throw new Error(`Nothing was found: ${note}`);
     return { ...(await withNames(found, context)), cursor, partial, note };
   },
 });

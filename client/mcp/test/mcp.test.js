@@ -200,8 +200,8 @@ test("every tool takes what models send, and says what it does", async (t) => {
   assert.equal((await search({ from: "gone" })).messages.length, 1);
   assert.equal((await search({ from: "@bob", cursor: "null", files: "False" })).messages.length, 2);
   assert.deepEqual(texts(await search({ from: "carol" })), []);
-  assert.match((await search({ from: "Bob" })).note, /no active user with the id "Bob".* bob\?/);
-  assert.match((await search({ from: "zoe" })).note, /find_people/);
+  assert.match((await search({ from: "Bob" })).error, /no active user with the id "Bob".* bob\?/);
+  assert.match((await search({ from: "zoe" })).error, /find_people/);
 
   const send = (input) => call("send_message", { conversation, text: "@bob see this", ...input });
   for (const input of [{ mentions: ["Bob"] }, { only_to: ["Bob"] }, { only_to: "Bob" }])
