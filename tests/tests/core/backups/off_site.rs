@@ -15,13 +15,12 @@ async fn the_slot_changes_only_after_a_success_and_a_failure_is_reported() -> Re
     let mut site = Site::start().await?;
     site.write(3_000).await?;
     let config = site.stage.config_file(1);
-    let is_warned =
-        async || -> Result<bool> { Ok(campanile(&["doctor", "--config", &config]).await?.out.contains(", but ")) };
+    let doctor = async || -> Result<String> { Ok(campanile(&["doctor", "--config", &config]).await?.out) };
     let program = site.temp.path().join("copy it");
     let with_program = ["--copy-with", &text(&program)];
     let absent = site.run(&site.backups(), &with_program).await?;
     ensure!(absent.code == Some(1) && absent.err.contains("was made, but not copied"), "{absent:?}");
-    ensure!(is_warned().await?);
+    ensure!(doctor().await?.contains("every off-site copy has failed"));
     let metrics = site.stage.cluster.admin(1)?.metrics().await?;
     ensure!(metrics.contains("part=\"elsewhere\"} 0"), "the alert needs a time: {metrics}");
 
@@ -35,7 +34,8 @@ async fn the_slot_changes_only_after_a_success_and_a_failure_is_reported() -> Re
         let expected = if code == 0 { (Some(0), Some(slot)) } else { (Some(1), None) };
         ensure!((ended.code, report["copied_to"].as_str()) == expected, "{ended:?}");
     }
-    ensure!(!is_warned().await?);
+    let found = doctor().await?;
+    ensure!(!found.contains("off-site copy has failed") && !found.contains("not off the node's own disk"), "{found}");
     let switched_off = site.run(&site.backups(), &["--copy-with", ""]).await?;
     ensure!(switched_off.code == Some(0) && json_of(&switched_off)?["copied_to"].is_null(), "{switched_off:?}");
     Ok(())
