@@ -144,6 +144,12 @@ impl Cluster {
         self.inner.peers.get(node).ok_or(CallError::Unreachable)?.send_message(message)
     }
 
+    /// Like [`Self::send_message`], for a message with bytes of files. Answers that are late because they wait behind it
+    /// do not make the link count as slow.
+    pub fn send_file_part(&self, node: NodeId, message: Bytes) -> Result<(), CallError> {
+        self.inner.peers.get(node).ok_or(CallError::Unreachable)?.send_file_part(message)
+    }
+
     /// Takes the refused peer connections since the last call.
     pub fn take_rejected_peers(&self) -> Vec<RejectedPeer> {
         self.inner.rejected_peers.take()

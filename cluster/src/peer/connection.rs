@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chat::ids::{NodeId, ShardId};
-use chat::limits::{FILE_PART_BYTES, PEER_FRAME_BYTES, PEER_QUEUE};
+use chat::limits::{PEER_FRAME_BYTES, PEER_QUEUE};
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use tokio::io::{AsyncWrite, BufReader};
@@ -89,7 +89,7 @@ struct ConnectionShared {
     peer_hello: Mutex<PeerHello>,
     heard: Arc<Mutex<Instant>>,
     has_ended: AtomicBool,
-    /// When the last peer message with the size of a file's part was sent.
+    /// When the last part of a file was sent.
     part_sent: Mutex<Option<Instant>>,
 }
 
@@ -172,10 +172,12 @@ impl PeerConnection {
 
     /// Sends a peer message, which has no response.
     pub(crate) fn send_message(&self, message: Bytes) -> Result<(), CallError> {
-        if message.len() >= FILE_PART_BYTES {
-            *self.shared.part_sent.lock() = Some(Instant::now());
-        }
         self.enqueue_if_connected(OutgoingMessage::PeerMessage(message))
+    }
+
+    pub(crate) fn send_file_part(&self, message: Bytes) -> Result<(), CallError> {
+        *self.shared.part_sent.lock() = Some(Instant::now());
+        self.send_message(message)
     }
 
     /// Returns whether requests may wait behind parts of files. These have a window of their own, which no request passes.
@@ -494,5 +496,24 @@ async fn read_bundles(mut reader: impl tokio::io::AsyncRead + Unpin, to: mpsc::S
         if to.send(next).await.is_err() || failed {
             return;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_sender_says_what_is_a_part_of_a_file_whatever_its_size() {
+        let (queue, waiting) = mpsc::channel(2);
+        let (reset, peer_hello, has_ended, part_sent) = Default::default();
+        let heard = Arc::new(Mutex::new(Instant::now()));
+        let shared = Arc::new(ConnectionShared { reset, peer_hello, heard, has_ended, part_sent });
+        let connection = PeerConnection { queue, connected: watch::channel(true).1, shared };
+        connection.send_message(vec![7; chat::limits::FILE_PART_BYTES].into()).unwrap();
+        assert!(!connection.carries_files());
+        connection.send_file_part(Bytes::from_static(b"a")).unwrap();
+        assert!(connection.shared.part_sent.lock().is_some());
+        assert_eq!(waiting.len(), 2);
     }
 }

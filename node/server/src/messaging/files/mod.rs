@@ -57,8 +57,8 @@ use chat::errors::ErrorCode;
 use chat::ids::NodeId;
 use chat::level;
 use chat::limits::PEER_TIMEOUT_MS;
-use cluster::Cluster;
 use cluster::pending_calls::Questions;
+use cluster::{CallError, Cluster};
 use futures_util::FutureExt;
 use futures_util::future::{OptionFuture, join_all};
 use node_auth::UnknownKeys;
@@ -218,8 +218,7 @@ impl FileService {
             return Some(self.handle_request(node, request).await);
         }
         let ask = |question| {
-            let send =
-                move |number| cluster.send_message(node, Topic::Files.encode(&FilesMessage::Ask { number, question }));
+            let send = move |number| send_to(cluster, node, &FilesMessage::Ask { number, question });
             self.0.pending_calls.ask(node, within, send)
         };
         if self.has_level(level::UPLOADS_ASK_FEW) && self.0.bypassed.lock().contains(&node) {
@@ -359,11 +358,16 @@ impl FileService {
                     let _turn = OptionFuture::from(turn).await;
                     let answer = files.handle_request(from, question).await;
                     // Ignore errors: the caller has a timeout.
-                    let _ = cluster.send_message(from, Topic::Files.encode(&FilesMessage::Answer { number, answer }));
+                    let _ = send_to(&cluster, from, &FilesMessage::Answer { number, answer });
                 });
             }
         }
     }
+}
+
+fn send_to(cluster: &Cluster, node: NodeId, message: &FilesMessage) -> Result<(), CallError> {
+    let encoded = Topic::Files.encode(message);
+    if message.has_part() { cluster.send_file_part(node, encoded) } else { cluster.send_message(node, encoded) }
 }
 
 /// An address for an upload or a download, and its expiry.

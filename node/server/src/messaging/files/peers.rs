@@ -20,6 +20,16 @@ pub(crate) enum FilesMessage {
     Answer { number: u64, answer: FileResponse },
 }
 
+impl FilesMessage {
+    /// Returns whether the message brings bytes of files.
+    pub(super) fn has_part(&self) -> bool {
+        match self {
+            Self::Ask { question, .. } => matches!(question, FileRequest::Put { .. }),
+            Self::Answer { answer, .. } => matches!(answer, FileResponse::Part(Some(_)) | FileResponse::Whole { .. }),
+        }
+    }
+}
+
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum FileRequest {
     Look(Uuid),
@@ -299,8 +309,22 @@ pub(super) fn list_page(store: &FileStore, view: u64, from: FileCursor, last: u8
 #[cfg(test)]
 mod tests {
     use storage::ClusterKey;
+    use storage::files::FileSealer;
 
     use super::*;
+
+    #[test]
+    fn uploads_downloads_and_copies_bring_parts() {
+        let file = Uuid::nil();
+        let part = FileSealer::new(file, &[7; 32]).seal(0, b"bytes");
+        let ask = |question| FilesMessage::Ask { number: 1, question }.has_part();
+        let answer = |answer| FilesMessage::Answer { number: 1, answer }.has_part();
+        assert!(ask(FileRequest::Put { file, at: 0, part: part.clone(), why: PartFor::Growth }));
+        assert!(answer(FileResponse::Part(Some(part))));
+        assert!(answer(FileResponse::Whole { files: Vec::new(), read: 1 }));
+        assert!(!ask(FileRequest::Part { file, number: 0 }));
+        assert!(!answer(FileResponse::Listed(vec![file; FILES_PAGE])));
+    }
 
     #[test]
     fn a_page_says_whether_a_directory_was_read_from_the_disk_for_it() {
