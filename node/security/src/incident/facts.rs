@@ -288,4 +288,27 @@ mod tests {
         let [page, _] = render(&facts(&incident, "duty.users", &args), "page", TextPurpose::Automatic, None);
         assert!(page.body.starts_with("80 % of the time has passed for: The users.\n"), "{}", page.body);
     }
+
+    #[test]
+    fn each_page_about_a_deadline_has_its_own_subject() {
+        let incident = incident("A03.ip", Category::NetworkAttack);
+        let subjects = |args: &[(&str, &str)]| {
+            let args = args.iter().map(|(name, text)| ((*name).to_owned(), vec![(*text).to_owned()])).collect();
+            render(&facts(&incident, "duty.users", &args), "page", TextPurpose::Automatic, None)
+                .map(|page| page.subject)
+        };
+        let [english, chinese] = subjects(&[]);
+        assert!(english.starts_with("Incident 12 (level III): "), "{english}");
+        assert_eq!(
+            subjects(&[("duty", "Users"), ("percent", "80")]),
+            [
+                format!("Deadline approaching (80 %): {english} [Users]"),
+                format!("期限临近（80 %）：{chinese}【Users】")
+            ]
+        );
+        assert_eq!(
+            subjects(&[("duty", "Users"), ("percent", "100")]),
+            [format!("Deadline missed: {english} [Users]"), format!("已逾期：{chinese}【Users】")]
+        );
+    }
 }
