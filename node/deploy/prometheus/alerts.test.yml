@@ -56,8 +56,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: campanile }
             exp_annotations:
-              summary: Most nodes of campanile are down
-              description: Only 1 of the nodes can be reached. No message can be stored until a majority runs.
+              summary: Cluster campanile has lost quorum
+              description: Only 1 of the nodes can be scraped. Writes fail until a majority is up.
               runbook: docs/operate/alerts.md#campanilemajoritydown
 
   - name: a disk hangs, a link breaks, another one breaks for a moment, and a node is founded a second time
@@ -217,12 +217,12 @@ tests:
           - exp_labels: { severity: critical, job: campanile, instance: c }
             exp_annotations:
               summary: The disk of node c is nearly full
-              description: The node leads no shards any more. Once all nodes are like this, no message can be stored.
+              description: The node no longer leads any shard. If this happens on all nodes, writes fail.
               runbook: docs/operate/alerts.md#campanilediskfull
           - exp_labels: { severity: critical, job: campanile, instance: d }
             exp_annotations:
               summary: The disk of node d is full
-              description: The node leads no shards any more. Once all nodes are like this, no message can be stored.
+              description: The node no longer leads any shard. If this happens on all nodes, writes fail.
               runbook: docs/operate/alerts.md#campanilediskfull
 
   - name: disks that are slow or have failed
@@ -315,8 +315,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: campanile, instance: a }
             exp_annotations:
-              summary: Node a refuses requests because of overload
-              description: It refuses 10 requests a second, more than one in a hundred.
+              summary: Node a is overloaded and rejects requests
+              description: It rejects 10 requests per second, more than 1% of all requests.
               runbook: docs/operate/alerts.md#campanileoverloaded
 
   - name: a wrong clock, certificates that end, audit logs that lack records, incidents

@@ -1,6 +1,6 @@
-# Alerts for Campanile. Prometheus loads this file by `rule_files`; the job that reads the nodes is named `campanile`, or `campanile-…`.
+# Alerts for Campanile. Prometheus loads this file by `rule_files`; the job that scrapes the nodes is named `campanile`, or `campanile-…`.
 #
-# critical: people cannot use the service, or the next fault loses something. Page the operator on call.
+# critical: an outage, or the next failure loses data. Page the operator on call.
 # warning: an operator should look at it today.
 #
 # `runbook` leads to the alert's section in the manual.
@@ -12,8 +12,8 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Most nodes of {{ $labels.job }} are down
-          description: Only {{ $value }} of the nodes can be reached. No message can be stored until a majority runs.
+          summary: Cluster {{ $labels.job }} has lost quorum
+          description: Only {{ $value }} of the nodes can be scraped. Writes fail until a majority is up.
           runbook: docs/operate/alerts.md#campanilemajoritydown
       - alert: CampanileNoNodeReady
         expr: max by (job) (campanile_ready) == 0
@@ -21,7 +21,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: No node of {{ $labels.job }} is ready for clients
-          description: The nodes run, but none of them should get clients.
+          description: The nodes are running, but all of them fail their readiness check.
           runbook: docs/operate/alerts.md#campanilenonodeready
       - alert: CampanileNodeDown
         expr: up{job=~"campanile.*"} == 0
@@ -29,7 +29,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.instance }} is down
-          description: Prometheus has not been able to read the node's metrics for five minutes.
+          description: Prometheus has failed to scrape the node for five minutes.
           runbook: docs/operate/alerts.md#campanilenodedown
       - alert: CampanileNodeNotReady
         expr: campanile_ready == 0
@@ -37,7 +37,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.instance }} is not ready for clients
-          description: The node runs, but load balancers have sent no clients to it for ten minutes.
+          description: The node is running, but has failed its readiness check for ten minutes.
           runbook: docs/operate/alerts.md#campanilenodenotready
       - alert: CampanileNodeCutOff
         expr: |
@@ -47,54 +47,54 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.instance }} reaches no majority of the nodes
-          description: The other nodes run, but the network between them and this node is broken. Its clients can store nothing.
+          summary: Node {{ $labels.instance }} cannot reach a majority of the nodes
+          description: The other nodes are up, but this node is partitioned from them. Writes by its clients fail.
           runbook: docs/operate/alerts.md#campanilenodecutoff
       - alert: CampanileNodeUnfit
         expr: max by (job, node, cause) (campanile_node_unfit{cause!="other_history"}) == 1
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.node }} is unfit ({{ $labels.cause }})
-          description: It runs, but does not do its work. One more fault can stop writes.
+          summary: Node {{ $labels.node }} is unhealthy ({{ $labels.cause }})
+          description: The node is running, but makes no progress and reports itself unfit. One more failure can stop writes.
           runbook: docs/operate/alerts.md#campanilenodeunfit
       - alert: CampanileJobStuck
         expr: campanile_job_stuck == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: The background job {{ $labels.task }} makes no progress on {{ $labels.instance }}
-          description: It keeps failing, or one of its rounds hangs.
+          summary: Background job {{ $labels.task }} is stuck on node {{ $labels.instance }}
+          description: The job keeps failing, or one of its runs hangs.
           runbook: docs/operate/alerts.md#campanilejobstuck
       - alert: CampanileOtherHistory
         expr: max by (job, node) (campanile_node_unfit{cause="other_history"}) == 1
         labels: { severity: critical }
         annotations:
-          summary: The data of node {{ $labels.node }} has another history than that of other nodes
-          description: Each side may have the only copy of messages. Delete no data directory until you have chosen a history.
+          summary: The data of node {{ $labels.node }} conflicts with that of other nodes (split brain)
+          description: Each side may have the only copy of some messages. Do not delete any data directory until you have chosen which side to keep.
           runbook: docs/operate/alerts.md#campanileotherhistory
       - alert: CampanileLinkBroken
         expr: max by (job, from, to) (campanile_link_broken) == 1
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.from }} does not reach node {{ $labels.to }}
-          description: Both nodes run. One more fault can stop writes.
+          summary: Node {{ $labels.from }} cannot reach node {{ $labels.to }}
+          description: Both nodes are running. One more failure can stop writes.
           runbook: docs/operate/alerts.md#campanilelinkbroken
       - alert: CampanileNodeRestarts
         expr: resets(campanile_uptime_seconds[1h]) >= 3
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.instance }} starts again and again
-          description: The node has started {{ $value }} times within an hour.
+          summary: Node {{ $labels.instance }} keeps restarting
+          description: The node has restarted {{ $value }} times in the last hour.
           runbook: docs/operate/alerts.md#campanilenoderestarts
       - alert: CampanileRemovalStuck
         expr: max by (job, node) (changes(campanile_leaving_remaining[15m])) == 0
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.node }} does not get out of the cluster
-          description: It is to be removed, and has handed over nothing for an hour.
+          summary: The removal of node {{ $labels.node }} is stuck
+          description: No shards or files have moved off the node for an hour.
           runbook: docs/operate/alerts.md#campanileremovalstuck
 
   - name: campanile-shards
@@ -105,7 +105,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Shard {{ $labels.shard }} has no leader
-          description: Too few of its voters run, or reach each other. Nothing can be written to its conversations.
+          description: Too few of its voters are up and connected to form a quorum. Writes to its conversations fail.
           runbook: docs/operate/alerts.md#campanilenoleader
       - alert: CampanileNoWrites
         expr: |
@@ -114,15 +114,15 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Shard {{ $labels.shard }} stores nothing
-          description: It has a leader, but the disks of its nodes are full or do not answer. Nothing can be written to its conversations.
+          summary: Shard {{ $labels.shard }} accepts no writes
+          description: It has a leader, but the disks of its nodes are full or unresponsive. Writes to its conversations fail.
           runbook: docs/operate/alerts.md#campanilenowrites
       - alert: CampanileManyElections
         expr: max by (job, shard) (increase(campanile_shard_terms_total[30m])) > 10
         labels: { severity: warning }
         annotations:
-          summary: Shard {{ $labels.shard }} changes its leader too often
-          description: There were {{ $value | printf "%.0f" }} elections in half an hour. Writes wait during each.
+          summary: Shard {{ $labels.shard }} has frequent leader elections
+          description: There were {{ $value | printf "%.0f" }} elections in the last 30 minutes. Writes pause during each.
           runbook: docs/operate/alerts.md#campanilemanyelections
       - alert: CampanileReplicaBehind
         expr: >-
@@ -131,39 +131,39 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.instance }} is behind in shard {{ $labels.shard }}
+          summary: The replica of shard {{ $labels.shard }} on node {{ $labels.instance }} is lagging
           description: The node has yet to apply {{ $value }} log entries. Its clients see messages late.
           runbook: docs/operate/alerts.md#campanilereplicabehind
       - alert: CampanileReplicaDiffers
         expr: max_over_time(campanile_shard_diverged[15m]) == 1
         labels: { severity: warning }
         annotations:
-          summary: Shard {{ $labels.shard }} on node {{ $labels.instance }} differs from the other replicas
-          description: The node shows nothing of this shard, and rebuilds it from the others.
+          summary: The replica of shard {{ $labels.shard }} on node {{ $labels.instance }} has diverged
+          description: The node serves no data from this replica, and rebuilds it from the others.
           runbook: docs/operate/alerts.md#campanilereplicadiffers
       - alert: CampanileDamagedRecords
         expr: campanile_shard_damaged_records > 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: Shard {{ $labels.shard }} on node {{ $labels.instance }} has damaged records
-          description: '{{ $value }} records cannot be read, and the other nodes have not repaired them.'
+          summary: Shard {{ $labels.shard }} on node {{ $labels.instance }} has corrupted records
+          description: '{{ $value }} records are unreadable, and have not been repaired from other replicas.'
           runbook: docs/operate/alerts.md#campaniledamagedrecords
       - alert: CampanileCopyFails
         expr: campanile_shard_copy_failing == 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.instance }} cannot copy shard {{ $labels.shard }} to another node
-          description: The shard lacks a replica until that succeeds.
+          summary: Node {{ $labels.instance }} cannot send a snapshot of shard {{ $labels.shard }} to another node
+          description: The shard is under-replicated until the transfer succeeds.
           runbook: docs/operate/alerts.md#campanilecopyfails
       - alert: CampanileFilesMissing
         expr: max by (job) (campanile_files_missing) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: Files of {{ $labels.job }} are missing
-          description: '{{ $value }} files of messages are missing or damaged on all nodes. Their downloads fail.'
+          summary: Attachments are missing in {{ $labels.job }}
+          description: '{{ $value }} attached files are missing or corrupted on all nodes. Their downloads fail.'
           runbook: docs/operate/alerts.md#campanilefilesmissing
 
   - name: campanile-storage
@@ -177,15 +177,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The disk of node {{ $labels.instance }} will be full within four days
-          description: There is enough space now, but it shrinks quickly.
+          description: There is enough free space now, but it is shrinking quickly.
           runbook: docs/operate/alerts.md#campanilediskfillsup
       - alert: CampanileDiskLow
         expr: campanile_disk_space == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: The disk of node {{ $labels.instance }} has little free space
-          description: The node works as usual. With less space it leads no shards.
+          summary: Node {{ $labels.instance }} is low on disk space
+          description: The node still works normally. With less free space, it gives up the leadership of its shards.
           runbook: docs/operate/alerts.md#campaniledisklow
       - alert: CampanileDiskFull
         expr: campanile_disk_space >= 2
@@ -193,21 +193,21 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The disk of node {{ $labels.instance }} is {{ if eq $value 2.0 }}nearly {{ end }}full
-          description: The node leads no shards any more. Once all nodes are like this, no message can be stored.
+          description: The node no longer leads any shard. If this happens on all nodes, writes fail.
           runbook: docs/operate/alerts.md#campanilediskfull
       - alert: CampanileStorageFailed
         expr: campanile_storage_failed == 1
         labels: { severity: critical }
         annotations:
-          summary: Node {{ $labels.instance }} can store nothing
-          description: A write to the disk has failed.
+          summary: Storage has failed on node {{ $labels.instance }}
+          description: A disk write failed, and the node can no longer store data.
           runbook: docs/operate/alerts.md#campanilestoragefailed
       - alert: CampanileDiskHangs
         expr: campanile_storage_sync_age_seconds > 10
         labels: { severity: critical }
         annotations:
-          summary: The disk of node {{ $labels.instance }} does not answer
-          description: The node has waited for one write for {{ $value | humanizeDuration }}.
+          summary: The disk of node {{ $labels.instance }} is unresponsive
+          description: A write has been pending for {{ $value | humanizeDuration }}.
           runbook: docs/operate/alerts.md#campanilediskhangs
       - alert: CampanileDiskSlow
         expr: histogram_quantile(0.99, rate(campanile_storage_sync_seconds_bucket[5m])) > 0.25
@@ -215,23 +215,23 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The disk of node {{ $labels.instance }} is slow
-          description: One write in a hundred takes longer than {{ $value | humanizeDuration }}. Every message waits for such writes.
+          description: The 99th percentile of fsync latency is {{ $value | humanizeDuration }}. Every message waits for an fsync.
           runbook: docs/operate/alerts.md#campanilediskslow
       - alert: CampanileWritesWait
         expr: campanile_storage_queue > 1000
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Writes pile up on node {{ $labels.instance }}
-          description: '{{ $value }} writes wait for the disk.'
+          summary: Node {{ $labels.instance }} has a write backlog
+          description: '{{ $value }} writes are queued for the disk.'
           runbook: docs/operate/alerts.md#campanilewriteswait
       - alert: CampanileFilesLackCopies
         expr: max by (job) (campanile_cluster_files_lacking) > 0
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: Files of {{ $labels.job }} lack a copy
-          description: '{{ $value }} files of messages are on one node only, or on none that is reached. If its disk fails, they are lost.'
+          summary: Attachments in {{ $labels.job }} are under-replicated
+          description: '{{ $value }} attached files are on only one node, or on no reachable node. One disk failure can lose them.'
           runbook: docs/operate/alerts.md#campanilefileslackcopies
 
       - alert: CampanileBackupOld
@@ -247,8 +247,8 @@ groups:
         annotations:
           summary: The newest backup of {{ $labels.job }} is too old
           description: >-
-            {{ if gt $value 1e9 }}No copy off site has succeeded yet.{{ else }}The last complete
-            {{ if eq $labels.part "elsewhere" }}backup outside the node's disk{{ else }}copy of its
+            {{ if gt $value 1e9 }}No off-site copy has succeeded yet.{{ else }}The last complete
+            {{ if eq $labels.part "elsewhere" }}backup outside the node's disk{{ else }}backup of its
             {{ $labels.part }}{{ end }} was made {{ $value | humanizeDuration }} ago.{{ end }}
           runbook: docs/operate/alerts.md#campanilebackupold
       - alert: CampanileBackupMissing
@@ -262,7 +262,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: There is no complete backup of {{ $labels.job }}
-          description: Its messages, files or keys were never backed up, and it has run for {{ $value | humanizeDuration }}.
+          description: Its messages, files or keys have never been backed up, and it has been up for {{ $value | humanizeDuration }}.
           runbook: docs/operate/alerts.md#campanilebackupmissing
 
   - name: campanile-load
@@ -272,8 +272,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: Messages are stored slowly on node {{ $labels.instance }}
-          description: One request in a hundred waits longer than {{ $value | humanizeDuration }} for its acknowledgement.
+          summary: Write latency is high on node {{ $labels.instance }}
+          description: The 99th percentile of acknowledgement latency is {{ $value | humanizeDuration }}.
           runbook: docs/operate/alerts.md#campanileslowacks
       - alert: CampanileOverloaded
         expr: |
@@ -282,16 +282,16 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.instance }} refuses requests because of overload
-          description: It refuses {{ $value | humanize }} requests a second, more than one in a hundred.
+          summary: Node {{ $labels.instance }} is overloaded and rejects requests
+          description: It rejects {{ $value | humanize }} requests per second, more than 1% of all requests.
           runbook: docs/operate/alerts.md#campanileoverloaded
       - alert: CampanileLoginsRefused
         expr: increase(campanile_password_hashes_refused_total[5m]) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.instance }} refuses logins because of overload
-          description: More people log in by password than the node's processor can check.
+          summary: Node {{ $labels.instance }} is overloaded and rejects logins
+          description: Password logins arrive faster than the node's CPU can hash them.
           runbook: docs/operate/alerts.md#campanileloginsrefused
 
       - alert: CampanileMemoryLow
@@ -299,24 +299,24 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.instance }} needs most of its memory
-          description: It uses {{ $value | humanizePercentage }} of what it may have.
+          summary: Node {{ $labels.instance }} is low on memory
+          description: It uses {{ $value | humanizePercentage }} of its memory limit.
           runbook: docs/operate/alerts.md#campanilememorylow
       - alert: CampanileFilesRunOut
         expr: process_open_fds{job=~"campanile.*"} / process_max_fds > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.instance }} can soon take no more connections
-          description: It has opened {{ $value | humanizePercentage }} of the files and connections that it may.
+          summary: Node {{ $labels.instance }} is running out of file descriptors
+          description: It uses {{ $value | humanizePercentage }} of its open file limit. At the limit, it accepts no more connections.
           runbook: docs/operate/alerts.md#campanilefilesrunout
       - alert: CampanileConnectionsRunOut
         expr: campanile_connections / ignoring (cause) campanile_connections_limit > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.instance }} is near its limit of connections
-          description: It has {{ $value | humanizePercentage }} of the connections that it accepts.
+          summary: Node {{ $labels.instance }} is near its connection limit
+          description: It uses {{ $value | humanizePercentage }} of its connection limit.
           runbook: docs/operate/alerts.md#campanileconnectionsrunout
 
   - name: campanile-security
@@ -326,16 +326,16 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: The clock of node {{ $labels.instance }} is not trusted
-          description: The node deletes nothing that is old, and may lead no shards, until its clock is right or confirmed.
+          summary: The clock of node {{ $labels.instance }} may be wrong
+          description: Until the clock is corrected or confirmed, the node deletes no expired data, and may give up the leadership of its shards.
           runbook: docs/operate/alerts.md#campanileclockoff
       - alert: CampanileCertificateEnds
         expr: campanile_certificate_end_timestamp_seconds - time() < 14 * 86400
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The certificate for {{ $labels.certificate }} of node {{ $labels.instance }} ends soon
-          description: 'Time left: {{ $value | humanizeDuration }}. After that no client can connect.'
+          summary: The {{ $labels.certificate }} certificate of node {{ $labels.instance }} expires soon
+          description: It expires in {{ $value | humanizeDuration }}. After that, clients cannot connect.
           runbook: docs/operate/alerts.md#campanilecertificateends
       - alert: CampanileAuditLogFailed
         expr: campanile_audit_failed == 1
@@ -349,14 +349,14 @@ groups:
         expr: increase(campanile_audit_missed_total[15m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: The audit logs of node {{ $labels.instance }} lack records
-          description: The node had no time to write {{ $value | printf "%.0f" }} records. It wrote only how many there were.
+          summary: Node {{ $labels.instance }} has dropped audit records
+          description: The node could not keep up and dropped {{ $value | printf "%.0f" }} records. Only their number was logged.
           runbook: docs/operate/alerts.md#campanileauditrecordsmissed
       - alert: CampanileIncidentOpen
         expr: max by (job, level) (campanile_incidents) > 0
         labels:
           severity: '{{ if or (eq $labels.level "I") (eq $labels.level "II") }}critical{{ else }}warning{{ end }}'
         annotations:
-          summary: There is a security incident of level {{ $labels.level }}
-          description: '{{ $value }} incidents of this level are not over.'
+          summary: A level {{ $labels.level }} security incident is open
+          description: '{{ $value }} incidents of this level are open.'
           runbook: docs/operate/alerts.md#campanileincidentopen
