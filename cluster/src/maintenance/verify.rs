@@ -20,7 +20,6 @@ use crate::integrity::{DIGEST_TIMEOUT, ShardHash};
 use crate::jobs::{Job, JobRound};
 use crate::peer::message::{PeerRequest, Response};
 use crate::proposal::{ProposeError, Proposed};
-use crate::replica::Replica;
 
 /// A comparison reads the whole state. A shard skips one turn for each this many records, so the work per hour is bounded.
 const RECORDS_PER_TURN: u64 = 250_000;
@@ -126,17 +125,16 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
             if next_turns.get(&shard).is_some_and(|next| turn < *next) {
                 continue;
             }
-            if let Some(replica) = inner.replica(shard).filter(|replica| replica.leader() == Some(inner.node)) {
-                next_turns.insert(shard, turn + 1 + compare(&inner, &replica, round).await / RECORDS_PER_TURN);
+            if inner.replica(shard).is_some_and(|replica| replica.leader() == Some(inner.node)) {
+                let records = report(shard, verify(&inner, shard).await, round);
+                next_turns.insert(shard, turn + 1 + records / RECORDS_PER_TURN);
             }
         }
     }
 }
 
-/// Returns the number of records if the replicas are equal, or else 0.
-async fn compare(inner: &ClusterInner, replica: &Replica, mut round: JobRound) -> u64 {
-    let shard = replica.shard;
-    let compared = verify(inner, shard).await;
+/// Logs the result and ends the round. Returns the number of records if the replicas are equal, or else 0.
+fn report(shard: ShardId, compared: Result<Comparison, ProposeError>, mut round: JobRound) -> u64 {
     if compared.as_ref().is_ok_and(|comparison| comparison.agreed.is_none()) {
         // No replica is rebuilt then, and none reports that it differs.
         round.fail(&format!("no majority of the replicas of shard {shard} agrees"));
@@ -161,6 +159,25 @@ async fn compare(inner: &ClusterInner, replica: &Replica, mut round: JobRound) -
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::jobs::Jobs;
+
+    #[test]
+    fn the_job_fails_until_a_majority_of_the_replicas_agrees() {
+        let jobs = Jobs::default();
+        let job = Job::ReplicaComparison;
+        let failures_after = |digests: [&str; 3], agreed: Option<&str>| {
+            let shard = ShardId(1);
+            let replica =
+                |(node, digest): (NodeId, &str)| Compared { node, digest: Some(digest.into()), records: None };
+            let replicas = (1..).zip(digests).map(replica).collect();
+            let comparison = Comparison { shard, index: 9, replicas, agreed: agreed.map(str::to_owned) };
+            report(shard, Ok(comparison), jobs.round_of_part(job, &shard));
+            jobs.status().into_iter().find(|status| status.name == job.name()).unwrap().failures
+        };
+        assert_eq!(failures_after(["aa", "bb", "cc"], None), 1);
+        assert_eq!(failures_after(["aa", "bb", "cc"], None), 2);
+        assert_eq!(failures_after(["aa", "bb", "aa"], Some("aa")), 0, "the replica that differs reports that itself");
+    }
 
     #[test]
     fn what_more_than_half_of_all_members_have_is_agreed() {

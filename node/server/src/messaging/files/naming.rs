@@ -33,6 +33,12 @@ struct Naming {
     silent: BTreeSet<NodeId>,
 }
 
+/// Under load this node's own disk can take longer than `time_limit`. Giving up on it helps only if another node can
+/// replace it.
+fn waits_for_own_disk(own: NodeId, asked: &[NodeId], time_limit: Duration) -> bool {
+    asked == [own] && time_limit == RESPONSE_TIMEOUT
+}
+
 impl FileService {
     /// Stores that a message refers to the file, before the message is sent. The file stays as long as the message.
     /// Fails if no node that responds has all of the file.
@@ -77,8 +83,7 @@ impl FileService {
         time_limit: Duration,
         naming: &mut Naming,
     ) {
-        // Under load this node's own disk can take longer. Giving up on it helps only if another node can replace it.
-        let has_no_limit = nodes == [members.own] && time_limit == RESPONSE_TIMEOUT;
+        let has_no_limit = waits_for_own_disk(members.own, &nodes, time_limit);
         let asked = nodes.into_iter().map(|node| async move {
             let answer = self.request(node, FileRequest::Name(file, Box::new(named.clone())));
             (node, if has_no_limit { answer.await } else { timeout(time_limit, answer).await.ok().flatten() })
@@ -191,5 +196,18 @@ impl FileService {
                 None => return Some((all, digest)),
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_own_disk_is_given_up_only_if_another_node_can_replace_it() {
+        assert!(waits_for_own_disk(1, &[1], RESPONSE_TIMEOUT));
+        assert!(!waits_for_own_disk(1, &[1], HOME_TIMEOUT), "a further node is left to ask");
+        assert!(!waits_for_own_disk(1, &[1, 2], RESPONSE_TIMEOUT));
+        assert!(!waits_for_own_disk(1, &[2], RESPONSE_TIMEOUT));
     }
 }
