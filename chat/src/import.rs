@@ -114,7 +114,7 @@ pub enum ImportContent {
     Picture {
         picture: SealedText,
     },
-    /// Feature level 9: as a first member of a new group, the user will join after the events so far.
+    /// Feature level 9: when an import makes the user a member, that counts from the next event on.
     #[cfg(feature = "latest")]
     JoinsLater,
 }

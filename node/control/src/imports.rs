@@ -110,10 +110,11 @@ pub enum PartLine {
     Group(Box<CheckedGroup>),
     Message(Box<CheckedMessage>),
     Reaction(CheckedReaction),
-    /// The user will become a member who reads nothing up to this line. `after` is the message before it.
+    /// The user will become a member who reads nothing up to this line. `after` is a hash of the group's
+    /// messages before it, if there are any.
     JoinsLater {
         user: UserId,
-        after: ClientMsgId,
+        after: Option<ClientMsgId>,
     },
     Membership(CheckedMembership),
     /// Comes after all other lines of the group.

@@ -285,6 +285,41 @@ async fn history_moves_in_once_and_quietly_and_what_was_removed_stays_away() -> 
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn later_imports_show_members_what_was_sent_since_they_joined() -> Result<()> {
+    let stage = TestStage::start(1, 1).await?;
+    let team = OldTeam { folder: stage.cluster.dir().join("old"), now_ms: unix_ms(), messages: 0 };
+    let joins = [("ann", 1), ("bob", 2), ("cleo", 4), ("dora", 5)];
+    let import = async |members: usize, history: Vec<Value>| {
+        let mut lines = Vec::from(joins.map(|(name, _)| json!({ "type": "user", "id": name, "user": name })));
+        lines.push(json!({ "type": "group", "id": "G", "name": "General", "kind": "work", "history": "since_join" }));
+        for &(name, first) in &joins[..members] {
+            lines.push(json!({ "type": "membership", "group": "G", "user": name, "reads_from": team.time_of(first) }));
+        }
+        write_folder(&team.folder, lines.into_iter().chain(history))?;
+        report_of(spawn_import(&stage, &team.folder, &[])?).await
+    };
+    let line = |number: u64| {
+        json!({ "type": "message", "id": number, "group": "G", "from": "ann", "time": team.time_of(number),
+            "text": number.to_string() })
+    };
+    import(2, vec![line(1), line(2)]).await?;
+    // Bob is not shown the edit of a message from before he joined, so that is no reason to stop.
+    let mut edited = line(1);
+    edited["edited"] = team.time_of(3).into();
+    let report = import(3, vec![edited, line(2), line(3), line(4)]).await?;
+    ensure!(report["added"]["edits"] == 1, "{report}");
+    // This export has nothing from before Dora joined.
+    import(4, vec![line(5)]).await?;
+
+    let channel = team.channel()?.to_string();
+    for (name, expected) in [("bob", "2345"), ("cleo", "45"), ("dora", "5")] {
+        let read = messages(&mut stage.logged_in(name, "desk", 1).await?, &channel).await?;
+        ensure!(texts(&read).concat() == expected, "{name}: {read:?}");
+    }
+    Ok(())
+}
+
 /// A Mattermost server with the channel `hr`, in which the first person writes at these times. Those who have left are no
 /// members.
 fn mattermost(kind: &str, addresses: &[&str], left: &[&str], times_ms: &[u64]) -> String {

@@ -9,6 +9,7 @@ use std::ops::Bound::{Excluded, Included};
 use chat::app::deleted_user;
 use chat::body::for_each_file;
 use chat::ids::{ClientMsgId, ConversationId, GroupId, UserId};
+use chat::import::item_id;
 use chat::wire::{Attachment, Body};
 use node_control::imports::PartLine;
 use node_interchange::{CheckedFile, CheckedGroup, CheckedLine, CheckedMembership, CheckedMessage, CheckedReaction};
@@ -40,8 +41,11 @@ struct HeldGroup {
     memberships: Vec<CheckedMembership>,
     /// The members who joined later, by the time from which they read.
     late: BTreeMap<u64, Vec<UserId>>,
-    /// The last message so far, with its time.
-    last: Option<(ClientMsgId, u64)>,
+    /// A hash of the messages so far. If an interrupted run goes on with another export, a member's place is therefore
+    /// marked again, behind the older messages that this export adds.
+    hash: Option<ClientMsgId>,
+    /// The time of the last message so far, or 0.
+    last_ms: u64,
     /// The time of the oldest message so far.
     oldest_ms: u64,
 }
@@ -104,7 +108,8 @@ impl PartCollector {
                     is_begun: false,
                     memberships: Vec::new(),
                     late: BTreeMap::new(),
-                    last: None,
+                    hash: None,
+                    last_ms: 0,
                     oldest_ms: u64::MAX,
                 };
                 self.groups.insert(held.group.group, held);
@@ -129,7 +134,8 @@ impl PartCollector {
             held.late.entry(reads_from_ms).or_default().push(user.clone());
         }
         // The member's place among the messages so far has passed, so all of them are hidden.
-        if let Some((after, _)) = held.last.filter(|_| held.oldest_ms < reads_from_ms) {
+        if held.oldest_ms < reads_from_ms {
+            let after = held.hash;
             self.push(group.into(), PartLine::JoinsLater { user, after }, USER_BYTES, Vec::new());
         }
     }
@@ -137,9 +143,9 @@ impl PartCollector {
     /// Marks the place of the members who may read a message of this time, but not the last one. Where times go back, a
     /// member gets several places, and the last one counts.
     fn place_late_members(&mut self, id: GroupId, next_ms: u64) {
-        let Some(held) = self.groups.get(&id) else { return };
-        let Some((after, last_ms)) = held.last.filter(|(_, last_ms)| *last_ms < next_ms) else { return };
-        let late = held.late.range((Excluded(last_ms), Included(next_ms)));
+        let Some(held) = self.groups.get(&id).filter(|held| held.last_ms < next_ms) else { return };
+        let after = held.hash;
+        let late = held.late.range((Excluded(held.last_ms), Included(next_ms)));
         let users: Vec<UserId> = late.flat_map(|(_, users)| users).cloned().collect();
         for user in users {
             self.push(id.into(), PartLine::JoinsLater { user, after }, USER_BYTES, Vec::new());
@@ -154,7 +160,9 @@ impl PartCollector {
             self.begin_group(group, Some(message.time_ms));
             self.place_late_members(group, message.time_ms);
             if let Some(held) = self.groups.get_mut(&group) {
-                held.last = Some((message.id, message.time_ms));
+                let earlier = held.hash.map_or(group.0, |hash| hash.0);
+                held.hash = Some(item_id(earlier, &[message.id.0.as_bytes().as_slice()]));
+                held.last_ms = message.time_ms;
                 held.oldest_ms = held.oldest_ms.min(message.time_ms);
             }
         }
@@ -374,7 +382,7 @@ mod tests {
     fn a_member_joins_behind_the_last_message_that_is_too_old() {
         // The time from which Bob reads, the number of messages before his line, and the lines.
         for (reads_from_ms, before, expected) in [
-            (1_001, 0, "1001 1004 1002 1006"),
+            (1_001, 0, "joins 1001 1004 1002 1006"),
             (1_002, 0, "1001 joins 1004 1002 1006"),
             (1_004, 0, "1001 joins 1004 1002 joins 1006"),
             (u64::MAX, 0, "1001 1004 1002 1006 joins"),
@@ -389,6 +397,22 @@ mod tests {
             let lines: Vec<String> = collector.next_part().unwrap().lines.iter().map(describe).collect();
             assert_eq!(lines.join(" "), format!("group Some(1001) {expected} bob open"));
         }
+    }
+
+    #[test]
+    fn a_members_place_is_another_one_if_an_export_has_more_before_it() {
+        let place = |numbers: &[u64]| {
+            let mut collector = collector_with_group();
+            collector.add(CheckedLine::Membership(membership("bob", Role::Member, 1_005)));
+            numbers.iter().for_each(|number| collector.add(message(&GROUP.into(), "ann", *number)));
+            collector.finish();
+            collector.next_part().unwrap().lines.into_iter().find_map(|line| match line {
+                PartLine::JoinsLater { after, .. } => after,
+                _ => None,
+            })
+        };
+        assert_eq!(place(&[1, 3, 5]), place(&[1, 3, 5, 6]));
+        assert_ne!(place(&[1, 3, 5]), place(&[1, 2, 3, 5]));
     }
 
     #[test]

@@ -89,8 +89,8 @@ pub(super) mod ids {
         item_id(group.0, &[b"member", user.as_str().as_bytes()])
     }
 
-    pub(crate) fn of_late_member(after: ClientMsgId, user: &UserId) -> ClientMsgId {
-        item_id(after.0, &[b"joins later", user.as_str().as_bytes()])
+    pub(crate) fn of_late_member(after: Option<ClientMsgId>, user: &UserId) -> ClientMsgId {
+        item_id(after.map(|after| after.0).unwrap_or_default(), &[b"joins later", user.as_str().as_bytes()])
     }
 
     pub(crate) fn of_edit(message: ClientMsgId, edited_ms: u64) -> ClientMsgId {
@@ -214,10 +214,9 @@ impl<'a> PartReader<'a> {
             PartLine::Group(_) => Ok(if is_new_group { LineChoice::Group } else { LineChoice::Nothing }),
             PartLine::Message(message) => self.choose_message(message),
             PartLine::Reaction(reaction) => self.choose_reaction(reaction),
-            // Those who are added to an open group join at its end anyway.
-            PartLine::JoinsLater { user, .. } if self.imported.is_open || !self.present.contains(user) => {
-                Ok(LineChoice::Nothing)
-            }
+            PartLine::JoinsLater { user, .. } if !self.may_join(user)? => Ok(LineChoice::Nothing),
+            // The first members of a group read from its beginning anyway.
+            PartLine::JoinsLater { after: None, .. } if !self.imported.is_open => Ok(LineChoice::Nothing),
             PartLine::JoinsLater { user, after } => {
                 unless_known(ids::of_late_member(*after, user), LineChoice::JoinsLater)
             }
@@ -228,6 +227,12 @@ impl<'a> PartReader<'a> {
             }
             PartLine::Open(group) => unless_known(ids::of_group(group.group, "open"), LineChoice::Open),
         }
+    }
+
+    /// An import adds a member only once.
+    fn may_join(&self, user: &UserId) -> Result<bool, HistoryError> {
+        let ConversationId::Group(group) = &self.key.conversation else { return Ok(false) };
+        Ok(self.present.contains(user) && self.known(ids::of_member(*group, user))?.is_none())
     }
 
     fn known(&self, id: ClientMsgId) -> Result<Option<ImportedId>, HistoryError> {
