@@ -51,7 +51,22 @@ struct GroupDoubt {
     /// Most differences only matter once a message is known to be new.
     matters: bool,
     /// Of its members here, the one who joined last at the source, with the time from which that one reads.
+    /// It is taken once an older message is known to be new.
     last_joined: Option<(UserId, u64)>,
+}
+
+impl GroupDoubt {
+    fn waits_for_any_message(&self) -> bool {
+        !self.matters && !self.reasons.is_empty()
+    }
+
+    fn is_undecided(&self) -> bool {
+        self.waits_for_any_message() || self.last_joined.is_some()
+    }
+
+    fn is_before_last_join(&self, message: &CheckedMessage) -> bool {
+        self.last_joined.as_ref().is_some_and(|(_, time_ms)| message.time_ms < *time_ms)
+    }
 }
 
 struct FolderSurvey<'a> {
@@ -252,71 +267,65 @@ impl FolderSurvey<'_> {
         let late_members = reads_from_ms.into_iter().filter(|(user, _)| found.late_members.contains(user));
         let last_joined = late_members.max_by_key(|(_, time_ms)| *time_ms);
         let doubt = GroupDoubt { name: line.name, readers, reasons, matters: is_other_group, last_joined };
-        Ok((!doubt.reasons.is_empty() || doubt.last_joined.is_some()).then_some(doubt))
+        Ok((doubt.matters || doubt.is_undecided()).then_some(doubt))
     }
 
-    /// Keeps the groups to which the import would add something that the wrong people read.
+    /// Keeps the groups to which the import would add something that the wrong people read. It reads the folder again,
+    /// as long as one of them is undecided.
     async fn keep_what_matters(
         &self,
         folder: &Path,
         doubts: &mut BTreeMap<ConversationId, GroupDoubt>,
     ) -> Result<(), CommandFailure> {
-        let mut any_time = BTreeMap::new();
-        let mut before_join = BTreeMap::new();
-        for (id, doubt) in doubts.iter() {
-            if !doubt.matters && !doubt.reasons.is_empty() {
-                any_time.insert(id.clone(), u64::MAX);
-            }
-            if let Some((_, time_ms)) = &doubt.last_joined {
-                before_join.insert(id.clone(), *time_ms);
-            }
-        }
-        let with_new = Box::pin(self.find_new_messages(folder, any_time, true)).await?;
-        // Late members are not shown the edits of messages that are hidden from them.
-        let with_older = Box::pin(self.find_new_messages(folder, before_join, false)).await?;
-        doubts.retain(|id, doubt| {
-            if let Some((user, _)) = doubt.last_joined.as_ref().filter(|_| with_older.contains(id)) {
-                doubt.reasons.push(format!("members who joined later, such as {user}, would read earlier messages"));
-            }
-            doubt.matters || with_new.contains(id) || with_older.contains(id)
-        });
-        Ok(())
-    }
-
-    /// Returns the groups in which a message from before their time in `before_ms` is new. It reads the folder again,
-    /// as long as one of them has shown none.
-    async fn find_new_messages(
-        &self,
-        folder: &Path,
-        mut before_ms: BTreeMap<ConversationId, u64>,
-        counts_edits: bool,
-    ) -> Result<BTreeSet<ConversationId>, CommandFailure> {
-        let mut found = BTreeSet::new();
         let mut lines = FolderLines::open(folder)?;
         let mut waiting: BTreeMap<ConversationId, Vec<CheckedMessage>> = BTreeMap::new();
         let mut is_read = false;
-        while !is_read && !before_ms.is_empty() {
+        while !is_read && doubts.values().any(GroupDoubt::is_undecided) {
             let read = lines.read().await?;
             is_read = read.is_none();
             for line in read.unwrap_or_default() {
                 if let CheckedLine::Message(message) = line
-                    && before_ms.get(&message.conversation).is_some_and(|time_ms| message.time_ms < *time_ms)
+                    && let Some(doubt) = doubts.get(&message.conversation)
+                    && (doubt.waits_for_any_message() || doubt.is_before_last_join(&message))
                 {
-                    let edited_ms = message.edited_ms.filter(|_| counts_edits);
-                    let message = CheckedMessage { edited_ms, ..without_content(*message) };
-                    waiting.entry(message.conversation.clone()).or_default().push(message);
+                    waiting.entry(message.conversation.clone()).or_default().push(without_content(*message));
                 }
             }
             if is_read || waiting.values().map(Vec::len).sum::<usize>() >= ASKED_AT_ONCE {
                 for (id, messages) in std::mem::take(&mut waiting) {
-                    if self.is_any_new(&id, messages).await? {
-                        before_ms.remove(&id);
-                        found.insert(id);
-                    }
+                    let doubt = doubts.get_mut(&id).expect("only the messages of groups in doubt wait");
+                    Box::pin(self.decide(&id, doubt, messages)).await?;
                 }
             }
         }
-        Ok(found)
+        doubts.retain(|_, doubt| doubt.matters);
+        Ok(())
+    }
+
+    /// Notes what follows for the group if any of these messages is new.
+    async fn decide(
+        &self,
+        id: &ConversationId,
+        doubt: &mut GroupDoubt,
+        messages: Vec<CheckedMessage>,
+    ) -> Result<(), CommandFailure> {
+        // Late members are not shown the edits of messages that are hidden from them.
+        let older: Vec<CheckedMessage> = messages
+            .iter()
+            .filter(|message| doubt.is_before_last_join(message))
+            .map(|message| CheckedMessage { edited_ms: None, ..message.clone() })
+            .collect();
+        if !older.is_empty()
+            && self.is_any_new(id, older).await?
+            && let Some((user, _)) = doubt.last_joined.take()
+        {
+            doubt.reasons.push(format!("members who joined later, such as {user}, would read earlier messages"));
+            doubt.matters = true;
+        }
+        if doubt.waits_for_any_message() {
+            doubt.matters = self.is_any_new(id, messages).await?;
+        }
+        Ok(())
     }
 
     async fn is_any_new(&self, id: &ConversationId, messages: Vec<CheckedMessage>) -> Result<bool, CommandFailure> {
