@@ -96,8 +96,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>, server: Server) -> Exi
         Ok(cli) => cli,
         Err(error) => return output::print_usage(&import::explain_unknown_service(error, &arguments)).into(),
     };
-    output::begin(cli.role);
-    output::finish(dispatch(cli.command, server)).into()
+    output::finish(output::begin(cli.role).and_then(|()| dispatch(cli.command, server))).into()
 }
 
 /// Long because it has an arm for each command.

@@ -27,7 +27,7 @@ const LOST_OUTPUT: &str = "\
 | one that changes something | is carried out, then fails with `C2007`, and says how to replace a lost secret | the same |
 | `node start`, `demo`, `dev`, `hooks listen --forward` | goes on | goes on |
 
-A closed output (`>&-`) counts as `/dev/null`: the command succeeds, and warns if a new secret is lost.
+A command that prints a new secret refuses a closed output (`>&-`), and warns if its output is `/dev/null`.
 ";
 
 /// The page of the commands that are in no group.

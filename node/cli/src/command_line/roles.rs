@@ -58,6 +58,7 @@ pub(super) fn of(mut matches: &ArgMatches) -> OutputRole {
         "invitation add" => {
             shows_once("the new link", "find it with campanile invitation list, revoke it, and add another")
         }
+        "push backend" => shows_once("the backend's secret", "the same command makes another"),
         "staff add" if !has("to") => {
             shows_once("the account's token", "campanile staff revoke NAME, then add the account again with --to FILE")
         }

@@ -7,6 +7,7 @@ use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
 use std::os::fd::AsFd;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use node_base::descriptor;
 use node_control::exit::Exit;
@@ -23,6 +24,21 @@ const READER_TIMEOUT: Timespec = Timespec { tv_sec: 1, tv_nsec: 0 };
 static ROLE: OnceLock<OutputRole> = OnceLock::new();
 /// The first failed write to standard output.
 static LOSS: OnceLock<io::Error> = OnceLock::new();
+/// The process was started without a standard output, as after `>&-`.
+static WAS_CLOSED: AtomicBool = AtomicBool::new(false);
+
+/// The C library calls this before `main`. Later, Rust's runtime has opened `/dev/null` for a closed standard output,
+/// in the same mode as programs that discard the output on purpose.
+#[cfg(target_os = "linux")]
+#[expect(unsafe_code, reason = "the section holds pointers to C functions, and this one needs no runtime")]
+#[unsafe(link_section = ".init_array")]
+#[used]
+static BEFORE_MAIN: extern "C" fn() = {
+    extern "C" fn note_closed_output() {
+        WAS_CLOSED.store(rustix::io::fcntl_getfd(io::stdout()).is_err(), Ordering::Relaxed);
+    }
+    note_closed_output
+};
 
 /// A command's effect besides its output.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -40,12 +56,20 @@ pub(crate) enum OutputRole {
     Serves,
 }
 
-/// Sets the role of this process's command.
-pub(crate) fn begin(role: OutputRole) {
+/// Sets the role of this process's command. Refuses one whose secret would be lost.
+pub(crate) fn begin(role: OutputRole) -> Result<(), CommandFailure> {
+    if let OutputRole::ShowsOnce { secret, .. } = &role
+        && WAS_CLOSED.load(Ordering::Relaxed)
+    {
+        return Err(CommandFailure::new(Code::Output, Exit::Failed, "nothing was changed: standard output is closed")
+            .detail(format_args!("{secret} is shown only once, and would be lost"))
+            .next("redirect the output to a file, or to /dev/null to discard it"));
+    }
     if *ROLE.get_or_init(|| role) == OutputRole::Follows {
         // Without this thread, the next write finds out.
         drop(std::thread::Builder::new().name("reader-watch".to_owned()).spawn(end_with_reader));
     }
+    Ok(())
 }
 
 /// Prints why the command has failed, if it has, and returns its exit code.
@@ -88,7 +112,6 @@ fn loss_failure(error: &io::Error, is_done: bool) -> Option<CommandFailure> {
     }
 }
 
-/// Also true after `>&-`: Rust's runtime opens `/dev/null` for a closed standard output, so no write fails.
 fn is_discarded() -> bool {
     let (Ok(out), Ok(null)) = (fstat(io::stdout()), stat("/dev/null")) else { return false };
     out.st_mode == null.st_mode && out.st_rdev == null.st_rdev

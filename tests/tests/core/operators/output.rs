@@ -259,6 +259,21 @@ async fn exit_codes_do_not_depend_on_standard_error() -> Result<()> {
     Ok(())
 }
 
+/// A command that begins its work misses the configuration, and exits with 3.
+#[tokio::test]
+async fn a_command_with_a_secret_does_not_begin_without_a_standard_output() -> Result<()> {
+    let binary = find_binary().context("cargo build -p campanile")?;
+    for (line, code) in
+        [("reset carol >&-", 1), ("reset carol >/dev/null", 3), ("reset carol 1<>/dev/null", 3), ("list >&-", 3)]
+    {
+        let script = format!("exec \"$0\" user {line} --config missing.toml");
+        let ended = Command::new("sh").args(["-c", &script]).arg(&binary).output().await?;
+        let is_refused = String::from_utf8_lossy(&ended.stderr).contains("standard output is closed");
+        ensure!(ended.status.code() == Some(code) && is_refused == (code == 1), "{line}: {ended:?}");
+    }
+    Ok(())
+}
+
 /// Starts the command once with each broken output, and waits for `is_serving` before it stops it.
 async fn serves_and_stops(arguments: &[&str], is_serving: impl AsyncFn() -> Result<bool>) -> Result<()> {
     let (_reader, stuck) = stuck_pipe()?;
