@@ -97,7 +97,7 @@ pub(super) async fn run(command: InvitationSubcommand) -> Result<(), CommandFail
                 let list = format!("campanile invitation list{} --app {app}", at.options());
                 return Err(wrong_argument(format!("app {app} has no invitation {invitation}")).next(list));
             }
-            at.print(&json!({ "done": true }), || format!("invitation {invitation} lets nobody in"))
+            at.print(&json!({ "done": true }), || format!("invitation {invitation} is revoked"))
         }
     }
 }

@@ -132,7 +132,7 @@ cluster c, as node 1 sees it (campanile 1.0), feature level 1, 2 copies of each 
 
 NO WRITES: shard 1 takes no writes: too few voters are reached; away: node 2
 
-next: start a node that is away. If most are lost for good, stop the others, and save their data: campanile backup rescue --help
+next: start a node that is down. If most are lost for good, stop the others, and save their data: campanile backup rescue --help
 
 node  peers at     zone  state   reachable  sessions  on disk  up
 1     127.0.0.1:1  -     active  yes        3         3.0 MiB  61 s

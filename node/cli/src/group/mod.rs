@@ -55,7 +55,7 @@ pub(super) async fn run(command: GroupSubcommand) -> Result<(), CommandFailure> 
                 let list = format!("campanile group invites{} --app {} {group}", target.at.options(), target.app);
                 return Err(wrong_argument("the group has no such link".to_owned()).next(list));
             }
-            done(&target, &group, "lets nobody in by that link")
+            done(&target, &group, "can no longer be joined by that link")
         }
         GroupSubcommand::Rename { target, name } => {
             let (admin, group) = find(&target).await?;

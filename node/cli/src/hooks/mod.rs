@@ -109,7 +109,7 @@ async fn incoming(command: IncomingSubcommand) -> Result<(), CommandFailure> {
             let made = at.client()?.add_incoming_hook(&app, &NewIncomingHook { group, name }).await?;
             at.print(&made, || {
                 format!(
-                    "{}\nincoming webhook {}: the address is shown only once, and lets everybody post who has it\n\
+                    "{}\nincoming webhook {}: the address is shown only once, and anyone who has it can post\n\
                      next: paste it where a tool asks for the webhook of Slack",
                     *made.url, made.id
                 )
@@ -125,7 +125,7 @@ async fn incoming(command: IncomingSubcommand) -> Result<(), CommandFailure> {
                 let mut rows = vec![["ID", "NAME", "ENDS IN", "GROUP", "MADE BY"].map(str::to_owned).to_vec()];
                 for key in &keys {
                     let group = key.posts_to.map(|group| group.0.to_string()).unwrap_or_default();
-                    let stopped = if key.is_stopped { " (STOPPED: the maker has lost the right)" } else { "" };
+                    let stopped = if key.is_stopped { " (STOPPED: its creator no longer has permission)" } else { "" };
                     let maker = format!("{}{stopped}", key.made_by.as_deref().unwrap_or("unknown"));
                     rows.push(vec![key.id.to_string(), key.name.clone(), key.last4.clone(), group, maker]);
                 }
@@ -187,8 +187,8 @@ fn state(hook: &WebhookInfo) -> String {
         (Some(off), ..) => {
             let why = match off.why {
                 WebhookOff::ByHand => "by hand",
-                WebhookOff::Failing => "it took nothing for three days",
-                WebhookOff::Gone => "it says it is gone",
+                WebhookOff::Failing => "deliveries failed for three days",
+                WebhookOff::Gone => "it answered 410 Gone",
                 WebhookOff::Restored => "the cluster was restored",
             };
             format!("off since {} {}: {why}", when::day(off.since_ms), when::clock(off.since_ms))
@@ -255,7 +255,7 @@ mod tests {
         let off = Some(OffInfo { since_ms: 1_798_761_599_000, why: WebhookOff::Gone });
         assert_eq!(state(&hook), "up to date");
         assert_eq!(state(&WebhookInfo { waiting: 3, ..hook.clone() }), "3 waiting");
-        assert_eq!(state(&WebhookInfo { off, ..hook.clone() }), "off since 2026-12-31 23:59:59: it says it is gone");
+        assert_eq!(state(&WebhookInfo { off, ..hook.clone() }), "off since 2026-12-31 23:59:59: it answered 410 Gone");
         assert!(list(&[hook]).contains("orders   all     no     up to date  https://a.example/x  no"));
     }
 }

@@ -219,7 +219,7 @@ async fn export(
     at.print(&json!({ "file": to, "sha256": hash, "sealed": sealed }), || {
         let file = shell_quoted(to.display());
         let next = match sealed {
-            true => format!("sealed to its readers; next: age --decrypt -i KEY {file} > incident.tar.gz"),
+            true => format!("encrypted for its recipients; next: age --decrypt -i KEY {file} > incident.tar.gz"),
             false => format!("next: campanile evidence verify {file}"),
         };
         format!("{hash}  {}\n{next}", to.display())

@@ -104,7 +104,7 @@ fn held_back(view: &IncidentView, measures: &[ActiveContainment], at: &AdminTarg
     // Addresses come first.
     let listed: String = commands.iter().rev().take(LISTED).map(|command| format!("\n    {command}")).collect();
     let more = if commands.len() > LISTED { "\n  campanile security blocks lists the others" } else { "" };
-    format!("  if one of these is innocent, one command frees it:{listed}{more}")
+    format!("  if one of these is a false positive, its command unblocks it:{listed}{more}")
 }
 
 fn section(text: &mut String, title: &str, body: &str) {

@@ -85,7 +85,9 @@ fn describe_certificate(claims: &ErasureClaims) -> String {
     let rows: Vec<_> = rows.into_iter().map(|row| row.to_vec()).collect();
     let verdict = match claims.pending.as_slice() {
         [] => "the certificate is good, and complete".to_owned(),
-        pending => format!("the certificate is good; nodes {pending:?} are away: fetch it again once they are back"),
+        pending => {
+            format!("the certificate is good; nodes {pending:?} are unreachable: fetch it again once they are back")
+        }
     };
     format!("{}\n{verdict}", table(&rows))
 }

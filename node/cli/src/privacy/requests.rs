@@ -103,7 +103,7 @@ pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -
             true if lacking.is_empty() => {
                 format!("the records show no staff member and no backend that read the data of {user}")
             }
-            true => format!("the records that could be read show no look at the data of {user}{lacking}"),
+            true => format!("the records that could be read show no access to the data of {user}{lacking}"),
             false => read_table(&all.reads) + &lacking,
         }
     })

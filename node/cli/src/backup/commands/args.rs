@@ -323,7 +323,7 @@ pub(crate) struct RestoreArgs {
     /// Admit only staff until `campanile cluster open`: no users, API keys or webhooks
     #[arg(long)]
     pub(crate) closed: bool,
-    /// A newer backup, or the data directory of an old node. Its audit logs are kept, and later acts are listed. Can be
+    /// A newer backup, or the data directory of an old node. Its audit logs are kept, and later changes are listed. Can be
     /// repeated [default: the backups beside this one]
     #[arg(long, value_name = "DIR")]
     pub(crate) later: Vec<PathBuf>,

@@ -13,7 +13,7 @@ pub(super) const RESCUED: &str = "this backup is from the disks of stopped nodes
                                   reached them, even acknowledged ones";
 
 /// The way out for a cluster that has lost its majority.
-pub(crate) const WITHOUT_MAJORITY: &str = "start a node that is away. If most are lost for good, stop the others, and \
+pub(crate) const WITHOUT_MAJORITY: &str = "start a node that is down. If most are lost for good, stop the others, and \
                                            save their data: campanile backup rescue --help";
 
 /// Says what an intact backup may lack.

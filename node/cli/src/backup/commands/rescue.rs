@@ -112,7 +112,7 @@ pub(super) fn rescue_failure(error: &RescueError) -> CommandFailure {
             .detail("they were cut off or stopped before that backup was made")
             .next("restore that backup, or name more nodes with --config"),
         RescueError::OtherKey { .. } => CommandFailure::new(Code::BackupKey, Exit::Configuration, error.to_string())
-            .detail("without that key, users who were erased while these nodes were away would come back")
+            .detail("without that key, users who were erased while these nodes were down would come back")
             .next("name that key. If it is lost, rescue into an empty directory, and repeat the erasures by hand"),
         RescueError::Backup(error) => backup_failure(error),
     }

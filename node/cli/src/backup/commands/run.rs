@@ -119,7 +119,7 @@ fn lacks(made: &NightlyBackup) -> Vec<CommandFailure> {
     });
     let unread = made.mirrored.bucket_error.as_ref().map(|reason| {
         lack(format!("the backup has only the names of some files, because {reason}"))
-            .next("mend the store or [bucket]: the next backup has the files, too")
+            .next("fix the S3 store or [bucket]: the next backup has the files, too")
     });
     let listed = made.mirrored.lost.iter().filter(|file| made.files.has_parts(file));
     let listed = listed.map(|file| (*file, "it is missing or damaged on the nodes or in the S3 store".to_owned()));

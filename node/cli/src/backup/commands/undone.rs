@@ -27,10 +27,10 @@ pub(super) fn report(later: &LaterHistory) -> String {
         later.acts.iter().map(|act| format!("{} UTC  {} {}, by {}", time(act.time_ms), act.act, act.subject, act.by));
     let found: Vec<String> = acts.chain(changes(later)).collect();
     let head = match (sources.is_empty(), found.is_empty()) {
-        (true, _) => "later acts are unknown: no newer backup is beside this one. --later names one, or an old node's data directory"
+        (true, _) => "later changes are unknown: no newer backup is beside this one. --later names one, or an old node's data directory"
             .to_owned(),
-        (false, true) => format!("no later act that takes access away is in {sources}"),
-        (false, false) => format!("the restore undoes these later acts, according to {sources}:"),
+        (false, true) => format!("no later change that revokes access is in {sources}"),
+        (false, false) => format!("the restore undoes these later changes, according to {sources}:"),
     };
     let warnings = later.warnings.iter().map(|warning| format!("warning: {warning}"));
     // Subjects have what callers sent.
