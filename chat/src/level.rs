@@ -275,7 +275,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  users can archive any number of conversations until their next message, and can always block others; \
                  a full conversation list grows by 200 before it is cut; \
                  login by email address supports over a million accounts; \
-                 a report preserves the reported message; \
+                 a report preserves the reported message, and outlasts its reporter's erasure; \
                  backends can create groups with settings, and without an owner; \
                  groups can allow members to pin messages; \
                  apps choose who adds guests and who sees email addresses; \
@@ -289,6 +289,8 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
 pub(crate) mod since {
     /// A logout also ends the push registrations of the installations that the device has replaced.
     pub(crate) const REINSTALLED_APPS: u16 = 9;
+    /// The open reports of an erased user stay, without the user and the reason.
+    pub(crate) const REPORTS_OUTLAST_REPORTERS: u16 = 9;
     /// Sending a message only marks messages as read that its author has certainly seen.
     pub(crate) const READ_IS_SEEN: u16 = 5;
     /// A full list does not remove entries on its own. Conversations without recent activity leave it.

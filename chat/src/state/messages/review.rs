@@ -2,6 +2,7 @@
 
 use super::ids::first_use;
 use super::review_index;
+use crate::app::deleted_user;
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Relations, ReportedMessage, SealedBody};
@@ -14,7 +15,7 @@ use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done
 use crate::state::record::{HeldFromBackend, HeldMessage, MessageReport, OpenReport, Record};
 use crate::state::threads::answers;
 use crate::state::view::View;
-use crate::state::{key, sequence};
+use crate::state::{key, query, sequence};
 
 /// The content of a held message.
 pub(crate) struct HeldContent<'a> {
@@ -142,13 +143,45 @@ pub(crate) fn end_report<V: View>(
     Ok(done(ended.is_none()))
 }
 
-/// Removes the held messages and reports of an erased user. Returns true if there were any.
+/// Stores an erased user's report as one of `deleted-user`, without its reason. A victim who leaves must not take the
+/// evidence along.
+fn copy_without_reporter<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    reporter: &UserId,
+    mut seq: u64,
+    time_ms: u64,
+) -> ApplyResult<(), V> {
+    let CommandScope { app, conversation, .. } = scope;
+    let nobody = deleted_user();
+    if let Some(message) = overlay.load::<ReportedMessage>(&key::reported_message(app, conversation, reporter, seq))? {
+        // Reports with the same seq become one, so each version of the message goes by the seq of its own edit.
+        let annotation = query::annotation(&*overlay, app, conversation, seq).map_err(ApplyError::View)?;
+        let edits = annotation.map(|annotation| annotation.edits).unwrap_or_default();
+        seq = edits.iter().find(|edit| edit.client_msg_id == message.id).map_or(seq, |edit| edit.seq);
+        overlay.store(key::reported_message(app, conversation, &nobody, seq), &message);
+    }
+    let key = key::report(app, conversation, &nobody, seq);
+    if overlay.load::<MessageReport>(&key)?.is_some() {
+        return Ok(());
+    }
+    overlay.store(key.clone(), &MessageReport { time_ms, text: SealedText::default() });
+    overlay.at_time(time_ms, |overlay| review_index::add(overlay, app, &key))
+}
+
+/// Removes the held messages of an erased user, and the user from open reports. Returns true if there were any.
 pub(crate) fn remove_all_of<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
     user: &UserId,
 ) -> ApplyResult<bool, V> {
     let CommandScope { app, conversation, .. } = scope;
+    if overlay.level >= since::REPORTS_OUTLAST_REPORTERS {
+        let open = query::reports_of(&*overlay, app, conversation, user).map_err(ApplyError::View)?;
+        for (seq, report) in open {
+            copy_without_reporter(overlay, scope, user, seq, report.time_ms)?;
+        }
+    }
     let held = overlay.scan(&key::held_of(app, conversation, user), limits::REVIEWS_OF_USER)?;
     let reports = overlay.scan(&key::reports_of(app, conversation, user), limits::REVIEWS_OF_USER)?;
     let held = held.into_iter().map(|(key, value)| (HeldMessage::from_bytes(&value).time_ms, key));
@@ -173,7 +206,7 @@ mod tests {
 
     use super::*;
     use crate::command::{Command, ConversationCommand};
-    use crate::state::query::{self, StoredReview};
+    use crate::state::query::StoredReview;
     use crate::state::testing::{Shard, app, create, duplicate, group, ok, private, rejected, send, user};
 
     fn held(id: u128, text: &str) -> ConversationCommand {
@@ -272,6 +305,59 @@ mod tests {
         };
         assert_eq!(contents("alice"), [PreservedContent::Reviewed { id, body }]);
         assert_eq!(contents("bob"), [PreservedContent::Report { seq: 2, text: SealedText::new("why") }]);
+    }
+
+    #[cfg(feature = "latest")]
+    #[test]
+    fn each_reported_version_of_a_message_stays_open_without_its_erased_reporters() {
+        use crate::command::Original;
+
+        let mut shard = Shard::upgraded();
+        let team = group(1);
+        shard.act("alice", &team, create("g", &["bob", "carol", "dave"]));
+        let version = |number: u128, text: &str| {
+            let ConversationCommand::Send { client_msg_id, body, .. } = send(number, text) else { panic!() };
+            ReportedMessage::new(user("alice"), client_msg_id, body)
+        };
+        let report_of = |message: &ReportedMessage| ConversationCommand::ReportWith {
+            seq: 2,
+            text: SealedText::new("why"),
+            message: Box::new(message.clone()),
+        };
+        let rude = version(1, "rude");
+        let threat = version(2, "threat");
+        assert_eq!(shard.act("alice", &team, send(1, "rude")), ok(2));
+        assert_eq!(shard.act("bob", &team, report_of(&rude)), ok(0));
+        assert_eq!(shard.act("carol", &team, report_of(&rude)), ok(0));
+        let original = Box::new(Original {
+            seq: 2,
+            author: user("alice"),
+            client_msg_id: rude.id,
+            time_ms: 0,
+            kind: rude.body.kind,
+            fixed: false,
+            window_ms: u64::MAX,
+        });
+        let body = threat.body.clone();
+        let edit = ConversationCommand::Edit { original, client_msg_id: threat.id, digest: [0; 16], body };
+        assert_eq!(shard.act("alice", &team, edit), ok(3));
+        assert_eq!(shard.act("dave", &team, report_of(&threat)), ok(0));
+        let before = waiting(&shard);
+        for reporter in ["bob", "carol", "dave"] {
+            shard.act(reporter, &team, ConversationCommand::ForgetMember);
+        }
+
+        let nameless = |seq: u64, earlier: &StoredReview| {
+            let report = MessageReport { time_ms: earlier.time_ms(), text: SealedText::default() };
+            StoredReview::Reported((team.clone(), deleted_user(), seq), report)
+        };
+        assert_eq!(waiting(&shard), [nameless(2, &before[0]), nameless(3, &before[2])]);
+        let kept = |shard: &Shard| query::reported_messages(&shard.state, &app(), &team, |_| true).unwrap();
+        assert_eq!(kept(&shard), [rude, threat]);
+        for seq in [2, 3] {
+            assert_eq!(shard.act(deleted_user().as_str(), &team, ConversationCommand::EndReport { seq }), ok(0));
+        }
+        assert!(waiting(&shard).is_empty() && kept(&shard).is_empty());
     }
 
     #[test]

@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn an_erasure_leaves_nothing_in_the_index() {
+    fn an_erasure_leaves_nothing_of_the_user_in_the_index() {
         let mut shard = Shard::upgraded();
         shard.act("alice", &group(1), create("g", &["bob"]));
         shard.act("alice", &group(1), send(1, "rude"));
@@ -161,6 +161,7 @@ mod tests {
         let indexed = |shard: &Shard| shard.state.scan(&key::review_orders(&app()), None, PAGE).unwrap().len();
         assert_eq!(indexed(&shard), 2);
         shard.act("bob", &group(1), ConversationCommand::ForgetMember);
-        assert_eq!(indexed(&shard), 0);
+        assert_eq!(indexed(&shard), 1);
+        assert_eq!(listed(&shard).0, ["deleted-user"]);
     }
 }

@@ -221,6 +221,10 @@ pub(super) async fn erase_each_party(scene: &Scene) -> Result<()> {
         .does(json!({"type": "ask_right", "request": Uuid::now_v7(), "right": "deletion", "auth": member.auth()?}))
         .await?;
     Box::pin(is_erased(scene, MEMBER.name, &[WITNESS, OWNER.name])).await?;
+    let reviews = scene.api("GET /v1/reviews", Value::Null).await?;
+    let in_group = format!("g:{}", MEMBER.group);
+    let is_hers = |review: &Value| review["by"] == "deleted-user" && review["conversation"] == in_group;
+    scene.check(items(&reviews["reviews"]).any(is_hers), "a report has gone with its reporter");
 
     scene.run(&format!("user erase {} --yes --token-file @pia.token", OWNER.name)).await;
     Box::pin(is_erased(scene, OWNER.name, &[WITNESS, "dana"])).await?;
