@@ -114,19 +114,23 @@ async fn a_logout_also_ends_the_registration_of_the_apps_earlier_installation() 
     // Each way has a user of its name.
     for way in ["logout", "other-device", "backend", "staff"] {
         let devices = format!("/v1/users/{way}/devices");
-        let is_noted = async |word: &str| {
-            until("the device is noted", async || Ok(backend.get(&devices).await?.to_string().contains(word))).await
-        };
         start_app(&stage, way, device("earlier", "ios"), way).await?;
         start_app(&stage, way, device("android", "android"), way).await?;
         start_app(&stage, way, device("own-token", "ios"), &format!("{way}-2")).await?;
         start_app(&stage, way, device("used-since", "ios"), way).await?;
         let mut phone = start_app(&stage, way, device("reinstalled", "ios"), way).await?;
-        is_noted("reinstalled").await?;
-        // So soon after the last one, a login is recorded only if the device has changed.
-        let renamed = json!({"id": "used-since", "platform": "ios", "name": "Renamed"});
-        let mut tablet = start_app(&stage, way, renamed, way).await?;
-        is_noted("Renamed").await?;
+        until("the device is noted", async || Ok(backend.get(&devices).await?.to_string().contains("reinstalled")))
+            .await?;
+        let mut tablet = start_app(&stage, way, device("used-since", "ios"), way).await?;
+        until("a login soon after the device's last one is noted", async || {
+            let listed = backend.get(&devices).await?;
+            let login_ms = |id: &str| {
+                let mut all = listed["devices"].as_array()?.iter();
+                all.find(|one| one["id"] == id)?["last_login_ms"].as_u64()
+            };
+            Ok(login_ms("used-since") > login_ms("reinstalled"))
+        })
+        .await?;
 
         let which = json!({"device": "reinstalled"});
         match way {

@@ -439,10 +439,11 @@ pub(super) async fn record_device(
     let shard = services.cluster.home_shard(&app, &user);
     let id = device.id.clone();
     let recorded = services.cluster.reading(shard, |view| {
-        let recorded = query::device(view, &app, &user, &id).ok().flatten();
-        (recorded, query::device_place(view, &app, &user, &id).ok().flatten())
+        let devices = query::devices(view, &app, &user).unwrap_or_default();
+        (devices, query::device_place(view, &app, &user, &id).ok().flatten())
     });
-    let (recorded, recorded_place) = recorded.await.unwrap_or_default();
+    let (mut others, recorded_place) = recorded.await.unwrap_or_default();
+    let recorded = others.iter().position(|(other, _)| *other == id).map(|index| others.swap_remove(index).1);
     // The device was put out during this login. A record of the login would make it a known device again.
     if recorded.as_ref().is_some_and(|recorded| recorded.revoked_ms > seen_revoked_ms) {
         return;
@@ -454,7 +455,10 @@ pub(super) async fn record_device(
     // An erased user is not recorded.
     let (Ok(platform), Ok(name), Ok(place)) = (platform, name, place) else { return };
     let mut commands = Vec::new();
-    if !recorded.is_some_and(|recorded| is_recent(&recorded, (&platform, &name), now_ms)) {
+    // Only its login shows that a newer device has not replaced this one, whose notifications would end with its logout.
+    let looks_replaced =
+        |own: &record::Device| others.iter().any(|(_, other)| other.first_seen_ms >= own.last_login_ms);
+    if recorded.is_none_or(|own| !is_recent(&own, (&platform, &name), now_ms) || looks_replaced(&own)) {
         commands.push(UserCommand::SeeDevice { device: device.id.clone(), platform, name });
     }
     if recorded_place.unwrap_or_default() != place && services.cluster.level() >= level::LOGINS {
