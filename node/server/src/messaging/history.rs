@@ -30,6 +30,7 @@ mod threads;
 mod unread;
 
 pub(crate) use erased::{ErasedUsers, erasure_signal};
+pub(crate) use held::REPORTED_SEQ;
 pub(crate) use nickname::nickname;
 pub(crate) use now::{ShownEvent, Viewer};
 pub(crate) use polls::{PollPage, PollQuery};

@@ -84,7 +84,15 @@ impl<'a> MemberReader<'a> {
     pub(super) fn viewer(&self, conversation: &ConversationId) -> Result<Viewer<'a>, ErrorCode> {
         let view = self.view(self.shard(conversation))?;
         let Self { app, user, .. } = *self;
-        Ok(Viewer::read(&view, app, conversation, user, unix_ms()).map_err(internal)?.with_threads(self.knows_threads))
+        // Both are read before a failure is returned, so that missing data is requested at once.
+        let deleted = query::deleted(&view, app, conversation, user);
+        let hidden_before = if query::hides_history(&view, app, conversation).map_err(internal)? {
+            // A removed member still catches up with the events until the removal.
+            query::member(&view, app, conversation, user).map_err(internal)?.map_or(u64::MAX, |member| member.joined)
+        } else {
+            0
+        };
+        Ok(Viewer::member(user, hidden_before, deleted.map_err(internal)?, unix_ms()).with_threads(self.knows_threads))
     }
 
     /// The user's membership, and the conversation. `None` if the user is not a member.
@@ -113,16 +121,25 @@ impl<'a> MemberReader<'a> {
     }
 
     pub(super) fn item(&self, conversation: ConversationId) -> Result<Option<ConversationItem>, ErrorCode> {
+        Ok(self.item_and_viewer(conversation)?.map(|(item, _)| item))
+    }
+
+    /// The item, and the viewer for whom it was counted. All before the first readable event is hidden from that one.
+    pub(super) fn item_and_viewer(
+        &self,
+        conversation: ConversationId,
+    ) -> Result<Option<(ConversationItem, Viewer<'a>)>, ErrorCode> {
         let view = self.view(self.shard(&conversation))?;
-        let app = self.app;
+        let Self { app, user, .. } = *self;
         let Some((member, record)) = self.membership(&view, &conversation)? else { return Ok(None) };
         let oldest_seq = query::visible_from(&view, app, &conversation, &member).map_err(internal)?;
-        let viewer = self.viewer(&conversation)?;
+        let deleted = query::deleted(&view, app, &conversation, user).map_err(internal)?;
+        let viewer = Viewer::member(user, oldest_seq, deleted, unix_ms()).with_threads(self.knows_threads);
         let seen = member.seen(oldest_seq);
         let mentions = self.history.unread_mentions(app, &conversation, &viewer, None, seen);
         let unread = self.history.unread(app, &conversation, &viewer, seen + 1).map_err(internal)?;
         let mentions = mentions.map_err(internal)?;
-        Ok(Some(ConversationItem {
+        let item = ConversationItem {
             mentions,
             conversation,
             name: record.name,
@@ -132,7 +149,8 @@ impl<'a> MemberReader<'a> {
             joined: member.joined,
             role: member.role,
             members: record.members,
-        }))
+        };
+        Ok(Some((item, viewer)))
     }
 
     pub(super) fn history(

@@ -54,12 +54,11 @@ impl MemberReader<'_> {
     /// longer a member.
     pub(super) fn row(&self, position: &ListPosition) -> Result<Option<(RecentConversation, usize)>, ErrorCode> {
         let ListPosition { active_ms, conversation } = position.clone();
-        let Some(item) = self.item(conversation.clone())? else { return Ok(None) };
+        let Some((item, viewer)) = self.item_and_viewer(conversation.clone())? else { return Ok(None) };
         let Self { app, user, .. } = *self;
-        let (head, visible) = self.readable_range(&conversation)?;
         let history = self.history;
-        let viewer = self.viewer(&conversation)?;
-        let last = history.last_message(app, &conversation, &viewer, (visible, head)).map_err(internal)?;
+        let readable = (viewer.hidden_before, item.head);
+        let last = history.last_message(app, &conversation, &viewer, readable).map_err(internal)?;
         let mut bytes = last.as_ref().map_or(0, ShownEvent::json_bound);
         let last_message = last.map(|last| history.encoder().show(&last, &viewer)).transpose().map_err(internal)?;
         let mut recent = RecentConversation {

@@ -12,11 +12,7 @@ use uuid::Uuid;
 
 use super::address::{AddressHolder, DownloadGrant, Grant};
 use super::{FileAddress, FileService};
-use crate::messaging::history::{HistoryReader, ShownEvent, Viewer};
-
-/// No message has this seq. With it, the app's backend asks for a file that an open report keeps. The message's own seq
-/// must not find that, because a backend may pass its addresses on to users, for whom a recall ends them.
-const REPORTED: u64 = 0;
+use crate::messaging::history::{HistoryReader, REPORTED_SEQ, ShownEvent, Viewer};
 
 /// A file, with its description in the message.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,12 +45,13 @@ pub(crate) fn file_for(
     } else {
         let member =
             query::member(&shard, app, conversation, user).map_err(internal)?.ok_or(ErrorCode::FileNotFound)?;
-        if seq < query::visible_from(&shard, app, conversation, &member).map_err(internal)? {
+        let visible = query::visible_from(&shard, app, conversation, &member).map_err(internal)?;
+        if seq < visible {
             return Err(ErrorCode::FileNotFound);
         }
-        Viewer::read(&shard, app, conversation, user, unix_ms()).map_err(|_| ErrorCode::Internal)?
+        Viewer::member(user, visible, query::deleted(&shard, app, conversation, user).map_err(internal)?, unix_ms())
     };
-    let messages = if is_system && seq == REPORTED {
+    let messages = if is_system && seq == REPORTED_SEQ {
         history.reported_with_files(app, conversation)
     } else {
         history.events(app, conversation, seq, 1, usize::MAX).map(|span| span.events)

@@ -7,6 +7,10 @@ use chat::state::query::{self, Located};
 
 use super::{EventEncoder, HistoryError, HistoryReader, ShownEvent};
 
+/// No message has this seq. With it, the app's backend asks for a file that an open report keeps. The message's own seq
+/// must not find that, because a backend may pass its addresses on to users, for whom a recall ends them.
+pub(crate) const REPORTED_SEQ: u64 = 0;
+
 impl HistoryReader {
     /// Reads a message or an edit that the index no longer has. `None` if its log record is gone.
     pub(crate) fn preserved_event(
@@ -22,7 +26,7 @@ impl HistoryReader {
         }
     }
 
-    /// The messages with files that the open reports of a conversation keep. They have no seq and no time.
+    /// The messages with files that the open reports of a conversation keep. They have [`REPORTED_SEQ`] and no time.
     pub(crate) fn reported_with_files(
         &self,
         app: &AppId,
@@ -34,7 +38,8 @@ impl HistoryReader {
         let to_event = |ReportedMessage { author, id, body, .. }: ReportedMessage| {
             let event = Event::Message { author, client_msg_id: id, body: Some(body), relations: None };
             let conversation = conversation.clone();
-            ShownEvent::new(SequencedEvent { app: app.clone(), conversation, seq: 0, time_ms: 0, event }, false, false)
+            let event = SequencedEvent { app: app.clone(), conversation, seq: REPORTED_SEQ, time_ms: 0, event };
+            ShownEvent::new(event, false, false)
         };
         Ok(kept.into_iter().map(to_event).collect())
     }

@@ -185,8 +185,8 @@ pub(crate) struct Viewer<'a> {
     pub(super) user: &'a UserId,
     /// `None` for the app's backend, which sees all messages.
     deleted: Option<Deleted>,
-    /// The group hides the messages before this one from the user, and so also their later edits.
-    hidden_before: u64,
+    /// The user may not read the messages before this one, and so neither their later edits.
+    pub(crate) hidden_before: u64,
     pub(super) now_ms: u64,
     /// Answers in threads are neither unread messages of the conversation nor its last message.
     pub(super) knows_threads: bool,
@@ -194,27 +194,8 @@ pub(crate) struct Viewer<'a> {
 
 impl<'a> Viewer<'a> {
     /// A member. `deleted` are the messages that they deleted for themselves.
-    pub(crate) fn member(user: &'a UserId, deleted: Deleted, now_ms: u64) -> Self {
-        Self { user, deleted: Some(deleted), hidden_before: 0, now_ms, knows_threads: false }
-    }
-
-    /// A user who is shown edits, or the files in them.
-    pub(crate) fn read(
-        view: &ShardView,
-        app: &AppId,
-        conversation: &ConversationId,
-        user: &'a UserId,
-        now_ms: u64,
-    ) -> Result<Self, HistoryError> {
-        // Both are read before a failure is returned, so that missing data is requested at once.
-        let deleted = query::deleted(view, app, conversation, user);
-        let hidden_before = if query::hides_history(view, app, conversation)? {
-            // A removed member still catches up with the events until the removal.
-            query::member(view, app, conversation, user)?.map_or(u64::MAX, |member| member.joined)
-        } else {
-            0
-        };
-        Ok(Self { hidden_before, ..Self::member(user, deleted?, now_ms) })
+    pub(crate) fn member(user: &'a UserId, hidden_before: u64, deleted: Deleted, now_ms: u64) -> Self {
+        Self { user, deleted: Some(deleted), hidden_before, now_ms, knows_threads: false }
     }
 
     pub(crate) fn backend(user: &'a UserId, now_ms: u64) -> Self {

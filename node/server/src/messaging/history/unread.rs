@@ -144,7 +144,8 @@ impl HistoryReader {
         let deleted = query::deleted(&view, app, conversation, user);
         let run = query::last_thread_run(&view, app, conversation);
         let Some((member, record)) = member?.zip(record?) else { return Ok(None) };
-        let viewer = Viewer::member(user, deleted?, unix_ms());
+        // No edit is counted, so the strictest limit will do. It needs no settings.
+        let viewer = Viewer::member(user, member.joined, deleted?, unix_ms());
         let seen = member.seen(oldest_seq?);
         let mut parts = vec![UnseenEvents { thread: None, seen, last: record.head }];
         if let Some(run) = run? {

@@ -112,7 +112,7 @@ impl MessageSource for ReplicaSource<'_> {
 
     fn shown(&self, range: &ReadableRange, seq: u64) -> Result<Option<WireEvent>, HistoryError> {
         let viewer = match &self.request.user {
-            Some(user) => Viewer::member(user, range.deleted.clone(), unix_ms()),
+            Some(user) => Viewer::member(user, range.first_seq, range.deleted.clone(), unix_ms()),
             None => Viewer::backend(&self.system, unix_ms()),
         };
         Ok(self.read(&range.conversation, seq..=seq, &viewer)?.pop())
