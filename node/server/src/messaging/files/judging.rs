@@ -121,7 +121,7 @@ impl FileCollector {
         let named = named.clone();
         let living = move || {
             for (place, name) in names.iter().enumerate() {
-                if has_file(&history, &named, name)? {
+                if is_in_message(&history, &named, name)? {
                     return Ok(Some(place));
                 }
             }
@@ -145,10 +145,17 @@ impl FileCollector {
         let app = named.app.clone();
         let named = named.clone();
         let gone = move || {
-            let mut gone = Vec::new();
+            let mut gone: Vec<NamedBy> = Vec::new();
             for name in names {
-                if !has_file(&history, &named, &name)? {
+                if !is_in_message(&history, &named, &name)? {
                     gone.push(name);
+                }
+            }
+            // This comes second, so that it includes every report from before the removal of a message.
+            let conversations: BTreeSet<ConversationId> = gone.iter().map(|name| name.conversation.clone()).collect();
+            for conversation in conversations {
+                if is_in_report(&history, &named, &conversation)? {
+                    gone.retain(|name| name.conversation != conversation);
                 }
             }
             Ok(gone)
@@ -252,13 +259,13 @@ async fn await_shards(cluster: &Cluster, shards: BTreeSet<ShardId>) -> Result<()
     if barriers.iter().all(Result::is_ok) { Ok(()) } else { Err(FileFailure::Unavailable) }
 }
 
-/// True if the message has the file, or a report in its conversation keeps it. Blocks on storage.
-fn has_file(history: &HistoryReader, named: &NamedFile, name: &NamedBy) -> Result<bool, FileFailure> {
-    if is_in_message(history, named, name)? {
-        return Ok(true);
-    }
-    // This comes second, so that it includes every report from before the message's removal.
-    for reported in history.reported_with_files(&named.app, &name.conversation).map_err(|_| FileFailure::Unavailable)? {
+/// True if an open report in the conversation keeps the file. Blocks on storage.
+fn is_in_report(
+    history: &HistoryReader,
+    named: &NamedFile,
+    conversation: &ConversationId,
+) -> Result<bool, FileFailure> {
+    for reported in history.reported_with_files(&named.app, conversation).map_err(|_| FileFailure::Unavailable)? {
         let keys = history.encoder().files(&reported).map_err(|_| FileFailure::Unavailable)?;
         if keys.iter().any(|key| key.id == named.file) {
             return Ok(true);
