@@ -435,7 +435,7 @@ impl Audience {
         let group = self.group_name(app, &message.conversation, shows_texts);
         let (name, names, group) = Box::pin(join3(self.name_of(app, &message.from), names, group)).await;
         let mentioned = users.into_iter().zip(names).filter_map(|(user, name)| Some((user.clone(), name?))).collect();
-        MessageOrigin { name, title: self.title(app), group, mentioned }
+        MessageOrigin { name, title: node_base::apps::name(&self.cluster, app), group, mentioned }
     }
 
     async fn name_of(&self, app: &AppId, user: &UserId) -> Option<String> {
@@ -449,10 +449,6 @@ impl Audience {
         }
         let shard = self.cluster.conversation_shard(app, conversation);
         self.cluster.reading(shard, |view| query::conversation(view, app, conversation)).await?.ok()??.name
-    }
-
-    pub(super) fn title(&self, app: &AppId) -> String {
-        node_base::apps::name(&self.cluster, app)
     }
 }
 

@@ -226,8 +226,8 @@ impl AwayCheck<'_> {
     async fn send(&self, user: &UserId, address: &SealedText, conversations: usize, at_ms: u64) {
         let app = self.app;
         let audience = &self.push.0.audience;
-        let missed =
-            MissedMessages { app, name: audience.title(app), user, conversations, link: self.mail.link.clone() };
+        let name = node_base::apps::name(&audience.cluster, app);
+        let missed = MissedMessages { app, name, user, conversations, link: self.mail.link.clone() };
         let home = audience.cluster.home_shard(app, user);
         if let Err(SendError { retry, .. }) = self.mailer.send(address, missed).await {
             self.push.0.away_limits.give_back(app, home, audience.cluster.shards());

@@ -240,7 +240,7 @@ impl PushSink {
                 if let Some(badge) = badge {
                     content["badge"] = json!(badge);
                 }
-                let title = notifier.0.audience.title(&self.app);
+                let title = apps::name(&notifier.0.audience.cluster, &self.app);
                 let topic = topic(&self.app, &to.1, &to.2);
                 let unread = unread.and_then(|unread| unread.names);
                 Notification { topic, content, title, badge, unread, kind, call_token: None }

@@ -105,7 +105,7 @@ impl PushNotifier {
         let devices = audience.devices_of(app, user).await?;
         let Some(carriers) = self.carriers_of(app) else { return Ok(Vec::new()) };
         let own_conversation = chat::ids::ConversationId::private(user.clone(), user.clone());
-        let title = audience.title(app);
+        let title = node_base::apps::name(&audience.cluster, app);
         let notification = Notification {
             topic: topic(app, user, &own_conversation),
             content: json!({ "type": "test", "name": title }),
