@@ -40,19 +40,17 @@ impl ProbeParts {
         meta.map_or_else(|| Ok(Vec::new()), |meta| query::apps(&meta, limits::APPS))
     }
 
-    /// No request of a user about personal data is overdue. Unless the result `is_shown`, it does not matter whether
-    /// there ever was one, which takes a scan to find out.
-    pub(super) fn requests(&self, quiet: &mut QuietShards, is_shown: bool) -> ProbeResult {
+    /// No request of a user about personal data is overdue. While none is open, [`Self::past_requests`] decides.
+    pub(super) fn requests(&self, quiet: &mut QuietShards) -> ProbeResult {
         let now_ms = unix_ms();
         let mut open = 0;
         let apps = self.apps()?;
-        let shards = self.led_shards(quiet);
-        for ChangedShard { shard, applied, view } in &shards {
+        for ChangedShard { shard, applied, view } in self.led_shards(quiet) {
             let mut next_ms = u64::MAX;
             for (app, _) in &apps {
-                for (due_ms, due) in query::requests_due(view, app, limits::API_USERS)? {
+                for (due_ms, due) in query::requests_due(&view, app, limits::API_USERS)? {
                     // A copy that is ready waits for its user.
-                    let request = query::request(view, app, &due.user, due.id)?;
+                    let request = query::request(&view, app, &due.user, due.id)?;
                     if request.is_some_and(|request| request.is_waiting_copy()) {
                         continue;
                     }
@@ -66,12 +64,25 @@ impl ProbeParts {
                     next_ms = next_ms.min(due_ms);
                 }
             }
-            quiet.insert(*shard, *applied, next_ms);
+            quiet.insert(shard, applied, next_ms);
         }
-        if is_shown && open == 0 && !has_requests(&shards, &apps)? {
-            return Ok(nothing_yet("no user has requested anything about personal data yet"));
+        Ok(Evidence { holds: (open > 0).then_some(true), words: format!("{open} requests are open, none is overdue") })
+    }
+
+    /// Finds out whether there ever was a request. This takes a scan and cannot show a broken promise, so the check of
+    /// each minute leaves it out.
+    pub(super) fn past_requests(&self) -> ProbeResult {
+        let apps = self.apps()?;
+        for ChangedShard { view, .. } in self.led_shards(&QuietShards::default()) {
+            for (app, _) in &apps {
+                for (user, _) in apps::accounts(&view, app, None, SAMPLE)?.items {
+                    if !query::requests(&view, app, &user)?.is_empty() {
+                        return Ok(evidence(true, "0 requests are open, none is overdue"));
+                    }
+                }
+            }
         }
-        Ok(evidence(true, format!("{open} requests are open, none is overdue")))
+        Ok(nothing_yet("no user has requested anything about personal data yet"))
     }
 
     /// Data that is sealed for one app cannot be opened for another one, even with the same user id.
@@ -260,19 +271,6 @@ impl ProbeParts {
 }
 
 /// True if a user in a sample of these shards' users has ever requested something about personal data.
-fn has_requests(shards: &[ChangedShard], apps: &[(AppId, App)]) -> Result<bool, StorageError> {
-    for ChangedShard { view, .. } in shards {
-        for (app, _) in apps {
-            for (user, _) in apps::accounts(view, app, None, SAMPLE)?.items {
-                if !query::requests(view, app, &user)?.is_empty() {
-                    return Ok(true);
-                }
-            }
-        }
-    }
-    Ok(false)
-}
-
 /// Returns a group that has a key, but no consent.
 fn unconsented_key(consent: &Consent) -> Option<&'static str> {
     let granted = |group| consent.agreed.as_ref().is_some_and(|agreed| agreed.groups.has(group));

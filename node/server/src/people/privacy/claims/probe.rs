@@ -46,7 +46,7 @@ pub(super) fn nothing_yet(words: impl Into<String>) -> Evidence {
 }
 
 /// A promise that cannot be checked counts as broken.
-fn evidence_of(looked: Result<Evidence, StorageError>) -> Evidence {
+pub(super) fn evidence_of(looked: Result<Evidence, StorageError>) -> Evidence {
     looked.unwrap_or_else(|error| evidence(false, format!("cannot be checked: {error}")))
 }
 
@@ -133,7 +133,6 @@ impl ProbeParts {
         test_login: &TestLogin,
         newest: Option<&NewestRecords>,
         quiet: &mut QuietShards,
-        is_shown: bool,
     ) -> Evidence {
         let in_newest = |check: fn(&NewestRecords) -> Evidence| {
             newest.map_or_else(|| evidence(false, "the newest records cannot be read"), check)
@@ -151,7 +150,7 @@ impl ProbeParts {
             ClaimProbe::Dictionary => in_newest(NewestRecords::dictionary),
             ClaimProbe::Consent => in_newest(NewestRecords::consent),
             ClaimProbe::Retention => self.retention(),
-            ClaimProbe::Requests => evidence_of(self.requests(quiet, is_shown)),
+            ClaimProbe::Requests => evidence_of(self.requests(quiet)),
             ClaimProbe::DataMap => data_map(),
             ClaimProbe::Playbooks => playbooks(),
             ClaimProbe::Isolated => self.isolated(),
