@@ -363,6 +363,8 @@ async fn claim(
     let identity = Identity { app: form.app.clone(), user };
     let password = credentials::seal_new_password(services, &identity, form.password.as_deref().unwrap_or_default());
     let claim = UserCommand::ClaimAccount { password: password.await.map_err(login_error)? };
+    // The use comes first, or simultaneous claims could exceed the invitation's limit. One that loses a race does not
+    // return it: uses are counted by account, so it may be the winner's too, and the account gets its groups either way.
     use_right(services, visitor, right, &identity).await?;
     match propose_for(&services.cluster, &identity.app, &identity.user, claim).await {
         Ok(_) => Ok(json!({ "user": identity.user })),
