@@ -19,7 +19,7 @@ pub struct StoredElsewhere {
     fields: fn() -> Value,
 }
 
-pub const STORED_ELSEWHERE: [StoredElsewhere; 6] = [
+pub const STORED_ELSEWHERE: [StoredElsewhere; 7] = [
     StoredElsewhere {
         name: "Messages",
         grade: Grade::G4,
@@ -55,6 +55,23 @@ pub const STORED_ELSEWHERE: [StoredElsewhere; 6] = [
             ..BOOKKEEPING
         },
         fields: || json!([{ "name": "hashes of users", "grade": Grade::G2 }, { "name": "totals", "grade": Grade::G1 }]),
+    },
+    StoredElsewhere {
+        name: "Waiting notices",
+        grade: Grade::G4,
+        used: Use {
+            purpose: "sending mails and notices after a restart of the node",
+            impact: Impact {
+                basis: "legitimate interest: warnings and invitations arrive",
+                harm: "addresses, and links that open accounts, get out",
+                guard: "sealed, for each user who has an account, and in no backup",
+            },
+            retention: "until they are sent, at most a day while the node runs",
+            subject: "the recipient",
+            is_about_users: true,
+        },
+        lifecycle: Lifecycle { erasure: Unreadable, backup: Absent, restore: NotRestored, ..BOOKKEEPING },
+        fields: || json!([{ "name": "recipient", "grade": Grade::G3 }, { "name": "text", "grade": Grade::G4 }]),
     },
     StoredElsewhere {
         name: "Audit logs",

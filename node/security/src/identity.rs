@@ -2,9 +2,10 @@
 
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId, UserId};
+use serde::{Deserialize, Serialize};
 
 /// A user of an app.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Identity {
     pub app: AppId,
     pub user: UserId,

@@ -37,7 +37,7 @@ struct TemplateFile {
 }
 
 /// A text that staff checks before it is sent.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Draft {
     pub subject: String,
     pub body: String,

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use chat::app::AppChange;
 use chat::incident::{Category, Level};
 use chat::push::AwayMail;
@@ -198,28 +198,7 @@ impl PostOffice {
     async fn warn(&self, users: Vec<String>) -> Result<()> {
         // Users whose mail is refused are told in the app, which must cause no further mail.
         self.set_away_mail(None).await?;
-        let admin = self.stage.cluster.admin(1)?;
-        let new = NewIncident {
-            id: Uuid::now_v7(),
-            category: Category::DataSecurity,
-            level: Level::III,
-            reason: "somebody called".to_owned(),
-            app: Some("main".to_owned()),
-            subjects: 1,
-            users: Vec::new(),
-            drill: false,
-            playbook: None,
-        };
-        let step = ManualStep {
-            id: Uuid::now_v7(),
-            action: Verb::NotifyUser,
-            app: new.app.clone(),
-            targets: users,
-            args: [("channels".to_owned(), vec!["email".to_owned()])].into(),
-            texts: Default::default(),
-        };
-        admin.notify(admin.call(&new).await?.incident.id, &step).await?;
-        Ok(())
+        warn_by_mail(&self.stage, users).await
     }
 
     /// The addresses whose mails have not arrived as often as they should, or with different ids.
@@ -257,6 +236,31 @@ impl PostOffice {
     }
 }
 
+async fn warn_by_mail(stage: &TestStage, users: Vec<String>) -> Result<()> {
+    let admin = stage.cluster.admin(1)?;
+    let new = NewIncident {
+        id: Uuid::now_v7(),
+        category: Category::DataSecurity,
+        level: Level::III,
+        reason: "somebody called".to_owned(),
+        app: Some("main".to_owned()),
+        subjects: 1,
+        users: Vec::new(),
+        drill: false,
+        playbook: None,
+    };
+    let step = ManualStep {
+        id: Uuid::now_v7(),
+        action: Verb::NotifyUser,
+        app: new.app.clone(),
+        targets: users,
+        args: [("channels".to_owned(), vec!["email".to_owned()])].into(),
+        texts: Default::default(),
+    };
+    admin.notify(admin.call(&new).await?.incident.id, &step).await?;
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_kind_of_mail_outlasts_each_fault_but_a_final_refusal() -> Result<()> {
     let office = PostOffice::open().await?;
@@ -270,8 +274,7 @@ async fn each_kind_of_mail_outlasts_each_fault_but_a_final_refusal() -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stop_sends_the_waiting_mail_that_is_still_wanted_or_names_it_in_the_log() -> Result<()> {
-    let outage = [(SmtpStep::Recipient, SmtpFault::Temporary); 100];
+async fn waiting_mail_that_is_still_wanted_is_sent_after_a_kill() -> Result<()> {
     let mail = SlowMailServer::start(Duration::ZERO).await?;
     let mut stage = TestStage::configured(1, 1, &mail.settings()).await?;
     let backend = HttpBackend::of(&stage, 1).await?;
@@ -281,28 +284,34 @@ async fn a_stop_sends_the_waiting_mail_that_is_still_wanted_or_names_it_in_the_l
     };
     let invite =
         async |user: &str| backend.done("POST", "/v1/invitations", Some(json!({"mail_address": address(user)}))).await;
-    let moved = json!({"user": "moved", "mail_address": address("moved")});
-    backend.done("POST", "/v1/users/import", Some(json!({"users": [moved]}))).await?;
+    let users = ["moved", "reset", "warned"].map(|user| json!({"user": user, "mail_address": address(user)}));
+    backend.done("POST", "/v1/users/import", Some(json!({"users": users}))).await?;
 
-    mail.plan(&outage);
-    invite("wanted").await?;
+    mail.plan(&[(SmtpStep::Recipient, SmtpFault::Temporary); 1_000]);
+    invite("invited").await?;
+    backend.done("POST", "/v1/users/reset/password/reset", Some(json!({"mail": true}))).await?;
     let revoked = invite("revoked").await?;
     backend.done("DELETE", &format!("/v1/invitations/{}", text(&revoked["invitation"])?), None).await?;
     backend.done("POST", "/v1/users/moved/password/reset", Some(json!({"mail": true}))).await?;
     backend.done("PUT", "/v1/users/moved/mail-address", Some(json!({"address": address("new")}))).await?;
-    let have_ended = async || Ok(is_given_up("the invitation has ended")? && is_given_up("has another address")?);
-    until("the mails that are no longer wanted end", have_ended).await?;
-    mail.plan(&[]);
-    ensure!(stage.cluster.stop(1, DEADLINE).await?, "it stops in time");
-    let texts = mail.addressed_texts();
-    ensure!(texts.iter().any(|(to, _)| *to == address("wanted")), "{texts:?}");
+    let have_ended = async || {
+        // The notice of an incident has its file from the second attempt on.
+        let attempts = mail.faults().iter().filter(|(.., to)| *to == address("warned")).count();
+        Ok(attempts > 1 && is_given_up("the invitation has ended")? && is_given_up("has another address")?)
+    };
+    tokio::select! {
+        ended = Box::pin(warn_by_mail(&stage, vec!["warned".to_owned()])) => bail!("the step did not wait: {ended:?}"),
+        ended = until("only the wanted mails wait", have_ended) => ended?,
+    }
+    stage.cluster.kill(1)?;
 
+    mail.plan(&[]);
     stage.cluster.start(1)?;
     stage.cluster.wait_ready(1, DEADLINE).await?;
-    mail.plan(&outage);
-    let lost = staff(&stage, &format!("invitation add --mail {}", address("lost"))).await?;
-    ensure!(stage.cluster.stop(1, DEADLINE).await?, "it stops in time");
-    ensure!(is_given_up(text(&lost["invitation"])?)?, "the log does not name the invitation");
+    let files = stage.cluster.config(1)?.node.data_dir.join("notices");
+    until("no notice waits", async || Ok(std::fs::read_dir(&files)?.next().is_none())).await?;
+    let arrived: BTreeSet<String> = mail.addressed_texts().into_iter().map(|(to, _)| to).collect();
+    ensure!(["invited", "reset", "warned"].iter().all(|user| arrived.contains(&address(user))), "{arrived:?}");
     Ok(())
 }
 

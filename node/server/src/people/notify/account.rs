@@ -11,7 +11,7 @@ use node_base::clock::{display_utc, unix_ms};
 use security::incident::Draft;
 use uuid::Uuid;
 
-use super::mail_queue::{Addressee, MailState, QueuedMail};
+use super::mail_queue::{Addressee, MailState, QueuedMail, WaitingNotice};
 use super::tell::Reader;
 use super::{Notifier, NotifierInner, SendError};
 
@@ -67,7 +67,8 @@ impl Notifier {
         Ok(AccountNotice { inner, identity: identity.clone(), route, draft })
     }
 
-    /// Mails somebody who has no account yet, and waits for the first attempt. The mail ends with its `invitation`.
+    /// Sends a mail to an address without an account, and waits for the first attempt. Retries stop when the
+    /// `invitation` ends.
     pub(crate) async fn mail_newcomer(
         &self,
         app: &AppId,
@@ -104,37 +105,49 @@ impl AccountNotice {
         self.route.is_some()
     }
 
-    /// Does not wait. This node tries again as long as it runs.
+    /// Does not wait. This node retries, also after a restart.
     pub(crate) fn send(self) {
         let Self { inner, identity, route: Some(route), draft } = self else { return };
         tokio::spawn(async move {
-            let subject = draft.subject.clone();
-            let is_sent = match route {
+            match route {
                 AccountRoute::Mail(address) => {
                     let queued = QueuedMail::new(address, draft, Addressee::User(identity));
-                    inner.deliver_mail(&queued, &mut None).await.is_ok()
+                    if let Err(error) = inner.deliver_mail(&queued, &mut None).await {
+                        log_given_up(&queued.mail.draft, &error);
+                    }
                 }
-                AccountRoute::App => send_in_app(&inner, &identity, &draft).await,
-            };
-            if !is_sent {
-                tracing::warn!(event = "notice_given_up", subject, "a user was not told about the account");
+                AccountRoute::App => _ = inner.deliver_in_app(&identity, &draft, Uuid::now_v7().into_bytes()).await,
             }
         });
     }
 }
 
-async fn send_in_app(inner: &NotifierInner, Identity { app, user }: &Identity, draft: &Draft) -> bool {
-    let key = Uuid::now_v7().into_bytes();
-    for pause_s in PAUSES_S {
-        match inner.app_notices.send(app, user, draft, key).await {
-            Err(SendError { retry: true, reason: why }) => {
-                // A stop ends these attempts, and this line is then their only trace.
-                let subject = draft.subject.as_str();
-                tracing::warn!(event = "notice_missed", %app, subject, why, "cannot tell a user yet, will retry");
-                tokio::time::sleep(Duration::from_secs(pause_s)).await;
+impl NotifierInner {
+    /// `key` makes a repeated message a duplicate.
+    pub(super) async fn deliver_in_app(
+        &self,
+        identity @ Identity { app, user }: &Identity,
+        draft: &Draft,
+        key: [u8; 16],
+    ) -> Result<(), SendError> {
+        let subject = draft.subject.as_str();
+        let attempts = Box::pin(async move {
+            for pause_s in PAUSES_S {
+                match self.app_notices.send(app, user, draft, key).await {
+                    Err(SendError { retry: true, reason: why }) => {
+                        tracing::warn!(event = "notice_missed", %app, subject, why, "cannot send a notice, will retry");
+                        tokio::time::sleep(Duration::from_secs(pause_s)).await;
+                    }
+                    sent => return sent.map(drop),
+                }
             }
-            sent => return sent.is_ok(),
-        }
+            self.app_notices.send(app, user, draft, key).await.map(drop)
+        });
+        let waiting = WaitingNotice::InApp { identity: identity.clone(), draft: draft.clone(), key };
+        self.keep_during(waiting, attempts).await.inspect_err(|error| log_given_up(draft, error))
     }
-    false
+}
+
+fn log_given_up(Draft { subject, .. }: &Draft, SendError { reason: why, .. }: &SendError) {
+    tracing::warn!(event = "notice_given_up", subject, why, "gave up sending a notice about an account");
 }

@@ -17,6 +17,7 @@ use lettre::{Address, transport::smtp};
 use node_base::config::{self, MailEncryption, MailSection, NotifySection};
 use node_base::net::outbound::read_ca;
 use security::incident::Draft;
+use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use zeroize::Zeroizing;
@@ -38,7 +39,7 @@ pub(super) const CONNECTIONS: usize = 3;
 pub(super) const LONGEST_TURN: Duration = Duration::from_secs(30);
 
 /// One mail to one recipient.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct OutgoingMail {
     pub(super) to: Address,
     pub(super) draft: Draft,

@@ -1,7 +1,5 @@
-//! Keeps each mail until the mail server accepts it, refuses it for good, or it is of no use any more. The queue is in
-//! memory, because mails have links that open accounts. So a node that stops tries each mail once more, and its log has
-//! the beginning and the end of each: after a kill, those without an end are the lost ones. Notices of incidents are
-//! repeated by their steps instead, which outlast the node.
+//! Keeps each mail until the mail server accepts it, refuses it for good, or it is of no use any more. Like the other
+//! notices that wait, it has a file meanwhile, from which the next start of the node resumes it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,12 +12,16 @@ use node_auth::Identity;
 use node_base::clock::unix_ms;
 use node_base::fresh_read::read_fresh;
 use security::incident::Draft;
+use security::response::ActionError;
+use serde::{Deserialize, Serialize};
 use storage::Texts;
 use tokio::sync::oneshot;
-use tokio::time::timeout;
+use tokio::task::spawn_blocking;
+use tokio::time::{sleep, timeout};
 
 use super::mail::{LONGEST_TURN, OutgoingMail, in_turn};
 use super::once::NoticeMark;
+use super::tell::{QueuedNotice, Reader};
 use super::{Notifier, NotifierInner, SendError, SendOutcome};
 
 pub(super) const WAITING_MAILS: usize = 10_000;
@@ -27,14 +29,47 @@ pub(super) const WAITING_MAILS: usize = 10_000;
 pub(super) const MAIL_LIFE_MS: u64 = 24 * 3_600 * 1_000;
 /// The time for which a caller waits for the first attempt. It ends before the deadline of the caller's request.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// The time for which a node that stops waits for the last attempts.
-const STOP_PATIENCE: Duration = Duration::from_secs(5);
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// A mail whose last answer is missing may have arrived. Its copies have one id, but not every mailbox drops them.
 const UNANSWERED_ATTEMPTS: usize = 3;
-const NODE_STOPS: &str = "the node stops";
 
+/// The content of a notice's file.
+#[derive(Serialize, Deserialize)]
+pub(super) enum WaitingNotice {
+    Mail(QueuedMail),
+    /// A message in the app about the user's account.
+    InApp {
+        identity: Identity,
+        draft: Draft,
+        key: [u8; 16],
+    },
+    Incident(QueuedNotice),
+}
+
+impl WaitingNotice {
+    fn key(&self) -> &[u8; 16] {
+        match self {
+            Self::Mail(queued) => &queued.mark.key,
+            Self::InApp { key, .. } => key,
+            Self::Incident(queued) => &queued.mark.key,
+        }
+    }
+
+    /// The user whose erasure ends it.
+    fn owner(&self) -> Option<&Identity> {
+        match self {
+            Self::Mail(queued) => match &queued.addressee {
+                Addressee::User(identity) | Addressee::Mailbox(identity) => Some(identity),
+                Addressee::Anybody | Addressee::Invited(..) => None,
+            },
+            Self::InApp { identity, .. } => Some(identity),
+            Self::Incident(queued) => queued.route.user(),
+        }
+    }
+}
+
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct QueuedMail {
     pub(super) mail: OutgoingMail,
     /// It is of no use after this time, for example because its link has expired.
@@ -60,6 +95,7 @@ impl QueuedMail {
 }
 
 /// Decides whether a mail that has waited may still be sent.
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Addressee {
     Anybody,
     /// The mail ends with this invitation.
@@ -68,14 +104,6 @@ pub(super) enum Addressee {
     User(Identity),
     /// It opens the account, so it also ends when the account gets another address.
     Mailbox(Identity),
-}
-
-/// The steps in which the queue ends with its node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum QueuePhase {
-    Open,
-    LastAttempts,
-    Closed,
 }
 
 /// A mail after its first attempt.
@@ -94,16 +122,44 @@ impl MailState {
 type FirstAttempt = oneshot::Sender<Result<MailState, SendError>>;
 
 impl Notifier {
-    /// Tries each waiting mail once more, and gives up the rest. The threads that have queued them must still run.
-    pub(crate) async fn close_mail_queue(&self) {
-        for phase in [QueuePhase::LastAttempts, QueuePhase::Closed] {
-            self.0.mail_phase.send_replace(phase);
-            let _ = timeout(STOP_PATIENCE, self.0.mail_phase.closed()).await;
+    /// Resumes the notices that were waiting when the node last ended. The vault must have caught up with all erasures.
+    pub(crate) async fn resume_notices(self) {
+        for path in self.0.files.left_over.clone() {
+            let files = self.0.files.clone();
+            let read = spawn_blocking(move || {
+                files.read::<WaitingNotice>(&path).inspect_err(|error| {
+                    tracing::warn!(event = "notice_given_up", why = %error, "cannot read a notice that was waiting");
+                    let _ = std::fs::remove_file(&path);
+                })
+            });
+            let Ok(Ok(notice)) = read.await else { continue };
+            let inner = self.0.clone();
+            tokio::spawn(async move {
+                // Each of these logs its failure.
+                let _ = match notice {
+                    WaitingNotice::Mail(queued) => inner.deliver_mail(&queued, &mut None).await,
+                    WaitingNotice::InApp { identity, draft, key } => inner.deliver_in_app(&identity, &draft, key).await,
+                    WaitingNotice::Incident(queued) => inner.deliver_late(&queued).await.map(drop),
+                };
+            });
         }
     }
 }
 
 impl NotifierInner {
+    /// Keeps the notice in a file until its `attempts` end. A node that stops drops this future, so the file stays.
+    pub(super) async fn keep_during<T>(&self, notice: WaitingNotice, attempts: impl Future<Output = T>) -> T {
+        let files = self.files.clone();
+        let path = files.path(notice.key());
+        let new_path = path.clone();
+        if let Ok(Err(error)) = spawn_blocking(move || files.write(&new_path, notice.owner(), &notice)).await {
+            tracing::warn!(%error, "cannot save a notice that waits: a stop of the node would lose it");
+        }
+        let result = attempts.await;
+        let _ = tokio::fs::remove_file(path).await;
+        result
+    }
+
     /// Adds a mail to the queue, and waits for its first attempt. After an error it is not in the queue.
     pub(super) async fn send_mail(self: &Arc<Self>, queued: QueuedMail) -> Result<MailState, SendError> {
         let (first, attempted) = oneshot::channel();
@@ -116,7 +172,7 @@ impl NotifierInner {
             }
         });
         match timeout(PATIENCE, attempted).await {
-            Ok(result) => result.unwrap_or_else(|_| Err(SendError::retryable(NODE_STOPS))),
+            Ok(result) => result.unwrap_or_else(|_| Err(SendError::retryable("the node stops"))),
             Err(_) => Ok(MailState::Waiting("the mail server has not answered yet".to_owned())),
         }
     }
@@ -127,18 +183,13 @@ impl NotifierInner {
         queued: &QueuedMail,
         first: &mut Option<FirstAttempt>,
     ) -> Result<(), SendError> {
-        // A node that stops waits until the last receiver is gone.
-        let _awaited = self.mail_phase.subscribe();
         let id = queued.id();
         let mail = id.as_str();
         let subject = queued.mail.draft.subject.as_str();
         let invitation = if let Addressee::Invited(_, id) = &queued.addressee { Some(id.as_str()) } else { None };
         tracing::info!(event = "mail_queued", mail, subject, invitation, "a mail is to be sent");
-        let result = tokio::select! {
-            biased;
-            () = self.await_phase(QueuePhase::Closed) => Err(SendError::retryable(NODE_STOPS)),
-            result = Box::pin(self.repeat_mail(queued, first)) => result,
-        };
+        let attempts = Box::pin(self.repeat_mail(queued, first));
+        let result = self.keep_during(WaitingNotice::Mail(queued.clone()), attempts).await;
         match &result {
             Ok(()) => tracing::info!(event = "mail_sent", mail, "the mail server has accepted a mail"),
             Err(SendError { reason: why, .. }) => tracing::warn!(
@@ -153,7 +204,7 @@ impl NotifierInner {
         result
     }
 
-    /// Makes the attempts. `first` is told if the first one fails, and another will follow.
+    /// Makes the attempts. If the first one fails and another will follow, `first` receives the reason.
     pub(super) async fn repeat_mail(
         &self,
         queued: &QueuedMail,
@@ -163,7 +214,6 @@ impl NotifierInner {
         let mut pause = FIRST_PAUSE;
         let mut unanswered = 0;
         loop {
-            let is_last = *self.mail_phase.borrow() != QueuePhase::Open;
             let why = match in_turn(&self.mail_turns, LONGEST_TURN, Box::pin(self.attempt_mail(queued))).await {
                 Ok(SendOutcome::Sent | SendOutcome::SentBefore) => return Ok(()),
                 Ok(SendOutcome::Unknown) => {
@@ -176,9 +226,8 @@ impl NotifierInner {
             if unanswered == UNANSWERED_ATTEMPTS {
                 return Err(SendError::permanent(why));
             }
-            if is_last || unix_ms() + pause.as_millis() as u64 > queued.until_ms {
-                let reason = if is_last { format!("{NODE_STOPS}, and {why}") } else { why };
-                return Err(SendError { reason, retry: unanswered == 0 });
+            if unix_ms() + pause.as_millis() as u64 > queued.until_ms {
+                return Err(SendError { reason: why, retry: unanswered == 0 });
             }
             if pause == FIRST_PAUSE {
                 tracing::warn!(event = "mail_missed", mail = queued.id(), why, "cannot send a mail, will retry");
@@ -186,7 +235,7 @@ impl NotifierInner {
             if let Some(first) = first.take() {
                 let _ = first.send(Ok(MailState::Waiting(why)));
             }
-            let _ = timeout(pause, self.await_phase(QueuePhase::LastAttempts)).await;
+            sleep(pause).await;
             pause = (pause * 2).min(LONGEST_PAUSE);
         }
     }
@@ -202,7 +251,6 @@ impl NotifierInner {
 
     /// A shard that cannot be read now only delays the mail.
     async fn check_addressee(&self, queued: &QueuedMail) -> Result<(), SendError> {
-        let require = |holds: bool, why: &str| if holds { Ok(()) } else { Err(SendError::permanent(why)) };
         match &queued.addressee {
             Addressee::Anybody => Ok(()),
             Addressee::Invited(app, id) => {
@@ -216,17 +264,29 @@ impl NotifierInner {
             Addressee::User(Identity { app, user }) => {
                 require(!Texts::new(self.vault.clone()).is_erased(app, user), "the recipient was erased")
             }
-            Addressee::Mailbox(Identity { app, user }) => {
-                let reader = self.reader(app, user).await.map_err(|error| SendError::retryable(error.to_string()))?;
-                let is_own = reader.is_some_and(|reader| reader.address.as_ref() == Some(&queued.mail.to));
-                require(is_own, "the recipient was erased, or has another address")
-            }
+            Addressee::Mailbox(Identity { app, user }) => check_mailbox(self.reader(app, user).await, &queued.mail.to),
         }
     }
+}
 
-    async fn await_phase(&self, phase: QueuePhase) {
-        let mut phases = self.mail_phase.subscribe();
-        // The sender is a part of `self`, so this does not fail.
-        let _ = phases.wait_for(|now| *now >= phase).await;
+fn check_mailbox(reader: Result<Option<Reader>, ActionError>, to: &Address) -> Result<(), SendError> {
+    let reader = reader.map_err(|error| SendError::retryable(error.to_string()))?;
+    let is_own = reader.is_some_and(|reader| reader.address.as_ref() == Some(to));
+    require(is_own, "the recipient was erased, or has another address")
+}
+
+fn require(holds: bool, why: &str) -> Result<(), SendError> {
+    if holds { Ok(()) } else { Err(SendError::permanent(why)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unreadable_shard_delays_a_password_mail_and_a_missing_account_ends_it() {
+        let to: Address = "ann@example.org".parse().unwrap();
+        assert!(check_mailbox(Err(ActionError("the shard has no leader".to_owned())), &to).unwrap_err().retry);
+        assert!(!check_mailbox(Ok(None), &to).unwrap_err().retry);
     }
 }

@@ -3,6 +3,7 @@
 //!
 //! - [`Notifier`]: carries them out. `audience`: chooses the recipients. Drills only reach the recipients of drills.
 //! - `mail`, `webhook`, `app`: the three channels. `once`: each notice is sent once, whichever node coordinates.
+//! - `mail_queue`: repeats mails. `files`: the notices that wait, on the disk.
 //! - `plain`: notices about other subjects than incidents. `requests`: reminders of users' requests about their data.
 //! - [`service`]: the requests of operators. `gather`: evidence of an incident. `victims`: whom it has hit.
 //! - `account`: notices about the ways into an account. `unsubscribe`: lets users end mails about missed messages.
@@ -19,6 +20,7 @@ mod away;
 mod content;
 pub mod drafts;
 mod facts;
+mod files;
 mod gather;
 mod mail;
 mod mail_queue;
@@ -52,12 +54,13 @@ use security::response::{ActionError, Actions, StepResult};
 use storage::WordSealer;
 use storage::audit::BlindIndex;
 use storage::vault::Vault;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::Semaphore;
 
 use crate::messaging::router::Router;
 pub(crate) use account::NoticeTo;
 use app::AppNotices;
 pub(crate) use away::{AwayMailer, MissedMessages};
+use files::NoticeFiles;
 use mail::Mailer;
 pub(crate) use mail::try_mail;
 use once::NoticeLedger;
@@ -156,10 +159,9 @@ struct NotifierInner {
     mail_places: Semaphore,
     /// Only as many queued mails as there are connections ask for one, so that a page does not wait behind the rest.
     mail_turns: Semaphore,
-    /// Each mail in the queue holds a receiver.
-    mail_phase: watch::Sender<mail_queue::QueuePhase>,
+    files: Arc<NoticeFiles>,
     webhooks: Option<Webhooks>,
-    /// Notices that are still being retried after their step has ended.
+    /// Notices of incidents that are retried for a day.
     retrying: Mutex<HashSet<[u8; 16]>>,
     /// Limit of steps that run at once.
     steps: Semaphore,
@@ -184,6 +186,7 @@ impl Notifier {
             recipients: config.security.evidence_recipients.clone(),
             cluster_identity: AgeIdentity::of_cluster(key).map_err(|_| NotifyError::Evidence)?,
         });
+        let files = NoticeFiles::open(config.node.data_dir.join("notices"), WordSealer::new(key), vault.clone());
         Ok(Self(Arc::new(NotifierInner {
             templates: Templates::shipped(),
             cases: Cases::shipped(),
@@ -203,7 +206,7 @@ impl Notifier {
             mail: notify.mail.as_ref().map(|mail| Mailer::new(&notify, mail, cluster.jobs().clone())).transpose()?,
             mail_places: Semaphore::new(mail_queue::WAITING_MAILS),
             mail_turns: Semaphore::new(mail::CONNECTIONS),
-            mail_phase: watch::Sender::new(mail_queue::QueuePhase::Open),
+            files: Arc::new(files),
             webhooks: Webhooks::new(&notify, outbound.for_purpose(CallPurpose::Notices))?,
             retrying: Mutex::default(),
             steps: Semaphore::new(limits::NOTIFY_STEPS),

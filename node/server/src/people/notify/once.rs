@@ -8,6 +8,7 @@ use chat::ids::ShardId;
 use chat::limits;
 use chat::notice::NoticeCommand;
 use cluster::Cluster;
+use serde::{Deserialize, Serialize};
 use storage::audit::BlindIndex;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
@@ -18,10 +19,12 @@ use security::playbook::EffectKey;
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// One attempt to send one notice over one channel to one recipient.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct NoticeMark {
     incident: u64,
     pub(super) key: [u8; 16],
+    /// After a restart it is another attempt, because the earlier one may have sent the notice.
+    #[serde(skip, default = "Uuid::now_v7")]
     by: Uuid,
 }
 

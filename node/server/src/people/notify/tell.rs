@@ -1,5 +1,5 @@
-//! Sends notices to an audience: each recipient over each channel, several at once, with retries until the step's time
-//! is over.
+//! Sends notices to an audience: each recipient over each channel, several at once. Retries go on for a day, also
+//! after the step has ended or the node has restarted.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,44 +12,54 @@ use chat::state::{apps, query};
 use cluster::ShardView;
 use futures_util::{FutureExt, StreamExt, stream};
 use lettre::Address;
+use node_auth::Identity;
+use node_base::clock::unix_ms;
 use security::incident::{Draft, NoticeTexts};
 use security::playbook::{Context, PlaybookEffect, Verb};
 use security::response::{ActionError, StepResult};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use storage::{StorageError, Texts};
-use tokio::task::{JoinError, JoinHandle};
+use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::audience::{NoticeAudience, NoticeChannels, addresses, audience};
 use super::content::NoticeContent;
 use super::mail::OutgoingMail;
+use super::mail_queue::WaitingNotice;
 use super::once::NoticeMark;
 use super::{NotifierInner, SendError, SendOutcome};
 use crate::people::address;
 
 const DEADLINE: Duration = Duration::from_millis(limits::NOTIFY_DEADLINE_MS);
-/// The time for which a notice is retried after its step has ended, and the first and the longest pause between
-/// attempts.
-const LATE_RETRY_TIME: Duration = Duration::from_secs(24 * 3_600);
-const LATE_PAUSE: Duration = Duration::from_secs(60);
-const LATE_PAUSE_MAX: Duration = Duration::from_secs(3_600);
+/// The time for which a notice is retried, and the longest pause between attempts once its step has ended.
+const LATE_RETRY_MS: u64 = 24 * 3_600 * 1_000;
+const LATE_PAUSE_MAX_MS: u64 = 3_600 * 1_000;
 /// Number of users that are read at once.
 const PAGE_SIZE: usize = 256;
 
 /// One channel to one recipient.
-#[derive(Debug, Clone, PartialEq, Eq)]
-enum NoticeRoute {
-    Mail(Address),
-    Webhook { url: String, user: Option<UserId> },
-    App { app: AppId, user: UserId },
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum NoticeRoute {
+    Mail { address: Address, user: Option<Identity> },
+    Webhook { url: String, user: Option<Identity> },
+    App(Identity),
 }
 
 impl NoticeRoute {
     fn channel(&self) -> &'static str {
         match self {
-            Self::Mail(_) => "by mail",
+            Self::Mail { .. } => "by mail",
             Self::Webhook { .. } => "by webhook",
-            Self::App { .. } => "in the app",
+            Self::App(_) => "in the app",
+        }
+    }
+
+    /// `None` for staff, and for a backend that gets an announcement.
+    pub(super) fn user(&self) -> Option<&Identity> {
+        match self {
+            Self::Mail { user, .. } | Self::Webhook { user, .. } => user.as_ref(),
+            Self::App(user) => Some(user),
         }
     }
 }
@@ -137,7 +147,8 @@ impl NotifierInner {
         match audience(&self.config, effect, context, incident.record.drill).map_err(ActionError)? {
             NoticeAudience::Named(to) => {
                 let webhooks = to.webhooks.iter().map(|url| NoticeRoute::Webhook { url: url.clone(), user: None });
-                let routes: Vec<NoticeRoute> = webhooks.chain(addresses(&to).map(NoticeRoute::Mail)).collect();
+                let mails = addresses(&to).map(|address| NoticeRoute::Mail { address, user: None });
+                let routes: Vec<NoticeRoute> = webhooks.chain(mails).collect();
                 self.send_all(&notice, &content.draft(None, None), routes).await.into_result()
             }
             NoticeAudience::Users { app, users, channels } => {
@@ -182,17 +193,19 @@ impl NotifierInner {
             return Ok(SendCounts::default());
         };
         let draft = notice.content.draft(Some(user.as_str()), language.as_deref());
+        let user = Identity { app: app.clone(), user };
+        let address = address.filter(|_| channels.mail && self.mail.is_some());
         let mut routes = Vec::new();
-        routes.extend(address.filter(|_| channels.mail && self.mail.is_some()).map(NoticeRoute::Mail));
+        routes.extend(address.map(|address| NoticeRoute::Mail { address, user: Some(user.clone()) }));
         let backend = self.config.apps.iter().filter(|known| known.id == *app && channels.push);
         let urls = backend.flat_map(|known| &known.to.webhooks);
         routes.extend(urls.map(|url| NoticeRoute::Webhook { url: url.clone(), user: Some(user.clone()) }));
         if channels.app {
-            routes.push(NoticeRoute::App { app: app.clone(), user: user.clone() });
+            routes.push(NoticeRoute::App(user.clone()));
         }
         let mut counts = self.send_all(notice, &draft, routes).await;
         if !counts.has_reached_anybody() && !channels.app && counts.failed.iter().all(|missed| !missed.retry) {
-            counts = self.send_all(notice, &draft, vec![NoticeRoute::App { app: app.clone(), user }]).await;
+            counts = self.send_all(notice, &draft, vec![NoticeRoute::App(user)]).await;
         }
         Ok(counts)
     }
@@ -255,8 +268,10 @@ impl NotifierInner {
                     let mut by_language: BTreeMap<Option<String>, Vec<NoticeRoute>> = BTreeMap::new();
                     for (user, Reader { address, language }) in page {
                         let routes = by_language.entry(language).or_default();
-                        routes.push(NoticeRoute::App { app: app.clone(), user });
-                        routes.extend(address.filter(|_| self.mail.is_some()).map(NoticeRoute::Mail));
+                        let user = Identity { app: app.clone(), user };
+                        routes.push(NoticeRoute::App(user.clone()));
+                        let address = address.filter(|_| self.mail.is_some());
+                        routes.extend(address.map(|address| NoticeRoute::Mail { address, user: Some(user) }));
                     }
                     // Each page has its own deadline: an announcement may have very many recipients.
                     let notice = IncidentNotice { deadline: Instant::now() + DEADLINE, ..*notice };
@@ -270,7 +285,8 @@ impl NotifierInner {
         Ok(tally)
     }
 
-    /// Retries with growing pauses until the deadline.
+    /// Waits for the result until the deadline. The attempts have a task of their own, which is never interrupted: a
+    /// mail server may take minutes to accept a mail, and a step with a shorter timeout is cancelled.
     async fn retry_until(
         self: &Arc<Self>,
         notice: &IncidentNotice<'_>,
@@ -278,52 +294,39 @@ impl NotifierInner {
         route: &NoticeRoute,
     ) -> Result<SendOutcome, SendError> {
         let key = &notice.effect.key;
+        let user = route.user().map(|identity| &identity.user);
         let mark = match route {
-            NoticeRoute::Mail(address) => self.once.mark(key, "mail", address.as_ref()),
-            NoticeRoute::Webhook { url, user } => {
-                let user = user.as_ref().map_or("", UserId::as_str);
-                self.once.mark(key, "webhook", &format!("{url} {user}"))
+            NoticeRoute::Mail { address, .. } => self.once.mark(key, "mail", address.as_ref()),
+            NoticeRoute::Webhook { url, .. } => {
+                self.once.mark(key, "webhook", &format!("{url} {}", user.map_or("", UserId::as_str)))
             }
-            NoticeRoute::App { app, user } => self.once.mark(key, "app", &format!("{app}/{user}")),
+            NoticeRoute::App(Identity { app, user }) => self.once.mark(key, "app", &format!("{app}/{user}")),
         };
         let body = match route {
-            NoticeRoute::Webhook { user, .. } => notice.body(draft, user.as_ref()),
-            NoticeRoute::Mail(_) | NoticeRoute::App { .. } => Bytes::new(),
+            NoticeRoute::Webhook { .. } => notice.body(draft, user),
+            NoticeRoute::Mail { .. } | NoticeRoute::App(_) => Bytes::new(),
         };
-        let queued = QueuedNotice { route: route.clone(), draft: draft.clone(), body, mark, incident: key.incident };
-        let queued = Arc::new(queued);
-        let mut wait = Duration::from_millis(limits::NOTIFY_RETRY_MS);
-        loop {
-            let mut attempt = self.start_attempt(&queued);
-            let Ok(result) = timeout_at(notice.deadline, &mut attempt).await else {
-                self.retry_later(queued, Some(attempt));
-                return Err(SendError::retryable("a recipient's server has not answered yet"));
-            };
-            match attempt_result(result) {
-                Err(missed) if missed.retry && Instant::now() + wait < notice.deadline => {
-                    tracing::debug!(
-                        event = "notice_missed",
-                        incident = key.incident,
-                        why = missed.reason,
-                        "tried again"
-                    );
-                }
-                Err(missed) if missed.retry => {
-                    self.retry_later(queued, None);
-                    return Err(missed);
-                }
-                result => return result,
-            }
-            sleep(wait).await;
-            wait = (wait * 2).min(Duration::from_millis(limits::NOTIFY_RETRY_MAX_MS));
-        }
-    }
-
-    /// Starts an attempt that is never interrupted: a mail server may take minutes to accept a mail.
-    fn start_attempt(self: &Arc<Self>, queued: &Arc<QueuedNotice>) -> NoticeAttempt {
+        let incident = key.incident;
+        let queued =
+            QueuedNotice { route: route.clone(), draft: draft.clone(), body, mark, incident, made_ms: unix_ms() };
+        let (first, mut first_failure) = oneshot::channel::<SendError>();
         let inner = self.clone();
-        let queued = queued.clone();
-        tokio::spawn(async move { inner.send(&queued).await })
+        let attempts = tokio::spawn(async move {
+            match inner.send(&queued).await {
+                Err(missed) if missed.retry => {
+                    let _ = first.send(missed);
+                    inner.deliver_late(&queued).await
+                }
+                result => result,
+            }
+        });
+        match timeout_at(notice.deadline, attempts).await {
+            Ok(ended) => ended.unwrap_or_else(|error| Err(SendError::retryable(error.to_string()))),
+            Err(_) => {
+                let unanswered = SendError::retryable("a recipient's server has not answered yet");
+                Err(first_failure.try_recv().unwrap_or(unanswered))
+            }
+        }
     }
 
     /// Makes one attempt.
@@ -332,7 +335,7 @@ impl NotifierInner {
         QueuedNotice { route: way, draft, body, mark, .. }: &QueuedNotice,
     ) -> Result<SendOutcome, SendError> {
         match way {
-            NoticeRoute::Mail(address) => match &self.mail {
+            NoticeRoute::Mail { address, .. } => match &self.mail {
                 Some(mail) => {
                     let outgoing = OutgoingMail::new(address.clone(), draft.clone());
                     mail.send(&outgoing, &self.once, mark).await
@@ -343,59 +346,55 @@ impl NotifierInner {
                 Some(webhooks) => webhooks.call(url, body.clone(), &self.once, mark).await,
                 None => Err(SendError::permanent("there is no key for webhooks: [notify] webhook_key")),
             },
-            NoticeRoute::App { app, user } => self.app_notices.send(app, user, draft, mark.key).await,
+            NoticeRoute::App(Identity { app, user }) => self.app_notices.send(app, user, draft, mark.key).await,
         }
     }
 
-    /// The receiver may be down for hours: this node retries for a day, as long as it runs. The notice is still sent
-    /// only once. `running`: an attempt that has not ended yet.
-    fn retry_later(self: &Arc<Self>, queued: Arc<QueuedNotice>, running: Option<NoticeAttempt>) {
-        let mut retrying = self.retrying.lock();
-        if retrying.len() >= limits::NOTIFY_LATE || !retrying.insert(queued.mark.key) {
-            return;
+    /// The receiver may be down for hours, so this node retries for a day. The notice is still sent only once.
+    pub(super) async fn deliver_late(&self, queued: &QueuedNotice) -> Result<SendOutcome, SendError> {
+        let has_place = {
+            let mut retrying = self.retrying.lock();
+            retrying.len() < limits::NOTIFY_LATE && retrying.insert(queued.mark.key)
+        };
+        // Too many wait, or an earlier attempt of the step retries this one already.
+        if !has_place {
+            return Box::pin(self.repeat_notice(queued, limits::NOTIFY_DEADLINE_MS)).await;
         }
-        drop(retrying);
-        let inner = self.clone();
-        tokio::spawn(async move {
-            let until = Instant::now() + LATE_RETRY_TIME;
-            let mut wait = LATE_PAUSE;
-            let mut running = running;
-            while Instant::now() + wait < until {
-                let attempt = match running.take() {
-                    Some(attempt) => attempt,
-                    None => {
-                        sleep(wait).await;
-                        wait = (wait * 2).min(LATE_PAUSE_MAX);
-                        inner.start_attempt(&queued)
-                    }
-                };
-                let incident = queued.incident;
-                match attempt_result(attempt.await) {
-                    Err(missed) if missed.retry => {}
-                    Err(missed) => {
-                        tracing::warn!(
-                            event = "notice_given_up",
-                            incident,
-                            why = missed.reason,
-                            "gave up sending a notice"
-                        );
-                        break;
-                    }
-                    Ok(_) => {
-                        tracing::info!(event = "notice_sent_late", incident, "a notice was sent late");
-                        break;
-                    }
-                }
+        let attempts = Box::pin(self.repeat_notice(queued, LATE_RETRY_MS));
+        let result = self.keep_during(WaitingNotice::Incident(queued.clone()), attempts).await;
+        self.retrying.lock().remove(&queued.mark.key);
+        let incident = queued.incident;
+        let why = match &result {
+            Ok(SendOutcome::Sent | SendOutcome::SentBefore) => {
+                tracing::info!(event = "notice_sent_late", incident, "a notice was sent late");
+                return result;
             }
-            inner.retrying.lock().remove(&queued.mark.key);
-        });
+            Ok(SendOutcome::Unknown) => "it may have been sent",
+            Err(missed) => missed.reason.as_str(),
+        };
+        tracing::warn!(event = "notice_given_up", incident, why, "gave up sending a notice");
+        result
     }
-}
 
-type NoticeAttempt = JoinHandle<Result<SendOutcome, SendError>>;
-
-fn attempt_result(ended: Result<Result<SendOutcome, SendError>, JoinError>) -> Result<SendOutcome, SendError> {
-    ended.unwrap_or_else(|error| Err(SendError::retryable(error.to_string())))
+    /// Retries with growing pauses, until the notice is `life_ms` old.
+    async fn repeat_notice(&self, queued: &QueuedNotice, life_ms: u64) -> Result<SendOutcome, SendError> {
+        let mut pause_ms = limits::NOTIFY_RETRY_MS;
+        let mut why = "the notice has waited too long".to_owned();
+        loop {
+            let age_ms = unix_ms().saturating_sub(queued.made_ms);
+            if age_ms + pause_ms > life_ms {
+                return Err(SendError::retryable(why));
+            }
+            sleep(Duration::from_millis(pause_ms)).await;
+            why = match self.send(queued).await {
+                Err(SendError { reason, retry: true }) => reason,
+                result => return result,
+            };
+            tracing::debug!(event = "notice_missed", incident = queued.incident, why, "tried again");
+            let is_late = age_ms > limits::NOTIFY_DEADLINE_MS;
+            pause_ms = (pause_ms * 2).min(if is_late { LATE_PAUSE_MAX_MS } else { limits::NOTIFY_RETRY_MAX_MS });
+        }
+    }
 }
 
 /// The language in which the user has read the privacy policy, if there is one.
@@ -422,13 +421,15 @@ fn readers(
 }
 
 /// A notice for one channel and recipient.
-struct QueuedNotice {
-    route: NoticeRoute,
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct QueuedNotice {
+    pub(super) route: NoticeRoute,
     draft: Draft,
     /// The body of a webhook.
     body: Bytes,
-    mark: NoticeMark,
+    pub(super) mark: NoticeMark,
     incident: u64,
+    made_ms: u64,
 }
 
 /// The content of a notice, and the step that it belongs to.

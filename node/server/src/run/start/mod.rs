@@ -142,6 +142,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     tokio::spawn(crate::people::search::AddressIndex { cluster: cluster.clone(), texts }.run());
     tokio::spawn(lists::shorten_full_lists(cluster.clone()));
     tokio::spawn(parts.people.claims.clone().run(cluster.jobs().clone()));
+    tokio::spawn(parts.notifier.clone().resume_notices());
     tokio::spawn(notify::remind(cluster.clone(), parts.people.privacy.clone(), parts.notifier.clone()));
     tokio::spawn(replicas.key_sync.clone().run(cluster.clone()));
     tokio::spawn(parts.people.eraser.clone().run());
@@ -287,7 +288,6 @@ async fn stop(node: RunningNode) -> anyhow::Result<NodeEnd> {
     replicas.security.begin_stop();
     parts.drain_control.drain(RECONNECT_SPREAD).await;
     response::announce_stop(&replicas.cluster, &replicas.detector, |message| Topic::Detection.try_encode(&message));
-    parts.notifier.close_mail_queue().await;
     listeners.stop().await;
     // The threads of a listener end their remaining sessions only after it has stopped.
     let sessions_ended = tokio::time::timeout(SESSIONS_END_TIMEOUT, replicas.sessions.wait_until_empty()).await;
