@@ -236,7 +236,9 @@ impl Views {
     }
 
     fn renew_stale_rows(&mut self) {
-        self.ask_rows(self.stale_rows().map(|place| place.id.clone()).collect());
+        // A row without events may have an invalid id, for which the service would refuse the whole request.
+        let rows = self.stale_rows().filter(|place| place.row.head > 0);
+        self.ask_rows(rows.map(|place| place.id.clone()).collect());
     }
 
     /// The list is right up to the last item that `resumed` has.
