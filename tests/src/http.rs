@@ -172,6 +172,15 @@ impl HttpBackend {
         Ok(answers)
     }
 
+    /// Opens a connection, and sends the request when `ready` has ended.
+    pub async fn get_after(&self, ready: impl Future<Output = Result<()>>, path: &str) -> Result<HttpAnswer> {
+        let (mut sender, driven) = self.connect().await?;
+        ready.await?;
+        let answer = self.on(&mut sender, "GET", path, String::new()).await;
+        driven.abort();
+        answer
+    }
+
     async fn connect(&self) -> Result<(SendRequest<Full<Bytes>>, JoinHandle<hyper::Result<()>>)> {
         let host = self.authority.split(':').next().context("a host")?.to_owned();
         let tls = self.tls.connect(ServerName::try_from(host)?, self.reach().await?).await?;

@@ -35,7 +35,9 @@ use node_base::net::http::{AddressLimits, limit_requests, read_dot_names};
 use node_base::refusal_log;
 use rustls::ServerConfig;
 use security::record::Tls;
+use tokio::io::AsyncBufReadExt;
 use tokio::net::TcpStream;
+use tokio::time::timeout;
 
 use crate::clients::listener::refused::{ConnectionRefusal, RefusalCounter};
 use crate::clients::listener::upgrade::{ConnectEndpoint, check_request_rate, resolve_client_address};
@@ -47,7 +49,7 @@ use crate::clients::transfers;
 use crate::messaging::rates::RateLimits;
 use cors::Origins;
 
-/// Time limits for a request, and for closing the connection.
+/// Time limits for the beginning of a request and then for its head, and for closing the connection.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Longer than proxies keep an idle connection. If the server closed first, a proxy could send a request into a closing
@@ -151,23 +153,32 @@ pub(crate) fn serve_clients(
             accepted()
                 .and_then(fn_service(AcceptedStream::require_tls).map_err(drop))
                 .and_then(tls_acceptor(tls.clone()).map_err(drop))
-                .map(|io: TlsStream<AcceptedStream>| {
+                .and_then(fn_service(async |mut io: TlsStream<AcceptedStream>| {
+                    await_request(io.fill_buf()).await;
                     let client_address = io.get_ref().0.client_address;
-                    (io, Protocol::Http1, Some(client_address))
-                })
+                    Ok((io, Protocol::Http1, Some(client_address)))
+                }))
                 .and_then(http!(endpoint(), insert_tls))
         })
     } else {
         server.bind("clients", listen, move || {
             accepted()
-                .map(|io: AcceptedStream| {
+                .and_then(fn_service(async |io: AcceptedStream| {
+                    await_request(io.first_byte()).await;
                     let client_address = io.client_address;
-                    (io, Protocol::Http1, Some(client_address))
-                })
+                    Ok((io, Protocol::Http1, Some(client_address)))
+                }))
                 .and_then(http!(endpoint(), AcceptedStream::insert_connection_data))
         })
     };
     Ok(bound.with_context(|| format!("cannot listen for clients on {listen}"))?.run())
+}
+
+/// actix checks its timer for the first request before it reads the socket, so an overloaded worker would answer 408 to
+/// a request that has arrived in time. A request that is there when actix starts never meets that timer. Errors and
+/// silence are left to actix.
+async fn await_request(first_bytes: impl Future) {
+    let _ = timeout(REQUEST_TIMEOUT, first_bytes).await;
 }
 
 /// Stores the parameters of the connection's TLS, for its requests.

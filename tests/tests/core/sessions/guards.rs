@@ -12,7 +12,7 @@ use chat::privacy::Right;
 use chat::proof::Challenge;
 use chat::wire::{Body, Credentials, Target};
 use futures_util::StreamExt;
-use futures_util::future::try_join_all;
+use futures_util::future::{try_join, try_join_all};
 use futures_util::stream::FuturesUnordered;
 use node_control::apps::AddApiKey;
 use node_control::client::AdminClient;
@@ -23,7 +23,8 @@ use tests::http::{HalfSent, HttpBackend};
 use tests::{TestStage, app, until, user};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::sync::oneshot;
+use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
 const PASSWORD: &str = "correct horse";
@@ -201,6 +202,29 @@ async fn a_slow_phone_connects_and_only_an_apps_own_pages_may_frame_its_users() 
     ensure!(notice("shop").await?["may_frame"] == true);
     ensure!(notice("main").await?["may_frame"].is_null());
     ensure!(closed.await?.is_err(), "the node did not wait for the rest of the handshake");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_request_that_arrives_while_the_node_stalls_is_answered() -> Result<()> {
+    let stage = TestStage::start(1, 1).await?;
+    let browser = HttpBackend::new(&stage.cluster.client_url(1)?, stage.cluster.ca_pem(), "")?;
+    let path = "/my-data/app?app=main";
+    let (frozen, is_frozen) = oneshot::channel();
+    let freeze = async {
+        // Meanwhile the node completes the handshake of the first connection.
+        browser.get(path).await?;
+        stage.cluster.freeze(1)?;
+        frozen.send(()).ok().context("the node is resumed later")
+    };
+    let resume = async {
+        is_frozen.await?;
+        // Longer than the node waits for a request.
+        sleep(Duration::from_secs(6)).await;
+        Ok(stage.cluster.resume(1)?)
+    };
+    let (answer, ()) = try_join(browser.get_after(freeze, path), resume).await?;
+    ensure!(answer.status == 200, "{answer:?}");
     Ok(())
 }
 

@@ -77,7 +77,7 @@ impl AcceptedStream {
     }
 
     /// Waits for the first byte and leaves it in place. `None` if the client has closed the connection.
-    pub(super) async fn first_byte(&self) -> Result<Option<u8>> {
+    pub async fn first_byte(&self) -> Result<Option<u8>> {
         if let Some(first) = self.buffered.first() {
             return Ok(Some(*first));
         }
