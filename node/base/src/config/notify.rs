@@ -158,10 +158,14 @@ impl NotifySection {
         (self.ca != NodeConfig::default().notify.ca).then_some(&self.ca)
     }
 
+    /// All recipients in this section.
+    pub fn recipients(&self) -> impl Iterator<Item = &Recipients> {
+        [&self.page, &self.drill, &self.privacy].into_iter().chain(self.apps.iter().map(|app| &app.to))
+    }
+
     /// All webhooks in this section.
     pub fn webhooks(&self) -> impl Iterator<Item = &String> {
-        let apps = self.apps.iter().flat_map(|app| &app.to.webhooks);
-        [&self.page, &self.drill, &self.privacy].into_iter().flat_map(|to| &to.webhooks).chain(apps)
+        self.recipients().flat_map(|to| &to.webhooks)
     }
 }
 

@@ -161,7 +161,8 @@ impl PartCollector {
             self.place_late_members(group, message.time_ms);
             if let Some(held) = self.groups.get_mut(&group) {
                 let earlier = held.hash.map_or(group.0, |hash| hash.0);
-                held.hash = Some(item_id(earlier, &[message.id.0.as_bytes().as_slice()]));
+                let is_left_out = [u8::from(message.from == self.no_account)];
+                held.hash = Some(item_id(earlier, &[message.id.0.as_bytes().as_slice(), &is_left_out]));
                 held.last_ms = message.time_ms;
                 held.oldest_ms = held.oldest_ms.min(message.time_ms);
             }

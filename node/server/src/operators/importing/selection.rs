@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use chat::app::{DELETED_USER, is_reserved, is_system};
 use chat::ids::{ClientMsgId, ConversationId, GroupId, ShardId, UserId};
 use chat::import::item_id;
+use chat::level;
 use chat::state::query;
 use chat::state::record::{ImportedHistory, ImportedId};
 use chat::wire::Body;
@@ -140,6 +141,7 @@ pub(super) fn users_of(conversation: &ConversationId, part: &HistoryPart) -> BTr
 pub(super) struct PartReader<'a> {
     key: &'a ConversationKey,
     view: ShardView,
+    level: u16,
     present: BTreeSet<UserId>,
     imported: ImportedHistory,
     head: (u64, u64),
@@ -191,7 +193,19 @@ impl<'a> PartReader<'a> {
         if retention.max_count.is_some() && oldest_seq > 1 && imported.has_others_up_to(head) {
             kept_from_ms = kept_from_ms.max(time_at(oldest_seq)?);
         }
-        Ok(Self { key, view, present, imported, head: (head, head_ms), members, oldest_seq, now_ms, kept_from_ms })
+        let level = cluster.level();
+        Ok(Self {
+            key,
+            view,
+            level,
+            present,
+            imported,
+            head: (head, head_ms),
+            members,
+            oldest_seq,
+            now_ms,
+            kept_from_ms,
+        })
     }
 
     pub(super) fn select(self, part: &HistoryPart) -> Result<Selection, HistoryError> {
@@ -215,8 +229,12 @@ impl<'a> PartReader<'a> {
             PartLine::Message(message) => self.choose_message(message),
             PartLine::Reaction(reaction) => self.choose_reaction(reaction),
             PartLine::JoinsLater { user, .. } if !self.may_join(user)? => Ok(LineChoice::Nothing),
-            // The first members of a group read from its beginning anyway.
-            PartLine::JoinsLater { after: None, .. } if !self.imported.is_open => Ok(LineChoice::Nothing),
+            // Without a place, members of an open group join at its end, and the first ones read from its beginning.
+            PartLine::JoinsLater { after, .. }
+                if self.level < level::LATE_MEMBERS && (self.imported.is_open || after.is_none()) =>
+            {
+                Ok(LineChoice::Nothing)
+            }
             PartLine::JoinsLater { user, after } => {
                 unless_known(ids::of_late_member(*after, user), LineChoice::JoinsLater)
             }

@@ -10,6 +10,7 @@ use cluster::ShardView;
 use lettre::Address;
 use node_auth::Identity;
 use node_base::clock::unix_ms;
+use node_base::config::NotifySection;
 use node_base::fresh_read::read_fresh;
 use security::incident::Draft;
 use security::response::ActionError;
@@ -19,9 +20,10 @@ use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
+use super::audience::addresses;
 use super::mail::{LONGEST_TURN, OutgoingMail, in_turn};
 use super::once::NoticeMark;
-use super::tell::{QueuedNotice, Reader};
+use super::tell::{NoticeRoute, QueuedNotice, Reader};
 use super::{Notifier, NotifierInner, SendError, SendOutcome};
 
 pub(super) const WAITING_MAILS: usize = 10_000;
@@ -61,11 +63,27 @@ impl WaitingNotice {
         match self {
             Self::Mail(queued) => match &queued.addressee {
                 Addressee::User(identity) | Addressee::Mailbox(identity) => Some(identity),
-                Addressee::Anybody | Addressee::Invited(..) => None,
+                Addressee::Anybody | Addressee::Staff | Addressee::Invited(..) => None,
             },
             Self::InApp { identity, .. } => Some(identity),
             Self::Incident(queued) => queued.route.user(),
         }
+    }
+
+    /// The operator may have restarted the node in order to remove this recipient from its configuration.
+    fn still_addressed(self, config: &NotifySection) -> anyhow::Result<Self> {
+        let is_staff = |address: &Address| config.recipients().flat_map(addresses).any(|known| known == *address);
+        let is_addressed = match &self {
+            Self::Mail(queued) => !matches!(queued.addressee, Addressee::Staff) || is_staff(&queued.mail.to),
+            Self::InApp { .. } => true,
+            Self::Incident(queued) => match &queued.route {
+                NoticeRoute::Mail { address, user } => user.is_some() || is_staff(address),
+                NoticeRoute::Webhook { url, .. } => config.webhooks().any(|known| known == url),
+                NoticeRoute::App(_) => true,
+            },
+        };
+        anyhow::ensure!(is_addressed, "its recipient is no longer configured");
+        Ok(self)
     }
 }
 
@@ -98,6 +116,8 @@ impl QueuedMail {
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Addressee {
     Anybody,
+    /// It ends if its address leaves the configuration.
+    Staff,
     /// The mail ends with this invitation.
     Invited(AppId, KeyId),
     /// The mail ends with the user's erasure.
@@ -126,20 +146,26 @@ impl Notifier {
     pub(crate) async fn resume_notices(self) {
         for path in self.0.files.left_over.clone() {
             let files = self.0.files.clone();
-            let read = spawn_blocking(move || {
-                files.read::<WaitingNotice>(&path).inspect_err(|error| {
-                    tracing::warn!(event = "notice_given_up", why = %error, "cannot read a notice that was waiting");
-                    let _ = std::fs::remove_file(&path);
-                })
-            });
-            let Ok(Ok(notice)) = read.await else { continue };
+            let file = path.clone();
+            let Ok(read) = spawn_blocking(move || files.read::<WaitingNotice>(&file)).await else { return };
+            let notice = match read.and_then(|notice| notice.still_addressed(&self.0.config)) {
+                Ok(notice) => notice,
+                Err(error) => {
+                    tracing::warn!(event = "notice_given_up", why = %error, "cannot resume a notice that was waiting");
+                    // The next start may be able to read it.
+                    if !error.is::<std::io::Error>() {
+                        let _ = tokio::fs::remove_file(path).await;
+                    }
+                    continue;
+                }
+            };
             let inner = self.0.clone();
             tokio::spawn(async move {
                 // Each of these logs its failure.
                 let _ = match notice {
                     WaitingNotice::Mail(queued) => inner.deliver_mail(&queued, &mut None).await,
                     WaitingNotice::InApp { identity, draft, key } => inner.deliver_in_app(&identity, &draft, key).await,
-                    WaitingNotice::Incident(queued) => inner.deliver_late(&queued).await.map(drop),
+                    WaitingNotice::Incident(queued) => inner.deliver_notice(&queued, None).await.map(drop),
                 };
             });
         }
@@ -252,7 +278,7 @@ impl NotifierInner {
     /// A shard that cannot be read now only delays the mail.
     async fn check_addressee(&self, queued: &QueuedMail) -> Result<(), SendError> {
         match &queued.addressee {
-            Addressee::Anybody => Ok(()),
+            Addressee::Anybody | Addressee::Staff => Ok(()),
             Addressee::Invited(app, id) => {
                 let read = |meta: &ShardView| match team::invitation(meta, app, id)? {
                     Some(invitation) => team::is_open(meta, &invitation, unix_ms()),
@@ -261,11 +287,13 @@ impl NotifierInner {
                 let is_open = read_fresh(&self.cluster, ShardId::META, read).await;
                 require(is_open.map_err(|code| SendError::retryable(code.message()))?, "the invitation has ended")
             }
-            Addressee::User(Identity { app, user }) => {
-                require(!Texts::new(self.vault.clone()).is_erased(app, user), "the recipient was erased")
-            }
+            Addressee::User(identity) => self.require_not_erased(identity),
             Addressee::Mailbox(Identity { app, user }) => check_mailbox(self.reader(app, user).await, &queued.mail.to),
         }
+    }
+
+    pub(super) fn require_not_erased(&self, Identity { app, user }: &Identity) -> Result<(), SendError> {
+        require(!Texts::new(self.vault.clone()).is_erased(app, user), "the recipient was erased")
     }
 }
 
@@ -288,5 +316,18 @@ mod tests {
         let to: Address = "ann@example.org".parse().unwrap();
         assert!(check_mailbox(Err(ActionError("the shard has no leader".to_owned())), &to).unwrap_err().retry);
         assert!(!check_mailbox(Ok(None), &to).unwrap_err().retry);
+    }
+
+    #[test]
+    fn a_mail_to_staff_is_not_resumed_after_its_address_has_left_the_configuration() {
+        let mail = |addressee: Addressee| {
+            let draft = Draft { subject: String::new(), body: String::new(), version: Default::default() };
+            WaitingNotice::Mail(QueuedMail::new("ann@example.org".parse().unwrap(), draft, addressee))
+        };
+        let mut config = node_base::config::NodeConfig::default().notify;
+        assert!(mail(Addressee::Staff).still_addressed(&config).is_err());
+        assert!(mail(Addressee::Anybody).still_addressed(&config).is_ok());
+        config.page.mail.push("ann@example.org".to_owned());
+        assert!(mail(Addressee::Staff).still_addressed(&config).is_ok());
     }
 }

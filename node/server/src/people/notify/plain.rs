@@ -42,7 +42,7 @@ impl NotifierInner {
         for to in to {
             for address in addresses(to) {
                 if self.mail.is_some() {
-                    let queued = QueuedMail::new(address, draft.clone(), Addressee::Anybody);
+                    let queued = QueuedMail::new(address, draft.clone(), Addressee::Staff);
                     sent.push(self.send_mail(queued).await.map(drop));
                 }
             }

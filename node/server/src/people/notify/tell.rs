@@ -312,13 +312,13 @@ impl NotifierInner {
         let (first, mut first_failure) = oneshot::channel::<SendError>();
         let inner = self.clone();
         let attempts = tokio::spawn(async move {
-            match inner.send(&queued).await {
-                Err(missed) if missed.retry => {
-                    let _ = first.send(missed);
-                    inner.deliver_late(&queued).await
-                }
-                result => result,
+            // An announcement has very many notices in the app. They need a file only if they have to wait.
+            if matches!(queued.route, NoticeRoute::App(_))
+                && let Ok(outcome) = inner.send(&queued).await
+            {
+                return Ok(outcome);
             }
+            inner.deliver_notice(&queued, Some(first)).await
         });
         match timeout_at(notice.deadline, attempts).await {
             Ok(ended) => ended.unwrap_or_else(|error| Err(SendError::retryable(error.to_string()))),
@@ -334,6 +334,7 @@ impl NotifierInner {
         &self,
         QueuedNotice { route: way, draft, body, mark, .. }: &QueuedNotice,
     ) -> Result<SendOutcome, SendError> {
+        way.user().map_or(Ok(()), |identity| self.require_not_erased(identity))?;
         match way {
             NoticeRoute::Mail { address, .. } => match &self.mail {
                 Some(mail) => {
@@ -350,50 +351,60 @@ impl NotifierInner {
         }
     }
 
-    /// The receiver may be down for hours, so this node retries for a day. The notice is still sent only once.
-    pub(super) async fn deliver_late(&self, queued: &QueuedNotice) -> Result<SendOutcome, SendError> {
+    /// The receiver may be down for hours, so this node retries for a day. The notice is still sent only once. `first`
+    /// receives the first failure.
+    pub(super) async fn deliver_notice(
+        &self,
+        queued: &QueuedNotice,
+        first: Option<oneshot::Sender<SendError>>,
+    ) -> Result<SendOutcome, SendError> {
         let has_place = {
             let mut retrying = self.retrying.lock();
             retrying.len() < limits::NOTIFY_LATE && retrying.insert(queued.mark.key)
         };
-        // Too many wait, or an earlier attempt of the step retries this one already.
+        // Too many wait, or an earlier attempt of the step retries this one already. The step reports a failure.
         if !has_place {
-            return Box::pin(self.repeat_notice(queued, limits::NOTIFY_DEADLINE_MS)).await;
+            return Box::pin(self.repeat_notice(queued, limits::NOTIFY_DEADLINE_MS, first)).await;
         }
-        let attempts = Box::pin(self.repeat_notice(queued, LATE_RETRY_MS));
+        let attempts = Box::pin(self.repeat_notice(queued, LATE_RETRY_MS, first));
         let result = self.keep_during(WaitingNotice::Incident(queued.clone()), attempts).await;
         self.retrying.lock().remove(&queued.mark.key);
         let incident = queued.incident;
-        let why = match &result {
-            Ok(SendOutcome::Sent | SendOutcome::SentBefore) => {
+        match &result {
+            Ok(SendOutcome::Sent) if queued.age_ms() > limits::NOTIFY_DEADLINE_MS => {
                 tracing::info!(event = "notice_sent_late", incident, "a notice was sent late");
-                return result;
             }
-            Ok(SendOutcome::Unknown) => "it may have been sent",
-            Err(missed) => missed.reason.as_str(),
-        };
-        tracing::warn!(event = "notice_given_up", incident, why, "gave up sending a notice");
+            Ok(_) => {}
+            Err(SendError { reason: why, .. }) => {
+                tracing::warn!(event = "notice_given_up", incident, why, "gave up sending a notice");
+            }
+        }
         result
     }
 
-    /// Retries with growing pauses, until the notice is `life_ms` old.
-    async fn repeat_notice(&self, queued: &QueuedNotice, life_ms: u64) -> Result<SendOutcome, SendError> {
+    /// Makes attempts with growing pauses, until the notice is `life_ms` old.
+    async fn repeat_notice(
+        &self,
+        queued: &QueuedNotice,
+        life_ms: u64,
+        mut first: Option<oneshot::Sender<SendError>>,
+    ) -> Result<SendOutcome, SendError> {
         let mut pause_ms = limits::NOTIFY_RETRY_MS;
         let mut why = "the notice has waited too long".to_owned();
-        loop {
-            let age_ms = unix_ms().saturating_sub(queued.made_ms);
-            if age_ms + pause_ms > life_ms {
-                return Err(SendError::retryable(why));
-            }
-            sleep(Duration::from_millis(pause_ms)).await;
+        while queued.age_ms() < life_ms {
             why = match self.send(queued).await {
                 Err(SendError { reason, retry: true }) => reason,
                 result => return result,
             };
-            tracing::debug!(event = "notice_missed", incident = queued.incident, why, "tried again");
-            let is_late = age_ms > limits::NOTIFY_DEADLINE_MS;
+            tracing::debug!(event = "notice_missed", incident = queued.incident, why, "will retry");
+            if let Some(first) = first.take() {
+                let _ = first.send(SendError::retryable(why.clone()));
+            }
+            sleep(Duration::from_millis(pause_ms)).await;
+            let is_late = queued.age_ms() > limits::NOTIFY_DEADLINE_MS;
             pause_ms = (pause_ms * 2).min(if is_late { LATE_PAUSE_MAX_MS } else { limits::NOTIFY_RETRY_MAX_MS });
         }
+        Err(SendError::retryable(why))
     }
 }
 
@@ -430,6 +441,12 @@ pub(super) struct QueuedNotice {
     pub(super) mark: NoticeMark,
     incident: u64,
     made_ms: u64,
+}
+
+impl QueuedNotice {
+    fn age_ms(&self) -> u64 {
+        unix_ms().saturating_sub(self.made_ms)
+    }
 }
 
 /// The content of a notice, and the step that it belongs to.

@@ -270,7 +270,6 @@ impl ProbeParts {
     }
 }
 
-/// True if a user in a sample of these shards' users has ever requested something about personal data.
 /// Returns a group that has a key, but no consent.
 fn unconsented_key(consent: &Consent) -> Option<&'static str> {
     let granted = |group| consent.agreed.as_ref().is_some_and(|agreed| agreed.groups.has(group));
