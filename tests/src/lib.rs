@@ -19,6 +19,7 @@ pub mod monitoring;
 pub mod outside;
 pub mod person;
 pub mod places;
+pub mod proofs;
 pub mod raw;
 pub mod rules;
 pub mod scheduled;

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use tests::cli::{Operator, campanile, done};
 use tests::http::{HttpAnswer, HttpBackend};
 use tests::logins::{login, password};
+use tests::proofs::proof_for;
 use tests::slow_mail::SlowMailServer;
 use tests::{TestStage, until};
 use uuid::Uuid;
@@ -46,7 +47,7 @@ pub(crate) async fn post(visitor: &HttpBackend, path: &str, mut form: Value) -> 
     let Ok(challenge) = serde_json::from_value::<Challenge>(answer.body["challenge"].clone()) else {
         return Ok(answer);
     };
-    form["proof"] = challenge.meet().context("a proof")?.into();
+    form["proof"] = proof_for(&challenge).into();
     visitor.ask("POST", path, Some(form)).await
 }
 

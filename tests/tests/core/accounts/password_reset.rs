@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use tests::cli::done;
 use tests::http::HttpBackend;
 use tests::logins::{ask, login, password, stay};
+use tests::proofs::proof_for;
 use tests::slow_mail::SlowMailServer;
 use tests::{TestStage, until};
 
@@ -111,7 +112,7 @@ pub(crate) async fn proved_wish(visitor: &HttpBackend, user: &str) -> Result<Val
     let mut wish = json!({"app": "main", "user": user});
     let answer = visitor.ask("POST", FORGOT, Some(wish.clone())).await?;
     let challenge: Challenge = serde_json::from_value(answer.body["challenge"].clone())?;
-    wish["proof"] = challenge.meet().context("a proof")?.into();
+    wish["proof"] = proof_for(&challenge).into();
     Ok(wish)
 }
 

@@ -17,6 +17,7 @@ use node_control::retention::{RetentionChange, RetentionLimits, RetentionTarget}
 use serde_json::{Value, json};
 use tests::cli::{done, refused};
 use tests::http::HttpBackend;
+use tests::proofs::proof_for;
 use tests::raw::Raw;
 use tests::{TestStage, app, closed, until, user};
 use uuid::Uuid;
@@ -65,9 +66,9 @@ async fn a_login_that_is_challenged_brings_a_proof_of_work_and_our_client_does_s
     raw.text(login(&stage, 2, "eve", Some("guessed".to_owned()))?).await?;
     let second = challenge(&raw.frame().await?)?;
     ensure!(first.nonce != second.nonce, "each proof is good for one login");
-    raw.text(login(&stage, 3, "eve", first.meet())?).await?;
+    raw.text(login(&stage, 3, "eve", Some(proof_for(&first)))?).await?;
     let third = challenge(&raw.frame().await?)?;
-    raw.text(login(&stage, 4, "eve", third.meet())?).await?;
+    raw.text(login(&stage, 4, "eve", Some(proof_for(&third)))?).await?;
     let hello = raw.frame().await?;
     ensure!(hello["type"] == "hello" && hello["re"] == 4, "{hello}");
     stage.connect("ann", &[2]).await.context("the client answers by itself")?;

@@ -14,6 +14,7 @@ use tests::developer::repository;
 use tests::http::HttpBackend;
 use tests::logins::{ask, password};
 use tests::outside::HookReceiver;
+use tests::proofs::proof_for;
 use tests::raw::Raw;
 use tokio::net::TcpSocket;
 
@@ -89,8 +90,8 @@ impl Office {
         let (mut raw, answer) = self.come(from, device, auth).await?;
         let Ok(challenge) = serde_json::from_value::<Challenge>(answer["challenge"].clone()) else { return Ok(answer) };
         let device = json!({"id": device, "platform": "test"});
-        ask(&mut raw, json!({"id": 2, "type": "login", "auth": auth, "device": device, "proof": challenge.meet()}))
-            .await
+        let proof = proof_for(&challenge);
+        ask(&mut raw, json!({"id": 2, "type": "login", "auth": auth, "device": device, "proof": proof})).await
     }
 
     /// Tries stolen passwords from all of these addresses at the same time, until that is no use any more.

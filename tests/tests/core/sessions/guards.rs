@@ -20,6 +20,7 @@ use node_control::containments::{NewContainment, Release};
 use serde_json::{Value, json};
 use tests::figures::bound;
 use tests::http::{HalfSent, HttpBackend};
+use tests::proofs::proof_for;
 use tests::{TestStage, app, until, user};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -79,7 +80,7 @@ async fn who_is_held_back_at_the_login_is_held_back_wherever_a_password_is_taken
     })
     .await?;
     let challenge: Challenge = serde_json::from_value(asked["challenge"].clone())?;
-    let proof = challenge.meet();
+    let proof = Some(proof_for(&challenge));
     ensure!(keep("bob", "a good guess", proof.clone()).await?.name() == "challenge_required", "it is for one password");
     ensure!(keep("bob", PASSWORD, proof).await?.status == 200);
     ensure!(bob.ask_right(Uuid::now_v7(), Right::Access, auth("bob", "a good guess")).await.is_err());
