@@ -1,6 +1,7 @@
 //! Every request of the protocol, with a marked text in each of its fields, against each guard.
 
 use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use chat::wire::Request;
@@ -18,6 +19,10 @@ const OF_SESSION: [&str; 5] = ["login", "resume", "refresh", "logout", "revoke_l
 /// These would take away what the other requests need.
 const LAST: [&str; 8] = ["mute", "set_role", "recall", "kick", "ban", "block", "dissolve", "leave"];
 const CODE: &str = "q7Xz0bN4tGm2Vw9KcR1s5A";
+/// The aims differ only in these fields. A request without them is the same for each aim.
+const OF_CONVERSATION: [&str; 5] = ["to", "conversation", "seq", "reply_to", "thread"];
+/// A node closes silent connections.
+const PING_AFTER: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Guard {
@@ -229,11 +234,17 @@ async fn seen_despite(stage: &TestStage, guard: Guard) -> Result<BTreeSet<String
         json!({"type": "members", "group": aims[0].group}),
         json!({"type": "sync"}),
     ];
+    let mut pinged = Instant::now();
     for example in examples()? {
-        // A node closes silent connections.
-        for waiting in [&mut clerk, &mut ann] {
-            waiting.does(json!({"type": "ping"})).await?;
+        if pinged.elapsed() > PING_AFTER {
+            pinged = Instant::now();
+            for waiting in [&mut clerk, &mut ann] {
+                waiting.does(json!({"type": "ping"})).await?;
+            }
         }
+        // Without a guard a text has to be seen, and a repetition gives it a second chance before it is overwritten.
+        let has_each_aim = guard == Guard::Nothing || OF_CONVERSATION.iter().any(|field| example.get(*field).is_some());
+        let aims = if has_each_aim { &aims[..] } else { &aims[..1] };
         for request in aims.iter().flat_map(|aim| aim.requests(&example)) {
             let answer = eve.asks(request.clone()).await?;
             ensure!(answer["name"] != "rate_limited" || example["type"] == "start_call", "{request}: {answer}");
