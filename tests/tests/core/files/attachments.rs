@@ -353,7 +353,7 @@ async fn a_hundred_files_at_once_take_little_memory() -> Result<()> {
     let stage = TestStage::start(1, 1).await?;
     let files = client(&stage, 1)?;
     let mut alice = stage.logged_in("alice", "phone", 1).await?;
-    let film = Arc::new(content(2 << 20, 13));
+    let film = Arc::new(content(sized(1, 2) << 20, 13));
     let first = brought(&files, &mut alice, &film).await?;
     // Otherwise it would count as one of her unsent uploads.
     send(&mut alice, &json!({ "user": "alice" }), &first, json!({})).await?;
