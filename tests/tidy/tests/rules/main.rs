@@ -260,6 +260,7 @@ const POLLERS: &[(&str, &str)] = &[
     ("node/server/src/messaging/files/bucket_aws_tests.rs", "the stand-in for S3 is slow on purpose"),
     ("tests/src/lib.rs", "real processes are watched from outside: ports, status, logs"),
     ("tests/src/slow_mail.rs", "stands for a mail server that is slow"),
+    ("tests/tests/core/sessions/guards.rs", "a node is frozen for longer than its own time limit"),
 ];
 
 #[test]
