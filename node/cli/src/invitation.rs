@@ -72,7 +72,7 @@ pub(super) async fn run(command: InvitationSubcommand) -> Result<(), CommandFail
                 let fate = match (mail, made["mail_waits"].as_str()) {
                     (None, _) => "is shown only once".to_owned(),
                     (Some(mail), None) => format!("was mailed to {mail}"),
-                    (Some(mail), Some(why)) => format!("waits for the mail server to take it for {mail}, as long as this node runs ({why})"),
+                    (Some(mail), Some(why)) => format!("waits for the mail server to accept it for {mail} ({why})"),
                 };
                 let accounts = match made["claims"].as_str() {
                     Some(user) => format!("opens the imported account {user}, which keeps its kind"),

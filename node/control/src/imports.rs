@@ -115,6 +115,7 @@ pub enum PartLine {
     JoinsLater {
         user: UserId,
         after: Option<ClientMsgId>,
+        reads_from_ms: u64,
     },
     Membership(CheckedMembership),
     /// Comes after all other lines of the group.

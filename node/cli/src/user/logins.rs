@@ -45,7 +45,9 @@ struct DeviceList {
 /// Gives a user a new password, which the user has to replace at the next login.
 pub(crate) async fn reset(target: &UserTarget, mail: bool) -> Result<(), CommandFailure> {
     let UserTarget { at, app, user } = target;
-    let first: FirstPassword = at.client()?.reset_password(app, user, &json!({ "mail": mail })).read_as().await?;
+    // The node may wait for a mail server, and the new password is in its response.
+    let admin = at.client()?.patient();
+    let first: FirstPassword = admin.reset_password(app, user, &json!({ "mail": mail })).read_as().await?;
     at.print(&first, || {
         let mut lines = vec![format!("user {user} has a new password, and is logged out everywhere")];
         match &first.mail_problem {

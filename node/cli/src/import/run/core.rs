@@ -136,7 +136,7 @@ impl PartCollector {
         // The member's place among the messages so far has passed, so all of them are hidden.
         if held.oldest_ms < reads_from_ms {
             let after = held.hash;
-            self.push(group.into(), PartLine::JoinsLater { user, after }, USER_BYTES, Vec::new());
+            self.push(group.into(), PartLine::JoinsLater { user, after, reads_from_ms }, USER_BYTES, Vec::new());
         }
     }
 
@@ -146,9 +146,12 @@ impl PartCollector {
         let Some(held) = self.groups.get(&id).filter(|held| held.last_ms < next_ms) else { return };
         let after = held.hash;
         let late = held.late.range((Excluded(held.last_ms), Included(next_ms)));
-        let users: Vec<UserId> = late.flat_map(|(_, users)| users).cloned().collect();
-        for user in users {
-            self.push(id.into(), PartLine::JoinsLater { user, after }, USER_BYTES, Vec::new());
+        let mut lines = Vec::new();
+        for (&reads_from_ms, users) in late {
+            lines.extend(users.iter().map(|user| PartLine::JoinsLater { user: user.clone(), after, reads_from_ms }));
+        }
+        for line in lines {
+            self.push(id.into(), line, USER_BYTES, Vec::new());
         }
     }
 

@@ -90,8 +90,9 @@ pub(super) mod ids {
         item_id(group.0, &[b"member", user.as_str().as_bytes()])
     }
 
-    pub(crate) fn of_late_member(after: Option<ClientMsgId>, user: &UserId) -> ClientMsgId {
-        item_id(after.map(|after| after.0).unwrap_or_default(), &[b"joins later", user.as_str().as_bytes()])
+    pub(crate) fn of_late_member(after: Option<ClientMsgId>, user: &UserId, reads_from_ms: u64) -> ClientMsgId {
+        let after = after.map(|after| after.0).unwrap_or_default();
+        item_id(after, &[b"joins later", user.as_str().as_bytes(), &reads_from_ms.to_be_bytes()])
     }
 
     pub(crate) fn of_edit(message: ClientMsgId, edited_ms: u64) -> ClientMsgId {
@@ -235,8 +236,8 @@ impl<'a> PartReader<'a> {
             {
                 Ok(LineChoice::Nothing)
             }
-            PartLine::JoinsLater { user, after } => {
-                unless_known(ids::of_late_member(*after, user), LineChoice::JoinsLater)
+            PartLine::JoinsLater { user, after, reads_from_ms } => {
+                unless_known(ids::of_late_member(*after, user, *reads_from_ms), LineChoice::JoinsLater)
             }
             PartLine::Membership(membership) if !self.present.contains(&membership.user) => Ok(LineChoice::Erased),
             PartLine::Membership(membership) => {

@@ -1,6 +1,7 @@
 //! Keeps each mail until the mail server accepts it, refuses it for good, or it is of no use any more. Like the other
 //! notices that wait, it has a file meanwhile, from which the next start of the node resumes it.
 
+use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -150,6 +151,8 @@ impl Notifier {
             let Ok(read) = spawn_blocking(move || files.read::<WaitingNotice>(&file)).await else { return };
             let notice = match read.and_then(|notice| notice.still_addressed(&self.0.config)) {
                 Ok(notice) => notice,
+                // The repeated step of an incident has sent it meanwhile.
+                Err(error) if error.downcast_ref().map(std::io::Error::kind) == Some(ErrorKind::NotFound) => continue,
                 Err(error) => {
                     tracing::warn!(event = "notice_given_up", why = %error, "cannot resume a notice that was waiting");
                     // The next start may be able to read it.
