@@ -130,6 +130,11 @@ pub fn item_id(of: Uuid, parts: &[&[u8]]) -> ClientMsgId {
     ClientMsgId(uuid::Builder::from_custom_bytes(bytes).into_uuid())
 }
 
+/// The record with this id has the first event of a member who joins later.
+pub fn start_id(user: &UserId) -> ClientMsgId {
+    item_id(Uuid::nil(), &[b"start", user.as_str().as_bytes()])
+}
+
 impl ImportCommand {
     #[cfg(feature = "latest")]
     pub(crate) fn has_late_member(&self) -> bool {

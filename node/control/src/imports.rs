@@ -110,11 +110,9 @@ pub enum PartLine {
     Group(Box<CheckedGroup>),
     Message(Box<CheckedMessage>),
     Reaction(CheckedReaction),
-    /// The user will become a member who reads nothing up to this line. `after` is a hash of the group's
-    /// messages before it, if there are any.
+    /// The user will become a member who reads no message from before `reads_from_ms`. This line follows such messages.
     JoinsLater {
         user: UserId,
-        after: Option<ClientMsgId>,
         reads_from_ms: u64,
     },
     Membership(CheckedMembership),

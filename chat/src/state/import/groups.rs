@@ -2,15 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use uuid::Uuid;
-
 use super::progress::ImportProgress;
 use crate::app::{is_reserved, is_system, system_user};
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
 use crate::group::{GroupChange, GroupSettings, PINS_ATTRIBUTE};
-use crate::ids::{ClientMsgId, UserId};
-use crate::import::{ImportContent, ImportItem, item_id};
+use crate::ids::UserId;
+use crate::import::{ImportContent, ImportItem, start_id};
 use crate::level::{LATE_MEMBERS, since};
 use crate::permission::PermissionSet;
 use crate::sealed::{SealedText, Words};
@@ -94,11 +92,6 @@ fn is_valid(settings: &GroupSettings) -> bool {
         [GroupChange::Announcement(settings.announcement.clone()), GroupChange::SlowModeMs(settings.slow_mode_ms)];
     let mut changes = settings.attributes.iter().map(attribute).chain(others);
     settings.attributes.len() <= limits::ATTRIBUTES && changes.all(|change| change.check().is_ok())
-}
-
-/// The record with this id has the first event of a member who joins later.
-fn start_id(user: &UserId) -> ClientMsgId {
-    item_id(Uuid::nil(), &[b"start", user.as_str().as_bytes()])
 }
 
 /// It comes before the membership, so that the member can never read more.

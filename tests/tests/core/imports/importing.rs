@@ -13,6 +13,7 @@ use chat::ids::ConversationId;
 use chat::privacy::Right;
 use chat::wire::Target;
 use node_base::clock::unix_ms;
+use node_control::imports::{HistoryPart, PartLine};
 use node_control::local::find_binary;
 use node_control::retention::{RetentionChange, RetentionLimits, RetentionTarget};
 use node_interchange::{CheckedLine, FolderReader};
@@ -316,6 +317,67 @@ async fn later_imports_show_members_what_was_sent_since_they_joined() -> Result<
     for (name, expected) in [("bob", "2345"), ("cleo", "45"), ("dora", "5")] {
         let read = messages(&mut stage.logged_in(name, "desk", 1).await?, &channel).await?;
         ensure!(texts(&read).concat() == expected, "{name}: {read:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_interrupted_import_goes_on_with_another_export() -> Result<()> {
+    let stage = TestStage::start(1, 1).await?;
+    let team = OldTeam { folder: stage.cluster.dir().join("old"), now_ms: unix_ms(), messages: 0 };
+    let people = ["ann", "bob"].map(|name| json!({ "type": "user", "id": name, "user": name }));
+    write_folder(&team.folder, people.clone())?;
+    report_of(spawn_import(&stage, &team.folder, &[])?).await?;
+    // The messages of every other group are closer together than clocks may differ.
+    let time_of = |group: usize, digit: char| team.time_of(0) + [10_000, 100_000][group % 2] * u64::from(digit);
+    let export = |group: usize, digits: &str, joins: char| {
+        let time_of = |digit| time_of(group, digit);
+        let mut lines = people.to_vec();
+        lines.push(json!({ "type": "group", "id": group, "name": "All", "kind": "work", "history": "since_join" }));
+        lines.push(json!({ "type": "membership", "group": group, "user": "bob", "reads_from": time_of(joins) }));
+        lines.extend(digits.chars().map(|digit| {
+            json!({ "type": "message", "id": digit, "group": group, "from": "ann", "time": time_of(digit), "text": digit })
+        }));
+        write_folder(&team.folder, lines)
+    };
+    let mut bob = stage.logged_in("bob", "desk", 1).await?;
+    // What the first run has stored, with `|` for Bob's place at the time 5. Then the second export, the time from which
+    // Bob reads in it, and what he can read. Whatever is stored before an older message is hidden with it.
+    let rows = [
+        ("24|68", "24689", '5', "689"),
+        ("24|68", "4689", '5', "689"),
+        ("24|68", "2689", '5', "689"),
+        ("24|68", "9", '5', "689"),
+        ("24|68", "24689", '6', "689"),
+        ("24", "24689", '5', "689"),
+        ("24", "689", '5', "689"),
+        ("24|68", "234689", '5', "9"),
+        ("24|68", "24689", '7', "9"),
+        ("2|64", "2649", '5', "9"),
+        ("2|648", "269", '5', "9"),
+    ];
+    for (group, (stored, digits, joins, expected)) in rows.into_iter().flat_map(|row| [row; 2]).enumerate() {
+        export(group, &stored.replace('|', ""), '5')?;
+        let mut reader = FolderReader::open(&team.folder, team.now_ms)?;
+        let mut lines = Vec::new();
+        while let Some(line) = reader.read()? {
+            if let CheckedLine::Group(group) = line {
+                lines.push(PartLine::Group(group));
+            } else if let CheckedLine::Message(message) = line {
+                lines.push(PartLine::Message(message));
+            }
+        }
+        if let Some(place) = stored.find('|') {
+            lines.insert(1 + place, PartLine::JoinsLater { user: user("bob"), reads_from_ms: time_of(group, '5') });
+        }
+        let part = serde_json::to_vec(&HistoryPart { lines, ..HistoryPart::default() })?;
+        let channel = team.channel()?;
+        stage.cluster.admin(1)?.import_history(&app(), &channel, &part).await?;
+
+        export(group, digits, joins)?;
+        report_of(spawn_import(&stage, &team.folder, &[])?).await?;
+        let read = messages(&mut bob, &channel.to_string()).await?;
+        ensure!(texts(&read).concat() == expected, "{stored}, then {digits} from {joins}: {:?}", texts(&read));
     }
     Ok(())
 }

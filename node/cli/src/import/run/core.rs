@@ -9,7 +9,6 @@ use std::ops::Bound::{Excluded, Included};
 use chat::app::deleted_user;
 use chat::body::for_each_file;
 use chat::ids::{ClientMsgId, ConversationId, GroupId, UserId};
-use chat::import::item_id;
 use chat::wire::{Attachment, Body};
 use node_control::imports::PartLine;
 use node_interchange::{CheckedFile, CheckedGroup, CheckedLine, CheckedMembership, CheckedMessage, CheckedReaction};
@@ -41,13 +40,8 @@ struct HeldGroup {
     memberships: Vec<CheckedMembership>,
     /// The members who joined later, by the time from which they read.
     late: BTreeMap<u64, Vec<UserId>>,
-    /// A hash of the messages so far. If an interrupted run goes on with another export, a member's place is therefore
-    /// marked again, behind the older messages that this export adds.
-    hash: Option<ClientMsgId>,
     /// The time of the last message so far, or 0.
     last_ms: u64,
-    /// The time of the oldest message so far.
-    oldest_ms: u64,
 }
 
 pub(super) struct PartCollector {
@@ -103,15 +97,8 @@ impl PartCollector {
             CheckedLine::User(_) => {}
             CheckedLine::File(file) => drop(self.files.insert(file.id, file)),
             CheckedLine::Group(group) => {
-                let held = HeldGroup {
-                    group,
-                    is_begun: false,
-                    memberships: Vec::new(),
-                    late: BTreeMap::new(),
-                    hash: None,
-                    last_ms: 0,
-                    oldest_ms: u64::MAX,
-                };
+                let held =
+                    HeldGroup { group, is_begun: false, memberships: Vec::new(), late: BTreeMap::new(), last_ms: 0 };
                 self.groups.insert(held.group.group, held);
             }
             CheckedLine::Membership(membership) => self.add_membership(membership),
@@ -130,13 +117,13 @@ impl PartCollector {
         let Some(held) = self.groups.get_mut(&group) else { return };
         let user = membership.user.clone();
         held.memberships.push(membership);
-        if reads_from_ms > 0 {
-            held.late.entry(reads_from_ms).or_default().push(user.clone());
+        if reads_from_ms == 0 {
+            return;
         }
-        // The member's place among the messages so far has passed, so all of them are hidden.
-        if held.oldest_ms < reads_from_ms {
-            let after = held.hash;
-            self.push(group.into(), PartLine::JoinsLater { user, after, reads_from_ms }, USER_BYTES, Vec::new());
+        held.late.entry(reads_from_ms).or_default().push(user.clone());
+        // The member's place among the messages so far may have passed.
+        if held.is_begun {
+            self.push(group.into(), PartLine::JoinsLater { user, reads_from_ms }, USER_BYTES, Vec::new());
         }
     }
 
@@ -144,11 +131,10 @@ impl PartCollector {
     /// member gets several places, and the last one counts.
     fn place_late_members(&mut self, id: GroupId, next_ms: u64) {
         let Some(held) = self.groups.get(&id).filter(|held| held.last_ms < next_ms) else { return };
-        let after = held.hash;
         let late = held.late.range((Excluded(held.last_ms), Included(next_ms)));
         let mut lines = Vec::new();
         for (&reads_from_ms, users) in late {
-            lines.extend(users.iter().map(|user| PartLine::JoinsLater { user: user.clone(), after, reads_from_ms }));
+            lines.extend(users.iter().map(|user| PartLine::JoinsLater { user: user.clone(), reads_from_ms }));
         }
         for line in lines {
             self.push(id.into(), line, USER_BYTES, Vec::new());
@@ -163,11 +149,7 @@ impl PartCollector {
             self.begin_group(group, Some(message.time_ms));
             self.place_late_members(group, message.time_ms);
             if let Some(held) = self.groups.get_mut(&group) {
-                let earlier = held.hash.map_or(group.0, |hash| hash.0);
-                let is_left_out = [u8::from(message.from == self.no_account)];
-                held.hash = Some(item_id(earlier, &[message.id.0.as_bytes().as_slice(), &is_left_out]));
                 held.last_ms = message.time_ms;
-                held.oldest_ms = held.oldest_ms.min(message.time_ms);
             }
         }
         let id = message.id;
@@ -390,7 +372,7 @@ mod tests {
             (1_002, 0, "1001 joins 1004 1002 1006"),
             (1_004, 0, "1001 joins 1004 1002 joins 1006"),
             (u64::MAX, 0, "1001 1004 1002 1006 joins"),
-            (1_001, 3, "1001 1004 1002 1006"),
+            (1_001, 3, "1001 1004 1002 joins 1006"),
             (1_002, 3, "1001 1004 1002 joins 1006"),
         ] {
             let mut collector = collector_with_group();
@@ -401,22 +383,6 @@ mod tests {
             let lines: Vec<String> = collector.next_part().unwrap().lines.iter().map(describe).collect();
             assert_eq!(lines.join(" "), format!("group Some(1001) {expected} bob open"));
         }
-    }
-
-    #[test]
-    fn a_members_place_is_another_one_if_an_export_has_more_before_it() {
-        let place = |numbers: &[u64]| {
-            let mut collector = collector_with_group();
-            collector.add(CheckedLine::Membership(membership("bob", Role::Member, 1_005)));
-            numbers.iter().for_each(|number| collector.add(message(&GROUP.into(), "ann", *number)));
-            collector.finish();
-            collector.next_part().unwrap().lines.into_iter().find_map(|line| match line {
-                PartLine::JoinsLater { after, .. } => after,
-                _ => None,
-            })
-        };
-        assert_eq!(place(&[1, 3, 5]), place(&[1, 3, 5, 6]));
-        assert_ne!(place(&[1, 3, 5]), place(&[1, 2, 3, 5]));
     }
 
     #[test]

@@ -240,8 +240,8 @@ fn add_plain(sealed: &mut PartItems, line: &PartLine, choice: LineChoice) {
                 sealed.push(ids::of_reaction(line.message, &line.reaction, &user), &user, 0, content);
             }
         }
-        (PartLine::JoinsLater { user, after, reads_from_ms }, LineChoice::JoinsLater) => {
-            sealed.push(ids::of_late_member(*after, user, *reads_from_ms), user, 0, ImportContent::JoinsLater);
+        (PartLine::JoinsLater { user, .. }, LineChoice::JoinsLater(id)) => {
+            sealed.push(id, user, 0, ImportContent::JoinsLater);
         }
         (PartLine::Open(group), LineChoice::Open) => {
             let permissions = group.settings.permissions.clone();

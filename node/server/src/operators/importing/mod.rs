@@ -3,8 +3,10 @@
 //!
 //! - `people`: finds and creates accounts, with `notes` of earlier runs. `readers`: compares who can read a group.
 //! - `selection`: finds what is new in a part of a conversation, and may come. `items`: seals it for the log.
+//! - `late_members`: decides from where on a member reads.
 
 mod items;
+mod late_members;
 mod notes;
 mod people;
 mod readers;
@@ -32,7 +34,7 @@ use tokio::time::{Instant, sleep};
 
 use self::items::{ItemSealer, PartItems};
 pub(crate) use self::people::PersonPlan;
-use self::selection::{LineChoice, PartReader, Selection};
+use self::selection::{PartReader, Selection};
 use crate::messaging::conversation::{ConversationKey, message_owner};
 use crate::messaging::files::FileService;
 use crate::messaging::history::{EventEncoder, HistoryError, HistoryReader};
@@ -131,7 +133,7 @@ impl ImportService {
         let settings = self.require_ready(&key.app)?;
         let part = Arc::new(part);
         let selection = self.select(&key, part.clone()).await?;
-        if self.cluster.level() < level::LATE_MEMBERS && selection.choices.contains(&LineChoice::JoinsLater) {
+        if self.cluster.level() < level::LATE_MEMBERS && selection.hides_history() {
             let message =
                 "this cluster cannot hide earlier messages from imported members yet: run campanile cluster upgrade";
             return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));

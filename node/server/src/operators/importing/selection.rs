@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use chat::app::{DELETED_USER, is_reserved, is_system};
 use chat::ids::{ClientMsgId, ConversationId, GroupId, ShardId, UserId};
 use chat::import::item_id;
-use chat::level;
 use chat::state::query;
 use chat::state::record::{ImportedHistory, ImportedId};
 use chat::wire::Body;
@@ -32,7 +31,8 @@ pub(super) enum LineChoice {
     /// The users whose reaction is new.
     Reaction(Vec<UserId>),
     Group,
-    JoinsLater,
+    /// The member reads nothing up to here. It has the id of the item that says so.
+    JoinsLater(ClientMsgId),
     Membership {
         is_member: bool,
     },
@@ -73,6 +73,10 @@ impl Selection {
         self.choices.contains(&LineChoice::Group)
     }
 
+    pub(super) fn hides_history(&self) -> bool {
+        self.choices.iter().any(|choice| matches!(choice, LineChoice::JoinsLater(_)))
+    }
+
     pub(super) fn new_members(&self) -> u64 {
         self.choices.iter().filter(|choice| **choice == LineChoice::Membership { is_member: true }).count() as u64
     }
@@ -88,11 +92,6 @@ pub(super) mod ids {
 
     pub(crate) fn of_member(group: GroupId, user: &UserId) -> ClientMsgId {
         item_id(group.0, &[b"member", user.as_str().as_bytes()])
-    }
-
-    pub(crate) fn of_late_member(after: Option<ClientMsgId>, user: &UserId, reads_from_ms: u64) -> ClientMsgId {
-        let after = after.map(|after| after.0).unwrap_or_default();
-        item_id(after, &[b"joins later", user.as_str().as_bytes(), &reads_from_ms.to_be_bytes()])
     }
 
     pub(crate) fn of_edit(message: ClientMsgId, edited_ms: u64) -> ClientMsgId {
@@ -140,12 +139,13 @@ pub(super) fn users_of(conversation: &ConversationId, part: &HistoryPart) -> BTr
 
 /// Reads the state of a conversation for one part. It blocks on storage.
 pub(super) struct PartReader<'a> {
-    key: &'a ConversationKey,
+    pub(super) history: &'a HistoryReader,
+    pub(super) key: &'a ConversationKey,
     view: ShardView,
-    level: u16,
-    present: BTreeSet<UserId>,
-    imported: ImportedHistory,
-    head: (u64, u64),
+    pub(super) level: u16,
+    pub(super) present: BTreeSet<UserId>,
+    pub(super) imported: ImportedHistory,
+    pub(super) head: (u64, u64),
     members: u64,
     oldest_seq: u64,
     now_ms: u64,
@@ -155,7 +155,7 @@ pub(super) struct PartReader<'a> {
 
 impl<'a> PartReader<'a> {
     pub(super) fn new(
-        history: &HistoryReader,
+        history: &'a HistoryReader,
         vault: &Vault,
         key: &'a ConversationKey,
         users: &BTreeSet<UserId>,
@@ -196,6 +196,7 @@ impl<'a> PartReader<'a> {
         }
         let level = cluster.level();
         Ok(Self {
+            history,
             key,
             view,
             level,
@@ -211,7 +212,8 @@ impl<'a> PartReader<'a> {
 
     pub(super) fn select(self, part: &HistoryPart) -> Result<Selection, HistoryError> {
         let choices: Vec<_> = part.lines.iter().map(|line| self.choose(line)).collect();
-        let choices = choices.into_iter().collect::<Result<_, _>>()?;
+        let mut choices = choices.into_iter().collect::<Result<Vec<_>, _>>()?;
+        self.place_late_members(&part.lines, &mut choices)?;
         Ok(Selection { choices, present: self.present, head: self.head, members: self.members })
     }
 
@@ -229,16 +231,8 @@ impl<'a> PartReader<'a> {
             PartLine::Group(_) => Ok(if is_new_group { LineChoice::Group } else { LineChoice::Nothing }),
             PartLine::Message(message) => self.choose_message(message),
             PartLine::Reaction(reaction) => self.choose_reaction(reaction),
-            PartLine::JoinsLater { user, .. } if !self.may_join(user)? => Ok(LineChoice::Nothing),
-            // Without a place, members of an open group join at its end, and the first ones read from its beginning.
-            PartLine::JoinsLater { after, .. }
-                if self.level < level::LATE_MEMBERS && (self.imported.is_open || after.is_none()) =>
-            {
-                Ok(LineChoice::Nothing)
-            }
-            PartLine::JoinsLater { user, after, reads_from_ms } => {
-                unless_known(ids::of_late_member(*after, user, *reads_from_ms), LineChoice::JoinsLater)
-            }
+            // That depends on the choices of the lines before it.
+            PartLine::JoinsLater { .. } => Ok(LineChoice::Nothing),
             PartLine::Membership(membership) if !self.present.contains(&membership.user) => Ok(LineChoice::Erased),
             PartLine::Membership(membership) => {
                 let choice = LineChoice::Membership { is_member: membership.banned_until_ms == 0 };
@@ -248,13 +242,7 @@ impl<'a> PartReader<'a> {
         }
     }
 
-    /// An import adds a member only once.
-    fn may_join(&self, user: &UserId) -> Result<bool, HistoryError> {
-        let ConversationId::Group(group) = &self.key.conversation else { return Ok(false) };
-        Ok(self.present.contains(user) && self.known(ids::of_member(*group, user))?.is_none())
-    }
-
-    fn known(&self, id: ClientMsgId) -> Result<Option<ImportedId>, HistoryError> {
+    pub(super) fn known(&self, id: ClientMsgId) -> Result<Option<ImportedId>, HistoryError> {
         if self.head.0 == 0 {
             return Ok(None);
         }
