@@ -242,7 +242,7 @@ async fn warn_by_mail(stage: &TestStage, users: Vec<String>) -> Result<()> {
         id: Uuid::now_v7(),
         category: Category::DataSecurity,
         level: Level::III,
-        reason: "somebody called".to_owned(),
+        reason: "a customer has reported a leak".to_owned(),
         app: Some("main".to_owned()),
         subjects: 1,
         users: Vec::new(),
@@ -274,17 +274,18 @@ async fn each_kind_of_mail_outlasts_each_fault_but_a_final_refusal() -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn waiting_mail_that_is_still_wanted_is_sent_after_a_kill() -> Result<()> {
+async fn waiting_mail_that_is_still_wanted_is_sent_after_a_stop_and_a_kill() -> Result<()> {
     let mail = SlowMailServer::start(Duration::ZERO).await?;
     let mut stage = TestStage::configured(1, 1, &mail.settings()).await?;
     let backend = HttpBackend::of(&stage, 1).await?;
     let log = stage.cluster.log(1);
-    let is_given_up = |words: &str| -> Result<bool> {
-        Ok(std::fs::read_to_string(&log)?.lines().any(|line| line.contains("mail_given_up") && line.contains(words)))
+    let is_logged = |event: &str, words: &str| -> Result<bool> {
+        Ok(std::fs::read_to_string(&log)?.lines().any(|line| line.contains(event) && line.contains(words)))
     };
+    let is_given_up = |words: &str| is_logged("mail_given_up", words);
     let invite =
         async |user: &str| backend.done("POST", "/v1/invitations", Some(json!({"mail_address": address(user)}))).await;
-    let users = ["moved", "reset", "warned"].map(|user| json!({"user": user, "mail_address": address(user)}));
+    let users = ["erased", "moved", "reset", "warned"].map(|user| json!({"user": user, "mail_address": address(user)}));
     backend.done("POST", "/v1/users/import", Some(json!({"users": users}))).await?;
 
     mail.plan(&[(SmtpStep::Recipient, SmtpFault::Temporary); 1_000]);
@@ -295,15 +296,24 @@ async fn waiting_mail_that_is_still_wanted_is_sent_after_a_kill() -> Result<()> 
     backend.done("POST", "/v1/users/moved/password/reset", Some(json!({"mail": true}))).await?;
     backend.done("PUT", "/v1/users/moved/mail-address", Some(json!({"address": address("new")}))).await?;
     let have_ended = async || {
-        // The notice of an incident has its file from the second attempt on.
-        let attempts = mail.faults().iter().filter(|(.., to)| *to == address("warned")).count();
-        Ok(attempts > 1 && is_given_up("the invitation has ended")? && is_given_up("has another address")?)
+        let is_tried = |user| mail.faults().iter().any(|(.., to)| *to == address(user));
+        Ok(is_tried("warned")
+            && is_tried("erased")
+            && is_given_up("the invitation has ended")?
+            && is_given_up("has another address")?)
     };
+    let warned = ["erased", "warned"].map(str::to_owned).into();
     tokio::select! {
-        ended = Box::pin(warn_by_mail(&stage, vec!["warned".to_owned()])) => bail!("the step did not wait: {ended:?}"),
+        ended = Box::pin(warn_by_mail(&stage, warned)) => bail!("the step did not wait: {ended:?}"),
         ended = until("only the wanted mails wait", have_ended) => ended?,
     }
     stage.cluster.kill(1)?;
+    stage.cluster.start(1)?;
+    stage.cluster.wait_ready(1, DEADLINE).await?;
+    staff(&stage, "app set main --cooling-off 0").await?;
+    staff(&stage, "user erase erased --yes").await?;
+    until("the erasure ends its notice", async || is_logged("notice_given_up", "the recipient was erased")).await?;
+    ensure!(stage.cluster.stop(1, DEADLINE).await?, "the node does not stop while mail waits");
 
     mail.plan(&[]);
     stage.cluster.start(1)?;
@@ -312,6 +322,19 @@ async fn waiting_mail_that_is_still_wanted_is_sent_after_a_kill() -> Result<()> 
     until("no notice waits", async || Ok(std::fs::read_dir(&files)?.next().is_none())).await?;
     let arrived: BTreeSet<String> = mail.addressed_texts().into_iter().map(|(to, _)| to).collect();
     ensure!(["invited", "reset", "warned"].iter().all(|user| arrived.contains(&address(user))), "{arrived:?}");
+    ensure!(["erased", "revoked"].iter().all(|user| !arrived.contains(&address(user))), "{arrived:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reset_is_reported_as_done_while_the_mail_server_is_silent() -> Result<()> {
+    let mail = SlowMailServer::start(Duration::ZERO).await?;
+    let stage = TestStage::configured(1, 1, &mail.settings()).await?;
+    let users = json!({"users": [{"user": "ann", "mail_address": address("ann")}]});
+    HttpBackend::of(&stage, 1).await?.done("POST", "/v1/users/import", Some(users)).await?;
+    mail.plan(&[(SmtpStep::Greeting, SmtpFault::Silence); 10]);
+    let report = staff(&stage, "user reset ann --mail").await?;
+    ensure!(report.to_string().contains("the mail server"), "{report}");
     Ok(())
 }
 

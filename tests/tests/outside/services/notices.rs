@@ -96,7 +96,7 @@ async fn declare(admin: &AdminClient, drill: bool) -> Result<u64> {
         id: Uuid::now_v7(),
         category: Category::DataSecurity,
         level: Level::III,
-        reason: "somebody called".to_owned(),
+        reason: "a customer has reported a leak".to_owned(),
         app: Some("main".to_owned()),
         subjects: 1,
         users: vec!["alice".to_owned()],

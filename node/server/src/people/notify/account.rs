@@ -11,8 +11,9 @@ use node_base::clock::{display_utc, unix_ms};
 use security::incident::Draft;
 use uuid::Uuid;
 
-use super::mail_queue::{Addressee, MailState, QueuedMail, WaitingNotice};
+use super::mail_queue::{Addressee, MailState, QueuedMail};
 use super::tell::Reader;
+use super::waiting::WaitingNotice;
 use super::{Notifier, NotifierInner, SendError};
 
 /// The pauses between attempts to send a message in the app, in seconds. Mail has its queue.

@@ -1,7 +1,5 @@
-//! Keeps each mail until the mail server accepts it, refuses it for good, or it is of no use any more. Like the other
-//! notices that wait, it has a file meanwhile, from which the next start of the node resumes it.
+//! Keeps each mail until the mail server accepts it, refuses it for good, or it is of no use any more.
 
-use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,21 +9,19 @@ use cluster::ShardView;
 use lettre::Address;
 use node_auth::Identity;
 use node_base::clock::unix_ms;
-use node_base::config::NotifySection;
 use node_base::fresh_read::read_fresh;
 use security::incident::Draft;
 use security::response::ActionError;
 use serde::{Deserialize, Serialize};
 use storage::Texts;
-use tokio::sync::oneshot;
-use tokio::task::spawn_blocking;
+use tokio::sync::{SemaphorePermit, oneshot};
 use tokio::time::{sleep, timeout};
 
-use super::audience::addresses;
 use super::mail::{LONGEST_TURN, OutgoingMail, in_turn};
 use super::once::NoticeMark;
-use super::tell::{NoticeRoute, QueuedNotice, Reader};
-use super::{Notifier, NotifierInner, SendError, SendOutcome};
+use super::tell::Reader;
+use super::waiting::WaitingNotice;
+use super::{NotifierInner, SendError, SendOutcome};
 
 pub(super) const WAITING_MAILS: usize = 10_000;
 /// The time for which a mail is kept at most.
@@ -37,64 +33,13 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// A mail whose last answer is missing may have arrived. Its copies have one id, but not every mailbox drops them.
 const UNANSWERED_ATTEMPTS: usize = 3;
 
-/// The content of a notice's file.
-#[derive(Serialize, Deserialize)]
-pub(super) enum WaitingNotice {
-    Mail(QueuedMail),
-    /// A message in the app about the user's account.
-    InApp {
-        identity: Identity,
-        draft: Draft,
-        key: [u8; 16],
-    },
-    Incident(QueuedNotice),
-}
-
-impl WaitingNotice {
-    fn key(&self) -> &[u8; 16] {
-        match self {
-            Self::Mail(queued) => &queued.mark.key,
-            Self::InApp { key, .. } => key,
-            Self::Incident(queued) => &queued.mark.key,
-        }
-    }
-
-    /// The user whose erasure ends it.
-    fn owner(&self) -> Option<&Identity> {
-        match self {
-            Self::Mail(queued) => match &queued.addressee {
-                Addressee::User(identity) | Addressee::Mailbox(identity) => Some(identity),
-                Addressee::Anybody | Addressee::Staff | Addressee::Invited(..) => None,
-            },
-            Self::InApp { identity, .. } => Some(identity),
-            Self::Incident(queued) => queued.route.user(),
-        }
-    }
-
-    /// The operator may have restarted the node in order to remove this recipient from its configuration.
-    fn still_addressed(self, config: &NotifySection) -> anyhow::Result<Self> {
-        let is_staff = |address: &Address| config.recipients().flat_map(addresses).any(|known| known == *address);
-        let is_addressed = match &self {
-            Self::Mail(queued) => !matches!(queued.addressee, Addressee::Staff) || is_staff(&queued.mail.to),
-            Self::InApp { .. } => true,
-            Self::Incident(queued) => match &queued.route {
-                NoticeRoute::Mail { address, user } => user.is_some() || is_staff(address),
-                NoticeRoute::Webhook { url, .. } => config.webhooks().any(|known| known == url),
-                NoticeRoute::App(_) => true,
-            },
-        };
-        anyhow::ensure!(is_addressed, "its recipient is no longer configured");
-        Ok(self)
-    }
-}
-
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct QueuedMail {
     pub(super) mail: OutgoingMail,
     /// It is of no use after this time, for example because its link has expired.
     until_ms: u64,
-    addressee: Addressee,
-    mark: NoticeMark,
+    pub(super) addressee: Addressee,
+    pub(super) mark: NoticeMark,
 }
 
 impl QueuedMail {
@@ -142,53 +87,7 @@ impl MailState {
 
 type FirstAttempt = oneshot::Sender<Result<MailState, SendError>>;
 
-impl Notifier {
-    /// Resumes the notices that were waiting when the node last ended. The vault must have caught up with all erasures.
-    pub(crate) async fn resume_notices(self) {
-        for path in self.0.files.left_over.clone() {
-            let files = self.0.files.clone();
-            let file = path.clone();
-            let Ok(read) = spawn_blocking(move || files.read::<WaitingNotice>(&file)).await else { return };
-            let notice = match read.and_then(|notice| notice.still_addressed(&self.0.config)) {
-                Ok(notice) => notice,
-                // The repeated step of an incident has sent it meanwhile.
-                Err(error) if error.downcast_ref().map(std::io::Error::kind) == Some(ErrorKind::NotFound) => continue,
-                Err(error) => {
-                    tracing::warn!(event = "notice_given_up", why = %error, "cannot resume a notice that was waiting");
-                    // The next start may be able to read it.
-                    if !error.is::<std::io::Error>() {
-                        let _ = tokio::fs::remove_file(path).await;
-                    }
-                    continue;
-                }
-            };
-            let inner = self.0.clone();
-            tokio::spawn(async move {
-                // Each of these logs its failure.
-                let _ = match notice {
-                    WaitingNotice::Mail(queued) => inner.deliver_mail(&queued, &mut None).await,
-                    WaitingNotice::InApp { identity, draft, key } => inner.deliver_in_app(&identity, &draft, key).await,
-                    WaitingNotice::Incident(queued) => inner.deliver_notice(&queued, None).await.map(drop),
-                };
-            });
-        }
-    }
-}
-
 impl NotifierInner {
-    /// Keeps the notice in a file until its `attempts` end. A node that stops drops this future, so the file stays.
-    pub(super) async fn keep_during<T>(&self, notice: WaitingNotice, attempts: impl Future<Output = T>) -> T {
-        let files = self.files.clone();
-        let path = files.path(notice.key());
-        let new_path = path.clone();
-        if let Ok(Err(error)) = spawn_blocking(move || files.write(&new_path, notice.owner(), &notice)).await {
-            tracing::warn!(%error, "cannot save a notice that waits: a stop of the node would lose it");
-        }
-        let result = attempts.await;
-        let _ = tokio::fs::remove_file(path).await;
-        result
-    }
-
     /// Adds a mail to the queue, and waits for its first attempt. After an error it is not in the queue.
     pub(super) async fn send_mail(self: &Arc<Self>, queued: QueuedMail) -> Result<MailState, SendError> {
         let (first, attempted) = oneshot::channel();
@@ -217,8 +116,17 @@ impl NotifierInner {
         let subject = queued.mail.draft.subject.as_str();
         let invitation = if let Addressee::Invited(_, id) = &queued.addressee { Some(id.as_str()) } else { None };
         tracing::info!(event = "mail_queued", mail, subject, invitation, "a mail is to be sent");
-        let attempts = Box::pin(self.repeat_mail(queued, first));
-        let result = self.keep_during(WaitingNotice::Mail(queued.clone()), attempts).await;
+        let result = match self.mail_place() {
+            Ok(_place) => {
+                let attempts = Box::pin(self.repeat_mail(queued, first));
+                self.keep_during(WaitingNotice::Mail(queued.clone()), attempts).await
+            }
+            Err(full) => {
+                // A resumed mail has a file already.
+                let _ = tokio::fs::remove_file(self.files.path(&queued.mark.key)).await;
+                Err(full)
+            }
+        };
         match &result {
             Ok(()) => tracing::info!(event = "mail_sent", mail, "the mail server has accepted a mail"),
             Err(SendError { reason: why, .. }) => tracing::warn!(
@@ -233,13 +141,17 @@ impl NotifierInner {
         result
     }
 
+    /// A mail holds this while it is in the queue.
+    pub(super) fn mail_place(&self) -> Result<SemaphorePermit<'_>, SendError> {
+        self.mail_places.try_acquire().map_err(|_| SendError::retryable("too many mails wait"))
+    }
+
     /// Makes the attempts. If the first one fails and another will follow, `first` receives the reason.
     pub(super) async fn repeat_mail(
         &self,
         queued: &QueuedMail,
         first: &mut Option<FirstAttempt>,
     ) -> Result<(), SendError> {
-        let _place = self.mail_places.try_acquire().map_err(|_| SendError::retryable("too many mails wait"))?;
         let mut pause = FIRST_PAUSE;
         let mut unanswered = 0;
         loop {
@@ -319,18 +231,5 @@ mod tests {
         let to: Address = "ann@example.org".parse().unwrap();
         assert!(check_mailbox(Err(ActionError("the shard has no leader".to_owned())), &to).unwrap_err().retry);
         assert!(!check_mailbox(Ok(None), &to).unwrap_err().retry);
-    }
-
-    #[test]
-    fn a_mail_to_staff_is_not_resumed_after_its_address_has_left_the_configuration() {
-        let mail = |addressee: Addressee| {
-            let draft = Draft { subject: String::new(), body: String::new(), version: Default::default() };
-            WaitingNotice::Mail(QueuedMail::new("ann@example.org".parse().unwrap(), draft, addressee))
-        };
-        let mut config = node_base::config::NodeConfig::default().notify;
-        assert!(mail(Addressee::Staff).still_addressed(&config).is_err());
-        assert!(mail(Addressee::Anybody).still_addressed(&config).is_ok());
-        config.page.mail.push("ann@example.org".to_owned());
-        assert!(mail(Addressee::Staff).still_addressed(&config).is_ok());
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! - [`Notifier`]: carries them out. `audience`: chooses the recipients. Drills only reach the recipients of drills.
 //! - `mail`, `webhook`, `app`: the three channels. `once`: each notice is sent once, whichever node coordinates.
-//! - `mail_queue`: repeats mails. `files`: the notices that wait, on the disk.
+//! - `mail_queue`: repeats mails. `waiting`: keeps notices over a restart, in `files`.
 //! - `plain`: notices about other subjects than incidents. `requests`: reminders of users' requests about their data.
 //! - [`service`]: the requests of operators. `gather`: evidence of an incident. `victims`: whom it has hit.
 //! - `account`: notices about the ways into an account. `unsubscribe`: lets users end mails about missed messages.
@@ -31,6 +31,7 @@ pub mod service;
 mod tell;
 mod unsubscribe;
 mod victims;
+mod waiting;
 mod webhook;
 
 use std::collections::HashSet;

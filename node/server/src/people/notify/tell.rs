@@ -26,8 +26,8 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::audience::{NoticeAudience, NoticeChannels, addresses, audience};
 use super::content::NoticeContent;
 use super::mail::OutgoingMail;
-use super::mail_queue::WaitingNotice;
 use super::once::NoticeMark;
+use super::waiting::WaitingNotice;
 use super::{NotifierInner, SendError, SendOutcome};
 use crate::people::address;
 

@@ -1,0 +1,132 @@
+//! Keeps a notice of any kind in its file while it waits, and resumes it at the next start of the node.
+
+use std::io::ErrorKind;
+
+use lettre::Address;
+use node_auth::Identity;
+use node_base::config::NotifySection;
+use security::incident::Draft;
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
+
+use super::audience::addresses;
+use super::mail_queue::{Addressee, QueuedMail};
+use super::tell::{NoticeRoute, QueuedNotice};
+use super::{Notifier, NotifierInner};
+
+/// The content of a notice's file.
+#[derive(Serialize, Deserialize)]
+pub(super) enum WaitingNotice {
+    Mail(QueuedMail),
+    /// A message in the app about the user's account.
+    InApp {
+        identity: Identity,
+        draft: Draft,
+        key: [u8; 16],
+    },
+    Incident(QueuedNotice),
+}
+
+impl WaitingNotice {
+    fn key(&self) -> &[u8; 16] {
+        match self {
+            Self::Mail(queued) => &queued.mark.key,
+            Self::InApp { key, .. } => key,
+            Self::Incident(queued) => &queued.mark.key,
+        }
+    }
+
+    /// The user whose erasure ends it.
+    fn owner(&self) -> Option<&Identity> {
+        match self {
+            Self::Mail(queued) => match &queued.addressee {
+                Addressee::User(identity) | Addressee::Mailbox(identity) => Some(identity),
+                Addressee::Anybody | Addressee::Staff | Addressee::Invited(..) => None,
+            },
+            Self::InApp { identity, .. } => Some(identity),
+            Self::Incident(queued) => queued.route.user(),
+        }
+    }
+
+    /// The operator may have restarted the node in order to remove this recipient from its configuration.
+    fn still_addressed(self, config: &NotifySection) -> anyhow::Result<Self> {
+        let is_staff = |address: &Address| config.recipients().flat_map(addresses).any(|known| known == *address);
+        let is_addressed = match &self {
+            Self::Mail(queued) => !matches!(queued.addressee, Addressee::Staff) || is_staff(&queued.mail.to),
+            Self::InApp { .. } => true,
+            Self::Incident(queued) => match &queued.route {
+                NoticeRoute::Mail { address, user } => user.is_some() || is_staff(address),
+                NoticeRoute::Webhook { url, .. } => config.webhooks().any(|known| known == url),
+                NoticeRoute::App(_) => true,
+            },
+        };
+        anyhow::ensure!(is_addressed, "its recipient is no longer configured");
+        Ok(self)
+    }
+}
+
+impl Notifier {
+    /// Resumes the notices that were waiting when the node last ended. The vault must have caught up with all erasures.
+    pub(crate) async fn resume_notices(self) {
+        for path in self.0.files.left_over.clone() {
+            let files = self.0.files.clone();
+            let file = path.clone();
+            let Ok(read) = spawn_blocking(move || files.read::<WaitingNotice>(&file)).await else { return };
+            let notice = match read.and_then(|notice| notice.still_addressed(&self.0.config)) {
+                Ok(notice) => notice,
+                // The repeated step of an incident has sent it meanwhile.
+                Err(error) if error.downcast_ref().map(std::io::Error::kind) == Some(ErrorKind::NotFound) => continue,
+                Err(error) => {
+                    tracing::warn!(event = "notice_given_up", why = %error, "cannot resume a notice that was waiting");
+                    // The next start may be able to read it.
+                    if !error.is::<std::io::Error>() {
+                        let _ = tokio::fs::remove_file(path).await;
+                    }
+                    continue;
+                }
+            };
+            let inner = self.0.clone();
+            tokio::spawn(async move {
+                // Each of these logs its failure.
+                let _ = match notice {
+                    WaitingNotice::Mail(queued) => inner.deliver_mail(&queued, &mut None).await,
+                    WaitingNotice::InApp { identity, draft, key } => inner.deliver_in_app(&identity, &draft, key).await,
+                    WaitingNotice::Incident(queued) => inner.deliver_notice(&queued, None).await.map(drop),
+                };
+            });
+        }
+    }
+}
+
+impl NotifierInner {
+    /// Keeps the notice in a file until its `attempts` end. A node that stops drops this future, so the file stays.
+    pub(super) async fn keep_during<T>(&self, notice: WaitingNotice, attempts: impl Future<Output = T>) -> T {
+        let files = self.files.clone();
+        let path = files.path(notice.key());
+        let new_path = path.clone();
+        if let Ok(Err(error)) = spawn_blocking(move || files.write(&new_path, notice.owner(), &notice)).await {
+            tracing::warn!(%error, "cannot save a notice that waits: a stop of the node would lose it");
+        }
+        let result = attempts.await;
+        let _ = tokio::fs::remove_file(path).await;
+        result
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mail_to_staff_is_not_resumed_after_its_address_has_left_the_configuration() {
+        let mail = |addressee: Addressee| {
+            let draft = Draft { subject: String::new(), body: String::new(), version: Default::default() };
+            WaitingNotice::Mail(QueuedMail::new("ann@example.org".parse().unwrap(), draft, addressee))
+        };
+        let mut config = node_base::config::NodeConfig::default().notify;
+        assert!(mail(Addressee::Staff).still_addressed(&config).is_err());
+        assert!(mail(Addressee::Anybody).still_addressed(&config).is_ok());
+        config.page.mail.push("ann@example.org".to_owned());
+        assert!(mail(Addressee::Staff).still_addressed(&config).is_ok());
+    }
+}
