@@ -13,11 +13,11 @@ use std::time::Duration;
 use chat::limits;
 use cluster::jobs::{Job, Jobs, QuietShards};
 use node_base::clock::unix_ms;
-use node_control::claims::{ClaimProbe, ClaimVerdict, shipped};
+use node_control::claims::{ClaimVerdict, shipped};
 use parking_lot::Mutex;
 
 pub use probe::ProbeParts;
-use probe::{Evidence, evidence_of};
+use probe::{CheckReader, Evidence};
 
 /// Checks the promises on one node.
 #[derive(Clone)]
@@ -34,26 +34,22 @@ impl ClaimsService {
 
     /// Checks all promises now. Broken ones are recorded.
     pub async fn verify(&self) -> Vec<ClaimVerdict> {
-        let mut verdicts = self.verify_changed(&mut BTreeMap::new()).await;
-        for (claim, verdict) in shipped().iter().zip(&mut verdicts) {
-            if claim.probe == ClaimProbe::Requests && verdict.holds.is_none() {
-                let past = evidence_of(self.probes.past_requests());
-                verdict.holds = past.holds;
-                verdict.evidence = past.words;
-            }
-        }
-        verdicts
+        self.verify_changed(&mut BTreeMap::new(), CheckReader::Person).await
     }
 
     /// `quiet` has, for each promise, the shards in which it has held. They are skipped until they change.
-    async fn verify_changed(&self, quiet: &mut BTreeMap<String, QuietShards>) -> Vec<ClaimVerdict> {
+    async fn verify_changed(
+        &self,
+        quiet: &mut BTreeMap<String, QuietShards>,
+        reader: CheckReader,
+    ) -> Vec<ClaimVerdict> {
         let test_login = self.probes.record_test_login().await;
         let newest = self.probes.newest_records().await;
         let mut verdicts = Vec::new();
         for claim in shipped() {
             let quiet = quiet.entry(claim.id.clone()).or_default();
             let Evidence { holds, words: evidence } =
-                self.probes.run(claim.probe, &test_login, newest.as_ref(), quiet).await;
+                self.probes.run(claim.probe, &test_login, newest.as_ref(), quiet, reader).await;
             let id = claim.id.clone();
             let promise = claim.promise.clone();
             verdicts.push(ClaimVerdict { claim: id, promise, holds, evidence, at_ms: unix_ms() });
@@ -92,7 +88,7 @@ impl ClaimsService {
         let mut quiet = BTreeMap::new();
         loop {
             let _round = timer.next().await;
-            self.verify_changed(&mut quiet).await;
+            self.verify_changed(&mut quiet, CheckReader::Monitor).await;
         }
     }
 }

@@ -16,7 +16,7 @@ use security::Visitor;
 use storage::{StorageError, TextKind};
 use uuid::Uuid;
 
-use super::probe::{Evidence, ProbeParts, evidence, nothing_yet};
+use super::probe::{CheckReader, Evidence, ProbeParts, evidence, nothing_yet};
 
 /// Number of records of each kind that are checked.
 const SAMPLE: usize = 200;
@@ -40,8 +40,8 @@ impl ProbeParts {
         meta.map_or_else(|| Ok(Vec::new()), |meta| query::apps(&meta, limits::APPS))
     }
 
-    /// No request of a user about personal data is overdue. While none is open, [`Self::past_requests`] decides.
-    pub(super) fn requests(&self, quiet: &mut QuietShards) -> ProbeResult {
+    /// No request of a user about personal data is overdue.
+    pub(super) fn requests(&self, quiet: &mut QuietShards, reader: CheckReader) -> ProbeResult {
         let now_ms = unix_ms();
         let mut open = 0;
         let apps = self.apps()?;
@@ -66,12 +66,15 @@ impl ProbeParts {
             }
             quiet.insert(shard, applied, next_ms);
         }
+        if open == 0 && reader == CheckReader::Person {
+            return self.past_requests();
+        }
         Ok(Evidence { holds: (open > 0).then_some(true), words: format!("{open} requests are open, none is overdue") })
     }
 
     /// Finds out whether there ever was a request. This takes a scan and cannot show a broken promise, so the check of
     /// each minute leaves it out.
-    pub(super) fn past_requests(&self) -> ProbeResult {
+    fn past_requests(&self) -> ProbeResult {
         let apps = self.apps()?;
         for ChangedShard { view, .. } in self.led_shards(&QuietShards::default()) {
             for (app, _) in &apps {

@@ -29,6 +29,14 @@ use self::newest_records::NewestRecords;
 use super::sockets;
 use crate::people::privacy::records::{RecordCursor, RecordsService};
 
+/// Who gets the result of a check.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum CheckReader {
+    Person,
+    /// The check of each minute, which only looks for broken promises.
+    Monitor,
+}
+
 /// The result of a check, with an explanation.
 pub(super) struct Evidence {
     /// `None` if there is nothing to see yet.
@@ -46,7 +54,7 @@ pub(super) fn nothing_yet(words: impl Into<String>) -> Evidence {
 }
 
 /// A promise that cannot be checked counts as broken.
-pub(super) fn evidence_of(looked: Result<Evidence, StorageError>) -> Evidence {
+fn evidence_of(looked: Result<Evidence, StorageError>) -> Evidence {
     looked.unwrap_or_else(|error| evidence(false, format!("cannot be checked: {error}")))
 }
 
@@ -133,6 +141,7 @@ impl ProbeParts {
         test_login: &TestLogin,
         newest: Option<&NewestRecords>,
         quiet: &mut QuietShards,
+        reader: CheckReader,
     ) -> Evidence {
         let in_newest = |check: fn(&NewestRecords) -> Evidence| {
             newest.map_or_else(|| evidence(false, "the newest records cannot be read"), check)
@@ -150,7 +159,7 @@ impl ProbeParts {
             ClaimProbe::Dictionary => in_newest(NewestRecords::dictionary),
             ClaimProbe::Consent => in_newest(NewestRecords::consent),
             ClaimProbe::Retention => self.retention(),
-            ClaimProbe::Requests => evidence_of(self.requests(quiet)),
+            ClaimProbe::Requests => evidence_of(self.requests(quiet, reader)),
             ClaimProbe::DataMap => data_map(),
             ClaimProbe::Playbooks => playbooks(),
             ClaimProbe::Isolated => self.isolated(),
