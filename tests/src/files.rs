@@ -56,6 +56,8 @@ impl FileClient {
     pub async fn ask(&self, method: &str, path: &str, lines: &[(&str, &str)], body: &[u8]) -> Result<FileAnswer> {
         let mut stream = self.begin(method, path, lines, body.len()).await?;
         stream.write_all(body).await?;
+        // If the socket was full, TLS still holds the end of the body. A node that refuses it need not read that.
+        let _ = stream.flush().await;
         answer(&mut stream, method == "HEAD").await
     }
 

@@ -207,7 +207,9 @@ async fn place_file(hosts: &Hosts, phone: &mut Raw, bytes: usize, is_far: bool) 
 async fn upload_all(hosts: &Hosts, urls: &[String], contents: &[Vec<u8>]) -> Result<()> {
     let files = client(&hosts.stage, 1)?;
     let answers = try_join_all(urls.iter().zip(contents).map(|(url, content)| files.patch(url, 0, content))).await?;
-    ensure!(answers.iter().all(|answer| answer.status == 204), "{answers:?}");
+    for (answer, content) in answers.iter().zip(contents) {
+        ensure!(answer.status == 204 && answer.offset()? == content.len() as u64, "{answer:?}");
+    }
     Ok(())
 }
 
