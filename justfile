@@ -1,8 +1,9 @@
 # `just verify` never writes, `just fix` does. Plain cargo commands, for those without just.
 
-# Formatting, lints, links in comments, and the core of the tests.
+# Formatting, lints, links in comments, the core of the tests, and the long tests.
 verify: lint
     tests/run
+    tests/run long
 
 # The same without the tests. It generates no code, and leaves the build of the program and the tests as it is.
 lint:
@@ -25,7 +26,7 @@ fix:
 generate:
     tests/generate
 
-# The core of the tests, or those of it whose name contains FILTER.
+# The core of the tests, or all core and long tests whose name contains FILTER.
 test FILTER="":
     tests/run core {{FILTER}}
 
