@@ -99,13 +99,17 @@ impl PartReader<'_> {
         // Times go back only where a run of imported events begins or ends, until there are too many runs.
         let runs = &self.imported.runs;
         let unordered_until = runs.get(limits::IMPORT_RUNS - 1).map(|run| run.last);
+        // A failure does not end the search, so that missing data is requested at once.
+        let mut result = Ok(false);
         for last in runs.iter().flat_map(|run| [run.first - 1, run.last]).chain([self.head.0]) {
-            if self.has_older(seq..=last, Some(last) != unordered_until, reads_from_ms)? {
-                return Ok(true);
+            match self.has_older(seq..=last, Some(last) != unordered_until, reads_from_ms) {
+                Ok(true) => return Ok(true),
+                Ok(false) => {}
+                Err(error) => result = Err(error),
             }
             seq = seq.max(last + 1);
         }
-        Ok(false)
+        result
     }
 
     /// Of events in order it reads only the first ones: their times go back by no more than clocks may differ.
