@@ -170,6 +170,11 @@ async fn try_alone(site: &mut Site, file: &Path, fault: Fault) -> Result<()> {
     let mut lost = BTreeSet::new();
     if scrub.code == Some(0) {
         ensure!(unreadable.is_empty(), "the scrub has not found that {unreadable:?} are lost");
+    } else if let Ok(log_file) = file.strip_prefix(data_dir(site, 1)?.join("audit")) {
+        // A start checks only the end of an audit log. The operator repairs earlier damage by hand.
+        let doctor = on_node(site, 1, &["doctor"]).await?.out;
+        ensure!([&scrub.out, &doctor].iter().all(|said| said.contains(&text(log_file))), "{scrub:?} {doctor}");
+        ensure!(unreadable.is_empty() && scrub.err.contains("verify-audit-logs.md"), "{scrub:?}");
     } else {
         let status = on_node(site, 1, &["cluster", "status"]).await?.out;
         let doctor = on_node(site, 1, &["doctor"]).await?.out;
@@ -222,7 +227,11 @@ async fn try_among_three(site: &mut Site, file: &Path, fault: Fault) -> Result<(
     }
     site.stage.cluster.wait_all_ready(DEADLINE).await?;
     let scrub = on_node(site, 1, &["cluster", "scrub"]).await?;
-    ensure!(scrub.code == Some(0), "{scrub:?}");
+    // The last checkpoint before a stop is copied only after the next start, and the middle of its file may be in it.
+    let has_checkpoints = file.extension().is_some_and(|end| end == "notes" || end == "cosigned");
+    let own_log = file.strip_prefix(data_dir(site, 1)?.join("audit"));
+    let is_named = has_checkpoints && own_log.is_ok_and(|path| scrub.out.contains(&text(path)));
+    ensure!(scrub.code == Some(0) || is_named, "{scrub:?}");
     ensure!(site.unreadable(&site.stage, 1).await?.is_empty());
     site.write(3_000).await?;
     ensure!(backs_up(site, &BTreeSet::new(), &[]).await? || file.starts_with(data_dir(site, 1)?.join("audit")));
