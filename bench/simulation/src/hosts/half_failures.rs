@@ -112,7 +112,7 @@ pub fn half_fail(seed: u64, fault: Fault, role: Role, another_lags: bool) -> Vec
             }
         }
         let mut copy = begin(scene, fault, place);
-        let watched = watch(scene, fault, place).await;
+        let watched = watch(scene, fault, place, another_lags.then_some(lagging)).await;
         let told = copy.as_mut().map(|copy| copy.poll_started().map(|address| address.cloned()));
         copy.iter_mut().for_each(|copy| copy.kill(false));
         scene.nodes.process(place).set_frozen(false);
@@ -161,13 +161,16 @@ fn begin(scene: &mut Scene, fault: Fault, place: usize) -> Option<SimulatedNode<
 }
 
 /// Checks while the fault lasts that no user waits long, that no other node drains, and that the status shows the fault.
-async fn watch(scene: &mut Scene, fault: Fault, place: usize) -> Result<(), String> {
+async fn watch(scene: &mut Scene, fault: Fault, place: usize, lagging: Option<usize>) -> Result<(), String> {
     let begun = Instant::now();
     let mut is_shown = false;
     while begun.elapsed() < LASTS {
         scene.nodes.run_for(STEP).await;
         is_shown = is_shown || others(place).into_iter().any(|asked| fault.is_shown(scene, asked, place));
-        let may_drain = |other: usize| other == place && fault != Fault::Cloned;
+        // If its leader is behind the slow links, the lagging node may really take too long to catch up.
+        let late = lagging
+            .filter(|lagging| fault == Fault::SlowLinks && scene.cause(*lagging, *lagging) == Some(UnfitCause::Behind));
+        let may_drain = |other: usize| other == place && fault != Fault::Cloned || Some(other) == late;
         let drains = |other: &usize| scene.nodes.cluster(*other).is_some_and(|cluster| cluster.drains());
         if let Some(other) = (0..NODES.len()).filter(|other| !may_drain(*other)).find(drains) {
             return Err(format!("node {} drains after {:?}", NODES[other], begun.elapsed()));
