@@ -155,6 +155,7 @@ journey("back on Monday to 300 unread messages", "on a phone", async (she) => {
     await she.type("ware");
     await she.key("Enter");
   }
+  await she.see(".message", "First thing on Saturday");
   await until(async () => (await unread()) < 300, "the first screen is read");
   await she.assertOnScreen(".note.new");
   await she.assertOnScreen(".message", "First thing on Saturday");
@@ -312,8 +313,9 @@ test("two people chat, send files, and run a group", async (t) => {
   await bob.page.locator(".message", { hasText: "Hello Bob" }).waitFor();
   await alice.page.getByRole("img", { name: "read" }).waitFor();
 
-  await bob.page.keyboard.type("Good morning");
-  await alice.page.locator("#typing", { hasText: "Bob Okafor is typing" }).waitFor();
+  // The line is shown for only some seconds, so the wait begins before the first key.
+  const isTyping = alice.page.locator("#typing", { hasText: "Bob Okafor is typing" }).waitFor();
+  await Promise.all([isTyping, bob.page.keyboard.type("Good morning")]);
   await bob.page.keyboard.press("Enter");
   await alice.page.locator(".message", { hasText: "Good morning" }).waitFor();
 
