@@ -392,7 +392,10 @@ export class List {
     const { key, value } = change.attribute;
     const { [key]: _, ...rest } = attributes ?? {};
     const all = typeof value === "string" ? { ...rest, [key]: value } : rest;
-    return { attributes: Object.keys(all).length ? all : undefined, ...(key === "avatar" && { avatar: value }) };
+    return {
+      attributes: Object.keys(all).length ? all : undefined,
+      ...(key === "avatar" && { avatar: value ?? undefined }),
+    };
   }
 
   /** @param {Entry} conversation @param {number} seq */

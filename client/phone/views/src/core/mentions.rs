@@ -50,7 +50,7 @@ impl Views {
         for slot in self.with_threads(conversation) {
             self.update(slot).retain_messages(|message| {
                 // A copy with another text is that of another edit, which has its own answer.
-                if message.seq == current.seq && message.body == current.body {
+                if message.seq == current.seq && message.body.is_some() && message.body == current.body {
                     message.mentions.clone_from(&current.mentions);
                 }
                 true

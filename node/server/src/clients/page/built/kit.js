@@ -1,5 +1,5 @@
-import "./page/kit-LPQEVW5Y.js";
-import "./page/chunk-DH6D7MEP.js";
-import "./page/chunk-MGKSB3IQ.js";
+import "./page/kit-243S6F3U.js";
+import "./page/chunk-C7TEIOJM.js";
+import "./page/chunk-SA4DWSD3.js";
 import "./page/chunk-RTROQ4VB.js";
 import "./page/chunk-WOT6VMZA.js";
