@@ -45,17 +45,18 @@ pub fn without_overridden(text: &str) -> String {
         let name = name(section);
         own.extend(section.iter().filter(|line| !is_marked(line)).map(|line| (name.clone(), key(line))));
     }
-    let is_overridden = |section: &[&str], line: &str| is_marked(line) && own.contains(&(name(section), key(line)));
+    let is_overridden = |name: &str, line: &str| is_marked(line) && own.contains(&(name.to_owned(), key(line)));
     // A section in which the operator has written stays, and is then reported as a duplicate.
     let moves = |section: &&[&str]| {
-        is_overridden(section, section[0]) && section.iter().all(|line| is_marked(line) || key(line).is_empty())
+        is_overridden(&name(section), section[0]) && section.iter().all(|line| is_marked(line) || key(line).is_empty())
     };
     let (moving, staying): (Vec<&[&str]>, Vec<&[&str]>) = sections().partition(moves);
     let mut kept = String::new();
     for section in staying {
-        let moved = moving.iter().copied().filter(|other| name(other) == name(section)).flatten();
+        let own_name = name(section);
+        let moved = moving.iter().copied().filter(|other| name(other) == own_name).flatten();
         let moved = moved.map(|line| if is_header(line) { &"\n" } else { line });
-        let keys = moved.chain(&section[1..]).map(|line| if is_overridden(section, line) { "\n" } else { line });
+        let keys = moved.chain(&section[1..]).map(|line| if is_overridden(&own_name, line) { "\n" } else { line });
         let keys: String = keys.collect();
         kept += section[0];
         kept += if section[0].ends_with('\n') || keys.is_empty() { "" } else { "\n" };
