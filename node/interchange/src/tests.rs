@@ -78,6 +78,7 @@ fn a_folder_is_the_same_however_it_was_saved() {
 
 #[test]
 fn each_fault_is_named_with_its_place_and_the_other_lines_come() {
+    let poll = json!({ "kind": "poll", "question": "Lunch?", "options": ["soup", "salad"] });
     let lines = [
         message("1", json!({ "time": "2024-03-01 09:30" })),
         message("2", json!({ "from": "U9" })),
@@ -86,17 +87,19 @@ fn each_fault_is_named_with_its_place_and_the_other_lines_come() {
         message("4", json!({ "text": " " })),
         message("5", json!({ "time": NOW_MS * 2 })),
         json!({ "type": "reaction", "group": "C1", "message": "2", "reaction": "👍", "users": ["U1"] }),
+        message("6", json!({ "text": "", "body": poll, "only_to": ["U2"] })),
     ];
     let dir = with_lines(&lines);
     std::fs::write(dir.path().join("more.jsonl"), b"{\"type\":\"user\",\"id\":\"J\xfcrgen\"}\n").unwrap();
     let (lines, report) = read(dir.path());
     let left_out = places(&report, LineFate::LeftOut);
     assert!(left_out[0].starts_with("lines.jsonl:5: time: "), "{left_out:?}");
-    let others = ["6: U9", "8: 3", "9: 4", "10: 5", "11: 2"].map(|place| format!("lines.jsonl:{place}"));
-    assert_eq!(left_out[1..6], others);
-    assert_eq!(left_out[6..], ["more.jsonl:1"]);
+    let others = ["6: U9", "8: 3", "9: 4", "10: 5", "11: 2", "12: 6"].map(|place| format!("lines.jsonl:{place}"));
+    assert!(report.findings.iter().any(|finding| finding.reason == "a poll cannot have only_to"));
+    assert_eq!(left_out[1..7], others);
+    assert_eq!(left_out[7..], ["more.jsonl:1"]);
     assert_eq!(places(&report, LineFate::Changed), ["lines.jsonl:7: thread_id"]);
-    assert_eq!((messages(&lines).len(), report.left_out()), (1, 7));
+    assert_eq!((messages(&lines).len(), report.left_out()), (1, 8));
 }
 
 #[test]

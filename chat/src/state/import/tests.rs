@@ -11,10 +11,11 @@ use crate::feed::FeedCommand;
 use crate::group::{GroupKind, GroupSettings};
 use crate::ids::{ClientMsgId, ConversationId, KeyId};
 use crate::import::{ImportCommand, ImportContent, ImportItem, ImportTally, item_id, split_position};
+use crate::limits;
 use crate::sealed::SealedText;
 use crate::state::apps;
 use crate::state::query::{self, Located};
-use crate::state::record::ImportedRun;
+use crate::state::record::{ImportedHistory, ImportedRun};
 use crate::state::testing::{Shard, app, by, create, duplicate, group, ok, private, send, user};
 use crate::user::Profile;
 
@@ -244,6 +245,21 @@ fn a_second_run_adds_what_is_new_and_undoes_nothing() {
     let oldest_seq = shard.head(&g) + 1;
     shard.one(Command::Retention(RetentionCommand::Trim { app: app(), conversation: g.clone(), oldest_seq }));
     assert_eq!(import(&mut shard, &g, &later), ImportTally::default());
+}
+
+#[test]
+fn the_run_that_took_unordered_events_is_known_also_after_retention() {
+    let full = limits::IMPORT_RUNS as u64;
+    let mut history = ImportedHistory::default();
+    // Each event is older than the one before it.
+    for seq in 1..full + 5 {
+        history.push(seq, (2 * full - seq) * HOUR_MS);
+        assert_eq!(history.unordered_from(), (seq >= full).then_some(full));
+    }
+    while history.runs.len() > 1 {
+        history.runs.remove(0);
+        assert_eq!(history.unordered_from(), Some(full));
+    }
 }
 
 #[test]

@@ -46,6 +46,13 @@ impl ImportedHistory {
         self.has_others || head > self.last_seq
     }
 
+    /// The first event from which times may go back within a run: the last run that fits takes all later events.
+    /// Retention may have dropped runs since, but not more than there were events before the first run.
+    pub fn unordered_from(&self) -> Option<u64> {
+        let dropped = self.runs.first()?.first.saturating_sub(1) as usize;
+        self.runs.get((limits::IMPORT_RUNS - 1).saturating_sub(dropped)).map(|run| run.first)
+    }
+
     /// Adds the next imported event. Times that go back by less than clocks may differ do not begin a run.
     pub(crate) fn push(&mut self, seq: u64, time_ms: u64) {
         let follows = seq == self.last_seq + 1;

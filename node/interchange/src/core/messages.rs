@@ -78,6 +78,9 @@ impl LineChecker {
         }
         let only_to = self.recipients(&line, &from)?;
         let bodies = self.bodies(&mut line)?;
+        if !only_to.is_empty() && bodies.iter().any(|body| matches!(body, Body::Poll(_))) {
+            return Err(LineRefusal::fault("a poll cannot have only_to", line.id));
+        }
         let thread = line.thread.as_deref().filter(|first| *first != line.id);
         let thread = thread.and_then(|first| self.earlier(&conversation, first));
         let thread =

@@ -341,8 +341,9 @@ async fn an_interrupted_import_goes_on_with_another_export() -> Result<()> {
         write_folder(&team.folder, lines)
     };
     let mut bob = stage.logged_in("bob", "desk", 1).await?;
-    // What the first run has stored, with `|` for Bob's place at the time 5. Then the second export, the time from which
-    // Bob reads in it, and what he can read. Whatever is stored before an older message is hidden with it.
+    // Each digit is a message with that time. A row has the messages that the first run stored (`|` is Bob's place, for
+    // the time 5), the messages of the second export, the time at which Bob joins in it, and the messages that he reads.
+    // Hiding an old message also hides all messages that are stored before it.
     let rows = [
         ("24|68", "24689", '5', "689"),
         ("24|68", "4689", '5', "689"),

@@ -7,7 +7,6 @@ use std::ops::RangeInclusive;
 use chat::event::Event;
 use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::import::{item_id, start_id};
-use chat::wire::Body;
 use chat::{level, limits};
 use node_control::imports::PartLine;
 use node_interchange::CheckedMessage;
@@ -23,10 +22,12 @@ fn older_message(line: &PartLine, time_ms: u64) -> Option<&CheckedMessage> {
     if let PartLine::Message(message) = line { (message.time_ms < time_ms).then_some(message) } else { None }
 }
 
-/// The shard refuses a poll for only some members, which is therefore new in every run.
-fn is_added(message: &CheckedMessage, choice: &LineChoice) -> bool {
-    let is_refused = matches!(message.body, Body::Poll(_)) && !message.only_to.is_empty();
-    !is_refused && matches!(choice, LineChoice::Message(parts) if parts.is_new)
+fn adds_older_message(line: &PartLine, choice: &LineChoice, time_ms: u64) -> bool {
+    older_message(line, time_ms).is_some() && matches!(choice, LineChoice::Message(parts) if parts.is_new)
+}
+
+fn places(line: &PartLine, choice: &LineChoice, member: &UserId) -> bool {
+    matches!((line, choice), (PartLine::JoinsLater { user, .. }, LineChoice::JoinsLater(_)) if user == member)
 }
 
 impl PartReader<'_> {
@@ -58,11 +59,9 @@ impl PartReader<'_> {
         if !self.may_be_placed(user)? {
             return Ok(None);
         }
-        let is_place = |(line, choice): (&PartLine, &LineChoice)| matches!((line, choice), (PartLine::JoinsLater { user: placed, .. }, LineChoice::JoinsLater(_)) if placed == user);
-        let place = lines.iter().zip(choices).rposition(is_place);
+        let place = lines.iter().zip(choices).rposition(|(line, choice)| places(line, choice, user));
         let mut behind = lines.iter().zip(choices).skip(place.unwrap_or(0));
-        let moves = behind
-            .any(|(line, choice)| older_message(line, reads_from_ms).is_some_and(|it| is_added(it, choice)))
+        let moves = behind.any(|(line, choice)| adds_older_message(line, choice, reads_from_ms))
             || place.is_none() && self.lacks_stored_place(user, reads_from_ms)?;
         if !moves {
             return Ok(None);
@@ -78,14 +77,12 @@ impl PartReader<'_> {
         }
     }
 
-    /// An import adds a member only once, and only to a group that an import has created. Below the level of late members,
-    /// those of an open group join at its end.
+    /// Only a member whom this import adds gets a place. Below the level of late members, those of an open group join at
+    /// its end.
     fn may_be_placed(&self, user: &UserId) -> Result<bool, HistoryError> {
         let ConversationId::Group(group) = &self.key.conversation else { return Ok(false) };
-        let may_change = self.head.0 == 0 || self.imported.is_created;
         let joins_at_end = self.level < level::LATE_MEMBERS && self.imported.is_open;
-        let is_possible = may_change && !joins_at_end && self.present.contains(user);
-        Ok(is_possible && self.known(ids::of_member(*group, user))?.is_none())
+        Ok(!joins_at_end && self.present.contains(user) && self.is_new_in_group(ids::of_member(*group, user))?)
     }
 
     /// Returns true if the member would read a stored message that is too old, or would miss those of this import.
@@ -97,12 +94,11 @@ impl PartReader<'_> {
             None => 1,
         };
         // Times go back only where a run of imported events begins or ends, until there are too many runs.
-        let runs = &self.imported.runs;
-        let unordered_until = runs.get(limits::IMPORT_RUNS - 1).map(|run| run.last);
+        let unordered_from = self.imported.unordered_from().unwrap_or(u64::MAX);
         // A failure does not end the search, so that missing data is requested at once.
         let mut result = Ok(false);
-        for last in runs.iter().flat_map(|run| [run.first - 1, run.last]).chain([self.head.0]) {
-            match self.has_older(seq..=last, Some(last) != unordered_until, reads_from_ms) {
+        for last in self.imported.runs.iter().flat_map(|run| [run.first - 1, run.last]).chain([self.head.0]) {
+            match self.has_older(seq..=last, last < unordered_from, reads_from_ms) {
                 Ok(true) => return Ok(true),
                 Ok(false) => {}
                 Err(error) => result = Err(error),

@@ -222,13 +222,11 @@ impl<'a> PartReader<'a> {
         if matches!(&self.key.conversation, ConversationId::Private(one, other) if !is_party(one) || !is_party(other)) {
             return Ok(LineChoice::Erased);
         }
-        let is_new_group = self.head.0 == 0;
         let unless_known = |id: ClientMsgId, choice| -> Result<LineChoice, HistoryError> {
-            let may_change = is_new_group || self.imported.is_created;
-            Ok(if may_change && self.known(id)?.is_none() { choice } else { LineChoice::Nothing })
+            Ok(if self.is_new_in_group(id)? { choice } else { LineChoice::Nothing })
         };
         match line {
-            PartLine::Group(_) => Ok(if is_new_group { LineChoice::Group } else { LineChoice::Nothing }),
+            PartLine::Group(_) => Ok(if self.head.0 == 0 { LineChoice::Group } else { LineChoice::Nothing }),
             PartLine::Message(message) => self.choose_message(message),
             PartLine::Reaction(reaction) => self.choose_reaction(reaction),
             // That depends on the choices of the lines before it.
@@ -240,6 +238,11 @@ impl<'a> PartReader<'a> {
             }
             PartLine::Open(group) => unless_known(ids::of_group(group.group, "open"), LineChoice::Open),
         }
+    }
+
+    /// An import adds an item only once, and changes only a group that an import has created.
+    pub(super) fn is_new_in_group(&self, id: ClientMsgId) -> Result<bool, HistoryError> {
+        Ok((self.head.0 == 0 || self.imported.is_created) && self.known(id)?.is_none())
     }
 
     pub(super) fn known(&self, id: ClientMsgId) -> Result<Option<ImportedId>, HistoryError> {
