@@ -113,7 +113,7 @@ impl AccountNotice {
             match route {
                 AccountRoute::Mail(address) => {
                     let queued = QueuedMail::new(address, draft, Addressee::User(identity));
-                    if let Err(error) = inner.deliver_mail(&queued, &mut None).await {
+                    if let Err(error) = inner.deliver_mail(&queued, inner.mail_place(), &mut None).await {
                         log_given_up(&queued.mail.draft, &error);
                     }
                 }

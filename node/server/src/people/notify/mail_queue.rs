@@ -86,6 +86,8 @@ impl MailState {
 }
 
 type FirstAttempt = oneshot::Sender<Result<MailState, SendError>>;
+/// A mail holds this while it is in the queue.
+type MailPlace<'a> = SemaphorePermit<'a>;
 
 impl NotifierInner {
     /// Adds a mail to the queue, and waits for its first attempt. After an error it is not in the queue.
@@ -94,7 +96,7 @@ impl NotifierInner {
         let inner = self.clone();
         tokio::spawn(async move {
             let mut first = Some(first);
-            let result = inner.deliver_mail(&queued, &mut first).await;
+            let result = inner.deliver_mail(&queued, inner.mail_place(), &mut first).await;
             if let Some(first) = first {
                 let _ = first.send(result.map(|()| MailState::Accepted));
             }
@@ -109,6 +111,7 @@ impl NotifierInner {
     pub(super) async fn deliver_mail(
         &self,
         queued: &QueuedMail,
+        place: Result<MailPlace<'_>, SendError>,
         first: &mut Option<FirstAttempt>,
     ) -> Result<(), SendError> {
         let id = queued.id();
@@ -116,17 +119,11 @@ impl NotifierInner {
         let subject = queued.mail.draft.subject.as_str();
         let invitation = if let Addressee::Invited(_, id) = &queued.addressee { Some(id.as_str()) } else { None };
         tracing::info!(event = "mail_queued", mail, subject, invitation, "a mail is to be sent");
-        let result = match self.mail_place() {
-            Ok(_place) => {
-                let attempts = Box::pin(self.repeat_mail(queued, first));
-                self.keep_during(WaitingNotice::Mail(queued.clone()), attempts).await
-            }
-            Err(full) => {
-                // A resumed mail has a file already.
-                let _ = tokio::fs::remove_file(self.files.path(&queued.mark.key)).await;
-                Err(full)
-            }
+        let result = async {
+            let attempts = Box::pin(self.repeat_mail(queued, place?, first));
+            self.keep_during(WaitingNotice::Mail(queued.clone()), attempts).await
         };
+        let result = result.await;
         match &result {
             Ok(()) => tracing::info!(event = "mail_sent", mail, "the mail server has accepted a mail"),
             Err(SendError { reason: why, .. }) => tracing::warn!(
@@ -141,15 +138,21 @@ impl NotifierInner {
         result
     }
 
-    /// A mail holds this while it is in the queue.
-    pub(super) fn mail_place(&self) -> Result<SemaphorePermit<'_>, SendError> {
+    pub(super) fn mail_place(&self) -> Result<MailPlace<'_>, SendError> {
         self.mail_places.try_acquire().map_err(|_| SendError::retryable("too many mails wait"))
+    }
+
+    /// Delivers a mail that was accepted before the node's start. It waits for a place, so a full queue does not lose it.
+    pub(super) async fn resume_mail(&self, queued: &QueuedMail) -> Result<(), SendError> {
+        let place = self.mail_places.acquire().await.map_err(|_| SendError::retryable("the node stops"));
+        self.deliver_mail(queued, place, &mut None).await
     }
 
     /// Makes the attempts. If the first one fails and another will follow, `first` receives the reason.
     pub(super) async fn repeat_mail(
         &self,
         queued: &QueuedMail,
+        _place: MailPlace<'_>,
         first: &mut Option<FirstAttempt>,
     ) -> Result<(), SendError> {
         let mut pause = FIRST_PAUSE;

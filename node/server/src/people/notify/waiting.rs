@@ -89,7 +89,7 @@ impl Notifier {
             tokio::spawn(async move {
                 // Each of these logs its failure.
                 let _ = match notice {
-                    WaitingNotice::Mail(queued) => inner.deliver_mail(&queued, &mut None).await,
+                    WaitingNotice::Mail(queued) => inner.resume_mail(&queued).await,
                     WaitingNotice::InApp { identity, draft, key } => inner.deliver_in_app(&identity, &draft, key).await,
                     WaitingNotice::Incident(queued) => inner.deliver_notice(&queued, None).await.map(drop),
                 };

@@ -29,7 +29,7 @@ use self::newest_records::NewestRecords;
 use super::sockets;
 use crate::people::privacy::records::{RecordCursor, RecordsService};
 
-/// Who gets the result of a check.
+/// The recipient of a check's result. Only a person needs evidence that takes long to collect.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum CheckReader {
     Person,
