@@ -164,12 +164,15 @@ fn begin(scene: &mut Scene, fault: Fault, place: usize) -> Option<SimulatedNode<
 async fn watch(scene: &mut Scene, fault: Fault, place: usize, lagging: Option<usize>) -> Result<(), String> {
     let begun = Instant::now();
     let mut is_shown = false;
+    let mut has_led_slowly = false;
     while begun.elapsed() < LASTS {
+        has_led_slowly |= fault == Fault::SlowLinks
+            && [ShardId::META, SHARD].into_iter().any(|shard| scene.leader(shard) == Ok(place));
         scene.nodes.run_for(STEP).await;
         is_shown = is_shown || others(place).into_iter().any(|asked| fault.is_shown(scene, asked, place));
         // If its leader is behind the slow links, the lagging node may really take too long to catch up.
-        let late = lagging
-            .filter(|lagging| fault == Fault::SlowLinks && scene.cause(*lagging, *lagging) == Some(UnfitCause::Behind));
+        let late =
+            lagging.filter(|lagging| has_led_slowly && scene.cause(*lagging, *lagging) == Some(UnfitCause::Behind));
         let may_drain = |other: usize| other == place && fault != Fault::Cloned || Some(other) == late;
         let drains = |other: &usize| scene.nodes.cluster(*other).is_some_and(|cluster| cluster.drains());
         if let Some(other) = (0..NODES.len()).filter(|other| !may_drain(*other)).find(drains) {
