@@ -170,7 +170,7 @@ async fn watch(scene: &mut Scene, fault: Fault, place: usize, lagging: Option<us
             && [ShardId::META, SHARD].into_iter().any(|shard| scene.leader(shard) == Ok(place));
         scene.nodes.run_for(STEP).await;
         is_shown = is_shown || others(place).into_iter().any(|asked| fault.is_shown(scene, asked, place));
-        // If its leader is behind the slow links, the lagging node may really take too long to catch up.
+        // Once a leader has been behind the slow links, the lagging node may really take too long to catch up.
         let late =
             lagging.filter(|lagging| has_led_slowly && scene.cause(*lagging, *lagging) == Some(UnfitCause::Behind));
         let may_drain = |other: usize| other == place && fault != Fault::Cloned || Some(other) == late;

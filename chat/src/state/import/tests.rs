@@ -250,15 +250,20 @@ fn a_second_run_adds_what_is_new_and_undoes_nothing() {
 #[test]
 fn the_run_that_took_unordered_events_is_known_also_after_retention() {
     let full = limits::IMPORT_RUNS as u64;
-    let mut history = ImportedHistory::default();
-    // Each event is older than the one before it.
-    for seq in 1..full + 5 {
-        history.push(seq, (2 * full - seq) * HOUR_MS);
-        assert_eq!(history.unordered_from(), (seq >= full).then_some(full));
-    }
-    while history.runs.len() > 1 {
-        history.runs.remove(0);
-        assert_eq!(history.unordered_from(), Some(full));
+    for run_length in [1, 3] {
+        let unordered = (full - 1) * run_length + 1;
+        let mut history = ImportedHistory::default();
+        // Each run is older than the one before it.
+        for seq in 1..unordered + 5 {
+            history.push(seq, (2 * full - (seq - 1) / run_length) * HOUR_MS);
+            assert_eq!(history.unordered_from(), (seq >= unordered).then_some(unordered));
+        }
+        while history.runs.len() > 1 {
+            history.runs.remove(0);
+            // The number of dropped runs is only known if each had one event. Otherwise it errs on the safe side.
+            let from = history.unordered_from().unwrap();
+            assert!(from == unordered || run_length > 1 && from < unordered, "{from}");
+        }
     }
 }
 

@@ -352,7 +352,7 @@ impl NotifierInner {
     }
 
     /// The receiver may be down for hours, so this node retries for a day. The notice is still sent only once. `first`
-    /// receives the first failure.
+    /// receives the first failure. A resumed notice has none: no step would repeat it, so it may exceed the limit.
     pub(super) async fn deliver_notice(
         &self,
         queued: &QueuedNotice,
@@ -360,7 +360,7 @@ impl NotifierInner {
     ) -> Result<SendOutcome, SendError> {
         let has_place = {
             let mut retrying = self.retrying.lock();
-            retrying.len() < limits::NOTIFY_LATE && retrying.insert(queued.mark.key)
+            (first.is_none() || retrying.len() < limits::NOTIFY_LATE) && retrying.insert(queued.mark.key)
         };
         // Too many wait, or an earlier attempt of the step retries this one already. The step reports a failure.
         if !has_place {
