@@ -216,8 +216,16 @@ async fn a_single_node_names_every_damaged_file_and_goes_on_after_its_repair() -
     Ok(())
 }
 
+/// How much of node 1's file another node has. The last checkpoint before a stop is copied only after the next start.
+fn copied_length(site: &Site, file: &Path) -> Result<usize> {
+    let Ok(in_log) = file.strip_prefix(data_dir(site, 1)?.join("audit")) else { return Ok(usize::MAX) };
+    let copies = all_files(&data_dir(site, 2)?.join("audit-copies"))?;
+    let copy = copies.iter().find(|copy| copy.ends_with(Path::new("node-1").join(in_log)));
+    copy.map_or(Ok(usize::MAX), |copy| Ok(fs::read(copy)?.len()))
+}
+
 async fn try_among_three(site: &mut Site, file: &Path, fault: Fault) -> Result<()> {
-    fault.strike(file)?;
+    fault.strike_within(file, copied_length(site, file)?)?;
     site.stage.cluster.start(2)?;
     site.stage.cluster.start(3)?;
     if !starts_with_any_logs(site, file).await? {
@@ -227,11 +235,7 @@ async fn try_among_three(site: &mut Site, file: &Path, fault: Fault) -> Result<(
     }
     site.stage.cluster.wait_all_ready(DEADLINE).await?;
     let scrub = on_node(site, 1, &["cluster", "scrub"]).await?;
-    // The last checkpoint before a stop is copied only after the next start, and the middle of its file may be in it.
-    let has_checkpoints = file.extension().is_some_and(|end| end == "notes" || end == "cosigned");
-    let own_log = file.strip_prefix(data_dir(site, 1)?.join("audit"));
-    let is_named = has_checkpoints && own_log.is_ok_and(|path| scrub.out.contains(&text(path)));
-    ensure!(scrub.code == Some(0) || is_named, "{scrub:?}");
+    ensure!(scrub.code == Some(0), "{scrub:?}");
     ensure!(site.unreadable(&site.stage, 1).await?.is_empty());
     site.write(3_000).await?;
     ensure!(backs_up(site, &BTreeSet::new(), &[]).await? || file.starts_with(data_dir(site, 1)?.join("audit")));

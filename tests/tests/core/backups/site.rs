@@ -199,9 +199,14 @@ impl Fault {
     pub(super) const ALL: [Self; 4] = [Self::Flip, Self::Cut, Self::Delete, Self::Stranger];
 
     pub(super) fn strike(self, file: &Path) -> Result<()> {
+        self.strike_within(file, usize::MAX)
+    }
+
+    /// Damages the file in the middle of its first `length` bytes.
+    pub(super) fn strike_within(self, file: &Path, length: usize) -> Result<()> {
         let mut bytes = fs::read(file)?;
         // The database's file ends with unused space.
-        let middle = bytes.iter().rposition(|byte| *byte != 0).unwrap_or(0) / 2;
+        let middle = bytes.iter().rposition(|byte| *byte != 0).unwrap_or(0).min(length) / 2;
         bytes.get_mut(middle).into_iter().for_each(|byte| *byte ^= 1);
         Ok(match self {
             Self::Flip => fs::write(file, bytes),
