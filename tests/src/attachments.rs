@@ -63,6 +63,21 @@ pub async fn ask_all(raw: &mut Raw, requests: Vec<Value>) -> Result<Vec<Value>> 
     Ok(answers)
 }
 
+/// The acks of many requests. As a client must, it repeats those that a busy node has answered with a retryable error.
+pub async fn acks_of(raw: &mut Raw, requests: Vec<Value>) -> Result<Vec<Value>> {
+    let mut acks = vec![Value::Null; requests.len()];
+    let mut open: Vec<usize> = (0..requests.len()).collect();
+    while !open.is_empty() {
+        let answers = ask_all(raw, open.iter().map(|number| requests[*number].clone()).collect()).await?;
+        for (number, answer) in open.iter().zip(answers) {
+            ensure!(answer["type"] == "ack" || answer["retryable"] == true, "{answer}");
+            acks[*number] = answer;
+        }
+        open.retain(|number| acks[*number]["type"] != "ack");
+    }
+    Ok(acks)
+}
+
 pub fn client(stage: &TestStage, node: NodeId) -> Result<FileClient> {
     FileClient::new(&stage.cluster.client_url(node)?, stage.cluster.ca_pem())
 }

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use storage::files::FileStore;
 use tests::attachments::{
-    address, ask, ask_all, brought, client, content, fetched, file_of, message, on_disk, pieces, place, send,
+    acks_of, address, ask, brought, client, content, fetched, file_of, message, on_disk, pieces, place, send,
     with_pieces,
 };
 use tests::cli::done;
@@ -160,6 +160,9 @@ async fn a_file_goes_with_the_last_message_that_has_it() -> Result<()> {
     let all = pieces(copy.path())?;
     ensure!(all.len() == 5 && !with_pieces(stage.cluster.dir(), &all)?.is_empty(), "{}", all.len());
 
+    // Nobody has answered the nodes' pings during the copy and the search, so the first connections may have ended.
+    let mut alice = stage.logged_in("alice", "phone", 1).await?;
+    let mut wren = stage.logged_in("wren", "phone", 2).await?;
     let kept = send(&mut alice, &bob, &sent[0], json!({})).await?;
     let recalled = send(&mut alice, &bob, &sent[1], json!({})).await?;
     send(&mut alice, &bob, &sent[2], json!({ "expires_in_ms": 1_000 })).await?;
@@ -284,10 +287,10 @@ async fn a_file_stays_for_the_first_of_a_thousand_messages_and_for_a_report() ->
     let url = brought(&files, &mut alice, &prices).await?;
     let first = send(&mut alice, &to, &url, json!({})).await?;
     let others = std::iter::repeat_with(|| message(&to, &url)).take(OTHERS).collect();
-    let sent = ask_all(&mut alice, others).await?;
+    let sent = acks_of(&mut alice, others).await?;
+    ensure!(sent.iter().filter_map(|ack| ack["seq"].as_u64()).max() == Some(first + OTHERS as u64), "stored twice");
     let recall = |sent: &Value| json!({ "type": "recall", "conversation": talk, "seq": sent["seq"] });
-    let recalled = ask_all(&mut alice, sent.iter().map(recall).collect()).await?;
-    ensure!(recalled.iter().all(|answer| answer["type"] == "ack"), "{:?}", recalled.first());
+    acks_of(&mut alice, sent.iter().map(recall).collect()).await?;
 
     let mut bob = stage.logged_in("bob", "phone", 1).await?;
     let threat = content(100_000, 5);

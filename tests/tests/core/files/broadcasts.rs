@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, ensure};
 use chat::ids::NodeId;
 use serde_json::{Value, json};
-use tests::attachments::{address, ask_all, brought, client, content, fetched, file_of, message};
+use tests::attachments::{acks_of, address, brought, client, content, fetched, file_of, message};
 use tests::figures::{Meter, figure};
 use tests::http::HttpBackend;
 use tests::{TestStage, sized};
@@ -53,9 +53,7 @@ async fn a_broadcast_writes_one_reference_for_each_message() -> Result<()> {
     for part in names.chunks(chats / 4) {
         let meter = Meter::start(&stage)?;
         let messages = part.iter().map(|name| message(&json!({ "user": name }), &url)).collect();
-        for answer in ask_all(&mut alice, messages).await? {
-            ensure!(answer["type"] == "ack", "{answer}");
-        }
+        acks_of(&mut alice, messages).await?;
         parts.push((meter.spent()?, NODES.map(|node| references(&stage, node))));
     }
     let [(first, _), (_, after_half), .., (last, at_end)] = &parts[..] else { anyhow::bail!("four parts") };

@@ -17,7 +17,7 @@ use chat::wire::{Body, EventContent, Target, WireEvent};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_control::push_credentials::PushCredentials;
 use serde_json::{Value, json};
-use tests::attachments::{ask, ask_all};
+use tests::attachments::{acks_of, ask, ask_all};
 use tests::cli::done;
 use tests::figures::figure;
 use tests::http::HttpBackend;
@@ -239,13 +239,7 @@ async fn a_long_thread_and_the_main_stream_around_it_open_in_one_request_each() 
         let body = text(&format!("Idea {number}"));
         json!({ "type": "send", "to": { "group": group }, "client_msg_id": Uuid::now_v7(), "body": body, "thread": thread })
     };
-    let mut requests: Vec<Value> = (0..count + 10).map(send).collect();
-    while !requests.is_empty() {
-        let answers = ask_all(&mut bob, requests.clone()).await?;
-        ensure!(answers.iter().all(|answer| answer["type"] == "ack" || answer["retryable"] == true), "{answers:?}");
-        let refused = requests.into_iter().zip(answers).filter(|(_, answer)| answer["type"] != "ack");
-        requests = refused.map(|(request, _)| request).collect();
-    }
+    acks_of(&mut bob, (0..count + 10).map(send).collect()).await?;
 
     let (phone, _phone_events) = with_threads(&stage, "alice", "phone").await?;
     let started = Instant::now();
