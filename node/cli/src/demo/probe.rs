@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use campanile_client::{Client, Range};
+use campanile_client::Client;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ClientMsgId, ConversationId, NodeId, ShardId, UserId};
 use chat::wire::{Body, EventContent, Target, WireEvent};
@@ -22,6 +22,7 @@ use uuid::Uuid;
 
 use super::ledger::{Acked, DemoLedger};
 use super::people::{AnyError, DemoConnector, add_user, main_app};
+use crate::send_tail::events_after;
 
 /// Interval between two messages to a shard: normally, and while a fault is measured.
 const IDLE_INTERVAL: Duration = Duration::from_millis(1_000);
@@ -155,7 +156,7 @@ impl AckedSnapshot {
         let mut counted = ReadBack::default();
         for (chat, acked) in self.0.values() {
             let Some(first) = acked.first() else { continue };
-            let stored = read_from(&client, chat.clone(), first.seq).await?;
+            let stored = events_after(&client, chat, first.seq - 1).await?;
             counted.acked += acked.len();
             counted.lost += lost(acked, &stored);
         }
@@ -197,20 +198,6 @@ async fn keep_writing(client: Client, watched: Arc<WatchedChat>, interval_ms: Ar
 async fn wait_for_turn(interval_ms: &AtomicU64, began: Instant) {
     while began.elapsed() < Duration::from_millis(interval_ms.load(Ordering::Relaxed)) {
         tokio::time::sleep(FAULT_INTERVAL).await;
-    }
-}
-
-/// Reads all events of this node from `seq` on.
-async fn read_from(client: &Client, conversation: ConversationId, seq: u64) -> Result<Vec<WireEvent>, AnyError> {
-    let mut events: Vec<WireEvent> = Vec::new();
-    loop {
-        let after = events.last().map_or(seq - 1, |event| event.seq);
-        let page = client.history(conversation.clone(), Range::After(after)).await?;
-        let ended = page.events.is_empty() || !page.more;
-        events.extend(page.events);
-        if ended {
-            return Ok(events);
-        }
     }
 }
 

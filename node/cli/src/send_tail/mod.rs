@@ -79,9 +79,8 @@ pub(super) async fn tail(args: TailArgs) -> Result<(), CommandFailure> {
     }
     if args.last > 0 {
         for item in &conversations {
-            let range = Range::After(item.head.saturating_sub(args.last));
-            let page = client.history(item.conversation.clone(), range).await;
-            page.map_err(|error| request_failure(&error))?.events.iter().for_each(|event| show(event, args.json));
+            let last = events_after(&client, &item.conversation, item.head.saturating_sub(args.last)).await;
+            last.map_err(|error| request_failure(&error))?.iter().for_each(|event| show(event, args.json));
         }
     }
     eprint("following; Ctrl-C ends");
@@ -141,6 +140,24 @@ async fn conversations(client: &Client) -> Result<Vec<ConversationItem>, Request
         all.extend(page.items);
         if !page.more {
             return Ok(all);
+        }
+    }
+}
+
+/// Reads all pages of a conversation's history after `seq`.
+pub(crate) async fn events_after(
+    client: &Client,
+    conversation: &ConversationId,
+    seq: u64,
+) -> Result<Vec<WireEvent>, RequestError> {
+    let mut events: Vec<WireEvent> = Vec::new();
+    loop {
+        let after = events.last().map_or(seq, |event| event.seq);
+        let page = client.history(conversation.clone(), Range::After(after)).await?;
+        let has_ended = page.events.is_empty() || !page.more;
+        events.extend(page.events);
+        if has_ended {
+            return Ok(events);
         }
     }
 }

@@ -248,6 +248,24 @@ async fn tail_ends_with_its_reader_before_the_next_message() -> Result<()> {
 }
 
 #[tokio::test]
+async fn tail_shows_more_last_events_than_a_page_has() -> Result<()> {
+    let scene = Scene::start().await?;
+    let _bob = scene.stage.connect("bob", &[1]).await?;
+    for number in 0..220 {
+        scene.alice.send_text(Target::User(user("bob")), format!("word {number}.")).await?;
+    }
+    let line =
+        "tail --url wss://$CLIENT --ca cluster/ca.pem --user bob --app-key cluster/apps/main.key --last 210 --json";
+    let mut tail = scene.spawn(line, Stdio::piped())?;
+    let mut lines = BufReader::new(tail.stdout.take().context("its output")?).lines();
+    for number in 10..220 {
+        let shown = timeout(DEADLINE, lines.next_line()).await??.context("a line")?;
+        ensure!(shown.contains(&format!("word {number}.")), "{number}: {shown}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn exit_codes_do_not_depend_on_standard_error() -> Result<()> {
     for sink in [Sink::Full, Sink::Closed] {
         for (line, code) in [("start", 2), ("config check missing.toml", 3), ("config default", 1)] {
