@@ -235,7 +235,11 @@ async fn try_among_three(site: &mut Site, file: &Path, fault: Fault) -> Result<(
     }
     site.stage.cluster.wait_all_ready(DEADLINE).await?;
     let scrub = on_node(site, 1, &["cluster", "scrub"]).await?;
-    ensure!(scrub.code == Some(0), "{scrub:?}");
+    // A cut also takes the last cosignature, of which there is no copy.
+    let is_beyond_repair = fault == Fault::Cut && file.extension().is_some_and(|end| end == "cosigned");
+    let own_log = file.strip_prefix(data_dir(site, 1)?.join("audit"));
+    let is_named = is_beyond_repair && own_log.is_ok_and(|path| scrub.out.contains(&text(path)));
+    ensure!(scrub.code == Some(0) || is_named, "{scrub:?}");
     ensure!(site.unreadable(&site.stage, 1).await?.is_empty());
     site.write(3_000).await?;
     ensure!(backs_up(site, &BTreeSet::new(), &[]).await? || file.starts_with(data_dir(site, 1)?.join("audit")));
