@@ -1,4 +1,4 @@
-// What a released client left in Chromium's IndexedDB opens after an update. tests/fixtures/README.md describes it.
+// What a released client left in Chromium's storage opens after an update. tests/fixtures/README.md describes it.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -29,13 +29,27 @@ async function revived(value) {
   return { ...value, data: bytes(value.data.Uint8Array), file: value.file && new Blob([bytes(value.file.Blob)]) };
 }
 
+/** A `localStorage`, whose own properties are its items. */
+class FakeStorage {
+  getItem(name) {
+    return this[name] ?? null;
+  }
+  setItem(name, value) {
+    this[name] = value;
+  }
+  removeItem(name) {
+    delete this[name];
+  }
+}
+
 /**
  * Connects today's client, with the release's database.
  * @param {import("node:test").TestContext} t @param {any} released
  * @param {Partial<import("../src/types.js").ClientOptions>} options
  */
 async function updatedClient(t, released, options) {
-  Object.assign(globalThis, { indexedDB: new IDBFactory(), IDBKeyRange });
+  const localStorage = Object.assign(new FakeStorage(), released.localStorage);
+  Object.assign(globalThis, { indexedDB: new IDBFactory(), IDBKeyRange, localStorage });
   const values = await Promise.all(Object.values(released.values).map(revived));
   const opening = indexedDB.open("campanile", 1);
   opening.onupgradeneeded = () => {
@@ -65,7 +79,7 @@ function withWaitingReaction(released) {
   return released;
 }
 
-for (const [level, released] of Object.entries({ 7: withWaitingReaction(fixture(7)), 8: fixture(8) })) {
+for (const [level, released] of Object.entries({ 7: withWaitingReaction(fixture(7)), 8: fixture(8), 9: fixture(9) })) {
   test(`an offline copy of level ${level} shows what its release showed`, (t) => showsTheCopy(t, released));
   test(`the message and the file in an outbox of level ${level} arrive with their ids`, (t) =>
     sendsTheOutbox(t, released));
@@ -120,8 +134,9 @@ async function sendsTheOutbox(t, released) {
   await updatedClient(t, released, { getToken: () => node.users.bob.token, WebSocket: NodeSocket });
 
   const arrived = () => alice.getMessages(PRIVATE).items.filter(({ from }) => from === "bob");
-  await until(() => arrived().length >= 2, "both arrive");
-  const waiting = released.shown.private.items.slice(-2).map(({ id, text }) => ({ id: `bob/${id}`, text }));
+  const unsent = released.shown.private.items.filter(({ status }) => status === "sending");
+  const waiting = unsent.map(({ id, text }) => ({ id: `bob/${id}`, text }));
+  await until(() => arrived().length >= waiting.length, "all arrive");
   assert.deepEqual(withFieldsOf(waiting, arrived()), waiting);
   const file = await fetch(await alice.getFileUrl(arrived()[1]));
   assert.equal(await file.text(), "Grandsire Triples");

@@ -8,8 +8,10 @@ use campanile_engine::{Engine, EngineOptions};
 use campanile_store::Store;
 use serde_json::{Value, json};
 
-const STORE: &[u8] = include_bytes!("../../../../tests/fixtures/level-7-phone.redb");
-const RECORDED: &str = include_str!("../../../../tests/fixtures/level-7-phone.json");
+const STORE_7: &[u8] = include_bytes!("../../../../tests/fixtures/level-7-phone.redb");
+const RECORDED_7: &str = include_str!("../../../../tests/fixtures/level-7-phone.json");
+const STORE_9: &[u8] = include_bytes!("../../../../tests/fixtures/level-9-phone.redb");
+const RECORDED_9: &str = include_str!("../../../../tests/fixtures/level-9-phone.json");
 
 struct UpdatedApp {
     engine: Engine,
@@ -20,10 +22,10 @@ struct UpdatedApp {
 
 impl UpdatedApp {
     /// Opens the store at the recorded time. `campanile_open` reads the clock, and stored history ends after two weeks.
-    fn open(recorded: &Value) -> Self {
+    fn open(store: &[u8], recorded: &Value) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("chat");
-        std::fs::write(&path, STORE).unwrap();
+        std::fs::write(&path, store).unwrap();
         let options = EngineOptions::parse(&recorded["options"].to_string()).unwrap();
         let (store, records) = Store::open(&path, &[7; 32], &options.account()).unwrap();
         let now_ms = recorded["now"].as_u64().unwrap();
@@ -52,11 +54,20 @@ fn is_kept(before: &Value, now: &Value) -> bool {
 }
 
 #[test]
-fn a_released_store_shows_offline_what_the_release_showed() {
-    let mut recorded: Value = RECORDED.parse().unwrap();
+fn a_store_of_level_7_shows_offline_what_the_release_showed() {
+    let mut recorded: Value = RECORDED_7.parse().unwrap();
     // The release showed the reaction that waits only among the pending changes.
     recorded["views"][3]["value"]["items"][0]["reactions"] = json!([{ "reaction": "🔔", "mine": true }]);
-    let mut app = UpdatedApp::open(&recorded);
+    shows_recorded_views(STORE_7, &recorded);
+}
+
+#[test]
+fn a_store_of_level_9_shows_offline_what_the_release_showed() {
+    shows_recorded_views(STORE_9, &RECORDED_9.parse().unwrap());
+}
+
+fn shows_recorded_views(store: &[u8], recorded: &Value) {
+    let mut app = UpdatedApp::open(store, recorded);
     for shown in recorded["views"].as_array().unwrap() {
         let effects = app.step(json!({ "type": "watch", "id": 1, "view": shown["view"] }));
         let view = effects.iter().find(|effect| effect["type"] == "view").unwrap();
@@ -66,9 +77,17 @@ fn a_released_store_shows_offline_what_the_release_showed() {
 }
 
 #[test]
-fn a_released_store_logs_in_and_sends_what_the_release_sent() {
-    let recorded: Value = RECORDED.parse().unwrap();
-    let mut app = UpdatedApp::open(&recorded);
+fn a_store_of_level_7_sends_what_the_release_sent() {
+    sends_recorded_frames(STORE_7, &RECORDED_7.parse().unwrap());
+}
+
+#[test]
+fn a_store_of_level_9_sends_what_the_release_sent() {
+    sends_recorded_frames(STORE_9, &RECORDED_9.parse().unwrap());
+}
+
+fn sends_recorded_frames(store: &[u8], recorded: &Value) {
+    let mut app = UpdatedApp::open(store, recorded);
     let mut effects = app.step(json!({ "type": "command", "id": 1, "command": { "type": "connect" } }));
     let mut sent = Vec::new();
     while let Some(effect) = effects.pop() {
