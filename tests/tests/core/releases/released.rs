@@ -19,6 +19,8 @@ use storage::{DirectoryFormat, Engine, SegmentSizes};
 use tempfile::TempDir;
 use tests::attachments::{address, ask, client, fetched};
 use tests::cli::{Operator, done};
+use tests::http::HttpBackend;
+use tests::logins::{login, password};
 use tests::raw::Raw;
 use tests::search::search_all;
 use tests::{DEADLINE, TestStage, until};
@@ -70,6 +72,13 @@ const LEVEL_8: Release = Release {
     files: include_str!("../../../fixtures/level-8-files.json"),
     answers: include_str!("../../../fixtures/level-8-answers.json"),
     commands: include_str!("../../../fixtures/level-8-commands.json"),
+};
+const LEVEL_9: Release = Release {
+    archive: "level-9.tar.gz",
+    histories: include_str!("../../../fixtures/level-9.json"),
+    files: include_str!("../../../fixtures/level-9-files.json"),
+    answers: include_str!("../../../fixtures/level-9-answers.json"),
+    commands: include_str!("../../../fixtures/level-9-commands.json"),
 };
 
 /// Unpacks the directory, and gives its node ports that are free here.
@@ -286,8 +295,8 @@ fn path(home: &Path, name: &str) -> String {
     home.join(name).to_string_lossy().into_owned()
 }
 
-/// Verifies a backup in the fixture's directory, and starts a node from it.
-async fn restored(home: &Path, backup: &str, more: &[&str]) -> Result<TestStage> {
+/// Verifies a backup in the fixture's directory, and starts a node from it that is closed to users and deletes nothing.
+async fn restored_closed(home: &Path, backup: &str, more: &[&str]) -> Result<TestStage> {
     let backup = path(home, backup);
     let key = path(home, "backup.key");
     done(&["backup", "verify", &backup, "--key", &key]).await?;
@@ -298,7 +307,12 @@ async fn restored(home: &Path, backup: &str, more: &[&str]) -> Result<TestStage>
     done(&[&restore[..], &["--closed"], more].concat()).await?;
     std::fs::create_dir_all(dir.path().join("again/apps"))?;
     std::fs::copy(home.join("apps/main.key"), dir.path().join("again/apps/main.key"))?;
-    let stage = Box::pin(TestStage::of(LocalCluster::open(Path::new(&to))?, dir)).await?;
+    Box::pin(TestStage::of(LocalCluster::open(Path::new(&to))?, dir)).await
+}
+
+/// Restores a backup, and opens the cluster.
+async fn restored(home: &Path, backup: &str, more: &[&str]) -> Result<TestStage> {
+    let stage = restored_closed(home, backup, more).await?;
     let admin = stage.cluster.admin(1)?;
     ensure!(stage.logged_in("alice", "early", 1).await.is_err(), "the cluster is not closed");
     ensure!(admin.open_cluster().await?.changed && admin.allow_deletion().await?.changed);
@@ -310,6 +324,8 @@ const FULL_7: &str = "backups/2026-12-29T135644Z";
 const INCREMENTAL_7: &str = "backups/2026-12-30T135657Z";
 const FULL_8: &str = "backups/2026-12-30T133932Z";
 const INCREMENTAL_8: &str = "backups/2026-12-31T133957Z";
+const FULL_9: &str = "backups/2027-01-01T152407Z";
+const INCREMENTAL_9: &str = "backups/2027-01-02T152413Z";
 /// What Alice wrote to Cara after each of them, and what she writes now.
 const AFTER_FULL: &str = "after the full backup";
 const AFTER_INCREMENTAL: &str = "only in the write-ahead log";
@@ -483,5 +499,76 @@ async fn a_full_backup_of_level_8_brings_back_no_withdrawn_consent_and_no_erased
         let page = ask(&mut connected(&stage, "alice").await?, 2, history).await?;
         ensure!(page["events"][0].is_object() && !page.to_string().contains(&format!("{erased} is erased")), "{page}");
     }
+    Ok(())
+}
+
+/// Reads a JSON file that was recorded into the fixture's directory.
+fn recorded(home: &Path, name: &str) -> Result<Value> {
+    Ok(std::fs::read_to_string(home.join(name))?.parse()?)
+}
+
+/// Uses the address index, the members' right to pin, and the creators of webhooks. It changes the groups, so the
+/// release's answers are compared before it.
+async fn level_9_rules_apply(stage: &TestStage, home: &Path) -> Result<()> {
+    let (_, hello) = login(stage, 1, "by-address", password("ines@example.org", PASSWORD)).await?;
+    ensure!(hello["user"] == "ines", "the claimed account is not found by its address: {hello}");
+
+    let ownerless = "g:01936f3e-7c00-7000-8000-0000000000d2";
+    let pin = json!({"type": "pin", "conversation": ownerless, "seq": 3, "on": true});
+    let pinned = ask(&mut connected(stage, "cara").await?, 2, pin).await?;
+    ensure!(pinned["type"] == "ack", "{pinned}");
+
+    let hooks = recorded(home, "hooks.json")?;
+    let message = json!({"text": TODAY}).to_string();
+    for (creator, status) in [("root", 200), ("revoked", 403)] {
+        let hook = hooks[creator].as_str().context("a webhook")?;
+        let posted = client(stage, 1)?.ask("POST", hook, &[], message.as_bytes()).await?;
+        ensure!(posted.status == status, "the webhook of the {creator} account: {posted:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn data_of_level_9_opens_whole() -> Result<()> {
+    let (cluster, dir) = released(&LEVEL_9)?;
+    let stage = TestStage::of(cluster, dir).await?;
+    let home = stage.cluster.dir();
+    all_with_audit_logs_is_there(&stage, &LEVEL_9, home, &[AFTER_FULL, AFTER_INCREMENTAL]).await?;
+    its_logs_verify_and_its_backups_go_on(&stage, &LEVEL_9).await?;
+    level_9_rules_apply(&stage, home).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_incremental_backup_of_level_9_restores_whole_without_its_base() -> Result<()> {
+    let (cluster, _dir) = released(&LEVEL_9)?;
+    let home = cluster.dir();
+    std::fs::remove_dir_all(home.join(FULL_9))?;
+    let stage = restored(home, INCREMENTAL_9, &[]).await?;
+    all_with_audit_logs_is_there(&stage, &LEVEL_9, home, &[AFTER_FULL]).await?;
+    level_9_rules_apply(&stage, home).await
+}
+
+/// Zoe's account is older than Adam's. The release let neither log in with the address.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_shared_address_of_level_9_logs_in_to_the_older_account() -> Result<()> {
+    let (cluster, dir) = released(&LEVEL_9)?;
+    let stage = TestStage::of(cluster, dir).await?;
+    let (_, hello) = login(&stage, 1, "before", password("family@example.org", PASSWORD)).await?;
+    ensure!(hello["user"] == "zoe", "at level 9: {hello}");
+
+    done(&["cluster", "upgrade", "--config", &stage.config_file(1), "--yes"]).await?;
+    let (_, hello) = login(&stage, 1, "after", password("family@example.org", PASSWORD)).await?;
+    ensure!(hello["user"] == "zoe", "after the upgrade: {hello}");
+    all_is_there(&stage, &LEVEL_9).await
+}
+
+/// Reviews are deleted after 30 days, so only a cluster that may not delete yet has them at every date.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_full_backup_of_level_9_restores_reported_messages() -> Result<()> {
+    let (cluster, _dir) = released(&LEVEL_9)?;
+    let stage = restored_closed(cluster.dir(), FULL_9, &[]).await?;
+    let before = recorded(cluster.dir(), "reviews.json")?;
+    let now = HttpBackend::of(&stage, 1).await?.get("/v1/reviews").await?;
+    ensure!(is_kept(&before, &now), "{before} is not in {now}");
     Ok(())
 }
