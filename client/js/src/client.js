@@ -36,6 +36,7 @@ export function createClient(given) {
       return added(handlers, listener);
     },
 
+    getAccount: () => engine.account,
     getConnection: () => engine.connection,
     getConversations: () => store().views.getConversations(),
     getConversation: (target) => store().views.getConversation(target),
@@ -75,8 +76,8 @@ export function createClient(given) {
     loadMoreThreads: () => engine.settled(() => store().threads.more()),
     followThread: (target, on) => engine.settled(() => store().threads.follow(target, on)),
 
-    send(target, content, options) {
-      checkSendOptions(options);
+    send(target, content, given) {
+      const options = checkSendOptions(given, content);
       return engine.settled(() => writing.send(store(), target, copied(content), plain(options)));
     },
     forward: (target, message) => engine.settled(() => writing.forward(store(), target, plain(message))),

@@ -5,7 +5,6 @@
 /** What the user logs in with: a token, a password, a provider's ticket, or the secret of an earlier login that lasts on this device. */
 export class Login {
   #options;
-  #kept;
   #app;
   #password;
   #newPassword;
@@ -21,7 +20,7 @@ export class Login {
   /** @param {ClientOptions} options @param {Kept} kept */
   constructor(options, kept) {
     this.#options = options;
-    this.#kept = kept;
+    this.kept = kept;
     this.#app = options.app ?? "main";
     this.#password = options.password;
     this.#newPassword = options.newPassword;
@@ -42,7 +41,7 @@ export class Login {
     const app = this.#app;
     if (this.#typed) this.keep(stay ? this.#secret : undefined);
     this.#typed = false;
-    const secret = (stay && (await this.#kept.secret(app))) || this.#secret;
+    const secret = (stay && (await this.kept.secret(app))) || this.#secret;
     if (secret) return { stay: { app, user, secret } };
     const factor = this.#factor;
     if (this.#ticket) return { provider: { app, user, ticket: this.#ticket, verifier }, factor };
@@ -76,7 +75,7 @@ export class Login {
 
   /** @param {string | null | undefined} secret */
   keep(secret) {
-    this.#kept.keepSecret(this.#app, secret);
+    this.kept.keepSecret(this.#app, secret);
   }
 }
 

@@ -1,6 +1,7 @@
 // Makes a client's line. An app can draw and take messages without this code, so it is loaded beside the first paint.
 
 /** @import { LineOptions } from "./line.js" */
+import { AccountFinder } from "./account.js";
 import { Connector } from "./connector.js";
 import { addConnectionCode } from "./core/connected.js";
 import { Login } from "./credentials.js";
@@ -13,7 +14,7 @@ const LOGOUTS = "campanile/logouts/";
 
 // At once, because a logout may come without a network. No connection waits for it, unless a logout is owed.
 export const logouts = import("./logouts.js").then(
-  (code) => code.makeLogouts(LOGOUTS, Connector, Login, deviceId, wayOf),
+  (code) => code.makeLogouts(LOGOUTS, Connector, deviceId, wayOf),
   () => undefined,
 );
 
@@ -60,15 +61,29 @@ export async function finishLogouts(engine) {
   if (keys?.length) await (await logouts)?.finishAll(engine, keys);
 }
 
+/** @param {import("./engine.js").Engine} engine */
+export function finderOf(engine) {
+  engine.finder ??= new AccountFinder(engine);
+  const { finder, options, kept } = engine;
+  engine.login ??= new Login({ ...options, getToken: options.getToken && (() => finder.take()) }, kept);
+  return finder;
+}
+
 /**
+ * Until the app is known, the line is this tab's alone. It only asks for tokens, with the usual pauses, and is then replaced.
  * @param {import("./engine.js").Engine} engine
  * @param {(news: import("./connector.js").News) => void} tell
  */
 export function dial(engine, tell) {
-  engine.login ??= new Login(engine.options, engine.kept);
+  const finder = finderOf(engine);
   addConnectionCode(engine.store);
-  const { options, kept, login, account: name } = engine;
+  const { options, kept, login, account } = engine;
+  const isKnown = () => !options.getToken || finder.isConfirmed || Boolean(locks && options.app && engine.account);
   const { shareTabs = true } = options;
+  // Only pages have tabs, and browsers before 2022 and pages without TLS have no locks.
+  const locks = shareTabs && globalThis.document ? navigator.locks : undefined;
+  const isTemporary = !isKnown();
+  const name = isTemporary && account ? engine.store.makeId() : kept.account;
   const way = wayOf(options);
   const { device } = way;
   /** @type {LineOptions["link"]} */
@@ -80,23 +95,30 @@ export function dial(engine, tell) {
     positions: (epoch, now) => engine.store.getPositions(epoch, now),
     since: () => engine.since,
     async getCredentials() {
+      if (isTemporary) {
+        const token = finder.peek();
+        await finder.find();
+        if (!isKnown()) await token;
+        if (engine.tabs === tabs) engine.dial();
+        return undefined;
+      }
       await finishLogouts(engine);
       device.id ||= await deviceId(kept, engine.store.makeId);
       const agreed = await agreedFeatures(kept);
       device.features = options.deviceFeatures ? { ...options.deviceFeatures, ...agreed } : agreed;
-      return login.credentials();
+      return login?.credentials();
     },
     answered(secret) {
-      login.answered(secret);
+      login?.answered(secret);
+      if (secret !== null) finder.places.claim();
       // The user is back: an old logout must not end this login.
       kept.queued(() => kept.storage.delete(LOGOUTS + name));
     },
   };
-  // Only pages have tabs, and browsers before 2022 and pages without TLS have no locks.
-  const locks = shareTabs && globalThis.document ? navigator.locks : undefined;
   const line = new Line(
     {
       name,
+      app: account?.app,
       tab: engine.store.makeId(),
       locks,
       link,

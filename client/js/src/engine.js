@@ -22,6 +22,9 @@ const LOGGED_OUT = { name: "logged_out", code: 4507, message: "You logged out." 
 /** The device is no longer the user's. */
 const DISOWNED = /^(device_logged_out|account_erasing|user_erased)$/;
 
+/** The temporary places in which open clients of this page have written. @type {Set<string>} */
+const writing = new Set();
+
 const loadDial = () => import("./dial.js").catch(() => undefined);
 // At once: by the time of `connect`, the network or this deployment of the app may be gone.
 if (globalThis.document) loadDial();
@@ -53,6 +56,12 @@ export class Engine {
   #dialing;
   /** It comes with the first line. @type {import("./credentials.js").Login | undefined} */
   login;
+  /** The same. @type {import("./account.js").AccountFinder | undefined} */
+  finder;
+  /** @type {ReturnType<import("./types.js").ChatClient["getAccount"]>} */
+  account;
+  #service;
+  #storage;
   #acting = false;
   #telling = false;
   #toldVersion = 0;
@@ -80,13 +89,50 @@ export class Engine {
     this.options = options;
     this.since = options.since;
     this.url = [options.url].flat()[0];
-    const shared = `campanile/${hostOf(this.url)}/${options.user}`;
-    // Two apps may each have a user with this id. The app of a token is not known yet.
-    const app = !options.getToken && options.app !== "main" && options.app;
-    this.account = app ? `${shared}:${app}` : shared;
-    this.kept = new Kept(this.#storage(), this.account, options.offline);
-    if (app) this.kept.moveFrom(shared, app);
+    const { storage, user } = options;
+    this.#storage =
+      storage || (storage === false || !globalThis.indexedDB ? memoryStorage() : browserStorage(indexedDB));
+    this.#service = hostOf(this.url);
+    this.shortName = `campanile/${this.#service}/${user}`;
+    this.kept = this.#firstPlace();
     this.store = this.#newStore();
+  }
+
+  /** places.js explains the names. */
+  #firstPlace() {
+    const { getToken, app, user, offline } = this.options;
+    const { shortName } = this;
+    this.account = getToken ? undefined : { service: this.#service, app: app || "main", user };
+    if (getToken) return this.keptAt(`${shortName}:?${encodeURIComponent(app ?? "")}?${makeId()}`, offline);
+    if (!app || app === "main") return this.keptAt(shortName, offline);
+    const kept = this.keptAt(`${shortName}:${app}`, offline);
+    kept.moveFrom(shortName, app);
+    return kept;
+  }
+
+  /** @param {string} name @param {boolean} [seals] */
+  keptAt(name, seals) {
+    return new Kept(this.#storage, name, seals);
+  }
+
+  /** @param {string} name */
+  isWriting(name) {
+    return writing.has(name);
+  }
+
+  /** The app is known. @param {Kept} kept @param {string} app */
+  enter(kept, app) {
+    writing.delete(this.kept.account);
+    this.kept = kept;
+    this.account ??= { service: this.#service, app, user: this.options.user };
+    this.act(() => this.store.version++);
+    this.tabs?.catchUp();
+    if (this.#line) this.#keepCopy();
+  }
+
+  /** @param {boolean} [toLogOut] */
+  async findAccount(toLogOut) {
+    await (await loadDial())?.finderOf(this).find(toLogOut);
   }
 
   #newStore() {
@@ -94,43 +140,48 @@ export class Engine {
     return new Store({ user, makeId, random: Math.random, positions, epoch, threads });
   }
 
-  #storage() {
-    const { storage } = this.options;
-    if (storage) return storage;
-    return storage === false || !globalThis.indexedDB ? memoryStorage() : browserStorage(indexedDB);
-  }
-
   connect() {
     if (this.#dialing) return this.#line?.wake();
     if (!(this.options.WebSocket ?? globalThis.WebSocket))
       throw new TypeError("WebSocket is missing: pass that of the package ws");
+    if (this.isForgotten && this.options.getToken) {
+      // The next token may be of another app.
+      this.finder = this.login = undefined;
+      this.kept = this.#firstPlace();
+    }
     this.isForgotten = false;
-    this.#dial();
+    this.dial();
     this.#news({ state: { status: "connecting" } });
-    if (this.options.offline) this.#keepCopy();
     for (const name of WAKING) globalThis.addEventListener?.(name, this.#wake);
     globalThis.document?.addEventListener("visibilitychange", this.#wake);
   }
 
   async #keepCopy() {
+    if (!this.options.offline || !this.account || this.#keeping?.signal.aborted === false) return;
     this.#keeping = new AbortController();
     const { signal } = this.#keeping;
     const code = await import("./offline/keeper.js").catch(() => undefined);
     if (!signal.aborted) code?.keepCopy(this, signal);
   }
 
-  #dial() {
-    const dialing = loadDial().then((code) => {
+  /** Also replaces the line of a temporary place. */
+  dial() {
+    this.#line?.drop();
+    this.#line = undefined;
+    const dialing = loadDial().then(async (code) => {
+      if (!this.options.getToken) await code?.finderOf(this).find();
       if (dialing !== this.#dialing) return;
+      if (code) this.#keepCopy();
       this.#line = code?.dial(this, (news) => this.#news(news));
       if (this.#line) return this.#line.start();
       this.#news({ state: { status: "recovering", reason: "the client's code did not load" } });
-      setTimeout(() => dialing === this.#dialing && this.#dial(), LOAD_AGAIN_MS);
+      setTimeout(() => dialing === this.#dialing && this.dial(), LOAD_AGAIN_MS);
     });
     this.#dialing = dialing;
   }
 
   close() {
+    writing.delete(this.kept.account);
     if (!this.#dialing) return;
     this.act(() => this.store.tellCalls());
     this.#hangUp()?.drop();
@@ -142,6 +193,7 @@ export class Engine {
   async logout() {
     this.act(() => this.store.tellCalls());
     const answer = this.settled(() => this.store.request({ type: "logout" })).catch(() => undefined);
+    await this.findAccount(true);
     const logouts = await (await loadDial())?.logouts;
     const finish = await logouts?.owe(this, answer);
     // Other tabs hear of it by the line.
@@ -252,11 +304,13 @@ export class Engine {
     const { name, message } = refusal;
     const { offline, app } = this.options;
     if (name !== LOGGED_OUT.name && name !== "password_needed") console.error(`Campanile: ${message}`);
+    if (name === "wrong_app") return this.#clear();
     // Neither takes the user's access away.
     if (name === "connected_again" || name === "token_expired") return;
     this.act(() => this.store.copy?.clear());
     const isForgotten = name === LOGGED_OUT.name || (offline && DISOWNED.test(name));
     const wiped = isForgotten ? this.#forget() : this.kept.dropCopy(app);
+    if (this.finder?.isConfirmed) this.finder.places.release();
     if (offline) this.#wiping = wiped;
   }
 
@@ -275,13 +329,18 @@ export class Engine {
 
   /** Nothing of the user stays, here and in the storage. */
   #forget() {
+    this.#clear();
+    return this.kept.forget();
+  }
+
+  /** Nothing of the user stays in memory. */
+  #clear() {
     const { version } = this.store;
     this.isForgotten = true;
     this.#tellFiles("end");
     this.store = this.#newStore();
     this.store.version = version + 1;
     this.#carryOut();
-    return this.kept.forget();
   }
 
   #wake = () => {
@@ -305,6 +364,7 @@ export class Engine {
   /** @param {import("./core/store.js").Effect} effect */
   #do(effect) {
     if (this.isForgotten && ("save" in effect || "act" in effect)) return;
+    if (!this.account && ("save" in effect || "act" in effect)) writing.add(this.kept.account);
     const written = "act" in effect ? this.kept.keepAct(effect.act) : undefined;
     this.tabs?.tell(effect, written);
     if ("ask" in effect) this.#line?.ask(effect.ask);

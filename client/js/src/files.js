@@ -99,8 +99,9 @@ export class Files {
     const { kept, store, isForgotten } = this.#engine;
     if (isForgotten) return;
     const key = this.#draftKey(target);
+    const place = this.#engine.store.conversationId(target);
     await kept.queued(async () => {
-      const known = this.#known.get(key);
+      const known = this.#known.get(place);
       const stored = /** @type {Drafted[]} */ ((await kept.storage.get(key)) ?? []);
       const own = new Map();
       /** @type {Drafted[]} */
@@ -118,28 +119,30 @@ export class Files {
       }
       list.unshift(...stored.filter(({ id }) => !own.has(id) && !known?.has(id)));
       await (list.length ? kept.storage.set(key, list) : kept.storage.delete(key));
-      this.#known.set(key, own);
+      this.#known.set(place, own);
       for (const id of known?.keys() ?? []) if (!own.has(id)) await kept.storage.delete(key + id);
     });
   }
 
   /** @param {Target} target */
   async loadDraft(target) {
+    await this.#engine.findAccount();
     const { kept } = this.#engine;
     const key = this.#draftKey(target);
+    const place = this.#engine.store.conversationId(target);
     /** @type {FileContent[]} */
     const contents = [];
     await kept.queued(async () => {
       const known = new Map();
       for (const { id, ...about } of /** @type {Drafted[]} */ ((await kept.storage.get(key)) ?? [])) {
-        const file = this.#known.get(key)?.get(id) ?? (await kept.storage.get(key + id));
+        const file = this.#known.get(place)?.get(id) ?? (await kept.storage.get(key + id));
         // Storages that keep JSON have something else in its place.
         if (!(file instanceof Blob)) continue;
         this.#drafted.set(file, id);
         known.set(id, file);
         contents.push({ ...about, file });
       }
-      this.#known.set(key, known);
+      this.#known.set(place, known);
     });
     return contents;
   }

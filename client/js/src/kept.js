@@ -24,7 +24,7 @@ export class Kept {
 
   /**
    * @param {import("./storage.js").NotingStorage} storage
-   * @param {string} account One user of one service.
+   * @param {string} account One user of one app of one service.
    * @param {boolean} [seals] What the user writes is to be encrypted.
    */
   constructor(storage, account, seals) {
@@ -40,6 +40,7 @@ export class Kept {
     this.acts = `${account}/acts/`;
     this.secrets = `${account}/stay/`;
     this.files = `${account}/files/`;
+    this.owner = `${account}/app`;
     this.consent = `${account}/consent/agreed`;
   }
 
@@ -67,7 +68,7 @@ export class Kept {
   moveFrom(shared, app) {
     this.#written = (async () => {
       const keys = await this.storage.keys(`${shared}/`);
-      if (keys.length) await (await import("./moving.js")).move(this, keys, shared, app);
+      if (keys.includes(`${shared}/stay/${app}`)) await (await import("./moving.js")).move(this, keys, shared, app);
     })().catch(() => {});
   }
 
@@ -156,6 +157,7 @@ export class Kept {
         this.files,
         this.secrets,
         this.consent,
+        this.owner,
       ]) {
         for (const key of await this.storage.keys(prefix)) await this.storage.delete(key);
       }

@@ -3,6 +3,7 @@
 import { recipientOf } from "./core/ids.js";
 import { laterItem, repeated, wireTime } from "./core/later-items.js";
 import { serviceError } from "./core/link-error.js";
+import { narrowed } from "./core/recipients.js";
 import { stable } from "./core/stable.js";
 import { checkSendOptions } from "./options.js";
 import { makeId } from "./uuid.js";
@@ -78,16 +79,13 @@ export function createLater(client) {
     get: list.get,
     subscribe: list.subscribe,
     schedule(target, content, when, options = {}) {
-      checkSendOptions(options);
-      const { replyTo, mentions, more } = options;
+      const { replyTo, mentions, more } = checkSendOptions(options, content) ?? {};
       const { id, conversation = id, thread } = client.getConversation(target);
       const to = recipientOf(client.user, conversation);
       const body = typeof content === "string" ? { kind: "text", text: content } : content;
-      return put({
-        type: "schedule",
-        when: timeOf(when),
-        message: { to, body, thread, reply_to: replyTo, mentions, ...more },
-      });
+      const message = { to, body, thread, reply_to: replyTo, mentions, ...more };
+      const original = message.reply_to ? client.getMessage(conversation, message.reply_to) : undefined;
+      return put({ type: "schedule", when: timeOf(when), message: narrowed(message, original, client.user) });
     },
     remind: ({ conversation, seq }, when, note) =>
       put({ type: "remind", when: timeOf(when), conversation, seq, note: note || undefined }),

@@ -19,7 +19,8 @@ const LAST_WORD_MS = 1_000;
 
 /**
  * @typedef {object} LineOptions
- * @property {string} name The same for all tabs of this user.
+ * @property {string} name The same for all tabs of this account.
+ * @property {string} [app]
  * @property {string} tab This tab's own id.
  * @property {LockManager | undefined} locks Without them the tab has a connection of its own.
  * @property {ConstructorParameters<typeof Connector>[0]} link
@@ -256,6 +257,10 @@ export class Line {
     else if (this.#connector) this.#serve(this.#connector, note);
     else if ("lead" in note) this.#led(note.lead);
     else if ("news" in note && (!note.to || note.to === this.#options.tab)) {
+      const { state, up } = /** @type {any} */ (note.news);
+      const { app = this.#options.app } = state ?? up ?? {};
+      // A released tab of another app has the connection.
+      if (app !== this.#options.app) return this.seize();
       this.#leader = note.leader ?? this.#leader;
       this.#heard(note.news);
       if (note.leader && !note.sendsQueue) this.seize();

@@ -19,10 +19,9 @@ const running = new Map();
 /**
  * These are handed in, so that bundlers leave them with the rest of the connection.
  * @param {string} prefix Of the keys in the storage. @param {typeof Connector} Connection
- * @param {typeof import("./credentials.js").Login} Login
  * @param {import("./dial.js").DeviceId} deviceId @param {import("./dial.js").WayOf} wayOf
  */
-export function makeLogouts(prefix, Connection, Login, deviceId, wayOf) {
+export function makeLogouts(prefix, Connection, deviceId, wayOf) {
   /**
    * Keeps what it takes to tell the service of a logout, unless its answer comes in time. No password is kept. Returns what is left to do
    * once the user is forgotten.
@@ -33,11 +32,10 @@ export function makeLogouts(prefix, Connection, Login, deviceId, wayOf) {
     // Nothing is left to end there, and a login could end the session of the other device.
     const isReplaced = () => "error" in engine.connection && engine.connection.error?.name === "logged_in_elsewhere";
     if (engine.isForgotten || isReplaced()) return undefined;
-    engine.login ??= new Login(options, kept);
     const key = prefix + kept.account;
-    const auth = options.getToken ? engine.login.token : await engine.login.credentials();
+    const auth = options.getToken ? engine.login?.token : await engine.login?.credentials();
     const { urls, user, device } = wayOf(options);
-    const isPossible = options.getToken || (auth && "stay" in auth);
+    const isPossible = (options.getToken && engine.account) || (auth && "stay" in auth);
     if (isPossible) device.id = await deviceId(kept, store.makeId);
     async function keep() {
       // Another tab may be adding its token to the one that is there.
@@ -73,10 +71,14 @@ export function makeLogouts(prefix, Connection, Login, deviceId, wayOf) {
    * It waits only for this account's logout, which would end a new login on this device.
    * @param {Debtor} engine @param {string[]} keys
    */
-  async function finishAll({ kept, options, login }, keys) {
+  async function finishAll({ kept, options, login, shortName }, keys) {
     const own = prefix + kept.account;
     const attempt = (/** @type {string} */ key) => finish(key, kept, Connection, wayOf(options));
-    for (const key of keys) if (key !== own) attempt(key);
+    for (const key of keys.filter((one) => one !== own)) {
+      const done = attempt(key);
+      // A released client may have left this account's logout there.
+      if (key === prefix + shortName) await done;
+    }
     if (!keys.includes(own)) return;
     await addToken(own, kept, async () => login?.credentials());
     await attempt(own);

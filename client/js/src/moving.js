@@ -4,7 +4,7 @@
  */
 export async function move({ storage, account }, keys, shared, app) {
   const secret = `${shared}/stay/${app}`;
-  const isAlone = keys.every((key) => key === secret || !/^\/(stay|sealed)\//.test(key.slice(shared.length)));
+  const isAlone = keys.every((key) => key === secret || !/^\/(stay\/|sealed\/|app$)/.test(key.slice(shared.length)));
   for (const key of keys.filter((key) => isAlone || key === secret)) {
     const value = await storage.get(key);
     if (value) await storage.set(account + key.slice(shared.length), value);

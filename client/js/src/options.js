@@ -49,13 +49,25 @@ export function checkOptions({ url, storage, ...options }) {
 
 /**
  * With `only_to` outside of `more`, a message would reach the whole group. Unknown names that do no harm pass.
- * @param {import("./types.js").SendOptions} [options]
+ * Returns the options, with an empty list of recipients where the node sees it.
+ * @param {import("./types.js").SendOptions | undefined} options @param {unknown} content
  */
-export function checkSendOptions(options) {
+export function checkSendOptions(options, content) {
   for (const [name, value] of Object.entries(options ?? {})) {
     const restricts = /^(only_?to|expires_?in_?ms|burn)$/i.test(name) && value && value.length !== 0;
     // A program may keep its own reference under this name, but bytes would be lost.
     const isFile = name === "file" && (value?.arrayBuffer ?? value?.byteLength) !== undefined;
     demand(!restricts && !isFile, `there is no option ${name}`);
   }
+  let { only_to, ...more } = options?.more ?? {};
+  for (const part of [options, more, more.body, typeof content === "object" && content]) {
+    for (const [name, value] of Object.entries(part ?? {})) {
+      if (!/^only_?to$/i.test(name) || !value) continue;
+      demand(value.length === 0, `${name} belongs in more.only_to`);
+      only_to ??= [];
+    }
+  }
+  if (Object(only_to).length !== 0) return options;
+  console.warn("Campanile: only_to is empty, which older clusters take for everybody");
+  return { ...options, more: { ...more, only_to } };
 }

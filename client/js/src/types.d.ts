@@ -74,7 +74,7 @@ export interface ClientOptions {
    * unsent messages too. Needs `getToken` or `stay`. Only for a device that is the user's own: docs/build/read-offline.md.
    */
   offline?: boolean;
-  /** `main` if it is missing. With `getToken` it only keeps the offline copies of several apps apart. */
+  /** `main` if it is missing. With `getToken`, the first token's `aud` counts, and this names the app while there is no token. */
   app?: string;
   /** What a list of devices shows: "Firefox on Linux". */
   deviceName?: string;
@@ -245,6 +245,8 @@ export interface Message {
   /** Those named, and whether everybody is. */
   mentions?: { users: string[]; all: boolean };
   forwardedFrom?: string;
+  /** Only these users and the author can read it. A reply inherits them, and `forward` rejects it. */
+  onlyTo?: string[];
   /** Staff imported it from another service. It is never unread, and may be older than the message before it. */
   imported?: boolean;
   /** The offline copy lacks its body, because it is deleted once it is read. */
@@ -438,6 +440,8 @@ export interface ClientEvents {
  */
 export interface ChatClient {
   readonly user: string;
+  /** Whose data this client has: name what you store by all three. With `getToken`, it is undefined until the app is known. */
+  getAccount(): { service: string; app: string; user: string } | undefined;
   /** Also once more, when the app comes back from the background: then it finds out whether the connection lives. */
   connect(): void;
   /** Ends the connection. What is not sent yet stays in the storage. */

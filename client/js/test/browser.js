@@ -35,9 +35,9 @@ export async function openTab(context, pages, options) {
 }
 
 export const startChat = (tab, options) =>
-  tab.evaluate(async ({ url, user, token, peer, positions, offline, code = "index" }) => {
+  tab.evaluate(async ({ url, user, token, peer, positions, offline, app, code = "index" }) => {
     const { createClient } = await import(`/${code}.js`);
-    const chat = createClient({ url, user, getToken: () => token, positions, offline });
+    const chat = createClient({ url, user, getToken: () => token, positions, offline, app });
     Object.assign(window, { chat, peer: { user: peer }, heard: [], results: [] });
     chat.on("message", (message) => window.heard.push(message.text));
     chat.open({ user: peer });

@@ -192,7 +192,7 @@ for (const [name, keep, status] of [
       assert.equal(cluster.sent(), content.length);
       assert.deepEqual(cluster.bytes("/v1/files/upload-1"), content);
     }
-    const left = () => [...storage.values.keys()].filter((key) => !key.endsWith("/device"));
+    const left = () => [...storage.values.keys()].filter((key) => !/\/(device|app)$/.test(key));
     await until(() => left().length === 0, "nothing is left in the storage");
   });
 

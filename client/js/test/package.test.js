@@ -11,7 +11,7 @@ import { build } from "esbuild";
 const package_ = fileURLToPath(new URL("../", import.meta.url));
 const typescript = fileURLToPath(new URL("../../node_modules/.bin/tsc", import.meta.url));
 
-test("a page needs at most 21.6 kB of it to draw, 8.6 kB more to connect, and the rest on demand", async () => {
+test("a page needs at most 21.6 kB of it to draw, 11.6 kB more to connect, and the rest on demand", async () => {
   const { outputFiles } = await build({
     stdin: { contents: 'export { createClient } from "./src/index.js";', resolveDir: package_ },
     bundle: true,
@@ -28,7 +28,7 @@ test("a page needs at most 21.6 kB of it to draw, 8.6 kB more to connect, and th
   const bytes = needed.reduce((sum, { contents }) => sum + brotliCompressSync(contents).length, 0);
   assert.ok(bytes <= 21_600, `${bytes} bytes`);
   const dial = outputFiles.find(({ path }) => basename(path).startsWith("dial-"));
-  assert.ok(brotliCompressSync(dial.contents).length <= 8_600);
+  assert.ok(brotliCompressSync(dial.contents).length <= 11_600);
   assert.ok(!start.text.includes("AES-GCM"));
   assert.ok(!start.text.includes("image/webp"));
 });

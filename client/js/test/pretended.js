@@ -17,6 +17,10 @@ const EMPTY = {
   item: { thread: 5, read: 0 },
 };
 
+export const tokenFor = (aud) => `alice.${Buffer.from(JSON.stringify({ aud })).toString("base64url")}.${aud}`;
+export const appOf = ({ token, password, stay }) =>
+  token?.split(".")[2].replace("token", "main") ?? (password ?? stay).app;
+
 /** `heard` has the requests of all connections, each with the `login` of its own. */
 export function pretendService(t) {
   const sockets = new Set();
@@ -38,7 +42,7 @@ export function pretendService(t) {
     if (type === "login") {
       const user = auth.token?.split(".")[0] ?? (auth.password ?? auth.stay).user;
       const stay = auth.password && `secret of ${user}`;
-      return { type: "hello", user, app: "main", epoch, time_ms: Date.now(), limits: LIMITS, stay };
+      return { type: "hello", user, app: appOf(auth), epoch, time_ms: Date.now(), limits: LIMITS, stay };
     }
     if (type === "resume") return { type: "resumed", conversations: [line(BOB, 9, service.counts)] };
     // An empty file needs no request by HTTP.

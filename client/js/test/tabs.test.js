@@ -405,7 +405,7 @@ test("a closed client does not bring back what another tab has discarded meanwhi
   await expect(second, ["Hello"]);
 });
 
-for (const code of ["client-4e84a338", "client-c6e584b8"]) {
+for (const code of ["client-4e84a338", "client-c6e584b8", "client-f7dad2f0"]) {
   test(`a tab of ${code} sends its own messages beside the queue, which gets those that it leaves`, async (t) => {
     const { heard, options, expect } = await newChat(t);
     const context = await newContext(t);
@@ -427,7 +427,8 @@ for (const code of ["client-4e84a338", "client-c6e584b8"]) {
     await today.reload();
     await startChat(today, options);
     await send(today, "written later");
-    await allWait([today], ["written later"]);
+    const shared = code === "client-f7dad2f0" ? ["left behind", "Never mind"] : [];
+    await allWait([today], [...shared, "written later"]);
     await act(released, "discard", "Never mind");
     await until(async () => (await keptMessages(today)) === 2, "one of each tab is stored");
     await released.close();
@@ -451,7 +452,13 @@ test("a logout ends the session in all tabs and forgets what was not sent", asyn
 test("the tab that leads gives its token to the logout of one that has none", async (t) => {
   const context = await newContext(t);
   await openTabs(context, 1, "alice", "bob");
-  const second = await openTab(context, pages, { url: way.url, user: "alice", peer: "bob", token: "none" });
+  const second = await openTab(context, pages, {
+    url: way.url,
+    user: "alice",
+    peer: "bob",
+    token: "none",
+    app: "main",
+  });
   await until(() => isReady(second), "online");
   way.block();
   t.after(() => way.allow());

@@ -1,5 +1,4 @@
 import { serviceError } from "./link-error.js";
-import { sendProfile } from "./marks.js";
 import { voted } from "./polls.js";
 import { DISCARDED } from "./requests.js";
 import { stable } from "./stable.js";
@@ -192,7 +191,7 @@ export class Acts {
       };
       /** @param {any} frame @param {Done} done */
       const ask = (frame, done) => requests.ask(frame, done, false, { epoch, again, insists: true });
-      if (act.frame.changes) sendProfile(this.#store, act.frame.changes, ask, done);
+      if (act.frame.changes) this.#store.connected?.sendProfile(this.#store, act.frame.changes, ask, done);
       else ask(act.frame, done);
     }
     this.#show();

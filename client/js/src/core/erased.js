@@ -8,7 +8,7 @@ import { changed, DELETED_USER } from "./message.js";
 const DESTRUCTION_MS = 5_000;
 /** The fields of messages and changes that have ids of users. */
 const IDS =
-  /^(from|by|user|users|members|recalledBy|forwardedFrom|lastFrom|event|change|permissions|mentions|answers)$/;
+  /^(from|by|user|users|members|recalledBy|forwardedFrom|onlyTo|lastFrom|event|change|permissions|mentions|answers)$/;
 
 /** The same object if it does not name the user. @param {any} value @param {string} user @returns {any} */
 function unnamed(value, user) {

@@ -76,6 +76,7 @@ export function shown(event, user) {
     thread: event.thread,
     mentions: mentions && { users: [], all: false, ...mentions },
     forwardedFrom: event.forwarded?.from,
+    ...(Array.isArray(event.only_to) && event.only_to.length > 0 && { onlyTo: event.only_to }),
     ...callOf(event),
     ...(event.imported && { imported: true }),
   };
@@ -104,8 +105,8 @@ export function changed(message, change, user) {
   if (event === "reacted") return { ...message, reactions: reacted(message.reactions, change, user) };
   if (event !== "recalled" && event !== "expired") return message;
   // Nothing of what it said stays in memory.
-  const { type, id, conversation, seq, from, time, status } = message;
-  const nothing = { text: "", edited: false, pinned: false, reactions: [] };
+  const { type, id, conversation, seq, from, time, status, onlyTo } = message;
+  const nothing = { text: "", edited: false, pinned: false, reactions: [], ...(onlyTo && { onlyTo }) };
   return { type, id, conversation, seq, from, time, status, thread, answers, ...nothing, recalledBy: by };
 }
 

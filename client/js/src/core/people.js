@@ -97,6 +97,7 @@ export class People {
     for (const { view } of lines) {
       const said = /** @type {any} */ (view?.type === "change" ? view.event : (view ?? {}));
       for (const one of [said.from, said.by, said.user, said.forwardedFrom, said.answers?.lastFrom]) users.add(one);
+      for (const one of said.onlyTo ?? []) users.add(one);
       for (const part of [said, said.mentions, ...(said.reactions ?? [])]) {
         for (const one of part?.users ?? []) users.add(one);
       }

@@ -1,8 +1,6 @@
 // Frames that answer no request.
 
 import { DELETED_USER, messageId } from "./message.js";
-import { recount } from "./polls.js";
-import { readBy } from "./reading.js";
 
 /** @import { Store } from "./store.js" */
 /** @typedef {import("./list.js").Entry} Conversation */
@@ -30,7 +28,7 @@ export const PUSHED = {
     } else if ((conversation.held ?? oldest_seq) < oldest_seq - 1) store.delivery.skip(conversation, oldest_seq - 1);
   },
   read_moved(store, { user, seq }, conversation) {
-    readBy(store, conversation, user, seq);
+    store.readBy(store, conversation, user, seq);
   },
   thread_moved(store, { thread, following, read }, conversation) {
     if (store.threads.areApart) store.threads.views?.moved(store.threads.get(conversation, thread), following, read);
@@ -55,7 +53,7 @@ export const PUSHED = {
     store.out.push({ emit: "joinAsked", value: { conversation: `g:${group}`, user, text } });
   },
   poll_changed(store, frame) {
-    recount(store, frame.conversation, frame.seq, frame);
+    store.recountPoll(store, frame.conversation, frame.seq, frame);
   },
   later_changed(store) {
     store.out.push({ emit: "later", value: undefined });

@@ -9,8 +9,9 @@ import { List } from "./list.js";
 import { shown } from "./message.js";
 import { Outbox } from "./outbox.js";
 import { People } from "./people.js";
-import { PUSHED } from "./pushed.js";
+import { recount } from "./polls.js";
 import { Quotes } from "./quotes.js";
+import { readBy } from "./reading.js";
 import { Requests } from "./requests.js";
 import { Threads } from "./threads.js";
 import { Timelines } from "./timeline.js";
@@ -71,10 +72,14 @@ export class Store {
   /** For code that loads later. If that imported them, bundlers would make one more file for the first paint. */
   serviceError = serviceError;
   shown = shown;
+  readBy = readBy;
+  recountPoll = recount;
   /** It comes with the code for the connection. @type {import("./uploads.js").Uploads | undefined} */
   uploads;
   /** The same, and so before any frame. */
   delivery = /** @type {import("./delivery.js").Delivery} */ (/** @type {unknown} */ (undefined));
+  /** The same. @type {Pick<typeof import("./connected.js"), "up" | "receive" | "sendProfile"> | undefined} */
+  connected;
   /** With the option `offline`, once its code is here. @type {import("../offline/copy.js").OfflineCopy | undefined} */
   copy;
   /** Once its code is here. @type {Pick<typeof import("./erased.js"), "forgetUser" | "rereadSoon"> | undefined} */
@@ -128,37 +133,8 @@ export class Store {
   /** @param {any} session @param {any} resumed */
   up(session, resumed, now = this.now) {
     this.now = now;
-    this.getPositions(session.epoch);
     this.limits = { ...LIMITS, ...session.limits };
-    this.threads.connected(Boolean(session.threads));
-    this.online = true;
-    const { conversations } = resumed;
-    const here = new Set();
-    this.list.connected();
-    for (const { conversation: id, live_after, head, gone, item } of conversations) {
-      const conversation = this.conversation(id);
-      if (gone) this.removed(conversation);
-      else {
-        here.add(conversation);
-        if (item) this.list.take(item);
-        conversation.asOf = head;
-        this.delivery.startAt(conversation, live_after);
-      }
-    }
-    // Conversations that begin here and now are in no answer yet.
-    const gone = this.list.order.filter((one) => !here.has(one) && one.held !== undefined);
-    for (const one of gone) this.list.update(one, {}, false);
-    this.list.resumed(conversations);
-    this.requests.pump();
-    for (const conversation of this.timelines.all) this.timelines.begin(conversation);
-    this.threads.up();
-    this.drafts.up();
-    this.acts.next();
-    this.outbox.up();
-    this.people.up();
-    this.extended(({ sync }) => sync(this));
-    this.calls = session.calls;
-    if (this.calls) this.tellCalls(session);
+    this.connected?.up(this, session, resumed);
   }
 
   /** @param {ServiceError} [final] No other connection follows. */
@@ -180,10 +156,7 @@ export class Store {
   /** @param {any} frame */
   frame(frame, now = this.now) {
     this.now = now;
-    if (frame.re !== undefined && frame.re !== null) return this.requests.answered(frame);
-    // Those that this version does not know are passed over.
-    if (Object.hasOwn(PUSHED, frame.type)) PUSHED[frame.type](this, frame, this.conversation(frame.conversation ?? ""));
-    else if (frame.group) this.out.push({ emit: "room", value: frame });
+    this.connected?.receive(this, frame);
   }
 
   tick(now = this.now) {

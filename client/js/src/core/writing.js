@@ -2,6 +2,7 @@
 import { recipientOf } from "./ids.js";
 import { serviceError } from "./link-error.js";
 import { pollBody } from "./polls.js";
+import { narrowed } from "./recipients.js";
 import { NOT_FOUND } from "./requests.js";
 
 /** @import { Body, FileContent, Message, SendOptions, Target } from "../types.js" */
@@ -9,6 +10,7 @@ import { NOT_FOUND } from "./requests.js";
 /** @import { Store } from "./store.js" */
 
 const TYPING_MS = 3_000;
+const RESTRICTED = { name: "invalid_field", code: 1003, message: "a restricted message cannot be forwarded" };
 
 /** @param {Store} store @param {Target} target @param {string | Body | FileContent} content @param {SendOptions} [options] */
 export function send(store, target, content, { replyTo, mentions, more } = {}) {
@@ -30,12 +32,18 @@ function queue(store, target, frame, more) {
   const drafts = thread ? [] : store.drafts.sending(conversation, frame.body?.text);
   // The message stands at the end, and its author expects to see it.
   if (place.timeline?.last) store.timelines.move(place, Infinity);
-  return store.outbox.send(id, { to, ...frame }, drafts.length ? { ...more, drafts } : more);
+  const original = frame.reply_to && store.getMessage(id, frame.reply_to);
+  return store.outbox.send(
+    id,
+    narrowed({ to, ...frame }, original, store.user),
+    drafts.length ? { ...more, drafts } : more,
+  );
 }
 
 /** @param {Store} store @param {Target} target @param {Message} message */
-export function forward(store, target, { conversation, seq, from, body, poll }) {
-  if (!body || !seq) return notFound(store);
+export function forward(store, target, { conversation, seq, from, body, poll, onlyTo }) {
+  if (!body || !seq) return rejected(store);
+  if (onlyTo) return rejected(store, RESTRICTED);
   const forwarded = { from };
   if (poll) return queue(store, target, { body: pollBody(poll), forwarded });
   if (!("file" in body)) return queue(store, target, { body, forwarded });
@@ -47,16 +55,16 @@ export function forward(store, target, { conversation, seq, from, body, poll }) 
 /** @param {Store} store @param {string} id */
 export function resend(store, id) {
   const { error, conversation, frame, file, upload, epoch } = store.outbox.all.get(id)?.stored ?? {};
-  if (!error || !conversation) return notFound(store);
+  if (!error || !conversation) return rejected(store);
   const sent = store.outbox.send(conversation, frame, { epoch, file, upload: upload && { ...upload, again: false } });
   store.outbox.discard(id);
   return sent;
 }
 
-/** A promise about a message that is not there. @param {Store} store */
-function notFound(store) {
+/** A promise that fails at once. @param {Store} store @param {import("./link-types.js").Refused} refusal */
+function rejected(store, refusal = NOT_FOUND) {
   const { id, settle } = store.promise();
-  settle(undefined, serviceError(NOT_FOUND));
+  settle(undefined, serviceError(refusal));
   return id;
 }
 

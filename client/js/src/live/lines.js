@@ -23,15 +23,19 @@ export function userLine(client, core, act) {
   }
   const ends = [client.on("room", take), onChange(client, client.getConnection, start)];
   const hasTabs = globalThis.document && globalThis.BroadcastChannel;
+  // Released tabs know only this name, and post "unwatched" in place of their account.
   const tabs = hasTabs ? new BroadcastChannel(`campanile/live/${group}/${client.user}`) : undefined;
-  tabs?.addEventListener("message", () => act(() => core.unwatchedElsewhere()));
+  const account = () => JSON.stringify(client.getAccount?.()) ?? "unwatched";
+  tabs?.addEventListener("message", ({ data }) => {
+    if (data === "unwatched" || data === account()) act(() => core.unwatchedElsewhere());
+  });
   return {
     start,
     ask,
     close() {
       for (const end of ends) end();
       ask({ type: "unwatch_room", group }).catch(() => {});
-      tabs?.postMessage("unwatched");
+      tabs?.postMessage(account());
       tabs?.close();
     },
   };

@@ -35,12 +35,13 @@ export function keepCopy(engine, signal) {
   async function load(isStill) {
     // A password proves nothing until the service has seen it.
     const mayRead = getToken || !store.list.loading || (!password && !ticket && (await kept.secret(app)));
+    /** @type {any} */
     const record = mayRead ? await kept.queued(async () => kept.sealed?.get(kept.copies + app)) : undefined;
     const acts = (await kept.allActs()) ?? [];
     act(() => {
       copy.isWriter = isStill() && Boolean(kept.sealed);
       try {
-        copy.load(/** @type {any} */ (record), acts);
+        copy.load(record?.source.app === engine.account?.app ? record : undefined, acts);
       } catch {
         // A storage that encrypts by itself may return a damaged record.
         copy.clear();
