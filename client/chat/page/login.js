@@ -333,7 +333,7 @@ export const isLogout = (error) => /^((device_)?logged_out|account_erasing|user_
 /** Not even the user's id stays. @param {import("../src/account.js").Account & { token?: string }} login */
 export function forgetLogin(login) {
   setStaying(login, false);
-  forgetUser(login.user);
+  forgetUser(login.user, login.app);
   tab.set("login", { app: login.app, byApp: Boolean(login.token) });
   // The greeting may have promised drafts and unsent messages.
   screens.login.querySelector("p").textContent = t("Log in to chat.");

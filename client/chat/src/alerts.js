@@ -3,7 +3,7 @@
 import { whenMissed } from "./calls/missed.js";
 import { isOn } from "./features.js";
 import { language } from "./language.js";
-import { deviceMemory } from "./memory.js";
+import { accountName, deviceMemory } from "./memory.js";
 import { inShort } from "./message.js";
 import { notifies } from "./notifications/levels.js";
 import { isQuiet } from "./notifications/quiet.js";
@@ -103,7 +103,7 @@ export function makeAlerts(client, { said, only, isOpen, account, reminderIn, si
     const isQuietNow = isQuiet(quiet, new Date());
     const data = { conversation: message.conversation, thread: message.thread, seq: message.seq };
     if ((isQuietNow && !named) || (await shown.has(data))) return;
-    const once = `${client.user} ${id} ${message.seq}`;
+    const once = `${accountName(client)} ${id} ${message.seq}`;
     if (sound && !isQuietNow && navigator.userActivation?.hasBeenActive !== false)
       inOneTab(`campanile-ring ${once}`, ring);
     if (looking || !notifications) return;

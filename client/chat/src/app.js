@@ -285,7 +285,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     else if (connection.status !== "connecting" || Date.now() >= patientUntil) drawLine();
     set(at("again"), "hidden", !isClosed || !again);
     // Also after a logout in another tab, or by the site.
-    if (connection.error?.name === "logged_out") forgetUser(client.user);
+    if (connection.error?.name === "logged_out") forgetUser(client.user, client.getAccount?.()?.app);
     if (isClosed && status !== "closed") emit("closed", { reason: connection.reason, error: connection.error });
     if (connection.status === "online" && status !== "online") {
       preloadExtras();

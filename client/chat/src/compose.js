@@ -6,6 +6,7 @@ import { emoji, loadEmoji, mayHaveShortcode, withEmoji } from "./emoji/shortcode
 import { isOn } from "./features.js";
 import { isFile } from "./files/about.js";
 import { t } from "./language.js";
+import { accountName } from "./memory.js";
 import { AT } from "./mentions.js";
 import { isOnline, OFFLINE } from "./offline.js";
 import { draftOf, setDraft } from "./own-account.js";
@@ -34,11 +35,10 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
    * conversation → {text, typed: here, not elsewhere; isShared: the client has this text; answers, edits: message; before: the text that
    * an edit put aside; picked: users}. After a reload `answers` has no `type` until its message is loaded.
    */
-  const desks = new Map(Object.entries(memory.get("purposes") ?? {}));
-  for (const [id, text] of Object.entries(memory.get("drafts") ?? {}))
-    desks.set(id, { ...desks.get(id), text, typed: true });
+  const desks = new Map();
   /** conversation → the draft as it was last typed here, which another device may have replaced since. */
-  const lastTyped = new Map(Object.entries(memory.get("drafts") ?? {}));
+  const lastTyped = new Map();
+  let isRestored = false;
   let id;
   let typedAt = 0;
   /** These come with extras.js. */
@@ -57,16 +57,38 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     },
     done(where, file, duration, now) {
       if (!now) return tray.add([file], where, { duration });
-      client.send(where, { file, duration }, { replyTo: answered(where) });
+      client.send(where, { file, duration }, replying(answered(where)));
       wrote();
     },
   };
 
   const desk = () => desks.get(id) ?? {};
+  /** The message that is answered, if it is restricted. */
+  const restricted = () => desk().answers?.onlyTo && desk().answers;
+
+  /** Reads the memory once the account is known. What was typed before that stays. */
+  function restore() {
+    if (isRestored || !accountName(client)) return;
+    isRestored = true;
+    for (const [where, purpose] of Object.entries(memory.get("purposes") ?? {}))
+      desks.set(where, { ...purpose, ...desks.get(where) });
+    for (const [where, text] of Object.entries(memory.get("drafts") ?? {})) {
+      desks.set(where, { text, typed: true, ...desks.get(where) });
+      lastTyped.set(where, text);
+    }
+    set(field, "value", desk().text ?? "");
+    loadAnswered();
+  }
 
   /** On a phone the keyboard would come, though the user does not want to write. */
   function focusUnlessPhone() {
     if (!isPhone()) field.focus();
+  }
+
+  /** The options of a reply. It names its recipients: the original may not be loaded, and of several files only one quotes it. */
+  function replying({ seq, from, onlyTo } = {}) {
+    const only_to = onlyTo && [...new Set(onlyTo.map((user) => (user === client.user ? from : user)))];
+    return { replyTo: seq, ...(only_to && { more: { only_to } }) };
   }
 
   /** Which message the next one of this conversation answers. Asked once: then it is answered. */
@@ -75,7 +97,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     if (answers) desks.set(where, rest);
     keep(where);
     draw();
-    return answers?.seq;
+    return answers;
   }
 
   function change(what) {
@@ -90,7 +112,10 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
   /** Only this one is written: another tab may share the memory. */
   function keep(where = id) {
     const { edits, before, text, answers, picked } = desks.get(where) ?? {};
-    const purpose = { answers: answers && { seq: answers.seq, id: answers.id, from: answers.from }, picked };
+    const purpose = {
+      answers: answers && { seq: answers.seq, id: answers.id, from: answers.from, onlyTo: answers.onlyTo },
+      picked,
+    };
     const parts = { drafts: edits ? before : text, purposes: (answers || picked?.length) && purpose };
     for (const [name, part] of Object.entries(parts)) {
       const others = { ...memory.get(name) };
@@ -104,7 +129,9 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
   function found(message) {
     const isSame = message?.id === desk().answers.id;
     if (!isSame) problem.textContent = t("The message that this answers is no longer kept.");
-    change({ answers: isSame ? message : undefined });
+    // The typed text stays restricted, also if its original is gone or has lost its recipients.
+    const { from, onlyTo } = desk().answers;
+    change({ answers: isSame ? { onlyTo, ...message } : onlyTo && { type: "message", from, onlyTo } });
   }
 
   async function loadAnswered() {
@@ -152,8 +179,9 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
 
   function draw() {
     if (!id) return;
+    restore();
     const { edits, typed, answers } = desk();
-    const message = answers && client.getMessage(id, answers.seq);
+    const message = answers?.seq && client.getMessage(id, answers.seq);
     if (message && (!answers.type || message.id !== answers.id)) return found(message);
     const { peer, title, thread } = client.getConversation(id);
     const draft = draftOf(client, id);
@@ -186,7 +214,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
   function stop() {
     const { edits, before } = desk();
     if (edits) field.value = before ?? "";
-    change({ edits: undefined, answers: undefined, before: undefined, text: field.value });
+    change({ edits: undefined, answers: edits && restricted(), before: undefined, text: field.value });
     field.focus();
   }
 
@@ -212,7 +240,8 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     const { edits, before } = desk();
     const aside = edits ? before : field.value;
     field.value = text;
-    change({ edits: message, answers: undefined, before: aside, text: field.value, typed: true });
+    // The text that is put aside keeps its recipients.
+    change({ edits: message, answers: restricted(), before: aside, text: field.value, typed: true });
     field.focus();
     field.setSelectionRange(field.value.length, field.value.length);
   }
@@ -267,11 +296,18 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     if (isFile(edits?.body) && !isOnline(client)) return set(problem, "textContent", refusal(OFFLINE));
     field.value = edits ? (before ?? "") : "";
     problem.textContent = notice;
-    change({ text: field.value, typed: true, edits: undefined, answers: undefined, before: undefined, picked: [] });
+    change({
+      text: field.value,
+      typed: true,
+      edits: undefined,
+      answers: edits && restricted(),
+      before: undefined,
+      picked: [],
+    });
     if (!edits) {
       lastTyped.delete(here);
       setDraft(client, here, "");
-      sendAll(here, text, { replyTo: answers?.seq, mentions });
+      sendAll(here, text, replying(answers), mentions);
       wrote();
     } else if (text !== latestText(edits)) {
       const renamed = { ...edits.mentions, users: [], all: false, ...mentions };
@@ -302,15 +338,15 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
       draw();
       focusUnlessPhone();
     }
-    return { target, text, options: { replyTo: desk().answers?.seq, mentions: named?.mentions }, done };
+    return { target, text, options: { ...replying(desk().answers), mentions: named?.mentions }, done };
   }
 
   /** The text stands below the last of the files, so it is read after all of them. */
-  function sendAll(where, text, { replyTo, mentions }) {
+  function sendAll(where, text, reply, mentions) {
     const files = tray?.take() ?? [];
-    if (!files.length) client.send(where, text, { replyTo, mentions });
+    if (!files.length) client.send(where, text, { ...reply, mentions });
     for (const [place, file] of files.entries()) {
-      const options = { replyTo: place ? undefined : replyTo };
+      const options = { ...reply, replyTo: place ? undefined : reply.replyTo };
       if (place === files.length - 1 && text) client.send(where, { ...file, text }, { ...options, mentions });
       else client.send(where, file, options);
     }
@@ -344,7 +380,8 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     change({ text: field.value, typed: true });
     if (desk().edits) return;
     lastTyped.set(id, field.value);
-    setDraft(client, id, field.value);
+    // Another tab or device would show the text without its recipients.
+    setDraft(client, id, restricted() ? "" : field.value);
     if (field.value) client.typing(id);
   });
   function insert(sign) {

@@ -5,7 +5,7 @@ import { t } from "./language.js";
 import { directoryOutage, refusal } from "./words.js";
 
 /** With a site's token, its user can do nothing about these. */
-const MISTAKES_OF_A_SITE = /^(no_token|bad_credentials|wrong_user|forbidden|client_not_registered)$/;
+const MISTAKES_OF_A_SITE = /^(no_token|bad_credentials|wrong_user|wrong_app|forbidden|client_not_registered)$/;
 
 /** Why it ended for good. */
 export function ending({ error }, hasToken = false) {

@@ -5,7 +5,7 @@ import { createClient } from "@campanile/client";
 import { startChat } from "./app.js";
 import { deviceName } from "./device-name.js";
 import { bestLanguage, language, setLanguage } from "./language.js";
-import { memory } from "./memory.js";
+import { accountName, memory, userMemory } from "./memory.js";
 import { Base, setViews } from "./parts.js";
 import { serviceAddress, socketAddress } from "./service.js";
 import { styledRoot } from "./styles.js";
@@ -71,7 +71,7 @@ export class ChatElement extends Base {
   #given;
   /** The client that this element made, and of what. @type {{ client: ChatClient, login: string, token: string | null } | undefined} */
   #made;
-  /** @type {{ shows: unknown[], end: AbortController, chat?: ReturnType<typeof startChat>, stored?: ReturnType<typeof memory> } | undefined} */
+  /** @type {{ shows: unknown[], end: AbortController, chat?: ReturnType<typeof startChat>, stored?: ReturnType<typeof userMemory> } | undefined} */
   #running;
   /** With `provider`: the login that the element leads. @type {{ of: string, end: AbortController, part?: ReturnType<typeof import("./login/gate.js").joinGate> } | undefined} */
   #gated;
@@ -234,7 +234,8 @@ export class ChatElement extends Base {
     const canLogIn = user && (token || this.#values.getToken || this.getAttribute("token-url"));
     const isNeeded = canLogIn && this.isConnected && !this.#given;
     const offline = /^(|true)$/.test(this.getAttribute("offline") ?? "false");
-    const login = `${service} ${user} ${threads} ${offline}`;
+    const app = this.getAttribute("app") || undefined;
+    const login = `${service} ${app} ${user} ${threads} ${offline}`;
     const before = this.#made;
     // A client takes a new token when it needs one. After a refusal that takes a new client.
     const hasNewChance = before?.token !== token && before?.client.getConnection().status === "closed";
@@ -248,7 +249,7 @@ export class ChatElement extends Base {
         deviceName: deviceName(navigator.userAgent),
         threads,
         offline,
-        app: this.getAttribute("app") || undefined,
+        app,
       });
       this.#made = { client, login, token };
       client.connect();
@@ -300,7 +301,16 @@ export class ChatElement extends Base {
   #start(client, { service, only, shows }) {
     const views = makeViews();
     const end = new AbortController();
-    const stored = memory(`${client.user}/${service}#${this.id}`);
+    const stored = userMemory(client, `/${service}#${this.id}`, memory);
+    let owner = accountName(client);
+    const unsubscribe = client.subscribe(() => {
+      if (owner === accountName(client)) return;
+      // The views hold drafts of the account before.
+      if (owner) this.#stop();
+      owner = accountName(client);
+      this.#updateSoon();
+    });
+    end.signal.addEventListener("abort", unsubscribe);
     const emit = (/** @type {string} */ name, /** @type {any} */ detail) => {
       if (name === "open") {
         stored.set("open", detail.conversation);

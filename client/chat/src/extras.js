@@ -71,7 +71,7 @@ import { makeWriting } from "./writing/writing.js";
  * @property {{ chat: HTMLElement, parts: Record<string, HTMLElement> }} views
  * @property {any} account
  * @property {() => Promise<void>} learnAccount Renews what `accountOf` gives.
- * @property {ReturnType<typeof import("./memory.js").memory>} stored
+ * @property {ReturnType<typeof import("./memory.js").userMemory>} stored
  * @property {string | undefined} only
  * @property {(target: Target | undefined, seq?: number) => void} open
  * @property {{ id: () => string | undefined, thread: () => number | undefined }} opened The open conversation.

@@ -55,7 +55,7 @@ export function makeGroupFacts(client, { at, opened, redraw }, members) {
   const all = known.get(client.subscribe) ?? new Map();
   known.set(client.subscribe, all);
   /** The warning of guests also holds after a start without a network. */
-  const memory = userMemory(`${client.user}/guests`);
+  const memory = userMemory(client, "/guests");
   const sign = make("span", { id: "access", hidden: true });
   at("about").append(sign);
   let asked = "";

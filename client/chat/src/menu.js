@@ -89,6 +89,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
           threads.openAt(message);
         }),
       !call &&
+        !message.onlyTo &&
         isOn(client, "forwarding") &&
         item("forward", t("Forward"), () => {
           close(null);

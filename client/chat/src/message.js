@@ -88,6 +88,7 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
         { className: "origin" },
         parts("Forwarded from {name}", { name: personName(client, message.forwardedFrom) }),
       ),
+    audience(client, message),
     more.replyTo && quote(client, more.replyTo, quoted),
     file,
     // Beside the text if there is room, else below it.
@@ -130,6 +131,14 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
         icon("more"),
       ),
   ].filter(Boolean);
+}
+
+/** Names all who can read a restricted message, or a reply to it. */
+export function audience(client, message) {
+  const { from, onlyTo } = message;
+  if (!onlyTo) return undefined;
+  const names = [...new Set([from, ...onlyTo])].flatMap((user) => [t(", "), authorName(client, user)]).slice(1);
+  return make("p", { className: "audience" }, icon("lock"), make("span", {}, t("Visible only to:"), " ", names));
 }
 
 function body(client, message) {

@@ -8,7 +8,7 @@ import { userMemory } from "./memory.js";
 
 /**
  * Each part of a chat has a copy of the client, so the key is one of its functions.
- * @type {WeakMap<object, { answer: OwnAccount, kept: ReturnType<typeof userMemory> }>}
+ * @type {WeakMap<object, { answer?: OwnAccount, kept: ReturnType<typeof userMemory> }>}
  */
 const known = new WeakMap();
 
@@ -17,12 +17,12 @@ const known = new WeakMap();
  * @param {ChatClient} client @param {{ service?: string, app?: string }} login @param {() => void} changed
  */
 export function followAccount(client, { service, app = "" }, changed) {
-  const kept = userMemory(`${client.user}/${service}#${app}/account`);
-  const own = known.get(client.subscribe) ?? { answer: { kind: kept.get("kind") ?? undefined }, kept };
+  const kept = userMemory(client, `/${service}#${app}/account`);
+  const own = known.get(client.subscribe) ?? { kept };
   known.set(client.subscribe, own);
   /** @param {any} answer */
   function take(answer) {
-    if (answer.kind !== own.answer.kind) kept.set("kind", answer.kind);
+    if (answer.kind !== kept.get("kind")) kept.set("kind", answer.kind);
     own.answer = answer;
     changed();
   }
@@ -30,7 +30,10 @@ export function followAccount(client, { service, app = "" }, changed) {
 }
 
 /** @param {ChatClient} client @returns {OwnAccount} */
-export const accountOf = (client) => known.get(client.subscribe)?.answer ?? {};
+export function accountOf(client) {
+  const own = known.get(client.subscribe);
+  return own?.answer ?? { kind: own?.kept.get("kind") ?? undefined };
+}
 
 /** A client or a visitor, who neither makes, finds nor joins groups, and invites nobody. @param {ChatClient} client */
 export const isLimited = (client) => accountOf(client).kind === "limited";

@@ -110,10 +110,17 @@ export function mentioned(client, { mentions }) {
 }
 
 /** Everyone whose name a message or a change shows. @param {Partial<Message> & { event?: any }} item @returns {string[]} */
-export function peopleIn({ event, from, forwardedFrom, mentions, answers, reactions = [] }) {
+export function peopleIn({ event, from, forwardedFrom, mentions, answers, onlyTo = [], reactions = [] }) {
   const users = event
     ? [event.by, event.user, ...(event.users?.slice(0, 4) ?? [])]
-    : [from, forwardedFrom, answers?.lastFrom, ...(mentions?.users ?? []), ...reactions.flatMap((one) => one.users)];
+    : [
+        from,
+        forwardedFrom,
+        ...onlyTo,
+        answers?.lastFrom,
+        ...(mentions?.users ?? []),
+        ...reactions.flatMap((one) => one.users),
+      ];
   return users.filter(Boolean);
 }
 

@@ -9,6 +9,7 @@ const REFUSALS = {
   discarded: "It was taken back.",
   user_not_found: "There is no such user. Check the name.",
   not_accepted: "This person accepts no messages from you.",
+  app_unknown: "This may have been written in another app. Please check it.",
   forbidden: "Your role does not allow this.",
   limit_reached: "That is more than the service allows.",
   muted: "You may not write here now.",

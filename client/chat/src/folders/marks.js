@@ -80,7 +80,7 @@ function markUnread(client, id, { open, opened }) {
  * @param {ChatClient} client @param {Opening} chat
  */
 export function makeUnreadPlaces(client, chat) {
-  const memory = userMemory(`${client.user}/unread`);
+  const memory = userMemory(client, "/unread");
   return {
     /** For a message's menu. @param {import("@campanile/client").Message} message */
     actions({ conversation, seq, from, thread }) {

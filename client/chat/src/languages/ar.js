@@ -549,6 +549,8 @@ export default {
   Delete: "حذف",
   "Delete for everybody?": "حذف لدى الجميع؟",
   "Message deleted": "رسالة محذوفة",
+  "Visible only to:": "مرئية فقط لهؤلاء:",
+  "This may have been written in another app. Please check it.": "ربما كُتب هذا في تطبيق آخر. يُرجى التحقق منه.",
   "Forwarded from {name}": "أُعيد توجيهها من {name}",
   Actions: "إجراءات",
   "You deleted this message": "حذفت هذه الرسالة",

@@ -569,6 +569,9 @@ export default {
   Delete: "Löschen",
   "Delete for everybody?": "Für alle löschen?",
   "Message deleted": "Nachricht gelöscht",
+  "Visible only to:": "Nur sichtbar für:",
+  "This may have been written in another app. Please check it.":
+    "Das wurde vielleicht in einer anderen App geschrieben. Bitte prüfen.",
   "Forwarded from {name}": "Weitergeleitet von {name}",
   Actions: "Aktionen",
   "You deleted this message": "Sie haben diese Nachricht gelöscht",

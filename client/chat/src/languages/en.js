@@ -558,6 +558,9 @@ export default {
   Delete: "Delete",
   "Delete for everybody?": "Delete for everyone?",
   "Message deleted": "Message deleted",
+  "Visible only to:": "Visible only to:",
+  "This may have been written in another app. Please check it.":
+    "This may have been written in another app. Please check it.",
   "Forwarded from {name}": "Forwarded from {name}",
   Actions: "More actions",
   "You deleted this message": "You deleted this message",

@@ -568,6 +568,9 @@ export default {
   Delete: "Eliminar",
   "Delete for everybody?": "¿Eliminar para todos?",
   "Message deleted": "Mensaje eliminado",
+  "Visible only to:": "Solo pueden verlo:",
+  "This may have been written in another app. Please check it.":
+    "Puede que se haya escrito en otra aplicación. Conviene revisarlo.",
   "Forwarded from {name}": "Reenviado de {name}",
   Actions: "Acciones",
   "You deleted this message": "Eliminaste este mensaje",

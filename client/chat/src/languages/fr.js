@@ -571,6 +571,9 @@ export default {
   Delete: "Supprimer",
   "Delete for everybody?": "Supprimer pour tous ?",
   "Message deleted": "Message supprimé",
+  "Visible only to:": "Visible uniquement par :",
+  "This may have been written in another app. Please check it.":
+    "Ceci a peut-être été écrit dans une autre application. À vérifier.",
   "Forwarded from {name}": "Transféré de {name}",
   Actions: "Actions",
   "You deleted this message": "Vous avez supprimé ce message",

@@ -532,6 +532,8 @@ export default {
   Delete: "删除",
   "Delete for everybody?": "为所有人删除？",
   "Message deleted": "消息已删除",
+  "Visible only to:": "仅以下成员可见：",
+  "This may have been written in another app. Please check it.": "这条内容可能是在另一个应用中写的，请检查。",
   "Forwarded from {name}": "转发自 {name}",
   Actions: "操作",
   "You deleted this message": "您删除了这条消息",

@@ -14,6 +14,7 @@ const isPicture = (item) =>
   item.type === "message" &&
   /image|video/.test(item.attachment?.kind ?? "") &&
   !item.forwardedFrom &&
+  !item.onlyTo &&
   !item.answers &&
   !item.error;
 

@@ -15,7 +15,7 @@ export function refusedBy(client, user) {
 /** @param {ChatClient} client @param {AbortSignal} signal */
 export function sendWhenAccepted(client, signal) {
   // The answer may come days later. Only what was refused until then is sent, and once: it gets a new id.
-  const memory = userMemory(`${client.user}/contacts`);
+  const memory = userMemory(client, "/contacts");
   /** @type {Set<string>} */
   let asked = new Set();
   /** @type {unknown[]} */

@@ -75,7 +75,11 @@ export function makeSharing(client, { at, account, only, open, signal }) {
     showInvitations(id) {
       // The links are secrets, so they do not outlast a login that ends with its tab.
       const endsWithTab = (account.hasPassword || account.provider) && !stays({ ...account, user: client.user });
-      showInvitations(client, id, { dialog, base: base(), kept: (endsWithTab ? memory : userMemory)(client.user) });
+      showInvitations(client, id, {
+        dialog,
+        base: base(),
+        kept: userMemory(client, "", endsWithTab ? memory : undefined),
+      });
     },
   };
 }

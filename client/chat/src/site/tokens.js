@@ -64,6 +64,7 @@ export function loginProblem({ name, user }, { origin, app }) {
   if (name === "forbidden" || name === "client_not_registered") return originProblem(origin, app);
   const message = {
     wrong_user: `The token is for "${user}". Give the attribute user and the claim "sub" the same id.`,
+    wrong_app: "The token is for another app than before. To change the app, change the attribute app.",
     token_expired: 'The token has expired. Sign a new one for each request, with "exp" in seconds.',
     bad_credentials: `The service refused the token. Sign it with the app's key, with the app's id as "aud", for at most a day. \`campanile dev\` and the audit log name the cause.`,
   }[name];

@@ -40,7 +40,7 @@ export function makePanel(client, { at: inChat, act, account, opened, extend, wi
       form: at("compose"),
       about: at("about-message"),
       // The service keeps no drafts of threads.
-      memory: userMemory(`${client.user}/${account.service}#${account.app ?? ""}`),
+      memory: userMemory(client, `/${account.service}#${account.app ?? ""}`),
       wrote: conversation.wrote,
       withExtras,
       signal,

@@ -69,7 +69,7 @@ export function makeThreads(client, chat) {
       draw();
     },
     /** @param {Message} message */
-    canBeginAt: (message) => isOn(client, "threads") && client.hasThreads?.() && !message.threadless,
+    canBeginAt: (message) => isOn(client, "threads") && client.hasThreads?.() && !message.threadless && !message.onlyTo,
     /** @param {Message} message */
     openAt: ({ conversation, seq }) => open({ conversation, thread: seq }),
     /** The thread's field, if this element is in the thread. @param {Node} node */

@@ -5,7 +5,7 @@ import { icon, iconButton, make, set } from "../dom.js";
 import { isOn } from "../features.js";
 import { isFile } from "../files/about.js";
 import { parts, t } from "../language.js";
-import { inShort } from "../message.js";
+import { audience, inShort } from "../message.js";
 import { personName } from "../people.js";
 import { addStyles } from "../styles.js";
 import { replaceIn, selectedIn } from "./field.js";
@@ -106,7 +106,7 @@ function drawPurpose(client, about, { edits, answers }, stop) {
   const said = message.type ? inShort(client, message) : t("An earlier message");
   about.replaceChildren(
     icon(edits ? "edit" : "answer"),
-    make("div", {}, make("b", {}, head), make("span", { dir: "auto" }, said)),
+    make("div", {}, make("b", {}, head), make("span", { dir: "auto" }, said), audience(client, message)),
     iconButton("close", t(edits ? "End editing" : "End answering"), { title: "Escape", onclick: stop }),
   );
 }

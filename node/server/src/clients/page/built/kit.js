@@ -1,5 +1,5 @@
-import "./page/kit-243S6F3U.js";
-import "./page/chunk-C7TEIOJM.js";
-import "./page/chunk-SA4DWSD3.js";
-import "./page/chunk-RTROQ4VB.js";
+import "./page/kit-QWV6SMIL.js";
+import "./page/chunk-AWQ4QXLE.js";
+import "./page/chunk-GQO7BISZ.js";
+import "./page/chunk-OO5KWIBK.js";
 import "./page/chunk-WOT6VMZA.js";

@@ -1,0 +1,146 @@
+// The kit on a site with several apps, and with messages for some members of a group.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { createPublicKey, randomUUID } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { gunzipSync } from "node:zlib";
+import { signToken } from "@campanile/server";
+import { WebSocket } from "ws";
+import { buildNodeFiles } from "../../../chat/scripts/bundle.js";
+import { createClient } from "../../src/index.js";
+import { isReady, openTab, send } from "../browser.js";
+import { launch } from "../chromium.js";
+import { startNode, until } from "../node.js";
+import { inspect, newPage } from "./browser.js";
+import { serveFiles } from "./server.js";
+
+const RELEASED = new URL("../../../../tests/interfaces/released/client-f7dad2f0.mjs.gz", import.meta.url);
+let node, site, browser, key;
+
+before(async () => {
+  node = await startNode();
+  const files = await buildNodeFiles();
+  files.set(
+    "index.html",
+    '<!doctype html><html lang="en" style="color-scheme: light dark"><title>Clinic</title><main><h1>Clinic</h1></main>',
+  );
+  files.set("released.js", gunzipSync(readFileSync(RELEASED)).toString());
+  site = await serveFiles(files, () => "");
+  key = readFileSync(node.token_key_file, "utf8");
+  const publicKey = join(node.directory, "public.pem");
+  writeFileSync(publicKey, createPublicKey(key).export({ type: "spki", format: "pem" }));
+  const run = (...words) => execFileSync(process.env.CAMPANILE_BIN, ["app", ...words, "--config", node.config]);
+  for (const app of ["north", "south"]) {
+    run("create", app);
+    run("key", "add", app, "one", "--public-key", publicKey);
+  }
+  browser = await launch();
+});
+after(async () => {
+  await browser?.close();
+  site?.close();
+  await node?.stop();
+});
+
+/** A client, with the messages that it receives. */
+async function connect(t, app, user) {
+  const chat = createClient({ url: node.client, user, getToken: () => signToken({ key, app, user }), WebSocket });
+  const heard = [];
+  t.after(chat.close);
+  chat.on("message", ({ text }) => heard.push(text));
+  chat.connect();
+  await until(() => chat.getConnection().status === "online", "online");
+  return { ...chat, heard };
+}
+
+async function newTab(t) {
+  const page = await newPage(browser);
+  t.after(() => page.context().close());
+  return page;
+}
+
+/** Returns the composer's field. */
+async function showKit(page, app, user, more) {
+  await page.goto(site.url);
+  await page.evaluate(
+    async (properties) => {
+      await import("/kit.js");
+      document.querySelector("main").append(Object.assign(document.createElement("campanile-chat"), properties));
+    },
+    { service: node.page, user, token: signToken({ key, app, user }), ...more },
+  );
+  await page.waitForFunction(
+    () => document.querySelector("campanile-chat").client?.getConnection().status === "online",
+  );
+  return page.getByRole("textbox", { name: "Message" });
+}
+
+async function write(field, text) {
+  await field.fill(text);
+  await field.press("Enter");
+}
+
+for (const released of [undefined, "north", "main"]) {
+  test(`each tab writes in its token's app, beside a released tab of ${released ?? "none"}`, async (t) => {
+    const context = (await newTab(t)).context();
+    const peer = randomUUID();
+    const apps = ["south", "main", "north"];
+    const patients = await Promise.all(apps.map((app) => connect(t, app, peer)));
+    const token = released && signToken({ key, app: released, user: "doc" });
+    const old =
+      released && (await openTab(context, site, { url: node.client, user: "doc", peer, token, code: "released" }));
+    if (old) await until(() => isReady(old), "online");
+    const fields = [];
+    for (const app of apps) fields.push(await showKit(await context.newPage(), app, "doc", { peer }));
+    for (const [place, app] of apps.entries()) await write(fields[place], app);
+    if (old) await send(old, released);
+    const expected = apps.map((app) => (app === released ? [app, app] : [app]));
+    const heard = patients.map((one) => one.heard);
+    await until(() => heard.flat().length === expected.flat().length, "all arrive");
+    assert.deepEqual(heard, expected);
+  });
+}
+
+test("a released kit's draft opens in one app only", async (t) => {
+  const page = await newTab(t);
+  await page.goto(site.url);
+  await page.evaluate(
+    (service) => sessionStorage.setItem(`campanile/doc/${service}#/drafts`, '{"p:doc:doc":"Dose"}'),
+    new URL(node.page).href,
+  );
+  for (const [app, draft] of [
+    ["north", "Dose"],
+    ["south", ""],
+    ["north", "Dose"],
+  ]) {
+    const field = await showKit(page, app, "doc", { peer: "doc" });
+    await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))));
+    await until(async () => (await field.inputValue()) === draft, `the draft of ${app}`);
+  }
+});
+
+test("a reply to a note stays among its readers, with all its files", async (t) => {
+  const [doctor, patient] = await Promise.all(["doctor", "patient", "nurse"].map((user) => connect(t, "main", user)));
+  const group = await doctor.createGroup("Ward", ["nurse", "patient"]);
+  await doctor.send(group, "Check the dose", { more: { only_to: ["nurse"] } });
+  await doctor.send(group, "Good morning");
+  const page = await newTab(t);
+  await showKit(page, "main", "nurse", { group });
+  await page.locator(".message", { hasText: "Visible only to: doctor, You" }).locator(".more").click();
+  await page.getByRole("menuitem", { name: "Copy text" }).waitFor();
+  assert.equal(await page.getByRole("menuitem", { name: /Forward|thread/ }).count(), 0);
+  await page.getByRole("menuitem", { name: "Reply" }).click();
+  const field = await showKit(page, "main", "nurse", { group });
+  await page.locator("#about-message", { hasText: "Visible only to: doctor, You" }).waitFor();
+  await inspect(page, "a reply to a note", { ownColours: true });
+  const files = ["a.txt", "b.txt"].map((name) => ({ name, mimeType: "text/plain", buffer: Buffer.from(name) }));
+  await page.locator("#compose input[type=file]").setInputFiles(files);
+  await page.locator(".tray", { hasText: "b.txt" }).waitFor();
+  await write(field, "Checked");
+  await until(() => doctor.heard.includes("Checked"), "the reply");
+  await write(field, "Hello");
+  await until(() => patient.heard.includes("Hello"), "the public message");
+  assert.deepEqual(patient.heard, ["Good morning", "Hello"]);
+});

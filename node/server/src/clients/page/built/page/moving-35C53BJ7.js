@@ -1,0 +1,1 @@
+import"./chunk-WOT6VMZA.js";async function f({storage:n,account:s},i,c,a){let l=`${c}/stay/${a}`,o=i.every(t=>t===l||!/^\/(stay\/|sealed\/|app$)/.test(t.slice(c.length)));for(let t of i.filter(e=>o||e===l)){let e=await n.get(t);e&&await n.set(s+t.slice(c.length),e),await n.delete(t)}}export{f as move};

@@ -1,1 +1,0 @@
-import"./chunk-WOT6VMZA.js";async function f({storage:n,account:s},i,c,o){let l=`${c}/stay/${o}`,a=i.every(t=>t===l||!/^\/(stay|sealed)\//.test(t.slice(c.length)));for(let t of i.filter(e=>a||e===l)){let e=await n.get(t);e&&await n.set(s+t.slice(c.length),e),await n.delete(t)}}export{f as move};
