@@ -2280,7 +2280,7 @@ sealed class TimelineItem extends ChatModel {
 
 /// A message.
 final class Message extends TimelineItem {
-  const Message({required this.id, required this.conversation, required this.from, required this.time, required this.text, required this.status, required this.edited, required this.pinned, required this.reactions, this.seq, this.attachment, this.body, this.error, this.recalledBy, this.replyTo, this.thread, this.answers, this.threadless = false, this.mentions, this.forwardedFrom, this.imported = false, this.expiresAt, this.call, this.notStored = false});
+  const Message({required this.id, required this.conversation, required this.from, required this.time, required this.text, required this.status, required this.edited, required this.pinned, required this.reactions, this.seq, this.attachment, this.body, this.error, this.recalledBy, this.replyTo, this.thread, this.answers, this.threadless = false, this.mentions, this.forwardedFrom, this.imported = false, this.expiresAt, this.call, this.notStored = false, this.onlyTo});
 
   factory Message.fromJson(Object? json) {
     final fields = json as Json;
@@ -2309,6 +2309,7 @@ final class Message extends TimelineItem {
       expiresAt: fields['expiresAt'] == null ? null : readInt(fields['expiresAt']),
       call: fields['call'] == null ? null : MessageCall.fromJson(fields['call']),
       notStored: fields['notStored'] == null ? false : fields['notStored'] as bool,
+      onlyTo: fields['onlyTo'] == null ? null : readList(fields['onlyTo'], (item) => item as String),
     );
   }
 
@@ -2344,9 +2345,11 @@ final class Message extends TimelineItem {
   final MessageCall? call;
   /// The store lacks its body, because it is deleted once it is read.
   final bool notStored;
+  /// Only these users and the author can read it. A reply inherits them.
+  final List<String>? onlyTo;
 
   @override
-  Map<String, Object?> toJson() => {'type': 'message', 'id': id, 'conversation': conversation, 'from': from, 'time': time, 'text': text, 'status': status, 'edited': edited, 'pinned': pinned, 'reactions': reactions, 'seq': ?seq, 'attachment': ?attachment, 'body': ?body, 'error': ?error, 'recalledBy': ?recalledBy, 'replyTo': ?replyTo, 'thread': ?thread, 'answers': ?answers, 'threadless': threadless, 'mentions': ?mentions, 'forwardedFrom': ?forwardedFrom, 'imported': imported, 'expiresAt': ?expiresAt, 'call': ?call, 'notStored': notStored};
+  Map<String, Object?> toJson() => {'type': 'message', 'id': id, 'conversation': conversation, 'from': from, 'time': time, 'text': text, 'status': status, 'edited': edited, 'pinned': pinned, 'reactions': reactions, 'seq': ?seq, 'attachment': ?attachment, 'body': ?body, 'error': ?error, 'recalledBy': ?recalledBy, 'replyTo': ?replyTo, 'thread': ?thread, 'answers': ?answers, 'threadless': threadless, 'mentions': ?mentions, 'forwardedFrom': ?forwardedFrom, 'imported': imported, 'expiresAt': ?expiresAt, 'call': ?call, 'notStored': notStored, 'onlyTo': ?onlyTo};
 }
 
 /// A change of the group or its members.

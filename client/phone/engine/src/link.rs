@@ -15,7 +15,7 @@ use crate::asks::{Asks, proof_for};
 use crate::device::DeviceRecord;
 use crate::error::{ChatError, logged_out};
 use crate::input::{text, without_nulls};
-use crate::login::{Login, TokenInquiry, Tokens, is_jwt};
+use crate::login::{Login, TokenInquiry, Tokens, audience_of, is_jwt};
 use crate::options::{EngineOptions, NodeUrl};
 use crate::shell::{NEVER, Shell};
 
@@ -209,6 +209,14 @@ impl Link {
         let token = token.trim();
         if !is_jwt(token) {
             self.on_token_failed("the app returned something that is no JWT", false, shell);
+        } else if let Some(app) = audience_of(token).filter(|app| app != self.options.app()) {
+            // It is never sent: a refusal such as `user_erased` would be about another person, and wipe this store.
+            let message =
+                format!("The login is for the app {app:?}, but the option `app` is {:?}.", self.options.app());
+            match self.phase {
+                Phase::GettingToken => self.end(ChatError::new("wrong_app", 0, message), Loss::Nothing, shell),
+                _ => self.on_token_failed(&message, false, shell),
+            }
         } else if self.phase == Phase::GettingToken && self.tokens.expired.as_deref() == Some(token) {
             // Repeated refusals would look like an attack.
             self.lost("token_expired", 0, shell);

@@ -1,5 +1,7 @@
 //! What the user logs in with: tokens of the app, a password, a provider's ticket, or the secret of an earlier login.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -117,4 +119,10 @@ impl Tokens {
 /// Apps most often return an error page or a JSON object by mistake.
 pub(crate) fn is_jwt(token: &str) -> bool {
     token.split('.').count() == 3 && token.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
+}
+
+/// Returns the app that a token names. Only the service verifies it.
+pub(crate) fn audience_of(token: &str) -> Option<String> {
+    let claims: Value = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?).ok()?;
+    claims["aud"].as_str().or(claims["aud"][0].as_str()).map(str::to_owned)
 }

@@ -50,6 +50,8 @@ pub(crate) struct Message {
     answers: Option<Answers>,
     pub(crate) mentions: Option<Value>,
     forwarded_from: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    only_to: Vec<String>,
     /// By the service's clock.
     pub(crate) expires_at: Option<u64>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -125,6 +127,7 @@ impl Message {
             thread: event["thread"].as_u64(),
             mentions: event.present("mentions").map(|given| merged(json!({"users": [], "all": false}), given.clone())),
             forwarded_from: event["forwarded"].owned("from"),
+            only_to: event.texts("only_to"),
             expires_at: event["expires_ms"].as_u64().filter(|_| event.has("body")),
             imported: event.flag("imported"),
             burns: event.flag("burn"),
@@ -164,8 +167,8 @@ impl Message {
     }
 
     fn empty(&mut self, recalled_by: Option<String>) {
-        let Self { id, conversation, seq, from, time, thread, answers, .. } = std::mem::take(self);
-        *self = Self { id, conversation, seq, from, time, thread, answers, recalled_by, ..Self::default() };
+        let Self { id, conversation, seq, from, time, thread, answers, only_to, .. } = std::mem::take(self);
+        *self = Self { id, conversation, seq, from, time, thread, answers, only_to, recalled_by, ..Self::default() };
     }
 
     fn count_answer(&mut self, answer: &Value) {
@@ -202,6 +205,7 @@ impl Message {
     pub(crate) fn people(&self) -> Vec<String> {
         let mut users = vec![self.from.clone()];
         users.extend(self.forwarded_from.clone());
+        users.extend(self.only_to.clone());
         users.extend(self.answers.iter().filter_map(|answers| answers.last_from.clone()));
         users.extend(self.mentions.iter().flat_map(|mentions| mentions.texts("users")));
         users.extend(self.reactions.iter().flat_map(|one| one.users.clone()));
@@ -222,7 +226,7 @@ impl Message {
         }
         let last_from = self.answers.as_mut().and_then(|answers| answers.last_from.as_mut());
         let names = [Some(&mut self.from), self.recalled_by.as_mut(), self.forwarded_from.as_mut(), last_from];
-        for name in names.into_iter().flatten().filter(|name| *name == user) {
+        for name in names.into_iter().flatten().chain(&mut self.only_to).filter(|name| *name == user) {
             *name = DELETED_USER.to_owned();
         }
         if let Some(mentions) = &mut self.mentions {

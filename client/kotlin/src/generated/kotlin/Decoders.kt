@@ -340,6 +340,7 @@ internal fun JsonElement.toMessage(): Message = Message(
     at("expiresAt").orNull()?.toLong(),
     at("call").orNull()?.toMessageCall(),
     at("notStored").orNull()?.asBoolean ?: false,
+    at("onlyTo").orNull()?.toList { it.asString },
 )
 
 internal fun JsonElement.toMessageButton(): MessageButton = MessageButton(at("id").asString, at("text").asString)

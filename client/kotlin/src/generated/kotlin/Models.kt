@@ -656,6 +656,8 @@ data class Message(
     val call: MessageCall? = null,
     /** The store lacks its body, because it is deleted once it is read. */
     val notStored: Boolean = false,
+    /** Only these users and the author can read it. A reply inherits them. */
+    val onlyTo: List<String>? = null,
 ) : TimelineItem
 
 /** A button below a message. */

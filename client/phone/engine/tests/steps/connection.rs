@@ -1,5 +1,7 @@
 //! Logins, tokens, reconnecting and reports about the device.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use campanile_engine::EngineOptions;
 use protocol::proof::Challenge;
 use serde_json::{Value, json};
@@ -218,4 +220,21 @@ fn a_mangled_address_is_refused_or_has_tls_or_is_local() {
         assert!(!account.contains(['@', '#', '\\', '?']), "{url}");
         true
     });
+}
+
+#[test]
+fn a_token_of_another_app_is_never_sent() {
+    for audience in [json!("south"), json!(["south"])] {
+        let claims = URL_SAFE_NO_PAD.encode(json!({"aud": audience}).to_string());
+        let token = [json!({"type": "token", "token": format!("a.{claims}.c")})];
+        let mut phone = Phone::online([].into());
+        phone.step(&token);
+        assert!(!phone.has("refresh"));
+        phone.close(4003);
+        phone.send("for main");
+        phone.take("get_token");
+        phone.step(&token);
+        assert_eq!(phone.view("connection")["error"]["name"], "wrong_app");
+        assert!(!phone.has("describe_device") && phone.stores("for main"));
+    }
 }

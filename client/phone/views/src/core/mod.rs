@@ -16,6 +16,7 @@ mod preview;
 mod queue;
 mod quotes;
 mod reading;
+mod recipients;
 mod records;
 mod removal;
 mod show;

@@ -165,6 +165,9 @@ impl Views {
             // A node without threads makes a plain reply of it.
             frame = merged(json!({"thread": thread, "reply_to": thread}), frame);
         }
+        if let Err(error) = self.set_recipients(slot, &mut frame) {
+            return self.settle(call, Err(error));
+        }
         // The message stands at the end, and its author expects to see it.
         if self.window_mut(slot).is_some_and(|window| window.last.is_some()) {
             self.move_timeline(slot, Some(Goal::End));

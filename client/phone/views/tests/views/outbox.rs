@@ -3,7 +3,7 @@
 use campanile_views::{UploadNews, ViewEffect, Views};
 use serde_json::{Value, json};
 
-use crate::phone::{DAY_MS, Disk, Phone, START_MS};
+use crate::phone::{DAY_MS, Disk, Phone, START_MS, event, message, page, with};
 
 fn online(mut phone: Phone) -> Phone {
     phone.connect(1, &[]);
@@ -131,4 +131,27 @@ fn a_full_outbox_refuses_and_keeps_what_it_has() {
     }
     assert_eq!(phone.run("send", json!({"text": "one more"})), "outbox_full");
     assert_eq!(phone.disk.len(), 1_000);
+}
+
+#[test]
+fn send_sets_the_recipients_of_the_shared_cases() {
+    let cases: Vec<Value> = serde_json::from_str(include_str!("../../../../js/test/recipients.json")).unwrap();
+    for case in cases {
+        let events = [with(message(1, "note"), case["original"].clone())];
+        let mut phone = Phone::with_chat(&events);
+        phone.run("open", json!({}));
+        phone.answer("history", page(&events));
+        if case["recalled"] == true {
+            phone.hear(event(2, json!({"event": "recalled", "target": 1, "by": "bob"})));
+        }
+        let body = with(json!({"kind": "text", "text": "reply"}), case.get("body").cloned().unwrap_or(json!({})));
+        let result = phone.run("send", json!({"body": body, "replyTo": 1, "more": case["more"]}));
+        if case["refused"] == true {
+            assert_eq!((result, phone.asked("send").len()), (json!("invalid_field"), 0), "{case}");
+            continue;
+        }
+        let pending = if case["sent"] == json!([]) { Value::Null } else { case["sent"].clone() };
+        assert_eq!(phone.shown("onlyTo"), [case["original"]["only_to"].clone(), pending], "{case}");
+        assert_eq!(phone.answer("send", json!({"seq": 3}))["only_to"], case["sent"], "{case}");
+    }
 }

@@ -1949,6 +1949,8 @@ public struct Message: Codable, Hashable, Sendable, Identifiable {
     public var call: MessageCall?
     /// The store lacks its body, because it is deleted once it is read.
     public var notStored: Bool
+    /// Only these users and the author can read it. A reply inherits them.
+    public var onlyTo: [String]?
 
     public init(
         type: String = "message",
@@ -1975,7 +1977,8 @@ public struct Message: Codable, Hashable, Sendable, Identifiable {
         imported: Bool = false,
         expiresAt: Int? = nil,
         call: MessageCall? = nil,
-        notStored: Bool = false
+        notStored: Bool = false,
+        onlyTo: [String]? = nil
     ) {
         self.type = type
         self.id = id
@@ -2002,6 +2005,7 @@ public struct Message: Codable, Hashable, Sendable, Identifiable {
         self.expiresAt = expiresAt
         self.call = call
         self.notStored = notStored
+        self.onlyTo = onlyTo
     }
 
     public init(from decoder: any Decoder) throws {
@@ -2031,6 +2035,7 @@ public struct Message: Codable, Hashable, Sendable, Identifiable {
         self.expiresAt = try values.optional("expiresAt")
         self.call = try values.optional("call")
         self.notStored = try values.optional("notStored") ?? false
+        self.onlyTo = try values.optional("onlyTo")
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -2060,6 +2065,7 @@ public struct Message: Codable, Hashable, Sendable, Identifiable {
         try values.encodeIfPresent(self.expiresAt, forKey: "expiresAt")
         try values.encodeIfPresent(self.call, forKey: "call")
         try values.encodeIfPresent(self.notStored, forKey: "notStored")
+        try values.encodeIfPresent(self.onlyTo, forKey: "onlyTo")
     }
 }
 

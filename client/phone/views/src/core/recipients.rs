@@ -1,0 +1,42 @@
+//! Decides who reads a new message. `client/js/test/recipients.json` has the cases.
+
+use serde_json::{Value, json};
+
+use super::Views;
+use super::place::Slot;
+use crate::json::Fields;
+use crate::output::ServiceError;
+
+/// Returns the values of `only_to` under another spelling or inside the body, where older nodes ignore them.
+fn misplaced_lists(frame: &Value) -> impl Iterator<Item = &Value> {
+    let beside = frame.as_object().into_iter().flatten().filter(|(name, _)| *name != "only_to");
+    beside
+        .chain(frame["body"].as_object().into_iter().flatten())
+        .filter(|(name, value)| name.replace('_', "").eq_ignore_ascii_case("onlyto") && !value.is_null())
+        .map(|(_, value)| value)
+}
+
+impl Views {
+    /// Narrows a reply to the audience of its original, if that is loaded. Fails if recipients are misplaced.
+    pub(super) fn set_recipients(&self, slot: Slot, frame: &mut Value) -> Result<(), ServiceError> {
+        if misplaced_lists(frame).any(|list| !list.as_array().is_some_and(Vec::is_empty)) {
+            return Err(ServiceError::new("invalid_field", 1003, "recipients belong in `more`, as `only_to`"));
+        }
+        if !frame.has("only_to") && misplaced_lists(frame).next().is_some() {
+            frame["only_to"] = json!([]);
+        }
+        let original = self.message(&self.parent(slot).id, frame.number("reply_to"));
+        // The node refuses an `only_to` that is no list.
+        if !original.has("onlyTo") || frame.present("only_to").is_some_and(|chosen| !chosen.is_array()) {
+            return Ok(());
+        }
+        let chosen = frame.list("only_to");
+        let author = &original["from"];
+        let readers: Vec<&Value> = std::iter::once(author)
+            .chain(original.list("onlyTo").iter().filter(|user| *user != author))
+            .filter(|user| **user != self.user && (chosen.is_empty() || chosen.contains(user)))
+            .collect();
+        frame["only_to"] = if readers.is_empty() { json!([self.user]) } else { json!(readers) };
+        Ok(())
+    }
+}
