@@ -23,10 +23,14 @@ const FALLBACK_EXPIRY_MS = 86_400_000;
 export async function restricted(conversation, { lift_restrictions, ...chosen }, context) {
   const { reply_to, thread } = chosen;
   const inherited = lift_restrictions ? undefined : await restrictionsOf(conversation, chosen, context);
-  const only_to = chosen.only_to?.length ? chosen.only_to : inherited?.only_to;
+  let only_to = chosen.only_to?.length ? chosen.only_to : inherited?.only_to;
   const burn = chosen.burn || inherited?.burn;
   if (thread && (only_to || burn)) {
     throw new Error("Nothing was sent: a thread cannot have the only_to or burn of this answer. Use reply_to alone.");
+  }
+  if (chosen.only_to && !only_to && !lift_restrictions && conversation.startsWith("g:")) {
+    console.warn("Campanile: only_to is empty, which older clusters take for everybody");
+    only_to = [];
   }
   return { reply_to, thread, only_to, burn, expires_in_ms: chosen.expires_in_ms || inherited?.expires_in_ms };
 }

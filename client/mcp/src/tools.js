@@ -170,7 +170,10 @@ export const SENDING_TOOL = tool({
       .max(50)
       .optional()
       .describe("The ids of the users to notify. Also write @id in the text, which alone notifies nobody"),
-    only_to: z.array(z.string()).optional().describe("In a group, the ids of the only other users who can read it"),
+    only_to: z
+      .array(z.string())
+      .optional()
+      .describe("In a group, the ids of the only other users who can read it. Omit it to write to everybody"),
     expires_in_ms: z.int().min(0).optional().describe("It ends after this time, from a second to a year"),
     burn: z.boolean().optional().describe("In a private chat, it ends once it is read"),
     lift_restrictions: z.boolean().optional().describe("Inherit neither readers nor expiry. Only if the user says so"),

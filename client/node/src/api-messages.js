@@ -2,7 +2,7 @@ import { isDate } from "node:util/types";
 import { ApiBase } from "./api-base.js";
 import { withFile } from "./content.js";
 import { newId } from "./ids.js";
-import { idSpelled, refuseIgnored, takeRestrictions } from "./options.js";
+import { idSpelled, refuseIgnored, takeRestrictions, withEmptyRecipients } from "./options.js";
 import { allHits, fullPage } from "./search.js";
 
 /** @import * as Api from "../types/api.js" */
@@ -42,7 +42,7 @@ export class MessageApi extends ApiBase {
     const { restrictions, upload } = takeRestrictions(rest);
     const body = await this.#bodyOf(content, file, upload);
     const message = { from, to, client_msg_id: clientMsgId, body, reply_to: replyTo, thread, mentions };
-    return this.request("POST /messages", { body: { ...message, ...restrictions } });
+    return this.request("POST /messages", { body: withEmptyRecipients({ ...message, ...restrictions }, upload) });
   }
 
   /** @param {string | Partial<Api.Content>} content @param {FileSource | undefined} file @param {UploadOptions} upload */
@@ -216,7 +216,7 @@ export class MessageApi extends ApiBase {
     return this.request("PUT /users/{user}/scheduled/{later_id}", {
       user: from,
       later_id: laterId ?? idSpelled(upload, "later_id") ?? newId(),
-      body: { to, body, reply_to: replyTo, thread, mentions, when: time, replace },
+      body: withEmptyRecipients({ to, body, reply_to: replyTo, thread, mentions, when: time, replace }, upload),
     });
   }
 

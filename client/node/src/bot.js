@@ -34,6 +34,7 @@ const FILE_GIVE_UP_MS = 30_000;
  * @typedef {object} State
  * @property {1} version
  * @property {string} user
+ * @property {string} [app] That of the first login.
  * @property {number} [since_ms]
  * @property {number} [epoch]
  * @property {Record<string, number>} [positions]
@@ -219,7 +220,7 @@ export class Bot {
         const now = client.getServiceTime();
         for await (const event of beginnings.missing(client, state.since_ms)) take(event);
         // Where each conversation was at this time is known from now on.
-        Object.assign(state, { since_ms: now, epoch });
+        Object.assign(state, { since_ms: now, epoch, app: client.getAccount()?.app });
         saving.changed();
       });
     } finally {
@@ -245,13 +246,17 @@ export class Bot {
   }
 
   /** @param {State} state */
-  async #createClient({ since_ms, epoch, kept, positions }) {
+  async #createClient({ since_ms, epoch, kept, positions, app: owner }) {
     const { url, user, key = "", app, kid, getToken, caFile } = this.#options;
     const { name, features } = describeDevice();
     return createClient({
       url,
       user,
-      getToken: getToken ?? (() => signToken({ key, app, user, kid, validForSeconds: TOKEN_SECONDS })),
+      async getToken() {
+        const token = getToken ? await getToken() : signToken({ key, app, user, kid, validForSeconds: TOKEN_SECONDS });
+        if (!owner || (audienceOf(token) ?? owner) === owner) return token;
+        throw Object.assign(new Error(`store: it belongs to the app ${owner}`), { name: "wrong_app", isFinal: true });
+      },
       platform: "server",
       deviceName: name,
       deviceFeatures: features,
@@ -315,6 +320,15 @@ async function runHandler(handler, message, { awaited }) {
     // Another attempt would begin again what the user has stopped.
     if (!signal.aborted) throw error;
     if (error !== signal.reason) console.error("Campanile: the handler failed after a stop:", error);
+  }
+}
+
+/** @param {string} token @returns {string | undefined} */
+function audienceOf(token) {
+  try {
+    return [JSON.parse(Buffer.from(token.split(".")[1], "base64url").toString()).aud].flat()[0];
+  } catch {
+    return undefined;
   }
 }
 

@@ -1,4 +1,5 @@
 /** @import { Uploaded } from "./files.js" */
+import { RECIPIENTS, refuseIgnored } from "./options.js";
 
 /**
  * The body of a message: a text, or the file with what is said of it.
@@ -9,6 +10,7 @@
  */
 export function withFile(content, uploaded) {
   if (typeof content === "string") return { kind: "text", ...uploaded, text: content };
+  refuseIgnored(content, RECIPIENTS);
   if ("file" in content && !("kind" in content) && !uploaded) {
     throw new TypeError("file: it belongs to the options: send(to, text, { file })");
   }

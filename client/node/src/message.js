@@ -54,6 +54,8 @@ export class Message {
     this.poll = event.poll ?? undefined;
     /** The state of the call, if a user has called the bot. @type {NonNullable<MessageEvent["call"]> | undefined} */
     this.call = event.call ?? undefined;
+    /** Its only readers besides the author, if it is restricted. @type {string[] | undefined} */
+    this.onlyTo = event.only_to?.length ? event.only_to : undefined;
     /** All of it, as docs/reference/events.md has it. @type {MessageEvent} */
     this.event = event;
   }

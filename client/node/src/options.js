@@ -1,6 +1,7 @@
 // Programs hand over objects of their own as options, so an unknown name passes, unless ignoring it would disclose a message.
 
 const RESTRICTION = /^(only_?to|expires_?in_?ms|burn)$/i;
+export const RECIPIENTS = /^only_?to$/i;
 const UUID = /^[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$/i;
 /** Options with one of these beside an id were spread from an event or a scheduled message, whatever was taken out. */
 const FIELDS_OF_EVENTS = ["conversation", "seq", "event", "time_ms"];
@@ -22,14 +23,26 @@ export function refuseIgnored(rest, names = RESTRICTION) {
   if (name) throw new TypeError(`${name}: there is no such option`);
 }
 
-/** Takes the restrictions out of options, in both spellings. An empty one is left out. @param {Record<string, any>} options */
+/** Takes the restrictions out of options, in both spellings. The node decides on an empty list. @param {Record<string, any>} options */
 export function takeRestrictions({ onlyTo, only_to, expiresInMs, expires_in_ms, burn, ...upload }) {
   const restrictions = {
-    only_to: [onlyTo, only_to].find(isSet),
+    only_to: [onlyTo, only_to].find(isSet) ?? [onlyTo, only_to].find(Array.isArray),
     expires_in_ms: [expiresInMs, expires_in_ms].find(isSet),
     burn: burn || undefined,
   };
   return { restrictions, upload };
+}
+
+/**
+ * Returns a message with its caller's empty list of recipients, in any spelling, where the node sees it.
+ * @template {Record<string, any>} Fields @param {Fields} message @param {object} [options] @returns {Fields}
+ */
+export function withEmptyRecipients(message, options) {
+  const fields = [message, message.body, options].flatMap((part) => Object.entries(part ?? {}));
+  const isEmpty = fields.some(([name, value]) => RECIPIENTS.test(name) && Array.isArray(value) && !value.length);
+  if (!isEmpty || isSet(message.only_to)) return message;
+  console.warn("Campanile: only_to is empty, which older clusters take for everybody");
+  return { ...message, only_to: [] };
 }
 
 /** The service ignores fields of a frame that it does not know, such as `onlyTo`. @param {object} fields */

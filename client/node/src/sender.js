@@ -5,7 +5,7 @@
 /** @import { MessageEvent } from "./message.js" */
 import { withFile } from "./content.js";
 import { newId } from "./ids.js";
-import { idSpelled, refuseCamelCase } from "./options.js";
+import { idSpelled, refuseCamelCase, withEmptyRecipients } from "./options.js";
 
 /**
  * A file to send: a path, bytes or a stream. The text is its caption then. Everything else are further fields of `send`, such as `mentions`.
@@ -41,7 +41,8 @@ export class Sender {
     const uploaded = file === undefined ? undefined : await this.#upload(file, { name, thumbnail, onProgress });
     const body = withFile(content, uploaded);
     const client_msg_id = idSpelled(more, "clientMsgId") ?? newId();
-    const sent = await this.#client.request(/** @type {any} */ ({ type: "send", to, client_msg_id, body, ...more }));
+    const frame = withEmptyRecipients({ type: "send", to, client_msg_id, body, ...more });
+    const sent = await this.#client.request(/** @type {any} */ (frame));
     return /** @type {{ seq: number }} */ (sent).seq;
   }
 

@@ -35,7 +35,7 @@ class OldNode:
         if not proof.startswith("00"):
             challenge = {"nonce": "abc", "bits": 8}
             return {"type": "error", "name": "challenge_required", "retryable": False, "challenge": challenge}
-        return {"type": "hello", "epoch": 1, "time_ms": 4_000}
+        return {"type": "hello", "app": "main", "epoch": 1, "time_ms": 4_000}
 
     def search(self, _: dict[str, Any]) -> dict[str, Any]:
         return {"type": "error", "re": None, "name": "malformed_frame", "retryable": False}
@@ -92,3 +92,12 @@ class OldNodes(unittest.IsolatedAsyncioTestCase):
     async def test_a_bot_that_is_not_let_in_says_so(self) -> None:
         with self.assertRaisesRegex(ServiceError, "bad_credentials"):
             await self.run_bot("bad", Memory())
+
+    async def test_a_store_of_another_app_is_refused(self) -> None:
+        store = Memory()
+        await self.run_bot("good", store)
+        assert store.state is not None
+        self.assertEqual(store.state["app"], "main")
+        store.state["app"] = "north"
+        with self.assertRaisesRegex(ServiceError, "wrong_app"):
+            await self.run_bot("good", store)

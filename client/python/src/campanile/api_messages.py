@@ -8,7 +8,7 @@ from typing import Any, cast
 
 from . import types as t
 from .api_base import ApiBase, listed, there
-from .content import body_of
+from .content import body_of, with_checked_recipients
 from .file_source import FileSource
 from .files import Progress, Thumbnail
 from .ids import new_id
@@ -49,7 +49,7 @@ class MessageApi(ApiBase):
         it has no name of its own. A picture gets a thumbnail if Pillow is installed. ``thumbnail`` is your own small
         picture instead, or ``False`` for none.
         """
-        readers = listed("only_to", only_to) if only_to else None
+        readers = listed("only_to", only_to) if only_to else only_to
         uploaded = None if file is None else self.upload(file, name=name, thumbnail=thumbnail, on_progress=on_progress)
         message = {
             "from": from_,
@@ -59,7 +59,7 @@ class MessageApi(ApiBase):
             **there(reply_to=reply_to, thread=thread, mentions=mentions),
             **there(only_to=readers, expires_in_ms=expires_in_ms or None, burn=burn or None),
         }
-        return cast(t.Sent, self.request("POST /messages", body=message))
+        return cast(t.Sent, self.request("POST /messages", body=with_checked_recipients(message)))
 
     def history(
         self, conversation: str, *, after: int | None = None, before: int | None = None, limit: int | None = None

@@ -19,7 +19,7 @@ from . import types as t
 from .bot_files import BotFiles
 from .chains import Chains
 from .connection import Connection, Frame, client_url
-from .content import body_of
+from .content import body_of, with_checked_recipients
 from .device import described_device
 from .errors import ServiceError
 from .exchange import Connections
@@ -195,7 +195,7 @@ class Bot:
         uploaded = None if file is None else await self._files.upload(file, name, thumbnail, on_progress)
         body = body_of(content, uploaded)
         message = {"type": "send", "to": to, "client_msg_id": client_msg_id or new_id(), "body": body, **more}
-        seq: int = (await self.request(message))["seq"]
+        seq: int = (await self.request(with_checked_recipients(message)))["seq"]
         return seq
 
     async def search(
@@ -271,6 +271,9 @@ class Bot:
         return {"type": "login", "auth": {"token": token}, "device": device}
 
     async def _resume(self, connection: Connection, hello: Frame) -> None:
+        if self._state["app"] not in (None, hello.get("app")):
+            raise ServiceError({"name": "wrong_app", "message": f"store: it belongs to the app {self._state['app']}"})
+        self._state["app"] = hello.get("app")
         if self._state["epoch"] not in (None, hello["epoch"]):
             # Restored from a backup: seqs are given anew, and nothing is known of what is handled.
             self._following.forget()
@@ -288,6 +291,7 @@ class Bot:
         self._state = {
             "version": 1,
             "user": self.user,
+            "app": there.get("app"),
             "device": there.get("device", {"id": new_id(), "platform": "server"}),
             "epoch": there.get("epoch"),
             "since_ms": there.get("since_ms"),

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import IO, Any, overload
 
 from .answer import Answer, Parts, Streamed
+from .content import with_checked_recipients
 from .errors import ServiceError
 from .file_source import FileSource
 from .file_target import Downloaded, Target
@@ -70,6 +71,11 @@ class Message:
         return self.event.get("thread")
 
     @property
+    def only_to(self) -> Sequence[str] | None:
+        """Its only readers besides the author, if it is restricted."""
+        return self.event.get("only_to") or None
+
+    @property
     def poll(self) -> Mapping[str, Any] | None:
         """The question and options, if it is a poll. Its counts are old: :meth:`Bot.get_poll` has the present ones."""
         return self.event.get("poll")
@@ -103,7 +109,7 @@ class Message:
         """
         if not isinstance(parts, (AsyncIterable, Iterable)):
             raise TypeError("stream: expected an iterable of strings, such as the result of an async generator")
-        more = self._restricted(more)
+        more = with_checked_recipients(self._restricted(more))
         count = next(self._streams)
         answer = Answer(
             link=self._bot_link(),
