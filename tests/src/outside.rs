@@ -151,7 +151,9 @@ impl HookReceiver {
     pub async fn start(certificate: &Path, key: &Path, refusals: usize) -> Result<Self> {
         let chain: Vec<CertificateDer<'static>> =
             CertificateDer::pem_file_iter(certificate)?.collect::<Result<_, _>>()?;
-        let config = ServerConfig::builder().with_no_client_auth();
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+        let config =
+            ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?.with_no_client_auth();
         let config = config.with_single_cert(chain, PrivateKeyDer::from_pem_file(key)?)?;
         Self::listen(Some(TlsAcceptor::from(Arc::new(config))), refusals).await
     }

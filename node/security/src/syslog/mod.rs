@@ -314,7 +314,10 @@ fn tls_config(section: &SyslogSection) -> Result<ClientConfig, SyslogError> {
     for certificate in CertificateDer::pem_file_iter(&section.ca).map_err(authority)? {
         roots.add(certificate.map_err(authority)?)?;
     }
-    let builder = ClientConfig::builder().with_root_certificates(roots);
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+    let builder = ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()?
+        .with_root_certificates(roots);
     let (Some(certificate), Some(private_key)) = (&section.certificate, &section.private_key) else {
         return Ok(builder.with_no_client_auth());
     };

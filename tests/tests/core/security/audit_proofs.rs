@@ -345,8 +345,13 @@ async fn a_collector_gets_every_record_over_tls() -> Result<()> {
     // It accepts only clients with a certificate of the same authority.
     let mut roots = rustls::RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(&settings.peer.ca)?)?;
-    let clients = rustls::server::WebPkiClientVerifier::builder(Arc::new(roots)).build()?;
-    let tls = rustls::ServerConfig::builder().with_client_cert_verifier(clients).with_single_cert(chain, key)?;
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+    let clients =
+        rustls::server::WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider.clone()).build()?;
+    let tls = rustls::ServerConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()?
+        .with_client_cert_verifier(clients)
+        .with_single_cert(chain, key)?;
     let (sender, mut messages) = mpsc::channel(HELD);
     let collector = tokio::spawn(collect(listener, tokio_rustls::TlsAcceptor::from(Arc::new(tls)), sender));
 

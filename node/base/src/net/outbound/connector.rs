@@ -18,7 +18,7 @@ use hyper_util::client::legacy::connect::dns::Name;
 use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
 use hyper_util::rt::TokioIo;
 use rustls::{ClientConfig, RootCertStore};
-use rustls_pki_types::ServerName;
+use rustls_pki_types::{CertificateDer, ServerName};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
@@ -109,9 +109,7 @@ impl Connector {
         if let Some(tls) = self.0.tls.get() {
             return Ok(tls);
         }
-        let mut store = RootCertStore::empty();
-        store.add_parsable_certificates(read_ca(&self.0.ca)?);
-        let mut tls = ClientConfig::builder().with_root_certificates(store).with_no_client_auth();
+        let mut tls = tls_trusting(read_ca(&self.0.ca)?);
         tls.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
         Ok(self.0.tls.get_or_init(|| TlsConnector::from(Arc::new(tls))))
     }
@@ -205,6 +203,16 @@ fn target(uri: &Uri) -> Target {
     let is_encrypted = uri.scheme_str() != Some("http");
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
     Target { host, port: uri.port_u16().unwrap_or(if is_encrypted { 443 } else { 80 }), is_encrypted }
+}
+
+pub(super) fn tls_trusting(authorities: Vec<CertificateDer<'static>>) -> ClientConfig {
+    let mut store = RootCertStore::empty();
+    store.add_parsable_certificates(authorities);
+    ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()))
+        .with_safe_default_protocol_versions()
+        .expect("the provider supports the default versions")
+        .with_root_certificates(store)
+        .with_no_client_auth()
 }
 
 pub(super) fn server_name(host: &str) -> io::Result<ServerName<'static>> {

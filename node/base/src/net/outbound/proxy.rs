@@ -64,7 +64,7 @@ impl OutboundProxy {
                 (url, variable(["NO_PROXY", "no_proxy"]).unwrap_or_default())
             }
         };
-        let matcher = Matcher::builder().https(url.as_str()).no(no_proxy.as_str()).build();
+        let matcher = Matcher::builder().https(url.as_str()).no(no_proxy.as_str()).build_lossy();
         Ok(Self(Some(Arc::new(ProxyInner { url, no_proxy, matcher }))))
     }
 
@@ -183,7 +183,7 @@ mod tests {
         let section = OutboundSection { proxy: Some(String::new()), ..NodeConfig::default().outbound };
         let none = proxy(&section, &[("HTTPS_PROXY", "http://proxy:3128")]);
         let (url, no_proxy) = none.settings();
-        let matcher = Matcher::builder().all(url).no(no_proxy).build();
+        let matcher = Matcher::builder().all(url).no(no_proxy).build_lossy();
         for store in ["https://s3.example.org/", "http://127.0.0.1:9000/", "https://[2001:db8::1]/"] {
             assert!(matcher.intercept(&store.parse().unwrap()).is_none(), "{store}");
         }

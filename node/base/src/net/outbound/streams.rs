@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use hyper::Uri;
-use rustls::{ClientConfig, RootCertStore};
+use rustls::ClientConfig;
 use rustls_pki_types::CertificateDer;
 use tokio_rustls::TlsConnector;
 
-use super::connector::{Stream, server_name};
+use super::connector::{Stream, server_name, tls_trusting};
 use super::guard::Target;
 use super::{CallFailure, Outbound};
 
@@ -33,9 +33,7 @@ impl Outbound {
             config.alpn_protocols.clear();
             config
         } else {
-            let mut store = RootCertStore::empty();
-            store.add_parsable_certificates(authorities.iter().cloned());
-            ClientConfig::builder().with_root_certificates(store).with_no_client_auth()
+            tls_trusting(authorities.to_vec())
         };
         let failure = |error: std::io::Error| CallFailure::retryable(error.to_string());
         let connecting = TlsConnector::from(Arc::new(config)).connect(server_name(host).map_err(failure)?, stream);
