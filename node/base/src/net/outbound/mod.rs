@@ -45,6 +45,8 @@ const TIMEOUT: Duration = Duration::from_millis(limits::WEBHOOK_DEADLINE_MS);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Interval at which connections that stay open are checked.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(300);
+/// A longer `Retry-After` is replaced by this one. Callers and libraries add it to a time, and an overflow panics.
+const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(365 * 86_400);
 
 /// An error of a call.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -233,7 +235,10 @@ impl Outbound {
         // Common firewalls refuse requests without this header.
         request.headers_mut().entry(USER_AGENT).or_insert(HeaderValue::from_static(PROGRAM));
         let answered = timeout(TIMEOUT, async {
-            let (head, body) = self.client.request(request).await?.into_parts();
+            let (mut head, body) = self.client.request(request).await?.into_parts();
+            if retry_after(&head.headers) > Some(LONGEST_RETRY_AFTER) {
+                head.headers.insert(RETRY_AFTER, LONGEST_RETRY_AFTER.as_secs().into());
+            }
             // A connection can be reused if the response was read to its end.
             Ok(Response::from_parts(head, read_body(body, self.body_bytes).await.unwrap_or_default()))
         });
