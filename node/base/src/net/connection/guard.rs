@@ -1,7 +1,8 @@
-//! Rejects a WebSocket message that is too large before any of it is buffered.
+//! Limits the WebSocket input that is buffered: rejects a message that is too large, and reads no faster than frames are
+//! decoded.
 //!
-//! The codec checks a frame's size only when the whole frame is in memory: 256 MiB, sent against a limit of 64 KiB,
-//! cost 263 MB. So this module reads the frame headers (RFC 6455 §5.2) first, in the payload stream below the codec.
+//! The codec limits single frames, but neither the fragments of a message nor the frames that wait in its buffer. So this
+//! module reads the frame headers (RFC 6455 §5.2) first, in the payload stream below the codec.
 
 use std::cell::Cell;
 use std::pin::Pin;
@@ -29,6 +30,8 @@ struct HeaderTracker {
     /// Size of the data message that is being received.
     message_bytes: u64,
     fragments: usize,
+    /// Complete frames that wait in the codec's buffer.
+    undecoded_frames: usize,
 }
 
 impl HeaderTracker {
@@ -42,6 +45,7 @@ impl HeaderTracker {
                 let passed = self.payload_left.min((chunk.len() - position) as u64);
                 self.payload_left -= passed;
                 position += passed as usize;
+                self.undecoded_frames += usize::from(self.payload_left == 0);
                 continue;
             }
             if self.partial_len == 0 {
@@ -83,6 +87,7 @@ impl HeaderTracker {
         };
         let opcode = self.partial[0] & 0x0f;
         self.payload_left = len;
+        self.undecoded_frames += usize::from(len == 0);
         if opcode >= 8 {
             return (len > CONTROL_BYTES).then_some(InputEnd::NotWebSocket);
         }
@@ -122,6 +127,12 @@ where
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         if self.violation.get().is_some() {
             return Poll::Ready(None);
+        }
+        // actix-web-actors reads until this stream is pending, and then decodes one frame. It polls again after each
+        // frame, so no waker is needed.
+        if self.headers.undecoded_frames > 0 {
+            self.headers.undecoded_frames -= 1;
+            return Poll::Pending;
         }
         match Pin::new(&mut self.stream).poll_next(cx) {
             Poll::Ready(Some(Ok(chunk))) => match self.headers.first_violation(&chunk) {
@@ -224,6 +235,14 @@ mod tests {
         let passed: Vec<_> = guarded.map(|chunk| chunk.unwrap().len()).collect().now_or_never().unwrap();
         assert_eq!(passed, [good]);
         assert_eq!(violation.get(), Some(InputEnd::TooLarge));
+    }
+
+    #[test]
+    fn reading_pauses_once_for_each_complete_frame() {
+        let chunks = [[frame(0x8a, 0, 0), frame(0x81, 3, 3), frame(0x81, 3, 1)].concat(), vec![0], vec![0]];
+        let (mut guarded, _) = GuardedStream::new(stream::iter(chunks.map(|chunk| Ok(Bytes::from(chunk)))));
+        let pauses = [(); 7].map(|()| guarded.next().now_or_never().is_none());
+        assert_eq!(pauses, [false, true, true, false, false, true, false]);
     }
 
     #[test]
