@@ -1,11 +1,26 @@
-//! The rule for the mail addresses of users.
+//! The rules for mail addresses.
 
 use chat::limits;
 use lettre::Address;
+use lettre::message::Mailbox;
 
+/// Parses any address. Unlike lettre, it accepts `_` in the domain, which stored and configured addresses may have.
+pub fn parse(text: &str) -> Option<Address> {
+    let (user, domain) = text.rsplit_once('@')?;
+    Address::new(user, domain.replace('_', "x")).is_ok().then(|| Address::new_dangerous(user, domain))
+}
+
+/// Parses an address or `name <address>`, by the rule of [`parse`].
+pub fn parse_sender(text: &str) -> Option<Mailbox> {
+    let (start, end) = text.rsplit_once('@')?;
+    let Mailbox { name, email } = format!("{start}@{}", end.replace('_', "x")).parse().ok()?;
+    let domain = end.split('>').next()?.trim();
+    Some(Mailbox::new(name, parse(&format!("{}@{domain}", email.user()))?))
+}
+
+/// Parses the address of a user.
 pub fn read(text: &str) -> Result<Address, String> {
-    let address: Address =
-        text.parse().map_err(|_| "address: not a mail address such as \"alice@example.org\"".to_owned())?;
+    let address = parse(text).ok_or_else(|| "address: not a mail address such as \"alice@example.org\"".to_owned())?;
     // Quoted names are allowed by the standard, but hardly ever used.
     let is_plain = text.len() <= limits::ADDRESS_BYTES && !text.contains(['"', '\\', ' ']);
     if is_plain {
@@ -23,6 +38,15 @@ pub fn is_valid(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn domain_may_contain_an_underscore() {
+        assert_eq!(read("a_b@my_corp.example").unwrap().to_string(), "a_b@my_corp.example");
+        for sender in ["chat@my_corp.example", "Chat <chat@my_corp.example>"] {
+            assert_eq!(parse_sender(sender).unwrap().to_string(), sender);
+        }
+        assert_eq!(parse("ann@my_corp.example\r\nDATA"), None);
+    }
 
     #[test]
     fn an_address_is_one_and_plainly_written() {

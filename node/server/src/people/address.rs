@@ -13,5 +13,5 @@ pub(crate) fn seal(texts: &Texts, app: &AppId, user: &UserId, address: &Address)
 
 /// `None` if the user's key was destroyed.
 pub(super) fn open(texts: &Texts, app: &AppId, user: &UserId, sealed: &SealedText) -> Option<Address> {
-    texts.open(app, user, TextKind::MailAddress, sealed).parse().ok()
+    node_base::mail_address::parse(&texts.open(app, user, TextKind::MailAddress, sealed))
 }

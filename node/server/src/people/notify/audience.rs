@@ -102,7 +102,7 @@ fn named_audience(to: &Recipients, error: &str) -> Result<NoticeAudience, String
 
 /// The mail addresses in the configuration, which were checked when it was read.
 pub(super) fn addresses(to: &Recipients) -> impl Iterator<Item = Address> {
-    to.mail.iter().filter_map(|text| text.parse().ok())
+    to.mail.iter().filter_map(|text| node_base::mail_address::parse(text))
 }
 
 #[cfg(test)]

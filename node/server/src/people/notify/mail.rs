@@ -7,17 +7,19 @@ use std::time::Duration;
 
 use chat::limits;
 use cluster::jobs::{Job, Jobs};
-use lettre::message::header::{ContentType, HeaderName, HeaderValue};
-use lettre::message::{Mailbox, Message};
+use lettre::message::header::{self, ContentType, HeaderName, HeaderValue};
+use lettre::message::{Mailbox, Mailboxes, Message};
 use lettre::transport::smtp::authentication::{Credentials, Mechanism};
 use lettre::transport::smtp::client::{AsyncSmtpConnection, Certificate, CertificateStore, TlsParameters};
 use lettre::transport::smtp::commands::{Data, Mail, Rcpt, Rset};
 use lettre::transport::smtp::extension::{ClientId, Extension, MailParameter};
+use lettre::transport::smtp::response::Severity;
 use lettre::{Address, transport::smtp};
 use node_base::config::{self, MailEncryption, MailSection, NotifySection};
+use node_base::mail_address;
 use node_base::net::outbound::read_ca;
 use security::incident::Draft;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use zeroize::Zeroizing;
@@ -41,6 +43,7 @@ pub(super) const LONGEST_TURN: Duration = Duration::from_secs(30);
 /// One mail to one recipient.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct OutgoingMail {
+    #[serde(deserialize_with = "stored_address")]
     pub(super) to: Address,
     pub(super) draft: Draft,
     /// The address that ends mails of this kind (RFC 8058).
@@ -51,6 +54,10 @@ impl OutgoingMail {
     pub(super) fn new(to: Address, draft: Draft) -> Self {
         Self { to, draft, unsubscribe: None }
     }
+}
+
+pub(super) fn stored_address<'de, D: Deserializer<'de>>(from: D) -> Result<Address, D::Error> {
+    mail_address::parse(&String::deserialize(from)?).ok_or_else(|| serde::de::Error::custom("not a mail address"))
 }
 
 /// Waits for a turn, and runs the attempt to its end. The next one gets the turn after `longest` at the latest.
@@ -94,7 +101,7 @@ impl Mailer {
             port: port.parse().expect("the configuration was checked"),
             tls: tls_parameters(notify, encryption, &host)?,
             encryption,
-            from: section.from.parse().expect("the configuration was checked"),
+            from: mail_address::parse_sender(&section.from).expect("the configuration was checked"),
             credentials: password.map(|password| (section.user.clone(), password)),
             host,
             connections: Semaphore::new(CONNECTIONS),
@@ -153,15 +160,19 @@ impl Mailer {
         let error = match timeout(RECIPIENT_TIMEOUT, connection.command(Data)).await {
             Err(_) => self.slow(),
             Ok(Err(error)) => self.refusal(&error),
+            // The server would read the text as commands.
+            Ok(Ok(reply)) if reply.code().severity != Severity::PositiveIntermediate => {
+                SendError::retryable(format!("the mail server answers DATA with {}", reply.code()))
+            }
             Ok(Ok(_)) => match timeout(ANSWER_TIMEOUT, connection.message(&message)).await {
-                Ok(Ok(_)) => {
+                Ok(Ok(reply)) if reply.code().severity == Severity::PositiveCompletion => {
                     // The server has accepted the mail, whatever it responds to this.
                     let _ = timeout(GREETING_TIMEOUT, connection.quit()).await;
                     once.end(mark, true).await;
                     return Ok(SendOutcome::Sent);
                 }
                 Ok(Err(error)) if is_answer(&error) => self.refusal(&error),
-                Ok(Err(_)) | Err(_) => return Ok(SendOutcome::Unknown),
+                _ => return Ok(SendOutcome::Unknown),
             },
         };
         once.end(mark, false).await;
@@ -193,9 +204,11 @@ impl Mailer {
         let OutgoingMail { to, draft, unsubscribe } = mail;
         // The id is the same for every attempt, so that servers and mail programs can recognise a duplicate.
         let id = format!("<{}@{}>", storage::hex(&mark.key), self.from.email.domain());
+        // The builder parses its addresses again, by a stricter rule than ours. So the real ones are set afterwards.
+        let placeholder = Mailbox::from(Address::new_dangerous("nobody", "localhost"));
         let mut built = Message::builder()
-            .from(self.from.clone())
-            .to(Mailbox::new(None, to.clone()))
+            .from(placeholder.clone())
+            .to(placeholder)
             .subject(draft.subject.replace('\n', " "))
             .message_id(Some(id))
             .raw_header(header("Auto-Submitted", "auto-generated".to_owned()))
@@ -205,8 +218,10 @@ impl Mailer {
                 .raw_header(header("List-Unsubscribe", format!("<{address}>")))
                 .raw_header(header("List-Unsubscribe-Post", "List-Unsubscribe=One-Click".to_owned()));
         }
-        let built = built.body(draft.body.replace('\n', "\r\n"));
-        built.map(|message| message.formatted()).map_err(|error| SendError::permanent(error.to_string()))
+        let mut message = built.body(draft.body.clone()).map_err(|error| SendError::permanent(error.to_string()))?;
+        message.headers_mut().set(header::From::from(Mailboxes::from(self.from.clone())));
+        message.headers_mut().set(header::To::from(Mailboxes::from(Mailbox::from(to.clone()))));
+        Ok(message.formatted())
     }
 
     /// Connects and logs in.
