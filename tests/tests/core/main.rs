@@ -45,6 +45,8 @@ mod backups {
     mod undone;
 }
 
+mod bad_input;
+
 mod bench {
     mod day;
     mod load;
