@@ -285,7 +285,7 @@ impl Connection {
         match incoming {
             Incoming::Text(text) => {
                 self.core.on_input(now_ms);
-                match serde_json::from_str::<ServerFrame>(&text) {
+                match ServerFrame::from_json(&text) {
                     Ok(ServerFrame::CallSignal { conversation, seq, seat, body }) => {
                         self.signal_readers.pass_on(&SeatSignal { conversation, seq, seat, body });
                     }

@@ -103,7 +103,7 @@ async fn serve(stream: TcpStream, cluster: Cluster, hub: Arc<Hub>) {
     let sessions = hub.clone();
     let reading = tokio::spawn(async move {
         let mut user = None;
-        while let Ok(ClientFrame { id, request }) = wire::read(&mut reader).await {
+        while let Ok(ClientFrame { id, request }) = wire::read_request(&mut reader).await {
             let asked = DoorRequest { id, cluster: cluster.clone(), frames: frames.clone() };
             match request {
                 Request::Login { auth: Credentials::Token(name), .. } => {

@@ -7,7 +7,6 @@ mod calls;
 mod cluster_of_three;
 mod door;
 mod faults;
-pub mod history;
 pub mod hosts;
 mod judge;
 mod node;

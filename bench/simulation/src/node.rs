@@ -101,7 +101,7 @@ impl Ground {
 fn certificate() -> PeerTls {
     let mut params = CertificateParams::default();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let key = || KeyPair::generate().expect("there is randomness");
+    let key = || KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("there is randomness");
     let issuer = CertifiedIssuer::self_signed(params, key()).expect("the parameters are good");
     let key = key();
     let named = CertificateParams::new(vec![peer_name(CLUSTER, 1)]).expect("the name is one");

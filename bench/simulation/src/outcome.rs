@@ -1,7 +1,7 @@
 //! The result of a simulation.
 
 use crate::faults::InjectedFaults;
-use crate::history::Broken;
+use history_check::Broken;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SimulationResult {

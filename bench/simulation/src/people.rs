@@ -23,9 +23,9 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio::{chance, select, spawn};
 use uuid::Uuid;
 
-use crate::history::{Broken, MemberOrder, OrderPosition as Place};
 use crate::node::{NODES, client_address};
 use crate::wire;
+use history_check::{Broken, MemberOrder, OrderPosition as Place};
 
 /// Number of users in a simulation of three nodes.
 pub(crate) const PEOPLE: u64 = 3;
@@ -191,7 +191,7 @@ impl Person {
         self.shown.clear();
         let (frames, mut waiting) = mpsc::channel::<ServerFrame>(FRAMES);
         let reading = spawn(async move {
-            while let Ok(frame) = wire::read(&mut reader).await {
+            while let Ok(frame) = wire::read_frame(&mut reader).await {
                 if frames.send(frame).await.is_err() {
                     return;
                 }

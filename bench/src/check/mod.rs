@@ -4,5 +4,5 @@
 pub mod marks;
 pub mod replicas;
 
+pub use history_check::{Broken, OrderPosition};
 pub use marks::{MessageArrival, SeenMarks};
-pub use simulation::history::{Broken, OrderPosition};

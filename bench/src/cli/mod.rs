@@ -36,6 +36,8 @@ use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 use outcome::BenchFailure;
 use tracing_subscriber::EnvFilter;
 
+use crate::simulate::Simulator;
+
 const EXIT_CODES: &str = "Exit codes:
   0  every promise kept, every SLO met
   1  an SLO missed
@@ -170,11 +172,11 @@ fn with_headings(cli: Command) -> Command {
 }
 
 /// Runs the command that the arguments of this process name.
-pub fn main() -> ExitCode {
-    outcome::exit(run())
+pub fn main(simulator: Simulator) -> ExitCode {
+    outcome::exit(run(simulator))
 }
 
-fn run() -> Result<u8, BenchFailure> {
+fn run(simulator: Simulator) -> Result<u8, BenchFailure> {
     let matches = match with_headings(BenchCli::command()).try_get_matches() {
         Ok(matches) => matches,
         Err(error) if error.use_stderr() => error.exit(),
@@ -214,7 +216,7 @@ fn run() -> Result<u8, BenchFailure> {
         BenchCommand::Live(live) => live.run(),
         BenchCommand::LiveViewers => crate::live::serve_viewers().map(|()| 0).map_err(BenchFailure::from),
         BenchCommand::Retries(retries) => retries.run(),
-        BenchCommand::Simulate(simulate) => simulate.run(),
+        BenchCommand::Simulate(simulate) => simulate.run(simulator),
         BenchCommand::Idle(idle) => idle.run(),
         BenchCommand::Logins(logins) => logins.run(),
         BenchCommand::People(people) => people.run(),

@@ -29,9 +29,9 @@ pub(super) struct Simulate {
 }
 
 impl Simulate {
-    pub(super) fn run(&self) -> Result<u8, BenchFailure> {
+    pub(super) fn run(&self, simulator: simulate::Simulator) -> Result<u8, BenchFailure> {
         let seeds = self.seed.map_or(self.from..self.from.saturating_add(self.seeds), |seed| seed..seed + 1);
-        let simulated = simulate::run(seeds, self.length, self.sharded, Progress::of_terminal());
+        let simulated = simulate::run(simulator, seeds, self.length, self.sharded, Progress::of_terminal());
         if self.json {
             print(&serde_json::json!(simulated));
         } else {

@@ -140,7 +140,7 @@ fn parse(
     bytes: &[u8],
     out: &mut Outbox<'_>,
 ) -> Result<Option<RoomUpdate>> {
-    Ok(match serde_json::from_slice(bytes)? {
+    Ok(match ServerFrame::from_json(str::from_utf8(bytes)?)? {
         ServerFrame::Live { events, reset, .. } => {
             Some(RoomUpdate::Lines { lines: events.iter().filter_map(line).collect(), reset })
         }

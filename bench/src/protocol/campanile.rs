@@ -337,7 +337,7 @@ impl Protocol for Campanile {
                 events(self.delivered(message).unwrap_or_else(DriverEvent::Broken))
             }
             Some(fast::FastFrame::Ack { re, seq, duplicate }) => ack(re, seq, duplicate, events),
-            None => match serde_json::from_slice(message) {
+            None => match str::from_utf8(message).map_err(serde::de::Error::custom).and_then(ServerFrame::from_json) {
                 Ok(frame) => self.frame(session, frame, out, events),
                 Err(error) => {
                     events(DriverEvent::Failed(format!("not a frame of the protocol ({error}): {}", lossy(message))))

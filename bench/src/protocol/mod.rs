@@ -11,8 +11,8 @@ pub mod nats;
 mod outbox;
 pub mod xmpp;
 
+pub use history_check::MemberOrder;
 pub use outbox::Outbox;
-pub use simulation::history::MemberOrder;
 
 use std::fmt;
 

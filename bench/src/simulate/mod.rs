@@ -1,13 +1,11 @@
-//! Runs many simulated clusters, one after the other on each core, and sums up the results. [`simulation`] runs a
-//! single one.
+//! Runs many simulated clusters, one after the other on each core, and sums up the results.
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use history_check::Broken;
 use serde::Serialize;
-use simulation::history::Broken;
-use simulation::{ClusterKind, Options, simulate};
 
 use crate::progress::Progress;
 
@@ -28,9 +26,11 @@ pub struct Simulated {
     pub failed: Vec<(u64, Vec<String>)>,
 }
 
+/// Simulates one cluster. The program supplies it, so that this library does not depend on the simulation.
+pub type Simulator = fn(seed: u64, length: u64, sharded: bool) -> Simulated;
+
 /// Simulates all `seeds`, each `length` times as long as usual. `sharded`: clusters whose nodes join and leave.
-pub fn run(seeds: Range<u64>, length: u64, sharded: bool, progress: Progress) -> Simulated {
-    let kind = if sharded { ClusterKind::Sharded } else { ClusterKind::OfThree };
+pub fn run(simulate: Simulator, seeds: Range<u64>, length: u64, sharded: bool, progress: Progress) -> Simulated {
     let next = AtomicU64::new(seeds.start);
     let all = Mutex::new(Simulated::default());
     let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
@@ -42,18 +42,18 @@ pub fn run(seeds: Range<u64>, length: u64, sharded: bool, progress: Progress) ->
                     if seed >= seeds.end {
                         return;
                     }
-                    let story = simulate(seed, Options { kind, length, ..Options::default() });
+                    let story = simulate(seed, length, sharded);
                     let mut all = all.lock().unwrap_or_else(PoisonError::into_inner);
                     all.stories += 1;
-                    all.faults += story.faults.total();
-                    all.kills += story.faults.kills;
-                    all.power_cuts += story.faults.power_cuts;
-                    all.lost_writes += story.faults.lost_writes;
-                    all.acknowledged += story.acked;
+                    all.faults += story.faults;
+                    all.kills += story.kills;
+                    all.power_cuts += story.power_cuts;
+                    all.lost_writes += story.lost_writes;
+                    all.acknowledged += story.acknowledged;
                     all.broken.add(&story.broken);
-                    if story.broken.total() > 0 {
-                        progress.print_line(&format!("seed {seed}: {}", story.wrong.join("; ")));
-                        all.failed.push((seed, story.wrong));
+                    for (seed, wrong) in story.failed {
+                        progress.print_line(&format!("seed {seed}: {}", wrong.join("; ")));
+                        all.failed.push((seed, wrong));
                     }
                     if all.stories.is_multiple_of(1_000) {
                         progress.print_line(&format!("{} stories, {} faults", all.stories, all.faults));

@@ -62,3 +62,18 @@ pub const SUBPROTOCOL_PACKED: &str = "campanile.v1.msgpack";
 pub const PATH: &str = "/v1/connect";
 /// The path prefix for uploads and downloads of files.
 pub const FILES_PATH: &str = "/v1/files";
+
+// serde's code for all frames is large. These functions are not generic, so no other crate compiles it again.
+impl ServerFrame {
+    /// Decodes a frame.
+    #[inline(never)]
+    pub fn from_json(text: &str) -> Result<Self, serde_json::Error> {
+        serde_json::from_str(text)
+    }
+
+    /// Encodes the frame.
+    #[inline(never)]
+    pub fn to_json(&self) -> String {
+        serde_json::to_string(self).expect("frames have text keys and no fallible fields")
+    }
+}

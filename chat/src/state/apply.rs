@@ -1,5 +1,9 @@
 //! Applies one log entry. Each command is dispatched to the module of its family.
 
+use std::cell::Cell;
+
+use bytes::Bytes;
+
 use crate::command::{Command, ConversationCommand, EntryBatch, Outcome};
 use crate::errors::ErrorCode;
 use crate::state::cluster::{self, founding, level};
@@ -20,6 +24,42 @@ use crate::state::{feed, hold, import, outbox, query, sequence};
 /// The commands of an entry see the changes of earlier ones. A command that is not possible results in
 /// [`Outcome::Rejected`] and writes nothing. Only errors of the view abort the entry.
 pub fn apply<V: View>(view: &V, log_index: u64, batch: &EntryBatch) -> Result<Delta, V::Error> {
+    let error = Cell::new(None);
+    let fail = |cause| {
+        error.set(Some(cause));
+        ReadFailed
+    };
+    let view = AnyView {
+        get: &|key| view.get(key).map_err(fail),
+        scan: &|prefix, after, limit| view.scan(prefix, after, limit).map_err(fail),
+    };
+    apply_entry(&view, log_index, batch).map_err(|ReadFailed| error.take().expect("a failed read leaves its error"))
+}
+
+/// Hides the type of a view, so that the state machine is compiled once instead of once for each view in each crate.
+struct AnyView<'v> {
+    get: &'v ReadOne<'v>,
+    scan: &'v ReadRange<'v>,
+}
+
+type ReadOne<'v> = dyn Fn(&[u8]) -> Result<Option<Bytes>, ReadFailed> + 'v;
+type ReadRange<'v> = dyn Fn(&[u8], Option<&[u8]>, usize) -> Result<Vec<(Bytes, Bytes)>, ReadFailed> + 'v;
+
+struct ReadFailed;
+
+impl View for AnyView<'_> {
+    type Error = ReadFailed;
+
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, ReadFailed> {
+        (self.get)(key)
+    }
+
+    fn scan(&self, prefix: &[u8], after: Option<&[u8]>, limit: usize) -> Result<Vec<(Bytes, Bytes)>, ReadFailed> {
+        (self.scan)(prefix, after, limit)
+    }
+}
+
+fn apply_entry(view: &AnyView<'_>, log_index: u64, batch: &EntryBatch) -> Result<Delta, ReadFailed> {
     let mut overlay = Overlay::new(view, log_index, batch.time_ms);
     overlay.level = query::level(view)?;
     let mut outcomes = Vec::with_capacity(batch.commands.len());
@@ -55,6 +95,10 @@ fn apply_command<V: View>(overlay: &mut Overlay<'_, V>, command: &Command) -> Ap
         Command::PairNews { news } => items::apply_pair_news(overlay, news),
         Command::Security(command) => containment::apply(overlay, command),
         Command::LegalHold(command) => hold::apply(overlay, command),
+        #[cfg(feature = "latest")]
+        Command::RecordAudience { app, conversation, seq, audience } => {
+            crate::state::audience::record_late(overlay, app, conversation, *seq, audience)
+        }
         Command::Broadcast { app, id, command } => cluster::broadcast::apply(overlay, app, *id, command),
         Command::Directory { app, directory: name, command } => {
             directory::apply(overlay, DirectoryScope { app, name }, command)

@@ -12,7 +12,7 @@ const ENCODES: &str = "frames hold text, numbers and lists, all of which JSON ha
 const TEXT_FRAME_BYTES: usize = 256;
 
 pub fn encode(frame: &ServerFrame) -> ByteString {
-    serde_json::to_string(frame).expect(ENCODES).into()
+    frame.to_json().into()
 }
 
 /// The `event` frame of a message that is a text and nothing else. Every node writes one for nearly every message, so it

@@ -95,7 +95,7 @@ impl Connection {
     /// Reads requests until the client is gone or must be disconnected.
     async fn read(self, mut reader: ReadHalf<TcpStream>) {
         let mut user = None;
-        while let Ok(ClientFrame { id, request }) = wire::read(&mut reader).await {
+        while let Ok(ClientFrame { id, request }) = wire::read_request(&mut reader).await {
             let asked = DoorRequest { id, cluster: self.cluster.clone(), frames: self.frames.clone() };
             let goes_on = match (request, user.clone()) {
                 (Request::Login { auth: Credentials::Token(name), .. }, _) => {

@@ -48,5 +48,5 @@ impl OneNode {
 }
 
 fn excerpt() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/data/excerpt.txt")
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../tests/data/excerpt.txt")
 }

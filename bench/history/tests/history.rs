@@ -1,6 +1,6 @@
 //! The checker finds violations in a member's events.
 
-use simulation::history::{Broken, MemberOrder, OrderPosition};
+use history_check::{Broken, MemberOrder, OrderPosition};
 
 fn walk(order: MemberOrder, seqs: &[u64]) -> Broken {
     let mut broken = Broken::default();
