@@ -30,6 +30,11 @@ generate:
 test FILTER="":
     tests/run core {{FILTER}}
 
+# The tests of real nodes whose name contains FILTER. It builds only them and the program, within the shared build.
+test-nodes FILTER:
+    cargo build --workspace --bin campanile --test core
+    tests/run core --test core {{FILTER}}
+
 # One part of the loads, long stories and bounds on time, with its figures. Without PART, it lists the parts.
 journeys PART="":
     tests/journeys {{PART}}
@@ -64,6 +69,17 @@ site:
 # Three real nodes on loopback and a chat page.
 demo:
     cargo run -- demo
+
+# The direct dependencies that have newer versions. `cargo update` takes those marked "Updating".
+outdated:
+    #!/usr/bin/env bash
+    set -euo pipefail
+    for manifest in Cargo.toml client/phone/Cargo.toml; do
+        echo "$manifest"
+        direct=$(cargo tree --manifest-path $manifest --workspace --depth 1 --prefix none | awk 'NF {print " " $1 " " $2 " "}')
+        newer=$(cargo update --manifest-path $manifest --dry-run --verbose --color never 2>&1) || { echo "$newer" >&2; exit 1; }
+        grep -F "$direct" <<<"$newer" || echo "   All are up to date."
+    done
 
 # Licences, sources, advisories, and each package in its one home (needs cargo-deny 0.20).
 deny:

@@ -146,7 +146,7 @@ mod tests {
         assert_eq!(check(&key.public), Ok(()));
         assert_eq!(check(&key.public.replace('\n', "\r\n")), Ok(()));
         assert!(check(&key.private).unwrap_err().starts_with("this is the private key"));
-        let p256 = rcgen::KeyPair::generate().unwrap().public_key_pem();
+        let p256 = certificates::generate_key().unwrap().public_key_pem();
         assert!(check(&p256).is_ok() && !is_ed25519(&p256) && is_ed25519(&key.public));
         let p384 = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P384_SHA384).unwrap().public_key_pem();
         for (text, name) in

@@ -52,7 +52,7 @@ impl CertificateAuthority {
     pub fn new(cluster: &str) -> Result<Self, rcgen::Error> {
         let now = OffsetDateTime::now_utc();
         let mut params = validity(now - CLOCK_SLACK, AUTHORITY_LIFETIME);
-        let key = KeyPair::generate()?;
+        let key = generate_key()?;
         // The name is unique: a program that trusts two authorities of the same name may choose the wrong one as the
         // issuer. The limit is 64 characters.
         let suffix =
@@ -101,7 +101,7 @@ impl CertificateAuthority {
         hosts: &[String],
         before: OffsetDateTime,
     ) -> Result<PemPair, rcgen::Error> {
-        let key = KeyPair::generate()?;
+        let key = generate_key()?;
         let certificate = self.certify(cluster, node, hosts, &key, before)?;
         Ok(PemPair { certificate, private_key: key.serialize_pem() })
     }
@@ -158,7 +158,7 @@ pub fn request(private_key: &str) -> Result<String, rcgen::Error> {
 
 /// Generates a node's private key.
 pub fn node_key() -> Result<String, rcgen::Error> {
-    Ok(KeyPair::generate()?.serialize_pem())
+    Ok(generate_key()?.serialize_pem())
 }
 
 /// The hash of the public key in a request.
@@ -199,6 +199,11 @@ pub fn app_key() -> Result<AppKey, rcgen::Error> {
     let pkcs8 = pkcs8.map_err(|_| rcgen::Error::RingUnspecified)?;
     let key = KeyPair::from_pkcs8_der_and_sign_algo(&pkcs8.as_ref().into(), &PKCS_ED25519)?;
     Ok(AppKey { private: key.serialize_pem(), public: key.public_key_pem() })
+}
+
+/// The curve is named, because rcgen's default is P-384, whose handshakes cost several times as much.
+pub fn generate_key() -> Result<KeyPair, rcgen::Error> {
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
 }
 
 #[cfg(test)]

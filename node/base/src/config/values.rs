@@ -143,9 +143,9 @@ pub(super) fn mail_server<'de, D: Deserializer<'de>>(from: D) -> Result<String, 
 
 /// The sender of mail, as `name <address>`.
 pub(super) fn mail_sender<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
-    parse(from, |text| match text.parse::<lettre::message::Mailbox>() {
-        Ok(_) => Ok(text.to_owned()),
-        Err(_) => Err(format!("{text:?} is not a sender such as \"Security <security@example.org>\"")),
+    parse(from, |text| match crate::mail_address::parse_sender(text) {
+        Some(_) => Ok(text.to_owned()),
+        None => Err(format!("{text:?} is not a sender such as \"Security <security@example.org>\"")),
     })
 }
 
@@ -186,8 +186,8 @@ pub(super) fn webhooks<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>
 }
 
 pub(super) fn mail_addresses<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
-    list(from, |text| match text.parse::<lettre::Address>() {
-        Ok(_) => Ok(text.to_owned()),
-        Err(_) => Err(format!("{text:?} is not a mail address")),
+    list(from, |text| match crate::mail_address::parse(text) {
+        Some(_) => Ok(text.to_owned()),
+        None => Err(format!("{text:?} is not a mail address")),
     })
 }

@@ -24,9 +24,9 @@ fn write_certificate(dir: &Path) -> Result<String> {
     let mut authority = CertificateParams::new(Vec::<String>::new())?;
     authority.distinguished_name.push(DnType::CommonName, "Bell");
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let signing_key = KeyPair::generate()?;
+    let signing_key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
     let pem = authority.self_signed(&signing_key)?.pem();
-    let key = KeyPair::generate()?;
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
     let issuer = Issuer::new(authority, signing_key);
     fs::write(dir.join("tls.pem"), CertificateParams::new(["127.0.0.1".to_owned()])?.signed_by(&key, &issuer)?.pem())?;
     fs::write(dir.join("tls.key"), key.serialize_pem())?;

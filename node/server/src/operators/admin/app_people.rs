@@ -28,6 +28,6 @@ pub(super) async fn admit(
     let path = request.match_info_mut();
     let consumed = path.as_str().len() - path.unprocessed().len();
     path.reset();
-    path.skip(u16::try_from(consumed).unwrap_or(u16::MAX));
+    path.skip_bytes(consumed);
     Ok(next.call(request).await?.map_into_boxed_body())
 }

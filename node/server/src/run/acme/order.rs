@@ -14,7 +14,7 @@ use instant_acme::{
 use node_base::config::AcmeSection;
 use node_base::net::outbound::Outbound;
 use node_control::acme_files::AcmeFiles;
-use rcgen::{CertificateParams, CustomExtension, DistinguishedName, KeyPair};
+use rcgen::{CertificateParams, CustomExtension, DistinguishedName};
 use rustls::sign::CertifiedKey;
 use rustls_pki_types::PrivateKeyDer;
 use zeroize::Zeroizing;
@@ -121,7 +121,7 @@ impl OpenOrder {
             Err(Error::Api(problem)) => return Err(unconfirmed(&self.name, problem.detail)),
             Err(error) => return Err(reason(error)),
         }
-        let key = KeyPair::generate()?;
+        let key = node_base::certificates::generate_key()?;
         let mut params = CertificateParams::new([self.name.clone()])?;
         params.distinguished_name = DistinguishedName::new();
         self.order.finalize_csr(params.serialize_request(&key)?.der()).await.map_err(reason)?;
@@ -159,7 +159,7 @@ fn reason(error: Error) -> anyhow::Error {
 
 /// The certificate that proves the name to the authority (RFC 8737).
 pub(super) fn challenge_certificate(name: &str, digest: &ChallengeDigest) -> anyhow::Result<CertifiedKey> {
-    let key = KeyPair::generate()?;
+    let key = node_base::certificates::generate_key()?;
     let mut params = CertificateParams::new([name.to_owned()])?;
     params.custom_extensions = vec![CustomExtension::new_acme_identifier(digest)];
     let chain = vec![params.self_signed(&key)?.der().clone()];

@@ -133,6 +133,6 @@ fn passkey(setup: &Value) -> Result<Value> {
         "name": "mine", "id": URL_SAFE_NO_PAD.encode(id), "algorithm": -7,
         "client_data": URL_SAFE_NO_PAD.encode(client_data.to_string()),
         "authenticator_data": URL_SAFE_NO_PAD.encode(data),
-        "public_key": URL_SAFE_NO_PAD.encode(KeyPair::generate()?.subject_public_key_info()),
+        "public_key": URL_SAFE_NO_PAD.encode(KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?.subject_public_key_info()),
     }))
 }
