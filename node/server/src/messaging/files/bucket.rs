@@ -8,9 +8,15 @@ use std::time::Duration;
 use actix_web::http::Uri;
 use anyhow::{Context, ensure};
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use http_body_util::{BodyExt, Limited};
 use node_base::config::{BucketSection, read_secret_text};
 use node_base::net::outbound::{OutboundProxy, read_ca};
 use object_store::aws::{AmazonS3, AmazonS3Builder};
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpResponseBody, HttpService,
+    ReqwestConnector,
+};
 use object_store::path::Path;
 use object_store::{
     BackoffConfig, Certificate, ClientOptions, Error, GetOptions, MultipartUpload, ObjectStore, ObjectStoreExt,
@@ -23,6 +29,8 @@ use uuid::Uuid;
 const MIB: u64 = 1024 * 1024;
 /// The size of a part, which is also the memory that an upload needs. The smallest one that S3 accepts.
 pub(super) const PART_BYTES: u64 = 5 * MIB;
+/// Size limit of a response's body. Reads ask for far less.
+const ANSWER_BYTES: usize = 4 * MIB as usize;
 /// Maximum number of parts in S3.
 const PARTS: u64 = 10_000;
 /// The longest silence of the store, including the time to send a part.
@@ -91,6 +99,7 @@ impl Bucket {
             // Not every store supports bulk deletion.
             .with_disable_bulk_delete(true)
             .with_client_options(client)
+            .with_http_connector(LimitedAnswers(ReqwestConnector::default()))
             .with_retry(RetryConfig { backoff, max_retries: RETRIES, retry_timeout: RETRY_TIMEOUT });
         if let Some(endpoint) = address.endpoint {
             store = store.with_endpoint(endpoint);
@@ -160,6 +169,29 @@ impl Bucket {
     fn object(&self, file: Uuid) -> Path {
         self.prefix.clone().join(file.to_string())
     }
+}
+
+/// Wraps the library's connector and its client, which would keep a body of any size, and allocate any `Content-Length`.
+#[derive(Debug)]
+struct LimitedAnswers<T>(T);
+
+impl HttpConnector for LimitedAnswers<ReqwestConnector> {
+    fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(HttpClient::new(LimitedAnswers(self.0.connect(options)?)))
+    }
+}
+
+impl HttpService for LimitedAnswers<HttpClient> {
+    fn call<'a: 'call, 'call>(&'a self, request: HttpRequest) -> BoxFuture<'call, Result<HttpResponse, HttpError>> {
+        Box::pin(async move { Ok(self.0.execute(request).await?.map(limit_body)) })
+    }
+}
+
+fn limit_body(body: HttpResponseBody) -> HttpResponseBody {
+    HttpResponseBody::new(Limited::new(body, ANSWER_BYTES).map_err(|error| match error.downcast::<HttpError>() {
+        Ok(error) => *error,
+        Err(too_long) => HttpError::new_boxed(HttpErrorKind::Decode, too_long),
+    }))
 }
 
 async fn send_parts(upload: &mut dyn MultipartUpload, source: &mut File, bytes: u64) -> Result<(), BucketError> {
