@@ -63,7 +63,7 @@ impl Notifier {
             NoticeTo::Mailbox => mail(reader.address),
             NoticeTo::MailboxOrApp => mail(reader.address).or(in_app),
             NoticeTo::App => in_app,
-            NoticeTo::Address(address) => mail(address.parse().ok()),
+            NoticeTo::Address(address) => mail(node_base::mail_address::parse(&address)),
         };
         Ok(AccountNotice { inner, identity: identity.clone(), route, draft })
     }
@@ -113,7 +113,7 @@ impl AccountNotice {
             match route {
                 AccountRoute::Mail(address) => {
                     let queued = QueuedMail::new(address, draft, Addressee::User(identity));
-                    if let Err(error) = inner.deliver_mail(&queued, inner.mail_place(), &mut None).await {
+                    if let Err(error) = inner.deliver_mail(&queued, inner.mail_places.for_new(), &mut None).await {
                         log_given_up(&queued.mail.draft, &error);
                     }
                 }

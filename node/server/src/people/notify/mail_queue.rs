@@ -14,11 +14,12 @@ use security::incident::Draft;
 use security::response::ActionError;
 use serde::{Deserialize, Serialize};
 use storage::Texts;
-use tokio::sync::{SemaphorePermit, oneshot};
+use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 use super::mail::{LONGEST_TURN, OutgoingMail, in_turn};
 use super::once::NoticeMark;
+use super::places::MailPlace;
 use super::tell::Reader;
 use super::waiting::WaitingNotice;
 use super::{NotifierInner, SendError, SendOutcome};
@@ -86,8 +87,6 @@ impl MailState {
 }
 
 type FirstAttempt = oneshot::Sender<Result<MailState, SendError>>;
-/// A mail holds this while it is in the queue.
-type MailPlace<'a> = SemaphorePermit<'a>;
 
 impl NotifierInner {
     /// Adds a mail to the queue, and waits for its first attempt. After an error it is not in the queue.
@@ -96,7 +95,7 @@ impl NotifierInner {
         let inner = self.clone();
         tokio::spawn(async move {
             let mut first = Some(first);
-            let result = inner.deliver_mail(&queued, inner.mail_place(), &mut first).await;
+            let result = inner.deliver_mail(&queued, inner.mail_places.for_new(), &mut first).await;
             if let Some(first) = first {
                 let _ = first.send(result.map(|()| MailState::Accepted));
             }
@@ -138,14 +137,9 @@ impl NotifierInner {
         result
     }
 
-    pub(super) fn mail_place(&self) -> Result<MailPlace<'_>, SendError> {
-        self.mail_places.try_acquire().map_err(|_| SendError::retryable("too many mails wait"))
-    }
-
     /// Delivers a mail that was accepted before the node's start. It waits for a place, so a full queue does not lose it.
     pub(super) async fn resume_mail(&self, queued: &QueuedMail) -> Result<(), SendError> {
-        let place = self.mail_places.acquire().await.map_err(|_| SendError::retryable("the node stops"));
-        self.deliver_mail(queued, place, &mut None).await
+        self.deliver_mail(queued, Ok(self.mail_places.for_resumed().await), &mut None).await
     }
 
     /// Makes the attempts. If the first one fails and another will follow, `first` receives the reason.

@@ -25,6 +25,7 @@ mod gather;
 mod mail;
 mod mail_queue;
 mod once;
+mod places;
 mod plain;
 mod requests;
 pub mod service;
@@ -34,7 +35,6 @@ mod victims;
 mod waiting;
 mod webhook;
 
-use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -43,7 +43,6 @@ use cluster::Cluster;
 use futures_util::future::BoxFuture;
 use node_base::config::{NodeConfig, NodeKeys, NotifySection, SecretError};
 use node_base::net::outbound::{CaUnreadable, CallFailure, CallPurpose, Outbound};
-use parking_lot::Mutex;
 use security::SecurityLog;
 use security::evidence::age::AgeIdentity;
 use security::evidence::{Inquiries, Packer, PackerParts};
@@ -156,14 +155,12 @@ struct NotifierInner {
     packer: Packer,
     app_notices: AppNotices,
     mail: Option<Mailer>,
-    /// A permit for each mail in the queue.
-    mail_places: Semaphore,
+    mail_places: places::MailPlaces,
     /// Only as many queued mails as there are connections ask for one, so that a page does not wait behind the rest.
     mail_turns: Semaphore,
     files: Arc<NoticeFiles>,
     webhooks: Option<Webhooks>,
-    /// Notices of incidents that are retried for a day.
-    retrying: Mutex<HashSet<[u8; 16]>>,
+    notice_places: places::NoticePlaces,
     /// Limit of steps that run at once.
     steps: Semaphore,
 }
@@ -205,11 +202,11 @@ impl Notifier {
             packer,
             app_notices: AppNotices::new(router),
             mail: notify.mail.as_ref().map(|mail| Mailer::new(&notify, mail, cluster.jobs().clone())).transpose()?,
-            mail_places: Semaphore::new(mail_queue::WAITING_MAILS),
+            mail_places: places::MailPlaces::new(mail_queue::WAITING_MAILS),
             mail_turns: Semaphore::new(mail::CONNECTIONS),
             files: Arc::new(files),
             webhooks: Webhooks::new(&notify, outbound.for_purpose(CallPurpose::Notices))?,
-            retrying: Mutex::default(),
+            notice_places: places::NoticePlaces::new(limits::NOTIFY_LATE),
             steps: Semaphore::new(limits::NOTIFY_STEPS),
             config: notify,
             cluster,

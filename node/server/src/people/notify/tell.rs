@@ -41,8 +41,15 @@ const PAGE_SIZE: usize = 256;
 /// One channel to one recipient.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum NoticeRoute {
-    Mail { address: Address, user: Option<Identity> },
-    Webhook { url: String, user: Option<Identity> },
+    Mail {
+        #[serde(deserialize_with = "super::mail::stored_address")]
+        address: Address,
+        user: Option<Identity>,
+    },
+    Webhook {
+        url: String,
+        user: Option<Identity>,
+    },
     App(Identity),
 }
 
@@ -318,7 +325,7 @@ impl NotifierInner {
             {
                 return Ok(outcome);
             }
-            inner.deliver_notice(&queued, Some(first)).await
+            inner.deliver_notice(&queued, first).await
         });
         match timeout_at(notice.deadline, attempts).await {
             Ok(ended) => ended.unwrap_or_else(|error| Err(SendError::retryable(error.to_string()))),
@@ -351,24 +358,36 @@ impl NotifierInner {
         }
     }
 
-    /// The receiver may be down for hours, so this node retries for a day. The notice is still sent only once. `first`
-    /// receives the first failure. A resumed notice has none: no step would repeat it, so it may exceed the limit.
-    pub(super) async fn deliver_notice(
+    /// Delivers the notice of a running step. `first` receives the first failure.
+    async fn deliver_notice(
+        &self,
+        queued: &QueuedNotice,
+        first: oneshot::Sender<SendError>,
+    ) -> Result<SendOutcome, SendError> {
+        if self.notice_places.take_for_new(queued.mark.key) {
+            return self.retry_for_a_day(queued, Some(first)).await;
+        }
+        // Too many wait, or an earlier attempt of the step retries this one already. The step reports a failure.
+        Box::pin(self.repeat_notice(queued, limits::NOTIFY_DEADLINE_MS, Some(first))).await
+    }
+
+    /// Delivers a notice from before the node's start, unless a repeated step has taken it up.
+    pub(super) async fn resume_notice(&self, queued: &QueuedNotice) -> Result<(), SendError> {
+        if self.notice_places.take_for_resumed(queued.mark.key) {
+            self.retry_for_a_day(queued, None).await?;
+        }
+        Ok(())
+    }
+
+    /// The receiver may be down for hours. The notice is still sent only once, and then gives up its place.
+    async fn retry_for_a_day(
         &self,
         queued: &QueuedNotice,
         first: Option<oneshot::Sender<SendError>>,
     ) -> Result<SendOutcome, SendError> {
-        let has_place = {
-            let mut retrying = self.retrying.lock();
-            (first.is_none() || retrying.len() < limits::NOTIFY_LATE) && retrying.insert(queued.mark.key)
-        };
-        // Too many wait, or an earlier attempt of the step retries this one already. The step reports a failure.
-        if !has_place {
-            return Box::pin(self.repeat_notice(queued, limits::NOTIFY_DEADLINE_MS, first)).await;
-        }
         let attempts = Box::pin(self.repeat_notice(queued, LATE_RETRY_MS, first));
         let result = self.keep_during(WaitingNotice::Incident(queued.clone()), attempts).await;
-        self.retrying.lock().remove(&queued.mark.key);
+        self.notice_places.release(&queued.mark.key);
         let incident = queued.incident;
         match &result {
             Ok(SendOutcome::Sent) if queued.age_ms() > limits::NOTIFY_DEADLINE_MS => {

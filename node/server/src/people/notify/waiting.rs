@@ -91,7 +91,7 @@ impl Notifier {
                 let _ = match notice {
                     WaitingNotice::Mail(queued) => inner.resume_mail(&queued).await,
                     WaitingNotice::InApp { identity, draft, key } => inner.deliver_in_app(&identity, &draft, key).await,
-                    WaitingNotice::Incident(queued) => inner.deliver_notice(&queued, None).await.map(drop),
+                    WaitingNotice::Incident(queued) => inner.resume_notice(&queued).await,
                 };
             });
         }
