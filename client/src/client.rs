@@ -271,6 +271,20 @@ impl Client {
         self.history_as(conversation, range, ReadMode::Linearizable).await
     }
 
+    /// All events of a conversation after `seq`, read page by page.
+    pub async fn events_after(&self, conversation: &ConversationId, seq: u64) -> Result<Vec<WireEvent>, RequestError> {
+        let mut events: Vec<WireEvent> = Vec::new();
+        loop {
+            let after = events.last().map_or(seq, |event| event.seq);
+            let page = self.history(conversation.clone(), Range::After(after)).await?;
+            let has_ended = page.events.is_empty() || !page.more;
+            events.extend(page.events);
+            if has_ended {
+                return Ok(events);
+            }
+        }
+    }
+
     /// Reads one page of a conversation. With [`ReadMode::Local`] the node responds at once with the events that it
     /// has, up to `as_of_seq`.
     pub async fn history_as(

@@ -67,13 +67,24 @@ pub async fn ask_all(raw: &mut Raw, requests: Vec<Value>) -> Result<Vec<Value>> 
 pub async fn acks_of(raw: &mut Raw, requests: Vec<Value>) -> Result<Vec<Value>> {
     let mut acks = vec![Value::Null; requests.len()];
     let mut open: Vec<usize> = (0..requests.len()).collect();
+    let mut last_progress = std::time::Instant::now();
     while !open.is_empty() {
         let answers = ask_all(raw, open.iter().map(|number| requests[*number].clone()).collect()).await?;
         for (number, answer) in open.iter().zip(answers) {
             ensure!(answer["type"] == "ack" || answer["retryable"] == true, "{answer}");
             acks[*number] = answer;
         }
+        let asked = open.len();
         open.retain(|number| acks[*number]["type"] != "ack");
+        if open.len() < asked {
+            last_progress = std::time::Instant::now();
+        }
+        let wait_ms = |refusal: &&Value| refusal["retry_after_ms"].as_u64().unwrap_or(10);
+        if let Some(refusal) = open.iter().map(|number| &acks[*number]).max_by_key(wait_ms) {
+            let wait = std::time::Duration::from_millis(wait_ms(&refusal));
+            ensure!(last_progress.elapsed() + wait < crate::DEADLINE, "a request is still refused: {refusal}");
+            tokio::time::sleep(wait).await;
+        }
     }
     Ok(acks)
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use anyhow::{Result, ensure};
-use campanile_client::{Client, Events, Range};
+use campanile_client::{Client, Events};
 use chat::ids::{ClientMsgId, ConversationId};
 use chat::wire::{Body, EventContent, Target};
 use tokio::task::JoinHandle;
@@ -93,18 +93,11 @@ async fn write(client: Client, to: Target, stop: Arc<AtomicBool>, count: Arc<Ato
 
 async fn history(client: &Client, conversation: &ConversationId) -> Result<Vec<(u64, ClientMsgId)>> {
     let mut all = Vec::new();
-    let mut after = 0;
-    loop {
-        let page = client.history(conversation.clone(), Range::After(after)).await?;
-        for event in &page.events {
-            ensure!(event.seq == after + 1, "a gap before {}", event.seq);
-            after = event.seq;
-            if let EventContent::Message { client_msg_id, .. } = &event.content {
-                all.push((event.seq, *client_msg_id));
-            }
-        }
-        if !page.more {
-            return Ok(all);
+    for (seq, event) in (1..).zip(client.events_after(conversation, 0).await?) {
+        ensure!(event.seq == seq, "a gap before {}", event.seq);
+        if let EventContent::Message { client_msg_id, .. } = event.content {
+            all.push((seq, client_msg_id));
         }
     }
+    Ok(all)
 }

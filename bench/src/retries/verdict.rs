@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, PoisonError};
 
 use anyhow::{Context, Result, ensure};
-use campanile_client::{Client, Range};
+use campanile_client::Client;
 use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::wire::EventContent;
 use serde::Serialize;
@@ -79,20 +79,13 @@ async fn read_seqs(
 ) -> Result<HashMap<ClientMsgId, Vec<u64>>> {
     let (reader, _events) = Client::connect(target.client_of_node(user, "reader", node)?).await?;
     let mut seqs: HashMap<ClientMsgId, Vec<u64>> = HashMap::new();
-    let mut after = 0;
-    loop {
-        let page = reader.history(conversation.clone(), Range::After(after)).await?;
-        for event in page.events {
-            ensure!(event.seq == after + 1, "a gap in {conversation} before event {}", event.seq);
-            after = event.seq;
-            if let EventContent::Message { from, client_msg_id, .. } = event.content
-                && from == *user
-            {
-                seqs.entry(client_msg_id).or_default().push(event.seq);
-            }
-        }
-        if !page.more {
-            return Ok(seqs);
+    for (seq, event) in (1..).zip(reader.events_after(conversation, 0).await?) {
+        ensure!(event.seq == seq, "a gap in {conversation} before event {}", event.seq);
+        if let EventContent::Message { from, client_msg_id, .. } = event.content
+            && from == *user
+        {
+            seqs.entry(client_msg_id).or_default().push(seq);
         }
     }
+    Ok(seqs)
 }

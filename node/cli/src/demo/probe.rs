@@ -22,7 +22,6 @@ use uuid::Uuid;
 
 use super::ledger::{Acked, DemoLedger};
 use super::people::{AnyError, DemoConnector, add_user, main_app};
-use crate::send_tail::events_after;
 
 /// Interval between two messages to a shard: normally, and while a fault is measured.
 const IDLE_INTERVAL: Duration = Duration::from_millis(1_000);
@@ -156,7 +155,7 @@ impl AckedSnapshot {
         let mut counted = ReadBack::default();
         for (chat, acked) in self.0.values() {
             let Some(first) = acked.first() else { continue };
-            let stored = events_after(&client, chat, first.seq - 1).await?;
+            let stored = client.events_after(chat, first.seq - 1).await?;
             counted.acked += acked.len();
             counted.lost += lost(acked, &stored);
         }

@@ -6,7 +6,7 @@ mod login;
 use std::io::{self, Read};
 use std::path::Path;
 
-use campanile_client::{Client, ClientEvent, Range, RequestError, SendError};
+use campanile_client::{Client, ClientEvent, RequestError, SendError};
 use chat::app::DELETED_USER;
 use chat::group::GroupChange;
 use chat::ids::{ClientMsgId, ConversationId, GroupId, UserId};
@@ -79,7 +79,7 @@ pub(super) async fn tail(args: TailArgs) -> Result<(), CommandFailure> {
     }
     if args.last > 0 {
         for item in &conversations {
-            let last = events_after(&client, &item.conversation, item.head.saturating_sub(args.last)).await;
+            let last = client.events_after(&item.conversation, item.head.saturating_sub(args.last)).await;
             last.map_err(|error| request_failure(&error))?.iter().for_each(|event| show(event, args.json));
         }
     }
@@ -140,24 +140,6 @@ async fn conversations(client: &Client) -> Result<Vec<ConversationItem>, Request
         all.extend(page.items);
         if !page.more {
             return Ok(all);
-        }
-    }
-}
-
-/// Reads all pages of a conversation's history after `seq`.
-pub(crate) async fn events_after(
-    client: &Client,
-    conversation: &ConversationId,
-    seq: u64,
-) -> Result<Vec<WireEvent>, RequestError> {
-    let mut events: Vec<WireEvent> = Vec::new();
-    loop {
-        let after = events.last().map_or(seq, |event| event.seq);
-        let page = client.history(conversation.clone(), Range::After(after)).await?;
-        let has_ended = page.events.is_empty() || !page.more;
-        events.extend(page.events);
-        if has_ended {
-            return Ok(events);
         }
     }
 }

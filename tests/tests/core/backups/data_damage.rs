@@ -221,7 +221,7 @@ fn copied_length(site: &Site, file: &Path) -> Result<usize> {
     let Ok(in_log) = file.strip_prefix(data_dir(site, 1)?.join("audit")) else { return Ok(usize::MAX) };
     let copies = all_files(&data_dir(site, 2)?.join("audit-copies"))?;
     let copy = copies.iter().find(|copy| copy.ends_with(Path::new("node-1").join(in_log)));
-    copy.map_or(Ok(usize::MAX), |copy| Ok(fs::read(copy)?.len()))
+    copy.map_or(Ok(usize::MAX), |copy| Ok(fs::metadata(copy)?.len().try_into()?))
 }
 
 async fn try_among_three(site: &mut Site, file: &Path, fault: Fault) -> Result<()> {

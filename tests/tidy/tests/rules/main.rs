@@ -258,6 +258,7 @@ fn forbidden_calls_are_not_made() {
 const POLLERS: &[(&str, &str)] = &[
     ("cluster/tests/three_nodes.rs", "the states of other replicas are only to be asked for"),
     ("node/server/src/messaging/files/bucket_aws_tests.rs", "the stand-in for S3 is slow on purpose"),
+    ("tests/src/attachments.rs", "a client waits as long as a refusal asks it to"),
     ("tests/src/lib.rs", "real processes are watched from outside: ports, status, logs"),
     ("tests/src/slow_mail.rs", "stands for a mail server that is slow"),
     ("tests/tests/core/sessions/guards.rs", "a node is frozen for longer than its own time limit"),
