@@ -51,6 +51,12 @@ const OF_ACCOUNT = {
   limit_reached: "There is no room for more accounts. Ask the people who run this chat.",
 };
 
+/** A link for guests does not open the account of an imported member. */
+const OF_GUEST = {
+  ...OF_ACCOUNT,
+  forbidden: "There is an account that may be yours. Ask the people who run this chat to let you in.",
+};
+
 /** @param {string} className @param {string} label @param {() => unknown} onclick */
 const button = (className, label, onclick) => make("button", { className, type: "button", onclick }, label);
 
@@ -201,7 +207,7 @@ class SignUp {
     const { attempt, name = "", address = "", code = "", stay = true } = this.#progress;
     const fields = { attempt, name: name.trim(), password, ...(hasAddress && { address, code: plainCode(code) }) };
     try {
-      const { user } = await this.#ask("sign-up", fields, OF_ACCOUNT);
+      const { user } = await this.#ask("sign-up", fields, this.#progress.asks?.limited ? OF_GUEST : OF_ACCOUNT);
       // The login form that the user has gone back to is the only place left for the id.
       if (!this.node.isConnected) return this.#page.logIn({ user, stay });
       if (hasAddress) return this.#page.logIn({ user, password, stay });

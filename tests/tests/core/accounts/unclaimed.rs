@@ -141,3 +141,33 @@ async fn no_account_with_another_way_in_or_a_doubtful_address_is_claimed() -> Re
     refused(&["invitation", "add", "--mail", &address("free"), "--config", &config], 5, "add that account").await?;
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn invitations_for_guests_open_only_limited_accounts() -> Result<()> {
+    let (stage, mail) = with_mail().await?;
+    let backend = HttpBackend::of(&stage, 1).await?;
+    let people = [("member", "person"), ("helper", "bot"), ("guest", "limited"), ("promoted", "limited")];
+    import(&stage, &people.map(|(user, kind)| person(user, kind))).await?;
+    let invite = async |options: &str| {
+        secret_in(text(&staff(&stage, &format!("invitation add --limited {options}")).await?["link"])?)
+    };
+    // A refusal takes none of its uses.
+    let link = invite("--uses 2").await?;
+    let before_promotion = invite("--mail promoted@acme.example").await?;
+    done(&["user", "kind", "promoted", "person", "--config", &stage.config_file(1)]).await?;
+    let before_import = invite("--mail late@acme.example").await?;
+    import(&stage, &[person("late", "person")]).await?;
+    let visitor = backend.with_key("");
+    for (user, secret) in
+        [("member", &link), ("helper", &link), ("promoted", &before_promotion), ("late", &before_import)]
+    {
+        let refusal = if user == "helper" { "account_exists" } else { "forbidden" };
+        assert_eq!(sign_up(&visitor, &mail, Some(secret), &address(user)).await?.name(), refusal, "{user}");
+        assert_eq!(login(&stage, 1, "phone", password(user, PASSWORD)).await?.1["name"], "bad_credentials");
+    }
+    for user in ["guest", "stranger"] {
+        let made = sign_up(&visitor, &mail, Some(&link), &address(user)).await?;
+        assert_eq!(backend.get(&format!("/v1/users/{}", text(&made.body["user"])?)).await?["kind"], "limited");
+    }
+    Ok(())
+}

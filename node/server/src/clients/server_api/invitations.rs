@@ -255,9 +255,9 @@ async fn claimed_account(
     address: &str,
     is_for_guest: bool,
 ) -> Result<Option<(UserId, AccountKind)>, ApiProblem> {
-    let message = match unclaimed::account_of(call.services(), &call.app, address).await? {
+    let message = match unclaimed::account_of(call.services(), &call.app, address, is_for_guest).await? {
         AddressAccount::None => return Ok(None),
-        AddressAccount::Unclaimed(user, AccountKind::Person) if is_for_guest => {
+        AddressAccount::FullMember(user) => {
             format!(
                 "user {user} has this mail address, and was imported as a full member: make that account a guest first"
             )

@@ -59,6 +59,8 @@ const CODES_PER_HOUR: NonZeroU32 = NonZeroU32::new(5).expect("it is not zero");
 /// An address gets the next id if its accounts were erased, or have other addresses now.
 const IDS_PER_ADDRESS: u32 = 16;
 const HAS_ACCOUNT: &str = "this mail address has an account: log in with it, and ask to be added to further groups";
+const IS_FULL_MEMBER: &str = "this invitation is for guests, but the mail address belongs to a full member: ask an \
+                              administrator for a member's invitation, or to make that account a guest";
 const IS_DEACTIVATED: &str = "the account of this mail address is deactivated: ask an administrator to reactivate it";
 
 /// Limits the mails to one address. Each node counts for itself.
@@ -299,12 +301,15 @@ async fn make_account(services: &Services, visitor: &Visitor, form: &SignUpForm)
     let right = admit(services, visitor, form, false).await?;
     let address = proved_address(services, &right, form)?;
     let account = match &address {
-        Some(address) => Box::pin(unclaimed::account_of(services, &form.app, address)).await.map_err(plain_error)?,
+        Some(address) => Box::pin(unclaimed::account_of(services, &form.app, address, right.is_limited()))
+            .await
+            .map_err(plain_error)?,
         None => AddressAccount::None,
     };
     let imported = match account {
         AddressAccount::None => None,
         AddressAccount::Unclaimed(user, _) => Some(user),
+        AddressAccount::FullMember(_) => return Err(login_error((ErrorCode::Forbidden, IS_FULL_MEMBER))),
         AddressAccount::Deactivated(_) => return Err(login_error((ErrorCode::AccountExists, IS_DEACTIVATED))),
         AddressAccount::InUse(_) => return Err(login_error((ErrorCode::AccountExists, HAS_ACCOUNT))),
     };

@@ -17,11 +17,18 @@ use crate::clients::services::Services;
 pub(super) enum AddressAccount {
     None,
     Unclaimed(UserId, AccountKind),
+    /// It is unclaimed, but would open more than an invitation for guests may.
+    FullMember(UserId),
     Deactivated(UserId),
     InUse(UserId),
 }
 
-pub(super) async fn account_of(services: &Services, app: &AppId, address: &str) -> Result<AddressAccount, ErrorCode> {
+pub(super) async fn account_of(
+    services: &Services,
+    app: &AppId,
+    address: &str,
+    is_for_guest: bool,
+) -> Result<AddressAccount, ErrorCode> {
     let Services { cluster, texts, user_search, .. } = services;
     let accounts = AppAccounts { cluster, texts, app };
     let mut active = Vec::new();
@@ -45,7 +52,11 @@ pub(super) async fn account_of(services: &Services, app: &AppId, address: &str) 
     } else {
         None
     };
-    Ok(kind.map_or(AddressAccount::InUse(user.clone()), |kind| AddressAccount::Unclaimed(user, kind)))
+    Ok(match kind {
+        None => AddressAccount::InUse(user),
+        Some(kind) if is_for_guest && kind != AccountKind::Limited => AddressAccount::FullMember(user),
+        Some(kind) => AddressAccount::Unclaimed(user, kind),
+    })
 }
 
 /// In the app's named domains, a directory or a provider is the way in.
