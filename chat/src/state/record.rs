@@ -74,7 +74,7 @@ pub use ledger::{DestroyedSubject, LedgerHead, LedgerPlace, NodeVault};
 pub use list::{CrowdedList, Unlisted};
 pub use live::{LiveRoom, LiveWriter};
 pub use login::{
-    AddressHash, AddressHolder, AppAddressIndex, AskedLogin, ClaimedAccount, DevicePlace, FirstPassword,
+    AddressHash, AddressHolder, AddressSince, AppAddressIndex, AskedLogin, ClaimedAccount, DevicePlace, FirstPassword,
     LoggedOutDevice, ReadPrivacy, ResetLink, ResetLinks, Spelling,
 };
 pub use notice::{DraftPart, MailAddress, Notice, NoticeCount};

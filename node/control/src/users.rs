@@ -73,7 +73,9 @@ pub struct ListedUserResult {
 
 /// The warning for an account that gets the mail address of `holder`.
 pub fn shared_address_warning(holder: &UserId) -> String {
-    format!("user {holder} has this mail address too, so it is no login name: both log in with their user ids")
+    format!(
+        "user {holder} has this mail address too, so it is no login name for this account, which logs in with its user id"
+    )
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]

@@ -59,6 +59,10 @@ pub(crate) fn address_hash(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::AddressHash, &[], user.as_str().as_bytes())
 }
 
+pub(crate) fn address_since(app: &AppId, user: &UserId) -> Bytes {
+    of_app(app, Space::AddressSince, &[], user.as_str().as_bytes())
+}
+
 /// The holders of addresses whose hashes begin in this way, or of those that have no hash yet.
 pub(crate) fn address_holders(app: &AppId, hash: Option<&[u8]>) -> Bytes {
     of_app(app, Space::AddressHolder, &[&[u8::from(hash.is_some())]], hash.unwrap_or_default())

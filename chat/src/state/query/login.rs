@@ -9,8 +9,8 @@ use crate::login::KeptLogin;
 use crate::sealed::SealedText;
 use crate::state::key;
 use crate::state::record::{
-    Account, AddressHolder, AppAddressIndex, AskedLogin, ClaimedAccount, DevicePlace, FirstPassword, LoggedOutDevice,
-    ReadPrivacy, Record, Spelling,
+    Account, AddressHolder, AddressSince, AppAddressIndex, AskedLogin, ClaimedAccount, DevicePlace, FirstPassword,
+    LoggedOutDevice, ReadPrivacy, Record, Spelling,
 };
 use crate::state::view::View;
 use crate::wire::ReadAudience;
@@ -89,6 +89,15 @@ pub fn asked_logins<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Vec
 pub fn address_holders<V: View>(view: &V, app: &AppId, hash: Option<&[u8]>) -> Result<Vec<UserId>, V::Error> {
     let records = view.scan(&key::address_holders(app, hash), None, usize::MAX)?;
     Ok(records.iter().map(|(_, holder)| AddressHolder::from_bytes(holder).user).collect())
+}
+
+/// Since when the user has the current mail address, which has this hash. Storing the same address again changes nothing.
+pub fn address_since_ms<V: View>(view: &V, app: &AppId, user: &UserId, hash: [u8; 8]) -> Result<u64, V::Error> {
+    Ok(match load(view, &key::address_since(app, user))? {
+        Some(AddressSince { replaced: Some((previous, since_ms)), .. }) if previous == hash => since_ms,
+        Some(AddressSince { since_ms, .. }) => since_ms,
+        None => load::<V, Account>(view, &key::account(app, user))?.map_or(0, |account| account.created_ms),
+    })
 }
 
 /// Returns false for an address from before [`crate::level::ADDRESS_INDEX`] that is not in the index yet.

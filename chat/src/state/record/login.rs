@@ -75,6 +75,15 @@ pub struct AddressHash {
     pub hash: Option<[u8; 8]>,
 }
 
+/// Since when the user in the key has the mail address. Without a record, the account's creation counts.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct AddressSince {
+    pub since_ms: u64,
+    /// The hash and the time of the previous address, until the new one has its hash. They may be the same address.
+    pub replaced: Option<([u8; 8], u64)>,
+}
+
 /// An account whose mail address has the hash in the key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -105,6 +114,7 @@ stored! {
     AskedLogin in AskedLogin: DEVICE { kind: G2, time_ms: G2, device: G3, place: G3, mine: G2 } => LOGIN_QUESTIONS;
     Spelling in Spelling: ACCOUNT { user: G3 } => USER_INDEX.erased(ByOwnRule);
     AddressHash in AddressHash: ADDRESS { hash: G2 } => USER_INDEX;
+    AddressSince in AddressSince: ADDRESS { since_ms: G2, replaced: G2 } => USER_INDEX;
     AddressHolder in AddressHolder: ADDRESS { user: G3 } => USER_INDEX.erased(ByOwnRule);
     AppAddressIndex in AppAddressIndex: OPERATION { is_complete: G1 } => BOOKKEEPING;
     ReadPrivacy in ReadPrivacy: PRESENCE { read: G1 } => PREFERENCES;

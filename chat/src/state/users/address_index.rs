@@ -4,10 +4,11 @@
 //! to the address's hash. A reader checks both places, and misses no account.
 
 use crate::ids::{AppId, UserId};
-use crate::state::key;
-use crate::state::overlay::{ApplyResult, Overlay};
-use crate::state::record::{AddressHash, AddressHolder};
+use crate::level;
+use crate::state::overlay::{ApplyError, ApplyResult, Overlay};
+use crate::state::record::{AddressHash, AddressHolder, AddressSince};
 use crate::state::view::View;
+use crate::state::{key, query};
 
 pub(super) fn insert<V: View>(
     work: &mut Overlay<'_, V>,
@@ -15,10 +16,32 @@ pub(super) fn insert<V: View>(
     user: &UserId,
     hash: Option<[u8; 8]>,
 ) -> ApplyResult<(), V> {
+    let since = (work.level >= level::ADDRESS_TIMES).then(|| next_since(work, app, user, hash)).transpose()?;
     remove(work, app, user)?;
+    if let Some(since) = since {
+        work.store(key::address_since(app, user), &since);
+    }
     work.store(key::address_hash(app, user), &AddressHash { hash });
     work.store(key::address_holder(app, hash.as_ref(), user), &AddressHolder { user: user.clone() });
     Ok(())
+}
+
+/// Only the hash shows whether a stored address is a new one, so both times are kept until it arrives.
+fn next_since<V: View>(
+    work: &Overlay<'_, V>,
+    app: &AppId,
+    user: &UserId,
+    hash: Option<[u8; 8]>,
+) -> ApplyResult<AddressSince, V> {
+    let since_ms = |hash| query::address_since_ms(work, app, user, hash).map_err(ApplyError::View);
+    if let Some(hash) = hash {
+        return Ok(AddressSince { since_ms: since_ms(hash)?, replaced: None });
+    }
+    let replaced = match work.load(&key::address_hash(app, user))? {
+        Some(AddressHash { hash: Some(previous) }) => Some((previous, since_ms(previous)?)),
+        _ => work.load::<AddressSince>(&key::address_since(app, user))?.and_then(|since| since.replaced),
+    };
+    Ok(AddressSince { since_ms: work.time_ms, replaced })
 }
 
 pub(crate) fn remove<V: View>(work: &mut Overlay<'_, V>, app: &AppId, user: &UserId) -> ApplyResult<(), V> {
@@ -26,6 +49,9 @@ pub(crate) fn remove<V: View>(work: &mut Overlay<'_, V>, app: &AppId, user: &Use
     if let Some(AddressHash { hash }) = work.load(&key)? {
         work.remove(key::address_holder(app, hash.as_ref(), user));
         work.remove(key);
+        if work.level >= level::ADDRESS_TIMES {
+            work.remove(key::address_since(app, user));
+        }
     }
     Ok(())
 }
@@ -57,6 +83,23 @@ mod tests {
     fn found(home: &Shard) -> [usize; 3] {
         [None, Some(&HASH[..]), Some(&HASH[..4])]
             .map(|hash| query::address_holders(&home.state, &app(), hash).unwrap().len())
+    }
+
+    #[test]
+    fn only_another_address_changes_the_time_of_an_address() {
+        let mut home = Shard::upgraded();
+        let since_ms = |home: &Shard, hash| query::address_since_ms(&home.state, &app(), &user("ann"), hash).unwrap();
+        home.at(5, of(UserCommand::CreateAccount { password: None }));
+        home.at(10, set(Some("first")));
+        home.at(20, index("first"));
+        home.at(30, set(Some("sealed again")));
+        home.at(40, set(Some("sealed once more")));
+        assert_eq!([HASH, [0; 8]].map(|hash| since_ms(&home, hash)), [10, 40]);
+        home.at(50, index("sealed once more"));
+        assert_eq!(since_ms(&home, HASH), 10);
+        home.at(60, set(None));
+        home.at(70, set(Some("first")));
+        assert_eq!(since_ms(&home, HASH), 70);
     }
 
     #[test]

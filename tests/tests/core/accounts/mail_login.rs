@@ -45,10 +45,11 @@ async fn an_address_opens_its_one_account_on_every_node() -> Result<()> {
     let refusal = outcome(&stage, 1, "u-1", "a wrong password").await?;
     ensure!(refusal[0] == "bad_credentials", "{refusal}");
     assert_eq!(outcome(&stage, 1, "j.mueller@example.org", "a wrong password").await?, refusal);
-    for typed in ["nobody@example.org", "named@example.org", "mueller@example.org", "desk@example.org", "@"] {
+    for typed in ["nobody@example.org", "named@example.org", "mueller@example.org", "@"] {
         assert_eq!(outcome(&stage, 1, typed, PASSWORD).await?, refusal, "{typed}");
     }
 
+    assert_eq!(outcome(&stage, 1, "desk@example.org", PASSWORD).await?, "leaver");
     done(&["user", "deactivate", "--config", &config, "leaver"]).await?;
     until("the address is the successor's", async || {
         Ok(outcome(&stage, 1, "desk@example.org", PASSWORD).await? == "successor")

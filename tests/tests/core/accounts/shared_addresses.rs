@@ -1,4 +1,4 @@
-//! An address that several accounts have is no login name. Backends and staff may share one, and users may not.
+//! An address that several accounts have logs in to its first holder. Backends and staff may share one, and users may not.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
@@ -12,10 +12,11 @@ use super::invitations::staff;
 const PASSWORD: &str = "correct horse";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backend_and_staff_are_warned_of_a_shared_address_and_it_opens_no_account() -> Result<()> {
+async fn shared_address_stays_the_login_name_of_its_first_holder() -> Result<()> {
     let stage = TestStage::start(1, 2).await?;
     let backend = HttpBackend::of(&stage, 1).await?;
     let parent = "Parent@bell.example";
+    backend.done("POST", "/v1/users/import", Some(json!({"users": [{"user": "elder", "password": PASSWORD}]}))).await?;
     let users = json!([
         {"user": "first", "password": PASSWORD, "mail_address": parent.to_lowercase()},
         {"user": "second", "password": PASSWORD, "mail_address": parent},
@@ -50,7 +51,10 @@ async fn a_backend_and_staff_are_warned_of_a_shared_address_and_it_opens_no_acco
     for child in ["first", "second", "fourth", "fifth"] {
         assert_eq!(login(&stage, 1, "phone", password(child, PASSWORD)).await?.1["user"], child);
     }
-    assert_eq!(login(&stage, 1, "phone", password(parent, PASSWORD)).await?.1["name"], "bad_credentials");
+    backend.done("PUT", "/v1/users/elder/mail-address", Some(json!({"address": parent}))).await?;
+    assert_eq!(login(&stage, 1, "phone", password(parent, PASSWORD)).await?.1["user"], "first");
+    backend.done("PUT", "/v1/users/first/mail-address", Some(json!({"address": "first@bell.example"}))).await?;
+    assert_eq!(login(&stage, 1, "phone", password(parent, PASSWORD)).await?.1["user"], "second");
     Ok(())
 }
 

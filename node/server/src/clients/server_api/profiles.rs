@@ -194,7 +194,7 @@ pub(super) async fn set_mail_address(
         tracing::warn!(
             event = "mail_address_shared",
             app,
-            "an account got another one's mail address: neither logs in with it"
+            "an account got another one's mail address: only the first holder logs in with it"
         );
     }
     Ok(web::Json(Done { seq: None, duplicate }))

@@ -79,7 +79,7 @@ pub(crate) struct ImportResult {
     created: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) problem: Option<ProblemBody>,
-    /// The account got a mail address that another one has too, so neither logs in with it. In words for people.
+    /// The account got a mail address that another one has too, so it cannot log in with it. In words for people.
     #[serde(skip_serializing_if = "Option::is_none")]
     warning: Option<String>,
 }
@@ -121,14 +121,19 @@ pub(super) async fn import(call: &ApiCall, users: Vec<ImportedUser>) -> Result<I
     let holders: BTreeMap<_, _> =
         wishes.into_iter().zip(holders).filter_map(|(wish, holder)| Some((wish.user, holder?))).collect();
     let mut imports = Vec::with_capacity(users.len());
-    for (new, id) in users.into_iter().zip(ids) {
+    // These wait for the others, so that of two users in the list the first one gets a shared address first.
+    let mut later_holders = Vec::new();
+    for (place, (new, id)) in users.into_iter().zip(ids).enumerate() {
         let account = if id.is_ok() { accounts.next().flatten() } else { None };
         let is_within_limit = account.is_some() || users_left > 0;
         users_left = users_left.saturating_sub(u64::from(id.is_ok() && account.is_none()));
         let holder = id.as_ref().ok().and_then(|id| holders.get(id));
-        imports.push(import_user(call, id, new, account, is_within_limit, holder));
+        let import = async move { (place, import_user(call, id, new, account, is_within_limit, holder).await) };
+        if holder.is_some() { later_holders.push(import) } else { imports.push(import) }
     }
-    Ok(Imported { results: join_all(imports).await })
+    let mut results = BTreeMap::from_iter(join_all(imports).await);
+    results.extend(join_all(later_holders).await);
+    Ok(Imported { results: results.into_values().collect() })
 }
 
 /// Returns the accounts that exist already. They do not count as new users.

@@ -139,9 +139,9 @@ impl AccountAccess {
         }
         // A visitor who has lost the cookie gives the same address again.
         if let Some(new) = &new
+            && former.as_ref().is_none_or(|former| former.to_lowercase() != new.to_lowercase())
             && !self.is_limited(identity).await?
         {
-            // An address that two accounts have logs in to neither.
             match Box::pin(self.0.user_search.owner_of_mail_address(&identity.app, &new.to_lowercase())).await {
                 Ok(Some(owner)) if owner != identity.user => return Err(ErrorCode::AccountExists),
                 // Where addresses are not searched, nobody logs in by one.

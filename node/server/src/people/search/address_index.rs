@@ -47,7 +47,7 @@ pub(crate) struct AddressIndex {
 }
 
 impl AddressIndex {
-    fn hash(&self, app: &AppId, address: &str) -> [u8; 8] {
+    pub(super) fn hash(&self, app: &AppId, address: &str) -> [u8; 8] {
         let (name, domain) = mailbox(address).unwrap_or_default();
         let mut hash = [0; 8];
         hash[..4].copy_from_slice(&self.texts.short_hash(app, &format!("{name}@{domain}")));

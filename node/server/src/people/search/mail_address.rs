@@ -67,7 +67,7 @@ impl UserSearch {
         }
     }
 
-    /// For each wish, another active account that has its address. An address that two accounts have logs in to neither,
+    /// For each wish, another active account that has its address. A shared address logs in to its first holder alone,
     /// which matters only if one of them has a password.
     pub(crate) async fn other_holders(
         &self,
@@ -98,7 +98,7 @@ impl UserSearch {
         Ok(others)
     }
 
-    /// The one account that has this address, which is in small letters.
+    /// The account that this address logs in to. The address is in small letters.
     pub(crate) async fn owner_of_mail_address(&self, app: &AppId, address: &str) -> Result<Option<UserId>, ErrorCode> {
         let cluster = self.0.cluster.get().ok_or(ErrorCode::Unavailable)?;
         // A search would keep an entry for each made-up app.
@@ -114,14 +114,15 @@ impl UserSearch {
                 self.find(app, query).await?.users
             }
         };
+        let hash = AddressIndex { cluster: cluster.clone(), texts: self.0.texts.clone() }.hash(app, address);
         let mut holders = Vec::new();
         for user in found.into_iter().filter(|found| found.fit == Match::Whole).map(|found| found.user) {
             // The search also finds a user who has chosen the address as a name.
-            let read = |view: &ShardView| self.status_if_holder(view, app, &user, address).ok();
-            let status = cluster.reading(cluster.home_shard(app, &user), read).await;
-            holders.extend(status.flatten().ok_or(ErrorCode::Unavailable)?.map(|status| (user, status)));
+            let read = |view: &ShardView| self.rank_if_holder(view, app, &user, address, hash).ok();
+            let rank = cluster.reading(cluster.home_shard(app, &user), read).await;
+            holders.extend(rank.flatten().ok_or(ErrorCode::Unavailable)?);
         }
-        Ok(only_holder(holders))
+        Ok(holders.into_iter().min().map(|first| first.user))
     }
 
     /// `None` until the index has all addresses of the app. The search for names then stands in for it.
@@ -130,24 +131,29 @@ impl UserSearch {
         AddressIndex { cluster, texts: self.0.texts.clone() }.find(app, wanted).await
     }
 
-    fn status_if_holder(
+    fn rank_if_holder(
         &self,
         view: &ShardView,
         app: &AppId,
         user: &UserId,
         address: &str,
-    ) -> Result<Option<AccountStatus>, StorageError> {
+        hash: [u8; 8],
+    ) -> Result<Option<HolderRank>, StorageError> {
+        // All are read before the first failure is returned, so that missing data is requested at once.
+        let status = account_status(view, app, user);
+        let since_ms = query::address_since_ms(view, app, user, hash);
         let sealed = query::mail_address(view, app, user)?.unwrap_or_default();
         let own = self.0.texts.open(app, user, TextKind::MailAddress, &sealed);
-        (own.to_lowercase() == address).then(|| account_status(view, app, user)).transpose()
+        let rank = HolderRank { is_closed: status? != AccountStatus::Active, since_ms: since_ms?, user: user.clone() };
+        Ok((own.to_lowercase() == address).then_some(rank))
     }
 }
 
-/// An address that several accounts share names none of them. A closed account does not stand in the way of its successor.
-fn only_holder(mut holders: Vec<(UserId, AccountStatus)>) -> Option<UserId> {
-    if holders.len() > 1 {
-        holders.retain(|(_, status)| *status == AccountStatus::Active);
-    }
-    let [(user, _)] = holders.try_into().ok()?;
-    Some(user)
+/// Orders the accounts that share an address. The first one logs in with it, and the others only receive mail there.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct HolderRank {
+    /// A closed account does not stand in the way of its successor.
+    is_closed: bool,
+    since_ms: u64,
+    user: UserId,
 }
