@@ -95,6 +95,9 @@ pub enum Command {
     Import { app: AppId, command: ImportCommand },
     /// Feature level 7, all shards except the metadata shard: the shard's part in legal holds.
     LegalHold(HoldCommand),
+    /// Feature level 10, the conversation's shard: stores the audience of a restricted message from before that level.
+    #[cfg(feature = "latest")]
+    RecordAudience { app: AppId, conversation: ConversationId, seq: u64, audience: crate::event::EventAudience },
 }
 
 /// Retention: the settings of operators, and the deletions that a shard's leader proposes.
@@ -538,6 +541,8 @@ impl Command {
             Self::Directory { command, .. } => command.size_bound(),
             Self::Import { command, .. } => command.size_bound(),
             Self::Security(command) => command.size_bound(),
+            #[cfg(feature = "latest")]
+            Self::RecordAudience { audience, .. } => users(&audience.users),
             Self::LegalHold(command) => command.size_bound(),
             Self::Feed { command, .. } => command.size_bound(),
         }
@@ -572,6 +577,8 @@ impl Command {
             | Self::LegalHold(_)
             | Self::Feed { .. }
             | Self::Upgrade { .. } => true,
+            #[cfg(feature = "latest")]
+            Self::RecordAudience { .. } => true,
         }
     }
 }

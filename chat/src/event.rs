@@ -44,6 +44,13 @@ impl ReportedMessage {
     }
 }
 
+/// The only members who see an event: the author of a restricted message, and then its recipients.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct EventAudience {
+    pub users: Vec<UserId>,
+}
+
 /// One event of a conversation's sequence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
@@ -153,6 +160,40 @@ pub enum Event {
 }
 
 impl Event {
+    /// The audience of a restricted message that still has its content. The state has that of all other events.
+    pub fn audience(&self) -> Option<EventAudience> {
+        let Self::Message { author, relations: Some(relations), .. } = self else { return None };
+        let users = || std::iter::once(author).chain(&relations.only_to).cloned().collect();
+        (!relations.only_to.is_empty()).then(|| EventAudience { users: users() })
+    }
+
+    /// The message that the event is about.
+    pub fn target(&self) -> Option<u64> {
+        match self {
+            Self::Edited { target, .. }
+            | Self::Recalled { target, .. }
+            | Self::Reacted { target, .. }
+            | Self::Pinned { target, .. }
+            | Self::Unpinned { target, .. }
+            | Self::Expired { target }
+            | Self::PollClosed { target, .. }
+            | Self::CallChanged { target, .. } => Some(*target),
+            Self::Message { .. }
+            | Self::GroupCreated { .. }
+            | Self::Joined { .. }
+            | Self::Left { .. }
+            | Self::Kicked { .. }
+            | Self::RoleChanged { .. }
+            | Self::GroupChanged { .. }
+            | Self::Banned { .. }
+            | Self::Unbanned { .. }
+            | Self::Muted { .. }
+            | Self::Unmuted { .. }
+            | Self::NicknameChanged { .. }
+            | Self::Dissolved { .. } => None,
+        }
+    }
+
     /// The user who caused the event. `None` if time did.
     pub fn actor(&self) -> Option<&UserId> {
         match self {
@@ -257,4 +298,7 @@ pub enum Committed {
     /// An import added the events up to `head`, or retention removed imported messages. Sessions read them from history.
     /// `changed` are the messages whose text is no longer the same. Feature level 6.
     Imported { app: AppId, conversation: ConversationId, head: u64, changed: Vec<u64> },
+    /// The audience of the [`Self::Sequenced`] that follows directly, which is about a restricted message. Feature level 10.
+    #[cfg(feature = "latest")]
+    Restricted { app: AppId, conversation: ConversationId, audience: EventAudience },
 }

@@ -17,10 +17,10 @@ use crate::webhook::WebhookCommand;
 /// The level of clusters without a stored level, and of releases that do not report one.
 pub const OLDEST: u16 = 1;
 /// The highest level that this release supports. It supports all lower ones too.
-pub const NEWEST: u16 = 9;
+pub const NEWEST: u16 = 10;
 /// The highest level that a release has. A new log command, and any change in what `apply` decides or writes, needs the
 /// next one.
-pub const CLOSED: u16 = 8;
+pub const CLOSED: u16 = 9;
 
 /// From this level on, nodes hide names in their database keys. Older releases would not find these keys.
 pub const HIDDEN_KEYS: u16 = 5;
@@ -164,6 +164,12 @@ pub const ACCOUNT_CLAIMS: u16 = 9;
 /// From this level on, an import can hide earlier messages from a member who joined later.
 pub const LATE_MEMBERS: u16 = 9;
 
+/// From this level on, events about a restricted message have its audience, which outlasts a recall.
+pub const AUDIENCES: u16 = 10;
+
+/// From this level on, an account records since when it has its mail address.
+pub const ADDRESS_TIMES: u16 = 10;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -281,6 +287,11 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  apps choose who adds guests and who sees email addresses; \
                  a logout also removes the push token of the app's earlier installation; \
                  imported people claim their accounts with an invitation",
+    },
+    FeatureLevel {
+        level: 10,
+        description: "only the readers of a restricted message see its reactions, pins, recall and expiry; \
+                 a shared email address logs in to the account that had it first, even if another account is older",
     },
 ];
 
@@ -526,6 +537,8 @@ pub fn required_level(command: &Command) -> u16 {
         Command::Import { .. } => IMPORTS,
         Command::Security(_) => 4,
         Command::LegalHold(_) => PROMISES,
+        #[cfg(feature = "latest")]
+        Command::RecordAudience { .. } => AUDIENCES,
         Command::Upgrade { .. } | Command::Feed { .. } => 5,
     }
 }
@@ -636,7 +649,7 @@ mod tests {
             include_str!("level.rs").lines().filter(|line| line.contains("const ") && !line.contains("EST:"));
         let levels = declared.filter_map(|line| line.split_once(": u16 = ")?.1.strip_suffix(';')?.parse::<u16>().ok());
         let closed = levels.filter(|level| *level <= CLOSED).count();
-        assert_eq!(closed, 63, "what is new needs level {}", CLOSED + 1);
+        assert_eq!(closed, 75, "what is new needs level {}", CLOSED + 1);
     }
 
     #[test]

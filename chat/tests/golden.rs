@@ -2036,3 +2036,24 @@ fn teams_and_marketplaces() {
     commands.push(Command::Cluster(ClusterCommand::App { app: app(), command: AppCommand::Change { changes } }));
     golden(Kind::Entry, "entry_group_setup", &EntryBatch { time_ms: TIME_MS, commands });
 }
+
+#[test]
+fn audiences() {
+    let relations = Some(Box::new(Relations { only_to: vec![user("bob")], ..Relations::default() }));
+    let message = Event::Message { author: user("alice"), client_msg_id: client_msg_id(), body: None, relations };
+    let audience = message.audience().unwrap();
+    state("event_audience", audience.clone());
+    let restricted =
+        chat::event::Committed::Restricted { app: app(), conversation: group(), audience: audience.clone() };
+    golden(Kind::Peer, "committed_restricted", &restricted);
+    let commands = vec![Command::RecordAudience { app: app(), conversation: group(), seq: 300, audience }];
+    golden(Kind::Entry, "entry_record_audience", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
+fn address_times() {
+    let mut since = chat::state::record::AddressSince::default();
+    since.since_ms = TIME_MS;
+    since.replaced = Some(([7; 8], TIME_MS - 1));
+    state("address_since", since);
+}

@@ -21,6 +21,7 @@ mod plain_text;
 mod plain_words;
 mod privacy;
 mod problem;
+pub mod recipients;
 pub(crate) mod strict;
 mod user;
 
@@ -71,6 +72,7 @@ pub fn edit_mentions(text: &str) -> Result<Option<Mentions>, Problem> {
 
 fn parse_request(fields: &mut Fields) -> Result<Request, Problem> {
     let kind: String = fields.required("type")?;
+    recipients::check_frame(&kind, &fields.0)?;
     Request::read(&kind, fields)?
         .ok_or_else(|| Problem::UnknownType { found: kind.chars().take(limits::ID_BYTES).collect() })
 }

@@ -17,6 +17,9 @@ impl Command {
             Self::User { command, .. } => of_user(command),
             Self::Conversation { command, .. } | Self::FromBackend { command, .. } => of_conversation(command),
             Self::Import { command, .. } => matches!(command, ImportCommand::Expire { .. }),
+            // A recall may depend on it.
+            #[cfg(feature = "latest")]
+            Self::RecordAudience { .. } => true,
             Self::Cluster(_)
             | Self::Retention(_)
             | Self::Security(_)

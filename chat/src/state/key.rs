@@ -66,10 +66,10 @@ pub(crate) use ledger::{
 };
 pub(crate) use list::{crowded_list, crowded_lists, unlisted};
 pub(crate) use login::{
-    address_hash, address_holder, address_holders, app_address_index, app_directory, app_ids, app_logins,
-    app_mail_addresses, app_receipts, app_spellings, asked_login, asked_logins, claimed_account, claimed_accounts,
-    device_place, first_password, kept_login, kept_logins, logged_out_device, logged_out_devices, read_privacy,
-    reset_links, spelling,
+    address_hash, address_holder, address_holders, address_since, app_address_index, app_directory, app_ids,
+    app_logins, app_mail_addresses, app_receipts, app_spellings, asked_login, asked_logins, claimed_account,
+    claimed_accounts, device_place, first_password, kept_login, kept_logins, logged_out_device, logged_out_devices,
+    read_privacy, reset_links, spelling,
 };
 pub(crate) use notice::{draft_part, drafts, mail_address, mail_addresses, mailed, notice, notice_count, notices};
 pub(crate) use poll::{ballot, ballots, parse_poll, poll, poll_due, polls, polls_due};
@@ -91,9 +91,9 @@ pub(crate) use thread::{
     thread_order, thread_run, thread_runs, threads,
 };
 pub(crate) use user::{
-    all_expiring, all_mentioned, app_push, burning, deleted, expiring, hidden_read, hidden_reads, mentioned,
-    mentions_by_message, message_mentions, pair, parse_expiring, push, pushes, user_change, user_changes, user_item,
-    user_items, user_items_head, user_items_in_use,
+    all_expiring, all_mentioned, app_push, audience, audiences, burning, deleted, expiring, hidden_read, hidden_reads,
+    mentioned, mentions_by_message, message_mentions, pair, parse_expiring, push, pushes, user_change, user_changes,
+    user_item, user_items, user_items_head, user_items_in_use,
 };
 pub(crate) use user::{all_pushes, arrangements, folders, parse_user_item, push_addresses, push_owner, push_owners};
 

@@ -9,6 +9,7 @@
 
 mod apply;
 pub mod apps;
+mod audience;
 mod authors;
 mod cluster;
 mod counts;

@@ -19,6 +19,7 @@ use crate::state::view::{Delta, View};
 use crate::wire::Audience;
 
 mod arrangement;
+mod audience;
 mod authorship;
 mod call;
 mod directory;
@@ -46,6 +47,7 @@ mod user;
 use load::{last_part, load, page_by_user};
 
 pub use arrangement::{arrangement, arrangements};
+pub use audience::{audience, hidden_after};
 pub use authorship::{count_messages_by, seqs_of_user};
 pub use call::{call, calls, calls_due, next_call_due_ms, open_call, open_calls};
 pub use directory::{
@@ -69,7 +71,7 @@ pub use list::{
 pub use live::{is_live_writer, live_room, member_or_newcomer, watched_room};
 pub use load::Page;
 pub use login::{
-    address_holders, asked_logins, claimed_accounts, device_place, first_password, has_address_index,
+    address_holders, address_since_ms, asked_logins, claimed_accounts, device_place, first_password, has_address_index,
     is_address_indexed, is_logged_out, is_unused, kept_login, logged_out_devices, read_privacy, spelled_account,
 };
 pub use messages::{

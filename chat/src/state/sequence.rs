@@ -14,7 +14,7 @@ use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, requ
 use crate::state::record::{Conversation, Floor, InlineEvent, Member, Slot, chain_digest};
 use crate::state::threads::runs;
 use crate::state::view::View;
-use crate::state::{authors, outbox};
+use crate::state::{audience, authors, outbox};
 
 pub(crate) fn conversation<V: View>(
     work: &Overlay<'_, V>,
@@ -154,6 +154,7 @@ pub(crate) fn append<V: View>(
     authors::catch_up(work, scope, seq)?;
     outbox::relist(work, scope, seq)?;
     runs::record_event(work, scope, seq, &event)?;
+    audience::record(work, scope, seq, &event)?;
     let app = scope.app.clone();
     let conversation = scope.conversation.clone();
     work.emit(Committed::Sequenced(SequencedEvent { app, conversation, seq, time_ms, event }));

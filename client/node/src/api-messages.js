@@ -216,7 +216,7 @@ export class MessageApi extends ApiBase {
     return this.request("PUT /users/{user}/scheduled/{later_id}", {
       user: from,
       later_id: laterId ?? idSpelled(upload, "later_id") ?? newId(),
-      body: withEmptyRecipients({ to, body, reply_to: replyTo, thread, mentions, when: time, replace }, upload),
+      body: { to, body, reply_to: replyTo, thread, mentions, when: time, replace },
     });
   }
 

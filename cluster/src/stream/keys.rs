@@ -47,6 +47,7 @@ pub(super) fn for_each_key(event: &Committed, mut visit: impl FnMut(u64)) {
     match event {
         Committed::Sequenced(event) => visit(of_conversation(&event.app, &event.conversation)),
         Committed::ReadMoved { app, conversation, to_all: true, .. }
+        | Committed::Restricted { app, conversation, .. }
         | Committed::Imported { app, conversation, .. } => {
             visit(of_conversation(app, conversation));
         }

@@ -88,6 +88,16 @@ fn a_restore_does_not_switch_on_the_guard_of_users() {
 }
 
 #[test]
+fn restore_keeps_the_old_rule_for_empty_recipients() {
+    let new = "[client]\nrefuse_empty_only_to = true\n";
+    let path = Path::new("/new/campanile.toml");
+    for (old, refuses) in [("", false), (new, true)] {
+        let carried = carried_over(old).0.carry_over(new, path, true).unwrap();
+        assert_eq!(NodeConfig::read(&carried.config, path).unwrap().client.refuse_empty_only_to, refuses);
+    }
+}
+
+#[test]
 fn only_the_systems_authorities_are_left_to_the_new_machine() {
     let (_, carried, config) = carried_over(
         r#"

@@ -61,6 +61,7 @@ pub(crate) enum Space {
     Burning = 53,
     Deleted = 54,
     MessageMentions = 55,
+    EventAudience = 88,
     AuthorEntry = 57,
     AuthorIndexing = 58,
     Thread = 230,
@@ -211,6 +212,7 @@ pub(crate) enum Space {
     ReportedMessage = 79,
     AppPeople = 86,
     ClaimedAccount = 87,
+    AddressSince = 89,
 }
 
 /// Passes the bytes of a key to `write`, in pieces. The pieces of `last` form one part.

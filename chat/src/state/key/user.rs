@@ -22,6 +22,14 @@ pub(crate) fn mentions_by_message(app: &AppId, conversation: &ConversationId) ->
     of_app(app, Space::MessageMentions, &[ConversationPart::new(conversation).get()], b"")
 }
 
+pub(crate) fn audiences(app: &AppId, conversation: &ConversationId) -> Bytes {
+    of_app(app, Space::EventAudience, &[ConversationPart::new(conversation).get()], b"")
+}
+
+pub(crate) fn audience(app: &AppId, conversation: &ConversationId, seq: u64) -> Bytes {
+    of_app(app, Space::EventAudience, &[ConversationPart::new(conversation).get()], &seq.to_be_bytes())
+}
+
 pub(crate) fn message_mentions(app: &AppId, conversation: &ConversationId, seq: u64) -> Bytes {
     of_app(app, Space::MessageMentions, &[ConversationPart::new(conversation).get()], &seq.to_be_bytes())
 }

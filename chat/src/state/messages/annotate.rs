@@ -212,14 +212,15 @@ pub(crate) fn pin<V: View>(
     append_event(overlay, scope, conversation, member, event).map(made)
 }
 
-/// Removes annotations, mentions and pins of events below `oldest_seq`, which are deleted.
+/// Removes annotations, mentions, audiences and pins of events below `oldest_seq`, which are deleted.
 pub(crate) fn trim<V: View>(
     overlay: &mut Overlay<'_, V>,
     app: &AppId,
     conversation: &ConversationId,
     oldest_seq: u64,
 ) -> ApplyResult<(), V> {
-    mention::trim(overlay, app, conversation, oldest_seq)?;
+    remove_below(overlay, &key::mentions_by_message(app, conversation), oldest_seq)?;
+    remove_below(overlay, &key::audiences(app, conversation), oldest_seq)?;
     let prefix = key::annotations(app, conversation);
     loop {
         let records = overlay.scan(&prefix, TRIM_STEP)?;
@@ -242,6 +243,21 @@ pub(crate) fn trim<V: View>(
         overlay.store(key, &pins);
     }
     Ok(())
+}
+
+/// Removes the records under `prefix` whose keys end with a lower seq.
+fn remove_below<V: View>(overlay: &mut Overlay<'_, V>, prefix: &[u8], oldest_seq: u64) -> ApplyResult<(), V> {
+    loop {
+        let mut records = overlay.scan(prefix, TRIM_STEP)?;
+        records.retain(|(key, _)| key::SeqOrder::Oldest.seq(key).is_some_and(|seq| seq < oldest_seq));
+        let is_last = records.len() < TRIM_STEP;
+        for (key, _) in records {
+            overlay.remove(key);
+        }
+        if is_last {
+            return Ok(());
+        }
+    }
 }
 
 /// The annotation of the message at `seq`, which must exist or have been recalled.

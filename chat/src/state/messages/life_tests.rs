@@ -168,3 +168,16 @@ fn ranges_that_touch_become_one() {
             && !deleted.has(26)
     );
 }
+
+#[test]
+fn audience_outlasts_a_recall_until_retention_deletes_its_event() {
+    let mut shard = Shard::upgraded();
+    let ward = group(1);
+    shard.act("alice", &ward, create("Ward", &["bob", "eve"]));
+    assert_eq!(shard.act("alice", &ward, living(1, &["bob"], Life::default())), ok(2));
+    assert_eq!(shard.act("alice", &ward, Recall { original: Box::new(original(2, 1, shard.index * 1_000)) }), ok(3));
+    let hidden = |shard: &Shard, name| query::hidden_after(&shard.state, &app(), &ward, &user(name), 0, 9).unwrap();
+    assert_eq!(["alice", "bob", "eve"].map(|name| hidden(&shard, name)), [vec![], vec![], vec![2, 3]]);
+    shard.one(Command::Retention(RetentionCommand::Trim { app: app(), conversation: ward.clone(), oldest_seq: 3 }));
+    assert_eq!(hidden(&shard, "eve"), [3]);
+}

@@ -7,17 +7,14 @@ use bytes::Bytes;
 use crate::app::is_system;
 use crate::errors::ErrorCode;
 use crate::event::{Mentions, Role};
-use crate::ids::{AppId, ConversationId, UserId};
+use crate::ids::UserId;
 use crate::state::groups::group;
-use crate::state::key::{self, SeqOrder};
+use crate::state::key;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
 use crate::state::record::{Conversation, Member, Mentioned, MessageMentions};
 use crate::state::view::View;
 use crate::state::{query, sequence};
 use crate::{level, limits};
-
-/// The number of messages' mentions that retention reads at once.
-const TRIM_STEP: usize = 64;
 
 pub(super) fn require_within_limits<V: View>(mentions: &Mentions) -> ApplyResult<(), V> {
     let fits = mentions.users.len() <= limits::MENTION_USERS && mentions.roles.len() <= limits::MENTION_ROLES;
@@ -87,27 +84,6 @@ pub(super) fn forget<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandScope
         overlay.remove(key);
     }
     Ok(())
-}
-
-/// Does the same for the messages below `oldest_seq`, which are deleted.
-pub(super) fn trim<V: View>(
-    overlay: &mut Overlay<'_, V>,
-    app: &AppId,
-    conversation: &ConversationId,
-    oldest_seq: u64,
-) -> ApplyResult<(), V> {
-    let prefix = key::mentions_by_message(app, conversation);
-    loop {
-        let mut records = overlay.scan(&prefix, TRIM_STEP)?;
-        records.retain(|(key, _)| SeqOrder::Oldest.seq(key).is_some_and(|seq| seq < oldest_seq));
-        let is_last = records.len() < TRIM_STEP;
-        for (key, _) in records {
-            overlay.remove(key);
-        }
-        if is_last {
-            return Ok(());
-        }
-    }
 }
 
 /// The other members who follow a thread because an answer has these mentions. They are those who are notified of it.

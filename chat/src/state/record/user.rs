@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::command::Original;
-use crate::event::Mentions;
+use crate::event::{EventAudience, Mentions};
 use crate::ids::{DeviceId, UserId};
 use crate::push::AppPush;
 use crate::sealed::SealedText;
@@ -166,5 +166,6 @@ stored! {
     ItemPlace in UserChange: KEPT { key: G3 } => USER_ITEMS;
     Pair in Pair: PAIR { stamp: G1, asked_by: G3, asked_ms: G2, text: G4, since_ms: G2, blocked_by: G3 } => PAIRS;
     Mentioned in Mentioned, AllMentioned: MEMBERSHIP { seqs: G2 } => READING;
+    EventAudience in EventAudience: MESSAGE { users: G3 } => MESSAGE_INDEX;
     MessageMentions in MessageMentions: MESSAGE { mentions: G3 } => MESSAGE_TRACES;
 }

@@ -6,10 +6,8 @@
  */
 export function narrowed(frame, original, user) {
   const chosen = frame.only_to ?? [];
-  // The node refuses an `only_to` that is no list.
-  if (!original?.onlyTo || !Array.isArray(chosen)) return frame;
-  const readers = [...new Set([original.from, ...original.onlyTo])].filter(
-    (one) => one !== user && (!chosen.length || chosen.map(String).includes(one)),
-  );
+  // The node refuses a chosen list that is wider. Shortening it here would drop a recipient silently.
+  if (!original?.onlyTo || chosen.length !== 0) return frame;
+  const readers = [...new Set([original.from, ...original.onlyTo])].filter((one) => one !== user);
   return { ...frame, only_to: readers.length ? readers : [user] };
 }

@@ -319,7 +319,7 @@ class _ImportResult(TypedDict):
 class ImportResult(_ImportResult, total=False):
     problem: Problem
     warning: str
-    """The account got a mail address that another one has too, so neither logs in with it. In words for people."""
+    """The account got a mail address that another one has too, so it cannot log in with it. In words for people."""
 
 
 class Imported(TypedDict):

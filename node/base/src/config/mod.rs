@@ -171,6 +171,8 @@ pub struct ListenerSection {
     /// An app's default for strangers applies to groups too, and a push token has one owner. Both rules break some apps
     /// for earlier releases. Unless it is set, it follows `[admin] guard_accounts`, which new clusters have.
     pub guard_users: bool,
+    /// It is a choice, because apps for earlier releases may send an empty list with each ordinary message.
+    pub refuse_empty_only_to: bool,
 }
 
 /// Whether a connection of a proxy begins with the client's address, in a header of the PROXY protocol.

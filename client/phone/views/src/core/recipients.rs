@@ -26,15 +26,14 @@ impl Views {
             frame["only_to"] = json!([]);
         }
         let original = self.message(&self.parent(slot).id, frame.number("reply_to"));
-        // The node refuses an `only_to` that is no list.
-        if !original.has("onlyTo") || frame.present("only_to").is_some_and(|chosen| !chosen.is_array()) {
+        // The node refuses a chosen list that is wider. Shortening it here would drop a recipient silently.
+        if !original.has("onlyTo") || frame.present("only_to").is_some_and(|chosen| *chosen != json!([])) {
             return Ok(());
         }
-        let chosen = frame.list("only_to");
         let author = &original["from"];
         let readers: Vec<&Value> = std::iter::once(author)
             .chain(original.list("onlyTo").iter().filter(|user| *user != author))
-            .filter(|user| **user != self.user && (chosen.is_empty() || chosen.contains(user)))
+            .filter(|user| **user != self.user)
             .collect();
         frame["only_to"] = if readers.is_empty() { json!([self.user]) } else { json!(readers) };
         Ok(())

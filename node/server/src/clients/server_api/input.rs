@@ -8,7 +8,7 @@ use actix_web::{FromRequest, HttpRequest, dev::Payload, web};
 use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, IdError};
 use chat::limits;
-use chat::parse::plain_error;
+use chat::parse::{plain_error, recipients};
 use futures_util::future::{LocalBoxFuture, Ready, ready};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Deserializer};
@@ -129,7 +129,14 @@ fn parse_json<T: DeserializeOwned>(body: &[u8]) -> Result<T, String> {
         let is_json = error.is_data() || serde_json::from_slice::<IgnoredAny>(body).is_ok();
         if is_json { field_error(&path, &error.to_string()) } else { syntax_error(&error) }
     })?;
-    json.end().map_err(|error| syntax_error(&error)).map(|()| value)
+    json.end().map_err(|error| syntax_error(&error))?;
+    // A request refuses unknown fields, but the body of a message ignores them. Few requests are parsed twice for that.
+    if body.windows(5).any(|word| word.eq_ignore_ascii_case(b"\"only"))
+        && let Ok(request) = serde_json::from_slice(body)
+    {
+        recipients::check_body(&request).map_err(|problem| problem.to_string())?;
+    }
+    Ok(value)
 }
 
 fn syntax_error(error: &serde_json::Error) -> String {

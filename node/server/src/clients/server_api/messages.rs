@@ -40,10 +40,10 @@ pub(crate) struct NewMessage {
     mentions: Mentions,
     /// Makes the message an answer in the thread of the message with this number.
     thread: Option<u64>,
-    /// In a group, only these users and the author can read the message. Everyone can if the list is empty.
-    #[serde(default, deserialize_with = "null_as_default")]
-    #[schema(required = false)]
-    only_to: Vec<UserId>,
+    /// In a group, only these users and the author can read the message. A reply to such a message inherits them.
+    /// An empty list is refused, or counts as missing on nodes without `[client] refuse_empty_only_to`.
+    #[schema(value_type = Vec<UserId>, required = false)]
+    only_to: Option<Vec<UserId>>,
     /// The message expires after this time.
     expires_in_ms: Option<u64>,
     /// In a private conversation, the message expires once the other user has read it.
@@ -78,6 +78,10 @@ pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> R
             format!("mentions: at most {} users", limits::MENTION_USERS),
         ));
     }
+    if call.services().refuses_empty_only_to && matches!((&to, only_to.as_deref()), (Target::Group(_), Some([]))) {
+        return Err(invalid(chat::parse::recipients::EMPTY_LIST));
+    }
+    let only_to = only_to.unwrap_or_default();
     if only_to.len() > limits::TARGET_USERS {
         return Err(invalid(&format!("only_to: at most {} users", limits::TARGET_USERS)));
     }

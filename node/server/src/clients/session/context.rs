@@ -33,7 +33,9 @@ use super::work::TaskInput;
 use super::{SessionActor, WorkerContext, calls, ephemeral, login, resume};
 use crate::clients::services::Services;
 use crate::clients::waits;
-use crate::messaging::conversation::{ConversationKey, RequestOrder, first_refusing_user, first_unknown_user};
+use crate::messaging::conversation::{
+    ConversationKey, RequestOrder, as_bot_session, first_refusing_user, first_unknown_user,
+};
 use crate::messaging::delivery::live::LiveDelivery;
 use crate::messaging::delivery::{Listener, LocalDelivery};
 use crate::messaging::directory::{ConnectionSlot, UserSlot};
@@ -53,6 +55,12 @@ const REVOKED_GRACE: Duration = Duration::from_millis(500);
 /// Differs from every version of the containments.
 const UNKNOWN_VERSION: u64 = u64::MAX;
 
+/// These packages restrict a reply themselves. They leave `only_to` out only if their caller lifts the restriction, which
+/// released bots rely on (ADR 193).
+fn is_bot_package(device: &chat::wire::Device) -> bool {
+    device.platform == "mcp" || device.features.get("app_package").is_some_and(|name| name == "campanile-server")
+}
+
 struct LoggedInUser {
     identity: Caller,
     since_ms: u64,
@@ -70,6 +78,8 @@ struct LoggedInUser {
 
 pub(super) struct SessionContext {
     id: Uuid,
+    /// The id as conversation actors get it.
+    order_id: Cell<Uuid>,
     core: RefCell<SessionCore>,
     services: Arc<Services>,
     delivery: LocalDelivery,
@@ -112,6 +122,7 @@ impl SessionContext {
             cluster: services.cluster.cluster().to_owned(),
             node: services.cluster.node(),
             epoch: services.epoch,
+            refuses_empty_only_to: services.refuses_empty_only_to,
         };
         let client = &connection.client;
         let ip = client.ip;
@@ -119,6 +130,7 @@ impl SessionContext {
         let user_agent = client.user_agent.clone();
         let core = SessionCore::new(id.simple().to_string(), service, now_ms());
         Self {
+            order_id: Cell::new(id),
             core: RefCell::new(core.with_login_due(now_ms() + services.login_timeout_ms)),
             id,
             rate: services.rate_limits.device(),
@@ -311,6 +323,9 @@ impl SessionContext {
                 self.wake_actor();
             }
             SessionEffect::Login { re, auth, device, proof, stay, factor } => {
+                if is_bot_package(&device) {
+                    self.order_id.set(as_bot_session(self.id));
+                }
                 self.login(re, auth, device, proof, stay, factor)
             }
             SessionEffect::Refresh { re, token } if self.guest.get().is_some() => self.refresh_guest(re, token),
@@ -333,13 +348,13 @@ impl SessionContext {
         let delivery = self.delivery.clone();
         match effect {
             SessionEffect::Submit { ticket, after, conversation, action } => {
-                let order = RequestOrder { session: self.id, ticket, after };
+                let order = RequestOrder { session: self.order_id.get(), ticket, after };
                 let request = ConversationRequest { caller: reader.caller, conversation, action, order };
                 self.held_reads.submit(&self.services.router, request, self.answers.answer_sender(number, ticket));
             }
             SessionEffect::RetryUntil { ticket, conversation, action, within_ms, maybe_happened } => {
                 let router = self.services.router.clone();
-                let order = RequestOrder { session: self.id, ticket, after: None };
+                let order = RequestOrder { session: self.order_id.get(), ticket, after: None };
                 let request = ConversationRequest { caller: reader.caller, conversation, action, order };
                 let deadline = tokio::time::Instant::now() + Duration::from_millis(within_ms);
                 let answer = async move { router.retry_until(request, deadline, maybe_happened).await };

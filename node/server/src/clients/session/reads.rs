@@ -290,7 +290,7 @@ impl SessionReader {
         let events = read_all(seqs.into_iter().filter(|seq| *seq >= visible), |seq| {
             let mut span = history.events(&self.caller.app, conversation, seq, 1, usize::MAX).map_err(internal)?;
             // A pinned event may have been deleted a moment ago. Then another one is found instead.
-            span.events.retain(|event| event.seq() == seq);
+            span.events.retain(|event| event.seq() == seq && event.is_for(&self.caller.user));
             history.show_with_answers(&self.caller.app, conversation, &viewer, &span.events).map_err(internal)
         })?;
         let events = events.into_iter().flatten().collect();
@@ -351,7 +351,7 @@ impl SessionReader {
             let viewer = reader.viewer(&conversation)?;
             let live = |shown: &ShownEvent| {
                 let event = history.encoder().show(shown, &viewer).map_err(internal)?;
-                Ok(LiveEvent::new(&shown.event, encode(&ServerFrame::Event { event })))
+                Ok(LiveEvent::new(&shown.event, encode(&ServerFrame::Event { event }), None))
             };
             Ok(Backfill { oldest_seq, events: read_all(&events, live)? })
         })

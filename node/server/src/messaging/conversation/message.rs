@@ -30,6 +30,15 @@ pub(crate) fn is_backend_session(session: Uuid) -> bool {
     session.get_version() == Some(uuid::Version::Custom)
 }
 
+/// Marks the session of a bot package in the same way, with version 6. Such a bot chooses the readers of its replies.
+pub(crate) fn as_bot_session(session: Uuid) -> Uuid {
+    uuid::Builder::from_bytes(session.into_bytes()).with_version(uuid::Version::SortMac).into_uuid()
+}
+
+pub(super) fn is_bot_session(session: Uuid) -> bool {
+    session.get_version() == Some(uuid::Version::SortMac)
+}
+
 /// The action is in the log of a majority, durably.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ActionDone {

@@ -7,6 +7,7 @@
 
 mod admission;
 mod attach;
+mod audience;
 mod checks;
 pub(crate) mod core;
 mod live_rate;
@@ -49,7 +50,8 @@ pub(crate) use admission::first_refusing_user;
 pub(crate) use attach::FileResolver;
 pub(crate) use checks::first_unknown_user;
 pub(crate) use message::{
-    ActionAnswer, ActionDone, ActionFailure, ActorRequest, AnswerSender, RequestOrder, new_backend_session,
+    ActionAnswer, ActionDone, ActionFailure, ActorRequest, AnswerSender, RequestOrder, as_bot_session,
+    new_backend_session,
 };
 use message::{Decided, Retire};
 use preparing::{MessagePreparer, MessageRate, PreparedRequest, PreparingRequests};

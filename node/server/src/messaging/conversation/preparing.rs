@@ -15,11 +15,11 @@ use uuid::Uuid;
 
 use super::attach::{FileResolver, has_files};
 use super::live_rate::LiveRate;
-use super::message::is_backend_session;
+use super::message::{is_backend_session, is_bot_session};
 use super::target::TargetEvent;
 use super::{
     ActionAnswer, ActionDone, ActionFailure, ActorRequest, AnswerSender, ConversationKey, RequestOrder, admission,
-    checks, receipts, threads,
+    audience, checks, receipts, threads,
 };
 use crate::messaging::files::FileService;
 use crate::messaging::filters::{AppFilters, FilterVerdict, MessageDraft, MessageFilters, TextRefused};
@@ -104,7 +104,8 @@ pub(super) struct MessagePreparer {
 
 impl MessagePreparer {
     pub(super) fn is_needed(&self, author: &UserId, action: &ConversationAction) -> bool {
-        TargetEvent::of(&self.key.conversation, author, action).is_some()
+        TargetEvent::of(&self.key.conversation, action).is_some()
+            || audience::forwarded_message(action).is_some()
             || has_files(action)
             || admission::needs_check(author, action)
             || threads::is_answer(action)
@@ -121,9 +122,7 @@ impl MessagePreparer {
     pub(super) async fn prepare(self, request: ActorRequest) -> PreparedRequest {
         let ActorRequest { actor, mut action, order, mut reply } = request;
         let id = action.client_msg_id();
-        if let Some(target) = TargetEvent::of(&self.key.conversation, &actor, &action)
-            && let Err(failure) = Box::pin(target.check(&self.cluster, &self.history, &self.key, &actor, order)).await
-        {
+        if let Err(failure) = Box::pin(self.check_references(&actor, &mut action, order)).await {
             return PreparedRequest::Answer(reply, self.find_sent(&actor, id).ok_or(failure));
         }
         if let ConversationAction::Report { seq, text } = action {
@@ -178,6 +177,23 @@ impl MessagePreparer {
             reply = AnswerSender::new(move |answer| reply.send(answer.and_then(held_answer)));
         }
         PreparedRequest::Admit(ActorRequest { actor, action, order, reply }, rate)
+    }
+
+    /// Checks the events that the action names, and limits a message to their audience.
+    async fn check_references(
+        &self,
+        actor: &UserId,
+        action: &mut ConversationAction,
+        order: RequestOrder,
+    ) -> Result<(), ActionFailure> {
+        if let Some(target) = TargetEvent::of(&self.key.conversation, action)
+            && let Some(audience) = target.check(&self.cluster, &self.history, &self.key, actor, order).await?
+            && let ConversationAction::Send { relations: Some(reply), .. } = action
+            && !is_bot_session(order.session)
+        {
+            audience::limit_reply(reply, actor, &audience)?;
+        }
+        audience::check_forward(&self.history, &self.key, actor, action).await
     }
 
     fn find_sent(&self, actor: &UserId, id: Option<ClientMsgId>) -> Option<ActionDone> {

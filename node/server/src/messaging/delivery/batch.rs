@@ -103,9 +103,13 @@ impl EventBatch {
         for index in &run.events {
             let Some(event) = sequenced(&self.applied.events, *index) else { continue };
             let written = self.applied.frames.get(*index).and_then(Option::as_ref);
+            let audience = match self.applied.events[..*index].last() {
+                Some(Committed::Restricted { audience, .. }) => Some(audience.clone()),
+                _ => event.event.audience(),
+            };
             let is_recalled = recalled.has(event);
             match is_recalled.and_then(|is_recalled| encoder.encode(event, written, is_recalled)) {
-                Some(frame) => encoded.events.push(LiveEvent::new(event, frame)),
+                Some(frame) => encoded.events.push(LiveEvent::new(event, frame, audience)),
                 None => encoded.unreadable = Some(event.seq),
             }
         }

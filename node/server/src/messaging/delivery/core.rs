@@ -191,6 +191,8 @@ impl DeliveryCore {
                 Committed::LaterChanged { app, user } => {
                     deliver(self.sessions_of(app, user), now_ms, LiveDelivery::LaterChanged);
                 }
+                // It is encoded with the event that follows it.
+                Committed::Restricted { .. } => {}
                 Committed::Voted(vote) => self.deliver_vote(now_ms, vote),
                 Committed::Imported { app, conversation, head, .. } => {
                     let live = LiveDelivery::HeadMoved { conversation, head: *head };

@@ -71,6 +71,7 @@ fn workers_for_event(apps: &HashMap<AppId, InterestedWorkers>, event: &Committed
         Committed::ConversationListed { app, user: of, .. } => user(app, of),
         Committed::ItemChanged { app, user: of, .. } | Committed::DeletedForMe { app, user: of, .. } => user(app, of),
         Committed::Imported { app, conversation: at, .. }
+        | Committed::Restricted { app, conversation: at, .. }
         | Committed::ReadMoved { app, conversation: at @ ConversationId::Group(_), to_all: true, .. } => {
             apps.get(app).and_then(|audience| audience.conversations.get(at)).copied().unwrap_or(0)
         }

@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::sync::Arc;
 
 use bytestring::ByteString;
-use chat::event::{Event, Receipt, SequencedEvent};
+use chat::event::{Event, EventAudience, Receipt, SequencedEvent};
 use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::wire::ServerFrame;
 use node_base::net::frames::{encode, hidden_event};
@@ -20,20 +20,19 @@ pub(crate) struct LiveEvent {
     pub(crate) sent: Option<(UserId, ClientMsgId)>,
     /// The message that this event edits.
     pub(crate) edited: Option<u64>,
-    /// Set if only some members may read the message.
+    /// Set if only some members may see the event.
     pub(crate) audience: Option<Arc<RestrictedAudience>>,
 }
 
 /// The members who may read a message, and the frame for all others.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct RestrictedAudience {
-    author: UserId,
     users: Vec<UserId>,
     hidden_frame: ByteString,
 }
 
 impl LiveEvent {
-    pub(crate) fn new(event: &SequencedEvent, frame: ByteString) -> Self {
+    pub(crate) fn new(event: &SequencedEvent, frame: ByteString, audience: Option<EventAudience>) -> Self {
         let removed = match &event.event {
             Event::Left { user } | Event::Kicked { user, .. } | Event::Banned { user, .. } => Some(user.clone()),
             _ => None,
@@ -42,28 +41,18 @@ impl LiveEvent {
             Event::Message { author, client_msg_id, .. } => Some((author.clone(), *client_msg_id)),
             _ => None,
         };
-        let only = match &event.event {
-            Event::Message { author, relations: Some(relations), .. } if !relations.only_to.is_empty() => {
-                let hidden =
-                    encode(&ServerFrame::Event { event: hidden_event(&event.conversation, event.seq, event.time_ms) });
-                Some(Arc::new(RestrictedAudience {
-                    author: author.clone(),
-                    users: relations.only_to.clone(),
-                    hidden_frame: hidden,
-                }))
-            }
-            _ => None,
-        };
+        let audience = audience.map(|audience| {
+            let hidden = ServerFrame::Event { event: hidden_event(&event.conversation, event.seq, event.time_ms) };
+            Arc::new(RestrictedAudience { users: audience.users, hidden_frame: encode(&hidden) })
+        });
         let edited = if let Event::Edited { target, .. } = event.event { Some(target) } else { None };
-        Self { seq: event.seq, frame, removed, sent, edited, audience: only }
+        Self { seq: event.seq, frame, removed, sent, edited, audience }
     }
 
     /// The frame as `user` sees it.
     pub(crate) fn frame_for(&self, user: Option<&UserId>) -> &ByteString {
         match &self.audience {
-            Some(only) if !user.is_some_and(|user| *user == only.author || only.users.contains(user)) => {
-                &only.hidden_frame
-            }
+            Some(only) if !user.is_some_and(|user| only.users.contains(user)) => &only.hidden_frame,
             _ => &self.frame,
         }
     }

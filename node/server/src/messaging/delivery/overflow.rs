@@ -102,7 +102,7 @@ impl OverflowedEvents {
             // Clients see it when they read the list of their threads.
             Committed::ThreadMoved { .. } => {}
             // Clients see these when they read the list of join requests, or history.
-            Committed::JoinAsked { .. } | Committed::DeletedForMe { .. } => {}
+            Committed::JoinAsked { .. } | Committed::DeletedForMe { .. } | Committed::Restricted { .. } => {}
             // The next vote brings the counts, and so does reading the poll.
             Committed::Voted(_) => {}
             // The session registry and the presence actor handle these events.

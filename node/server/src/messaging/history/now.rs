@@ -2,7 +2,7 @@
 //! pins.
 
 use chat::body::{FileKey, files_of};
-use chat::event::{BodyKind, Event, ReportedMessage, SealedBody, SequencedEvent};
+use chat::event::{BodyKind, Event, EventAudience, ReportedMessage, SealedBody, SequencedEvent};
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::query;
@@ -25,6 +25,8 @@ pub(crate) struct ShownEvent {
     pub(crate) from_backend: bool,
     /// An import added this message or edit. Unknown for recalled ones.
     pub(crate) is_imported: bool,
+    /// Set if only some members see the event.
+    pub(crate) audience: Option<EventAudience>,
     state: Option<Box<MessageState>>,
     pub(super) poll: Option<Box<PollState>>,
     pub(super) call: Option<Box<ShownCall>>,
@@ -47,11 +49,15 @@ impl std::fmt::Debug for MessageState {
 impl ShownEvent {
     /// An event without changes.
     pub(super) fn new(event: SequencedEvent, from_backend: bool, is_imported: bool) -> Self {
-        Self { event, from_backend, is_imported, state: None, poll: None, call: None }
+        Self { audience: event.event.audience(), event, from_backend, is_imported, state: None, poll: None, call: None }
     }
 
     pub(crate) fn seq(&self) -> u64 {
         self.event.seq
+    }
+
+    pub(crate) fn is_for(&self, member: &UserId) -> bool {
+        self.audience.as_ref().is_none_or(|audience| audience.users.contains(member))
     }
 
     /// The message with its current body, still sealed. `None` for other events, and after a recall.
@@ -116,7 +122,7 @@ impl HistoryReader {
                 None => read,
             });
         }
-        add_polls(view, &mut shown).and(add_calls(view, &mut shown))?;
+        add_polls(view, &mut shown).and(add_calls(view, &mut shown)).and(add_audiences(view, &mut shown))?;
         Ok(shown)
     }
 
@@ -169,6 +175,19 @@ impl HistoryReader {
     }
 }
 
+/// Adds the audience to recalled messages and to events about a message, which do not name their readers themselves.
+fn add_audiences(view: &ShardView, events: &mut [ShownEvent]) -> Result<(), storage::StorageError> {
+    let mut result = Ok(());
+    for ShownEvent { event: SequencedEvent { app, conversation, seq, event, .. }, audience, .. } in events {
+        let may_have_one = event.target().is_some() || matches!(event, Event::Message { body: None, .. });
+        if may_have_one && matches!(conversation, ConversationId::Group(_)) {
+            // All are read before the first failure is returned, so that missing data is requested at once.
+            result = result.and(query::audience(view, app, conversation, *seq).map(|stored| *audience = stored));
+        }
+    }
+    result
+}
+
 /// Returns true if the event is a message that was recalled since it was committed, or an edit of one.
 fn is_recalled(view: &ShardView, event: &SequencedEvent) -> Result<bool, HistoryError> {
     let target = match &event.event {
@@ -210,18 +229,13 @@ impl<'a> Viewer<'a> {
         self.deleted.is_some()
     }
 
-    pub(super) fn may_see(&self, event: &SequencedEvent) -> bool {
+    pub(super) fn may_see(&self, shown: &ShownEvent) -> bool {
         let Some(deleted) = &self.deleted else { return true };
-        let is_recipient = match &event.event {
-            Event::Message { author, relations: Some(relations), .. } if !relations.only_to.is_empty() => {
-                author == self.user || relations.only_to.contains(self.user)
-            }
-            _ => true,
-        };
+        let event = &shown.event;
         // An edit shows the text of its message.
         let is_hidden = |seq| seq < self.hidden_before || deleted.has(seq);
         let is_edit_of_hidden = matches!(event.event, Event::Edited { target, .. } if is_hidden(target));
-        is_recipient && !is_edit_of_hidden && !deleted.has(event.seq)
+        shown.is_for(self.user) && !is_edit_of_hidden && !deleted.has(event.seq)
     }
 
     pub(super) fn is_expired(&self, shown: &ShownEvent) -> bool {
@@ -239,7 +253,7 @@ impl EventEncoder {
     /// The event as the viewer sees it.
     pub(crate) fn show(&self, shown: &ShownEvent, viewer: &Viewer<'_>) -> Result<WireEvent, HistoryError> {
         let reader = viewer.user;
-        if !viewer.may_see(&shown.event) {
+        if !viewer.may_see(shown) {
             return Ok(hidden_event(&shown.event.conversation, shown.event.seq, shown.event.time_ms));
         }
         if is_expired(&shown.event, viewer.now_ms) {

@@ -14,9 +14,11 @@ use super::now::{ShownEvent, Viewer};
 use super::threads::read_present;
 use super::{HistoryError, HistoryReader};
 
-/// Events that are checked one by one. Behind them all messages count, even the member's own, because such a large
-/// number need not be exact.
+/// Events that are checked one by one. Behind them all messages for the member count, even their own, because such a
+/// large number need not be exact.
 const EXACT_EVENTS: usize = 100;
+/// Restricted events behind those that are checked for their audience.
+const RESTRICTED_EVENTS: usize = 1_000;
 /// Messages that are checked to find the last readable one.
 const LAST_MESSAGE_ATTEMPTS: usize = 8;
 
@@ -53,7 +55,12 @@ impl HistoryReader {
         let events = self.events(app, conversation, from_seq, EXACT_EVENTS, usize::MAX)?.events;
         let Some(last) = events.last().map(ShownEvent::seq) else { return Ok(0) };
         let others = events.iter().filter(|shown| viewer.is_news(shown));
-        Ok(others.count() as u64 + query::count_messages_from(&view, app, conversation, last + 1)?)
+        let mut rest = query::count_messages_from(&view, app, conversation, last + 1)?;
+        if rest > 0 {
+            let hidden = query::hidden_after(&view, app, conversation, viewer.user, last, RESTRICTED_EVENTS)?;
+            rest = rest.saturating_sub(query::news_among(&view, app, conversation, &hidden)?.len() as u64);
+        }
+        Ok(others.count() as u64 + rest)
     }
 
     /// Number of messages of other users among these events that the viewer can read.
@@ -64,11 +71,29 @@ impl HistoryReader {
         viewer: &Viewer<'_>,
         seqs: &[u64],
     ) -> Result<u64, HistoryError> {
-        let messages = query::news_among(&self.view_of(app, conversation)?, app, conversation, seqs)?;
+        let messages = self.possible_news(app, conversation, viewer, seqs)?;
         let (checked, rest) = messages.split_at(messages.len().min(EXACT_EVENTS));
         let events = self.events_at(app, conversation, checked)?;
         let others = events.iter().filter(|shown| viewer.is_news(shown));
         Ok((others.count() + rest.len()) as u64)
+    }
+
+    /// The messages among these ascending seqs. If they are too many to be read, those for other members are left out.
+    fn possible_news(
+        &self,
+        app: &AppId,
+        conversation: &ConversationId,
+        viewer: &Viewer<'_>,
+        seqs: &[u64],
+    ) -> Result<Vec<u64>, HistoryError> {
+        let view = self.view_of(app, conversation)?;
+        let mut messages = query::news_among(&view, app, conversation, seqs)?;
+        if messages.len() > EXACT_EVENTS {
+            let hidden =
+                query::hidden_after(&view, app, conversation, viewer.user, messages[0] - 1, RESTRICTED_EVENTS)?;
+            messages.retain(|seq| hidden.binary_search(seq).is_err());
+        }
+        Ok(messages)
     }
 
     /// Number of unread messages after `seen` that mention the viewer: in this thread, or else in the conversation.
@@ -115,7 +140,7 @@ impl HistoryReader {
                 Some(thread) => query::answer_seqs(&view, app, conversation, thread, window)?,
                 None => query::main_seqs(&view, app, conversation, window)?,
             };
-            let messages = query::news_among(&view, app, conversation, &page.items)?;
+            let messages = self.possible_news(app, conversation, viewer, &page.items)?;
             let are_many = messages.len() > EXACT_EVENTS;
             let first_checked = if are_many { messages.len() - 1 } else { 0 };
             let events = self.events_at(app, conversation, &messages[first_checked..])?;
@@ -190,7 +215,7 @@ impl Viewer<'_> {
     /// Returns true if the event is a message with a text that the viewer can read.
     fn can_read(&self, shown: &ShownEvent) -> bool {
         matches!(&shown.event.event, Event::Message { body: Some(_), .. })
-            && self.may_see(&shown.event)
+            && self.may_see(shown)
             && !self.is_expired(shown)
     }
 

@@ -163,6 +163,7 @@ impl NodeListeners {
             // A developer may type the login by hand.
             login_timeout_ms: if config.client.local_pages { 120_000 } else { chat::limits::LOGIN_TIMEOUT_MS },
             guards_users: config.client.guard_users,
+            refuses_empty_only_to: config.client.refuse_empty_only_to,
             serves_clients: Box::new(move || node.serves_clients()),
         });
         replicas.key_sync.subscribe(services.link_previews.clone());

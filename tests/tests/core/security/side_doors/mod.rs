@@ -4,6 +4,7 @@ mod admission;
 mod every_request;
 mod grants;
 mod limited;
+mod restricted;
 mod running;
 
 use anyhow::{Context, Result, ensure};
@@ -25,7 +26,11 @@ pub(crate) struct DoorUser {
 
 impl DoorUser {
     pub(crate) async fn new(stage: &TestStage, name: &str) -> Result<Self> {
-        let raw = stage.logged_in(name, "phone", 1).await?;
+        Self::on(stage, name, 1).await
+    }
+
+    async fn on(stage: &TestStage, name: &str, node: chat::ids::NodeId) -> Result<Self> {
+        let raw = stage.logged_in(name, "phone", node).await?;
         let mut user = Self { name: name.to_owned(), raw, pushed: Vec::new() };
         user.does(json!({"type": "resume"})).await?;
         Ok(user)

@@ -1,5 +1,5 @@
-import "./page/kit-QWV6SMIL.js";
-import "./page/chunk-AWQ4QXLE.js";
-import "./page/chunk-GQO7BISZ.js";
+import "./page/kit-QYTBVFVZ.js";
+import "./page/chunk-IXFN4ZXE.js";
+import "./page/chunk-QFQ3SVDI.js";
 import "./page/chunk-OO5KWIBK.js";
 import "./page/chunk-WOT6VMZA.js";

@@ -25,7 +25,7 @@ use chat::errors::{CloseCode, ErrorCode};
 use chat::event::{Mentions, Receipt};
 use chat::ids::{AppId, ClientMsgId, ConversationId, GroupId, NodeId, UserId};
 use chat::limits;
-use chat::parse::edit_mentions;
+use chat::parse::{edit_mentions, recipients};
 use chat::render::{frame_message, parse_frame};
 use chat::wire::{
     Appearance, CallSupport, ClientFrame, Credentials, Device, FactorProof, Limits, Position, RecentConversation,
@@ -218,6 +218,7 @@ pub(super) struct NodeInfo {
     pub(super) cluster: String,
     pub(super) node: NodeId,
     pub(super) epoch: u32,
+    pub(super) refuses_empty_only_to: bool,
 }
 
 /// A conversation that is being added to the session.
@@ -443,6 +444,9 @@ impl SessionCore {
                 Ok(mentions) => self.admit(now_ms, re, request, mentions),
                 Err(problem) => self.send_error(Some(re), ErrorCode::InvalidField, &problem.to_string(), None),
             },
+            (_, request) if self.node_info.refuses_empty_only_to && recipients::is_empty_list(&request, text) => {
+                self.send_error(Some(re), ErrorCode::InvalidField, recipients::EMPTY_LIST, None);
+            }
             (_, request) => self.admit(now_ms, re, request, None),
         }
     }

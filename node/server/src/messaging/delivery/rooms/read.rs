@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chat::app::deleted_user;
 use chat::containment::Contained;
 use chat::errors::ErrorCode;
-use chat::event::{Event, SequencedEvent};
+use chat::event::Event;
 use chat::ids::{AppId, ConversationId, GroupId, ShardId, UserId};
 use chat::state::{containment, query};
 use chat::wire::{EventContent, WatchedRoom, WireEvent};
@@ -115,7 +115,7 @@ impl RoomReader<'_> {
         }
         for shown in &events {
             position.through = shown.seq();
-            if is_shown(&shown.event, position.from_seq) {
+            if is_shown(shown, position.from_seq) {
                 reading.news.push(self.show(shown)?);
             }
             match &shown.event.event {
@@ -133,7 +133,7 @@ impl RoomReader<'_> {
         'pages: for last in (from_seq..=through).rev().step_by(limits::LIVE_RECENT).take(RECENT_PAGES) {
             let first = (last + 1).saturating_sub(limits::LIVE_RECENT as u64).max(from_seq);
             let page = self.events(first, last + 1 - first, usize::MAX)?;
-            for shown in page.iter().rev().filter(|shown| shown.seq() <= last && is_shown(&shown.event, from_seq)) {
+            for shown in page.iter().rev().filter(|shown| shown.seq() <= last && is_shown(shown, from_seq)) {
                 let event = self.show(shown)?;
                 if matches!(event.content, EventContent::Message { body: Some(_), .. }) {
                     bytes += shown.json_bound();
@@ -164,7 +164,7 @@ impl RoomReader<'_> {
 }
 
 /// An edit shows the text of its message, which may be from before the room was live.
-fn is_shown(event: &SequencedEvent, from_seq: u64) -> bool {
+fn is_shown(ShownEvent { event, audience, .. }: &ShownEvent, from_seq: u64) -> bool {
     let message_seq = if let Event::Edited { target, .. } = &event.event { *target } else { event.seq };
-    message_seq >= from_seq && live::is_for_viewers(&event.event)
+    message_seq >= from_seq && audience.is_none() && live::is_for_viewers(&event.event)
 }

@@ -1,0 +1,70 @@
+//! Finds slips in `only_to`. Unknown fields are ignored, so each of them would show a message to the whole group.
+
+use serde_json::{Map, Value};
+
+use super::problem::Problem;
+use super::{mend, strict};
+use crate::wire::{Request, Target};
+
+const FIELD: &str = "only_to";
+
+/// The message of the error for [`is_empty_list`].
+pub const EMPTY_LIST: &str = "only_to: the list is empty: name a user, or leave the field out to reach all members";
+
+/// Refuses recipients in a place or a spelling in which a request of this `type` would ignore them.
+pub(super) fn check_frame(kind: &str, frame: &Map<String, Value>) -> Result<(), Problem> {
+    match kind {
+        "send" => check_message(frame),
+        "schedule" => {
+            refuse_in(frame, None, "it belongs into `message`")?;
+            frame.get("message").and_then(Value::as_object).map_or(Ok(()), check_message)
+        }
+        "edit" => refuse_in(frame, None, "an edit cannot change who reads a message").and_then(|()| check_body(frame)),
+        "stream" | "signal" => refuse_in(frame, None, "this request reaches all members"),
+        _ => Ok(()),
+    }
+}
+
+fn check_message(message: &Map<String, Value>) -> Result<(), Problem> {
+    // Beside the real list, a copy does no harm.
+    if message.get(FIELD).is_some_and(names_somebody) {
+        return Ok(());
+    }
+    refuse_in(message, Some(FIELD), "the field must be spelled exactly so").and_then(|()| check_body(message))
+}
+
+/// Refuses recipients that are only inside the `body` of a request.
+pub fn check_body(request: &Map<String, Value>) -> Result<(), Problem> {
+    match request.get("body") {
+        Some(Value::Object(body)) if !request.get(FIELD).is_some_and(names_somebody) => {
+            refuse_in(body, None, "it has no effect inside `body`: put it beside `body` in a new message")
+        }
+        _ => Ok(()),
+    }
+}
+
+fn refuse_in(fields: &Map<String, Value>, except: Option<&str>, message: &str) -> Result<(), Problem> {
+    let is_slip = |(name, value): (&String, &Value)| {
+        let letters = name.bytes().filter(u8::is_ascii_alphanumeric).map(|letter| letter.to_ascii_lowercase());
+        letters.eq(*b"onlyto") && Some(name.as_str()) != except && names_somebody(value)
+    };
+    if fields.iter().any(is_slip) { Err(Problem::Field { field: FIELD, message: message.to_owned() }) } else { Ok(()) }
+}
+
+fn names_somebody(value: &Value) -> bool {
+    !value.is_null() && value.as_array().is_none_or(|users| !users.is_empty())
+}
+
+/// Returns true if the frame `text` has a group message with `"only_to": []`. Its parsed `request` does not show that.
+pub fn is_empty_list(request: &Request, text: &str) -> bool {
+    let (to, only_to, pointer) = match request {
+        Request::Send { to, only_to, .. } => (to, only_to, "/only_to"),
+        Request::Schedule { message, .. } => (&message.to, &message.only_to, "/message/only_to"),
+        _ => return false,
+    };
+    let has_list = |frame| Value::Object(frame).pointer(pointer).is_some_and(Value::is_array);
+    matches!(to, Target::Group(_))
+        && only_to.is_empty()
+        && text.contains(FIELD)
+        && mend::read_mended(text, strict::parse_object).is_ok_and(has_list)
+}
