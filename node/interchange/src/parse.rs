@@ -1,7 +1,7 @@
 //! Parses one line. Lines as a program of this project writes them take one pass. Others are mended first: `null` for a
 //! missing field, numbers as ids, unknown fields, and characters that were cut in two.
 
-use chat::parse::replace_lone_surrogates;
+use chat::parse::{recipients, replace_lone_surrogates};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
@@ -37,6 +37,7 @@ pub(crate) struct ParsedLine {
 
 /// The error names the field or the column.
 pub(crate) fn parse_line(json: &str) -> Result<ParsedLine, String> {
+    recipients::check_json(json.as_bytes()).map_err(|problem| problem.to_string())?;
     if json.starts_with('{')
         && let Ok(line) = serde_json::from_str(json)
     {

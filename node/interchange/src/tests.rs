@@ -103,6 +103,14 @@ fn each_fault_is_named_with_its_place_and_the_other_lines_come() {
 }
 
 #[test]
+fn message_with_misplaced_recipients_is_left_out() {
+    let in_body = json!({ "text": "", "body": { "kind": "text", "text": "hi", "only_to": ["U2"] } });
+    let dir = with_lines(&[message("1", json!({ "onlyTo": ["U2"] })), message("2", in_body)]);
+    let (lines, report) = read(dir.path());
+    assert_eq!((messages(&lines).len(), report.left_out()), (0, 2));
+}
+
+#[test]
 fn what_does_not_fit_is_divided_and_nothing_is_lost() {
     let long = "A line of words.\n".repeat(2_000);
     let lines = [

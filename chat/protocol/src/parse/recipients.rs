@@ -16,13 +16,23 @@ pub(super) fn check_frame(kind: &str, frame: &Map<String, Value>) -> Result<(), 
     match kind {
         "send" => check_message(frame),
         "schedule" => {
-            refuse_in(frame, None, "it belongs into `message`")?;
+            refuse_in(frame, None, "it belongs in `message`")?;
             frame.get("message").and_then(Value::as_object).map_or(Ok(()), check_message)
         }
         "edit" => refuse_in(frame, None, "an edit cannot change who reads a message").and_then(|()| check_body(frame)),
         "stream" | "signal" => refuse_in(frame, None, "this request reaches all members"),
         _ => Ok(()),
     }
+}
+
+/// Refuses a message in JSON whose recipients are misspelled or inside its `body`. Few messages are parsed for that.
+pub fn check_json(json: &[u8]) -> Result<(), Problem> {
+    if !json.windows(5).any(|word| word[0] == b'"' && word[1..].eq_ignore_ascii_case(b"only")) {
+        return Ok(());
+    }
+    // The caller's own parser reports all other faults.
+    mend::read_mended(&String::from_utf8_lossy(json), |text| serde_json::from_str(text))
+        .map_or(Ok(()), |message| check_message(&message))
 }
 
 fn check_message(message: &Map<String, Value>) -> Result<(), Problem> {
@@ -33,10 +43,9 @@ fn check_message(message: &Map<String, Value>) -> Result<(), Problem> {
     refuse_in(message, Some(FIELD), "the field must be spelled exactly so").and_then(|()| check_body(message))
 }
 
-/// Refuses recipients that are only inside the `body` of a request.
-pub fn check_body(request: &Map<String, Value>) -> Result<(), Problem> {
+fn check_body(request: &Map<String, Value>) -> Result<(), Problem> {
     match request.get("body") {
-        Some(Value::Object(body)) if !request.get(FIELD).is_some_and(names_somebody) => {
+        Some(Value::Object(body)) => {
             refuse_in(body, None, "it has no effect inside `body`: put it beside `body` in a new message")
         }
         _ => Ok(()),

@@ -168,6 +168,10 @@ fn show(event: &WireEvent, as_json: bool) {
 
 fn line(event: &WireEvent) -> String {
     let description = match &event.content {
+        EventContent::Message { from, body: Some(body), only_to, .. } if !only_to.is_empty() => {
+            let users: Vec<_> = only_to.iter().map(ToString::to_string).collect();
+            format!("{} (only to {})", describe_body(from, body), users.join(", "))
+        }
         EventContent::Message { from, body: Some(body), .. } => describe_body(from, body),
         EventContent::Message { from, body: None, .. } => format!("-- a message of {from}, which was recalled"),
         EventContent::Edited { target, by, body: Some(body), .. } => {

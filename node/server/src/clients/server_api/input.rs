@@ -130,12 +130,8 @@ fn parse_json<T: DeserializeOwned>(body: &[u8]) -> Result<T, String> {
         if is_json { field_error(&path, &error.to_string()) } else { syntax_error(&error) }
     })?;
     json.end().map_err(|error| syntax_error(&error))?;
-    // A request refuses unknown fields, but the body of a message ignores them. Few requests are parsed twice for that.
-    if body.windows(5).any(|word| word.eq_ignore_ascii_case(b"\"only"))
-        && let Ok(request) = serde_json::from_slice(body)
-    {
-        recipients::check_body(&request).map_err(|problem| problem.to_string())?;
-    }
+    // A request refuses unknown fields, but the body of a message ignores them.
+    recipients::check_json(body).map_err(|problem| problem.to_string())?;
     Ok(value)
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bytestring::ByteString;
 use chat::app::{DELETED_USER, is_reserved};
 use chat::errors::ErrorCode;
-use chat::event::{Event, SequencedEvent};
+use chat::event::Event;
 use chat::ids::{ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::{apps, query};
@@ -165,7 +165,14 @@ impl SessionReader {
         if record.members > limits::READERS_MEMBERS {
             return Err(ErrorCode::LimitReached);
         }
-        let author = self.author_of(conversation, seq)?;
+        let span = self.history.events(app, conversation, seq, 1, usize::MAX).map_err(internal)?;
+        let shown = span.events.first().filter(|shown| shown.seq() == seq);
+        let is_for = |user: &UserId| shown.is_none_or(|shown| shown.is_for(user));
+        if !is_for(&self.caller.user) {
+            return Err(ErrorCode::EventNotFound);
+        }
+        let message = shown.map(|shown| &shown.event.event).filter(|event| matches!(event, Event::Message { .. }));
+        let author = message.and_then(Event::actor);
         let hidden =
             query::hidden_reads(&view, app, conversation, limits::READERS_MEMBERS as usize).map_err(internal)?;
         let are_shown = apps::shows_receipts(&self.view(ShardId::META)?, app).map_err(internal)?;
@@ -184,9 +191,9 @@ impl SessionReader {
         loop {
             let page = query::members(&view, app, conversation, last.as_ref(), MEMBERS_PAGE).map_err(internal)?;
             last = page.items.last().map(|(user, _)| user.clone());
-            for (user, member) in page.items {
+            for (user, member) in page.items.into_iter().filter(|(user, _)| is_for(user)) {
                 // The author has read the message, even if earlier ones are unread.
-                let author_seq = if author.as_ref() == Some(&user) { seq } else { 0 };
+                let author_seq = if author == Some(&user) { seq } else { 0 };
                 let has_read = shown_read(&user, member.read).max(author_seq);
                 let receipts = Receipts { user, read: has_read, delivered: member.delivered.max(has_read) };
                 read += u64::from(receipts.read >= seq);
@@ -203,14 +210,5 @@ impl SessionReader {
         }
         let conversation = conversation.clone();
         Ok(encode(&ServerFrame::Readers { re, conversation, seq, read, delivered, readers, more }))
-    }
-
-    /// The author of the event, if it is a message.
-    fn author_of(&self, conversation: &ConversationId, seq: u64) -> Result<Option<UserId>, ErrorCode> {
-        let found = self.history.events(&self.caller.app, conversation, seq, 1, usize::MAX).map_err(internal)?;
-        Ok(found.events.into_iter().next().and_then(|shown| match shown.event {
-            SequencedEvent { event: Event::Message { author, .. }, seq: at, .. } if at == seq => Some(author),
-            _ => None,
-        }))
     }
 }

@@ -176,6 +176,10 @@ async fn requests_about_a_restricted_message_reach_only_its_audience() -> Result
         }
     }
     let seq = ward.note(json!({})).await?;
+    let readers = ward.request("readers", json!({"seq": seq}));
+    ward.visitor.does(ward.request("read", json!({"seq": seq}))).await?;
+    assert_eq!(ward.visitor.asks(readers.clone()).await?["name"], "event_not_found");
+    assert_eq!(ward.doctor.does(readers).await?["read"], 1);
     for on in [true, false] {
         let pin = ward.nurse.does(ward.request("pin", json!({"seq": seq, "on": on}))).await?;
         ward.nurse.does(ward.message(json!({"reply_to": pin["seq"]}))).await?;
