@@ -203,8 +203,10 @@ fn set_mail_address<V: View>(
     require(address.is_none_or(|address| address.len() <= limits::SEALED_ADDRESS_BYTES), ErrorCode::InvalidField)?;
     require(work.load::<Account>(&key::account(app, user))?.is_some(), ErrorCode::UserNotFound)?;
     let key = key::mail_address(app, user);
-    if work.load::<MailAddress>(&key)?.is_some_and(|stored| Some(&stored.address) != address) {
-        reset_links::end(work, app, user)?;
+    match work.load::<MailAddress>(&key)? {
+        Some(stored) if Some(&stored.address) != address => reset_links::end(work, app, user)?,
+        Some(_) if work.level >= level::ADDRESS_TIMES => return Ok(done(false)),
+        _ => {}
     }
     match address {
         Some(address) => work.store(key, &MailAddress { address: address.clone() }),

@@ -12,6 +12,7 @@ use chat::user::{AccountKind, ItemKey, ItemValue, Profile, check_profile};
 use cluster::ShardView;
 use node_auth::directory::AppAccounts;
 use node_auth::directory::check_profile_change;
+use node_base::fresh_read::read_fresh;
 use node_base::names::{NamedBy, profile_name};
 use serde::{Deserialize, Serialize};
 use storage::TextKind;
@@ -48,7 +49,12 @@ pub(super) async fn store_address(
     address: Option<SealedText>,
 ) -> Result<bool, ApiProblem> {
     let accounts = AppAccounts { cluster: &call.services().cluster, texts: &call.services().texts, app: &call.app };
-    let plain = address.as_ref().map(|sealed| accounts.texts.open(accounts.app, user, TextKind::MailAddress, sealed));
+    let open = |sealed: &SealedText| accounts.texts.open(accounts.app, user, TextKind::MailAddress, sealed);
+    let plain = address.as_ref().map(open);
+    let home = accounts.cluster.home_shard(&call.app, user);
+    let stored = read_fresh(accounts.cluster, home, |home| query::mail_address(home, &call.app, user)).await?;
+    // The same ciphertext shows the state at once that the user keeps the address, and with it the login by it.
+    let address = stored.filter(|stored| Some(open(stored)) == plain).or(address);
     let set = call.change_user(user.clone(), UserCommand::SetMailAddress { address });
     let access = &call.services().access;
     let duplicate = match &call.staff {
