@@ -105,7 +105,6 @@ async fn listen(acceptor: TlsAcceptor, tls: Tls) -> Double {
     Double { url, tls, state }
 }
 
-#[expect(clippy::result_large_err, reason = "the callback's type is the library's")]
 fn subprotocol(_: &Handshake, mut response: Response) -> Result<Response, ErrorResponse> {
     response.headers_mut().insert("sec-websocket-protocol", SUBPROTOCOL.parse().unwrap());
     Ok(response)

@@ -290,7 +290,7 @@ fn ports(text: &mut String) {
         (
             "`[peer]`",
             "nodes, by a certificate of the cluster's authority",
-            "64, and 16 from one address: the oldest is closed".to_owned(),
+            "128, and 64 from one address: the oldest is closed".to_owned(),
             "5 s".to_owned(),
         ),
         (

@@ -30,7 +30,7 @@ const MIB: u64 = 1024 * 1024;
 /// The size of a part, which is also the memory that an upload needs. The smallest one that S3 accepts.
 pub(super) const PART_BYTES: u64 = 5 * MIB;
 /// Size limit of a response's body. Reads ask for far less.
-const ANSWER_BYTES: usize = 4 * MIB as usize;
+const ANSWER_BYTES: usize = 12 * MIB as usize;
 /// Maximum number of parts in S3.
 const PARTS: u64 = 10_000;
 /// The longest silence of the store, including the time to send a part.
