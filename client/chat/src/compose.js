@@ -70,12 +70,15 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
   function restore() {
     if (isRestored || !accountName(client)) return;
     isRestored = true;
+    handedOver.clear();
     for (const [where, purpose] of Object.entries(memory.get("purposes") ?? {}))
-      desks.set(where, { ...purpose, ...desks.get(where) });
+      desks.set(where, { ...desks.get(where), ...purpose });
     for (const [where, text] of Object.entries(memory.get("drafts") ?? {})) {
-      desks.set(where, { text, typed: true, ...desks.get(where) });
+      const early = desks.get(where);
+      desks.set(where, { ...early, text: early?.text ? `${text}\n${early.text}` : text, typed: true, isShared: false });
       lastTyped.set(where, text);
     }
+    for (const where of desks.keys()) keep(where);
     set(field, "value", desk().text ?? "");
     loadAnswered();
   }
@@ -111,6 +114,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
 
   /** Only this one is written: another tab may share the memory. */
   function keep(where = id) {
+    if (!isRestored) return;
     const { edits, before, text, answers, picked } = desks.get(where) ?? {};
     const purpose = {
       answers: answers && { seq: answers.seq, id: answers.id, from: answers.from, onlyTo: answers.onlyTo },
@@ -215,6 +219,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     const { edits, before } = desk();
     if (edits) field.value = before ?? "";
     change({ edits: undefined, answers: edits && restricted(), before: undefined, text: field.value });
+    tray?.save();
     field.focus();
   }
 
@@ -249,7 +254,9 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
   function answer(message) {
     sendWaiting?.();
     if (desk().edits) stop();
-    change({ answers: message });
+    if (message.onlyTo) setDraft(client, id, "");
+    change({ answers: message, text: field.value, typed: true });
+    tray?.save();
     field.focus();
   }
 
@@ -416,7 +423,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     writing = makeWriting(client, { field, about, desk, edit, stop, attach });
     sendLater = makeSendLater({ form, written });
     const refuse = (sentence) => set(problem, "textContent", sentence);
-    tray = makeTray(client, { box: form.querySelector(".tray"), changed: draw, refuse, signal });
+    tray = makeTray(client, { box: form.querySelector(".tray"), desks, changed: draw, refuse, signal });
     tray.show(id);
   }
 

@@ -54,7 +54,6 @@ export class AccountFinder {
     if (!this.#app && (app || offline || toLogOut)) {
       const apps = await this.places.candidates();
       if (apps.length === 1 || (toLogOut && !apps.length)) this.#enter(apps[0] ?? "main");
-      else if (toLogOut && !this.#app) await this.places.forgetAll();
     }
     return this.#entered;
   }

@@ -131,6 +131,7 @@ export function dial(engine, tell) {
     },
     tell,
   );
+  if (isTemporary && locks) line.followLogouts(`${engine.shortName}:?`, () => engine.account?.app ?? options.app ?? "");
   const tabs = new Tabs(engine, line);
   engine.tabs = tabs;
   return line;

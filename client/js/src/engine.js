@@ -204,6 +204,7 @@ export class Engine {
       this.#forget();
     }
     await this.kept.forget();
+    await logouts?.spread(this, LOGGED_OUT);
     await finish?.();
   }
 

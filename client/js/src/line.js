@@ -143,6 +143,13 @@ export class Line {
     this.#check();
   }
 
+  /** A line that no tab shares hears of logouts on this channel. @param {string} name @param {() => string} app */
+  followLogouts(name, app) {
+    const channel = new BroadcastChannel(name);
+    channel.onmessage = ({ data: { end, apps } }) => (!apps || apps.includes(app())) && this.#endAll(end);
+    this.#ended.then(() => channel.close());
+  }
+
   /** Ends this tab's part; others go on. */
   drop() {
     this.#tell = () => {};

@@ -84,7 +84,7 @@ export function makeLogouts(prefix, Connection, deviceId, wayOf) {
     await attempt(own);
   }
 
-  return { owe, complete, finishAll };
+  return { owe, spread, complete, finishAll };
 }
 
 /** @param {number} time @param {Promise<unknown>} promise */
@@ -152,4 +152,30 @@ function logOut({ auth, ...owed }, Connection, way) {
     }
     connector.start();
   });
+}
+
+/**
+ * Takes a logout where its line does not lead: to and from tabs without a token. If its app is unknown, it is for all.
+ * @param {Engine} engine @param {import("./core/link-types.js").Refused} end
+ */
+async function spread(engine, end) {
+  const { account, kept, options, finder, shortName } = engine;
+  if (!finder) return;
+  /** @param {string} name @param {object} note */
+  function post(name, note) {
+    if (!globalThis.document || !navigator.locks || options.shareTabs === false) return;
+    const channel = new BroadcastChannel(name);
+    channel.postMessage(note);
+    channel.close();
+  }
+  const isAlone = (await finder.places.owners()).every(({ app }) => app === account?.app);
+  const apps = account && [account.app, options.app || account.app, ...(isAlone ? [""] : [])];
+  const others = [shortName, ...(await finder.places.names())].filter(
+    (name) => !apps || apps.some((app) => name.startsWith(`${shortName}:?${encodeURIComponent(app)}?`)),
+  );
+  // The app may have connected again.
+  if (!engine.isForgotten) return;
+  post(`${shortName}:?`, { end, apps });
+  if (options.getToken && !finder.isConfirmed) for (const name of [kept.account, ...others]) post(name, { end });
+  for (const name of others) await engine.keptAt(name).forget();
 }

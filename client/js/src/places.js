@@ -60,15 +60,15 @@ export class Places {
   }
 
   /** The other places of this user id. */
-  async #names() {
+  async names() {
     const prefix = `${this.#short.account}:`;
     const keys = await list(this.#short, prefix);
     return [...new Set(keys.map((key) => prefix + key.slice(prefix.length).split("/")[0]))];
   }
 
   /** @returns {Promise<Owner[]>} */
-  async #owners() {
-    const names = [this.#short.account, ...(await this.#names())];
+  async owners() {
+    const names = [this.#short.account, ...(await this.names())];
     return (await Promise.all(names.map((name) => read(this.#short, `${name}/app`)))).filter(Boolean);
   }
 
@@ -85,7 +85,7 @@ export class Places {
   /** The apps that a client without a token may be for. In released programs, the option `app` may be any label. */
   async candidates() {
     const { app } = this.#engine.options;
-    const known = [...(await this.#owners()), ...(await this.#traces())];
+    const known = [...(await this.owners()), ...(await this.#traces())];
     if (!app) return [...new Set(known.map((one) => one.app))];
     return [(known.find((one) => one.app === app) ?? known.find((one) => one.option === app))?.app ?? app];
   }
@@ -108,12 +108,12 @@ export class Places {
     const inUse = await placesInUse();
     const isOpen = inUse.includes(short.account);
     const traces = await this.#traces();
-    const others = [...(await this.#owners()), ...traces].filter((one) => one.app !== app);
+    const others = [...(await this.owners()), ...traces].filter((one) => one.app !== app);
     const isFreeForMain =
       (!others.length && (!isOpen || traces.length > 0)) || traces.some(({ key }) => key === `${short.secrets}main`);
     const isShort = (owner ? owner === app : app === "main" && isFreeForMain) && !(await read(short, `${long}/app`));
     const name = isShort ? short.account : long;
-    const temporary = (await this.#names()).filter((one) => one.includes(":?") && !inUse.includes(one));
+    const temporary = (await this.names()).filter((one) => one.includes(":?") && !inUse.includes(one));
     if (engine.isForgotten || engine.finder?.places !== this) return;
 
     const before = engine.kept;
@@ -186,15 +186,10 @@ export class Places {
   /** The client has assumed the wrong app. What it has written stays unsent, and the next start knows of `app`. @param {string} app */
   async retract(app) {
     const { kept, options } = this.#engine;
-    const isKnown = (await this.#owners()).some((one) => one.app === app);
+    const isKnown = (await this.owners()).some((one) => one.app === app);
     await kept.queued(async () => {
       await moveUnsent(this.#engine.keptAt(kept.account), kept, true);
       if (!isKnown) await kept.storage.set(`${this.#short.account}:${app}/app`, { app, option: options.app });
     });
-  }
-
-  /** For a logout whose app is unknown. */
-  async forgetAll() {
-    for (const name of [this.#short.account, ...(await this.#names())]) await this.#engine.keptAt(name).forget();
   }
 }

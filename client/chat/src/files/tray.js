@@ -5,8 +5,11 @@ import { t } from "../language.js";
 import { plainName } from "./about.js";
 import { shortName, sizeText } from "./labels.js";
 
-/** `changed` is called when there are more or fewer. `refuse(sentence)` says why one is not taken. */
-export function makeTray(client, { box, changed, refuse, signal }) {
+/**
+ * `changed` is called when there are more or fewer. `refuse(sentence)` says why one is not taken.
+ * Files of a restricted reply are stored with its `readers`, which another tab's composer gets in its `desks`.
+ */
+export function makeTray(client, { box, desks, changed, refuse, signal }) {
   /** conversation → entries */
   const trays = new Map();
   let id;
@@ -16,10 +19,11 @@ export function makeTray(client, { box, changed, refuse, signal }) {
   function put(conversation, next) {
     if (next.length) trays.set(conversation, next);
     else trays.delete(conversation);
+    const { from, onlyTo } = desks.get(conversation)?.answers ?? {};
     // A site may bring a client of an older release.
     client.setDraftFiles?.(
       conversation,
-      next.map(({ content }) => content),
+      next.map(({ content }) => ({ ...content, ...(onlyTo && { readers: { from, onlyTo } }) })),
     );
     draw();
     changed();
@@ -35,7 +39,14 @@ export function makeTray(client, { box, changed, refuse, signal }) {
     const among = (list, { file }) => list.find(({ content }) => content.file === file);
     const stored = kept
       .filter((content) => among(now, content) || !among(before, content))
-      .map((content) => among(now, content) ?? entryOf(content));
+      .map(({ readers, ...content }) => {
+        const desk = desks.get(conversation);
+        if (readers && !desk?.answers?.onlyTo) {
+          desks.set(conversation, { ...desk, answers: { type: "message", ...readers } });
+          changed();
+        }
+        return among(now, content) ?? entryOf(content);
+      });
     const gone = now.filter((entry) => entry.wasStored && !stored.includes(entry));
     for (const entry of stored) entry.wasStored = true;
     for (const { end } of gone) end();
@@ -107,6 +118,7 @@ export function makeTray(client, { box, changed, refuse, signal }) {
   return {
     add,
     restore,
+    save: () => entries().length && put(id, entries()),
     show(next) {
       id = next;
       restore();

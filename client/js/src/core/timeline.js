@@ -222,6 +222,7 @@ export class Timelines {
     } else this.#later(timeline, conversation.held ?? 0, answer, late);
     for (const event of late) this.#change(timeline, event);
     for (const event of events) this.#store.outbox.seen(event);
+    this.#store.outbox.held(conversation);
     this.#store.people.met(conversation);
   }
 

@@ -204,3 +204,15 @@ test("an answer that a restore has made void goes out plainly if the user wants 
   const [{ body, reply_to, thread }] = talk.asked("send");
   assert.deepEqual([body.text, reply_to, thread], ["Yes, agreed", undefined, undefined]);
 });
+
+test("the first message of a conversation is there once if the history comes between its ack and its event", () => {
+  const talk = new Talk();
+  talk.store.open(BOB);
+  const id = writing.send(talk.store, BOB, "hi");
+  talk.up([]);
+  const event = message(1, "hi", { from: "alice", client_msg_id: id });
+  talk.answer(talk.asked("send")[0], ack(BOB, 1));
+  talk.answer(talk.asked("history")[0], { type: "history", events: [event], head: 1, as_of_seq: 1 });
+  talk.say(event);
+  assert.equal(talk.store.getMessages(BOB).items.length, 1);
+});

@@ -134,6 +134,7 @@ test("a reply to a note stays among its readers, with all its files", async (t) 
   await page.getByRole("menuitem", { name: "Reply" }).click();
   const field = await showKit(page, "main", "nurse", { group });
   await page.locator("#about-message", { hasText: "Visible only to: doctor, You" }).waitFor();
+  assert.equal(await page.locator("#new-poll").isVisible(), false);
   await inspect(page, "a reply to a note", { ownColours: true });
   const files = ["a.txt", "b.txt"].map((name) => ({ name, mimeType: "text/plain", buffer: Buffer.from(name) }));
   await page.locator("#compose input[type=file]").setInputFiles(files);
@@ -143,4 +144,82 @@ test("a reply to a note stays among its readers, with all its files", async (t) 
   await write(field, "Hello");
   await until(() => patient.heard.includes("Hello"), "the public message");
   assert.deepEqual(patient.heard, ["Good morning", "Hello"]);
+});
+
+/** Shows the kit while its site gives no token. The page's `allow()` ends that. */
+async function showWithoutToken(page, user, more) {
+  await page.goto(site.url);
+  await page.evaluate(
+    async ({ token, ...properties }) => {
+      await import("/kit.js");
+      const allowed = new Promise((resolve) => Object.assign(window, { allow: () => resolve(token) }));
+      const chat = Object.assign(document.createElement("campanile-chat"), properties, { getToken: () => allowed });
+      document.querySelector("main").append(chat);
+    },
+    { service: node.page, user, token: signToken({ key, app: "north", user }), ...more },
+  );
+  const field = page.getByRole("textbox", { name: "Message" });
+  await field.waitFor();
+  return field;
+}
+
+for (const leaving of ["with", "without"]) {
+  test(`a logout in a tab ${leaving} a token ends all tabs, and what they wrote`, async (t) => {
+    const context = (await newTab(t)).context();
+    const [online, waiting, closed] = await Promise.all([1, 2, 3].map(() => context.newPage()));
+    const user = randomUUID();
+    await showKit(online, "north", user, { peer: user });
+    for (const page of [waiting, closed]) await write(await showWithoutToken(page, user, { peer: user }), "Unsent");
+    await closed.goto(site.url);
+    await (leaving === "with" ? online : waiting).locator("campanile-chat").evaluate(({ client }) => client.logout());
+    for (const page of [online, waiting]) {
+      const ending = () => page.locator("campanile-chat").evaluate(({ client }) => client.getConnection().error?.name);
+      await until(async () => (await ending()) === "logged_out", "the logout");
+    }
+    const { heard } = await connect(t, "north", "reader");
+    await write(await showKit(online, "north", user, { peer: "reader" }), user);
+    await until(() => heard.includes(user), "a later message");
+    const own = await connect(t, "north", user);
+    await until(() => !own.getConversations().loading, "the list");
+    assert.equal(own.getConversations().items.length, 1);
+  });
+}
+
+/** The nurse types a text, and then makes it a reply to a note. */
+async function beginReply(t) {
+  const [doctor, nurse] = await Promise.all(["doctor", "nurse", "patient"].map((user) => connect(t, "north", user)));
+  const group = await doctor.createGroup("Ward", ["nurse", "patient"]);
+  await doctor.send(group, "Check the dose", { more: { only_to: ["nurse"] } });
+  const page = await newTab(t);
+  await (await showKit(page, "north", "nurse", { group })).fill("Too high");
+  const sharedDraft = () => nurse.getConversation(group).draft;
+  await until(sharedDraft, "the draft");
+  const file = { name: "lab.txt", mimeType: "text/plain", buffer: Buffer.from("lab") };
+  await page.locator("#compose input[type=file]").setInputFiles(file);
+  await page.locator(".message .more").click();
+  await page.getByRole("menuitem", { name: "Reply" }).click();
+  return { page, group, sharedDraft };
+}
+
+test("a draft that becomes a reply to a note leaves other devices", async (t) => {
+  const { page, sharedDraft } = await beginReply(t);
+  await until(() => !sharedDraft(), "no draft");
+  assert.equal(await page.getByRole("textbox", { name: "Message" }).inputValue(), "Too high");
+});
+
+test("the files of a reply to a note keep their readers in another tab", async (t) => {
+  const { page, group, sharedDraft } = await beginReply(t);
+  const other = await page.context().newPage();
+  await showKit(other, "north", "nurse", { group });
+  const readers = other.locator("#about-message", { hasText: "Visible only to: doctor, You" });
+  await until(async () => !sharedDraft() && (await readers.isVisible()), "the readers");
+});
+
+test("what is typed before the first token replaces no draft", async (t) => {
+  const { page, group } = await beginReply(t);
+  const field = await showWithoutToken(page, "nurse", { group });
+  await field.fill("Halve it");
+  await page.evaluate(() => window.allow());
+  await until(async () => (await field.inputValue()) === "Too high\nHalve it", "both texts");
+  await page.locator("#about-message", { hasText: "Visible only to: doctor, You" }).waitFor();
 });

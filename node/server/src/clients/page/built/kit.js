@@ -1,5 +1,5 @@
-import "./page/kit-QYTBVFVZ.js";
-import "./page/chunk-IXFN4ZXE.js";
-import "./page/chunk-QFQ3SVDI.js";
+import "./page/kit-CKIH2ZMV.js";
+import "./page/chunk-2E2E36SG.js";
+import "./page/chunk-COSA67A6.js";
 import "./page/chunk-OO5KWIBK.js";
 import "./page/chunk-WOT6VMZA.js";
