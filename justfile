@@ -76,7 +76,7 @@ outdated:
     set -euo pipefail
     for manifest in Cargo.toml client/phone/Cargo.toml; do
         echo "$manifest"
-        direct=$(cargo tree --manifest-path $manifest --workspace --depth 1 --prefix none | awk 'NF {print " " $1 " " $2 " "}')
+        direct=$(cargo tree --manifest-path $manifest --workspace --depth 1 --no-dedupe --prefix none | awk 'NF {print " " $1 " " $2 " "}')
         newer=$(cargo update --manifest-path $manifest --dry-run --verbose --color never 2>&1) || { echo "$newer" >&2; exit 1; }
         grep -F "$direct" <<<"$newer" || echo "   All are up to date."
     done

@@ -126,7 +126,8 @@ fn no_algorithm_but_that_of_the_key() {
     // HMAC keyed with the public key, in PEM and in raw form: the classic confusion.
     let raw = DecodingKey::from_ed_pem(app.public_pem.as_bytes()).unwrap();
     for secret in [app.public_pem.as_bytes(), raw.try_get_as_bytes().unwrap()] {
-        let token = encode(&Header::new(Algorithm::HS256), &claims(), &EncodingKey::from_secret(secret)).unwrap();
+        let token =
+            encode(&Header::new(Algorithm::HS256), &claims(), &EncodingKey::from_secret(secret).unwrap()).unwrap();
         assert_eq!(app.verify(&token), Err(TokenFault::SharedSecret));
     }
     for other in ["RS256", "ES256", "PS256"] {

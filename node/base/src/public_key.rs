@@ -160,7 +160,7 @@ mod tests {
         assert_eq!(verified(&token, &set(json!([jwk("old")]))), Err(TokenFault::UnknownKey));
         let other_kind = json!([{ "kty": "OKP", "crv": "Ed25519", "kid": "new", "x": URL_SAFE_NO_PAD.encode(x) }]);
         assert_eq!(verified(&token, &set(other_kind)), Err(TokenFault::Algorithm));
-        let shared = EncodingKey::from_secret(pair.public_key_pem().as_bytes());
+        let shared = EncodingKey::from_secret(pair.public_key_pem().as_bytes()).unwrap();
         let forged = jsonwebtoken::encode(&Header::new(Algorithm::HS256), &claims, &shared).unwrap();
         assert_eq!(verified(&forged, &set(json!([jwk("new")]))), Err(TokenFault::SharedSecret));
     }

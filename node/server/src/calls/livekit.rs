@@ -70,7 +70,8 @@ impl LiveKit {
         Ok(Self {
             url: section.url.trim_end_matches('/').to_owned(),
             api_key: section.api_key.clone(),
-            secret: EncodingKey::from_secret(read_token(&section.api_secret_file)?.as_bytes()),
+            secret: EncodingKey::from_secret(read_token(&section.api_secret_file)?.as_bytes())
+                .expect("read_token refuses an empty file"),
             identity_per_device: section.identity_per_device,
             outbound: outbound.for_purpose(CallPurpose::Notices).with_body_bytes(ANSWER_BYTES),
         })
