@@ -52,7 +52,7 @@ async fn names_are_checked_hidden_messages_stay_hidden_and_reports_have_pages() 
 
     // Authors cannot report themselves. A page goes on after a review that has ended since.
     refused(&mut alice, report(&seq), "forbidden").await?;
-    let open = accepted(&mut alice, send(group, "only_to", json!([]))).await?["seq"].clone();
+    let open = accepted(&mut alice, send(group, "only_to", json!(null))).await?["seq"].clone();
     accepted(&mut eve, report(&open)).await?;
     let first = backend.get("/v1/reviews?limit=1").await?;
     ensure!(first["more"] == true && first["reviews"][0]["by"] == "bob", "{first}");
