@@ -123,7 +123,8 @@ export function dial(engine, tell) {
       locks,
       link,
       hear: (note) => tabs.hear(note),
-      leads: (isSender) => tabs.leads(isSender),
+      // The next line would begin an upload again.
+      leads: (isSender) => tabs.leads(isSender && !isTemporary),
       catchUp: (wasAway) => tabs.catchUp(wasAway),
       tick: () => engine.act(() => engine.store.tick()),
       leave: () => engine.act(() => engine.store.tellCalls()),
@@ -131,7 +132,8 @@ export function dial(engine, tell) {
     },
     tell,
   );
-  if (isTemporary && locks) line.followLogouts(`${engine.shortName}:?`, () => engine.account?.app ?? options.app ?? "");
+  if (isTemporary && locks && globalThis.BroadcastChannel)
+    line.followLogouts(`${engine.shortName}:?`, () => engine.account?.app ?? options.app ?? "");
   const tabs = new Tabs(engine, line);
   engine.tabs = tabs;
   return line;

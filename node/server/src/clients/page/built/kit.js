@@ -1,5 +1,5 @@
-import "./page/kit-CKIH2ZMV.js";
-import "./page/chunk-2E2E36SG.js";
-import "./page/chunk-COSA67A6.js";
+import "./page/kit-4KVY2LQZ.js";
+import "./page/chunk-CUJYXWMO.js";
+import "./page/chunk-CPFCOO7B.js";
 import "./page/chunk-OO5KWIBK.js";
 import "./page/chunk-WOT6VMZA.js";
