@@ -66,6 +66,7 @@ async fn story(scene: &mut Scene) -> Result<()> {
         talk::pictures,
         talk::live_room,
         talk::reports,
+        talk::restricted_messages,
         talk::deferred_by_backend,
         calls::make,
         office::level_7,

@@ -87,6 +87,17 @@ pub(super) async fn reports(scene: &Scene) -> Result<()> {
     Ok(())
 }
 
+/// It needs feature level 10. After the recall, only the stored audience hides the message from other members.
+pub(super) async fn restricted_messages(scene: &Scene) -> Result<()> {
+    for party in &PARTIES {
+        let mut author = scene.user(party.name).await?;
+        let note = json!({"to": {"group": party.group}, "body": plain("Between us"), "only_to": [party.name]});
+        let seq = author.sends(note).await?;
+        author.does(json!({"type": "recall", "conversation": format!("g:{}", party.group), "seq": seq})).await?;
+    }
+    Ok(())
+}
+
 pub(super) async fn parties(scene: &Scene) -> Result<()> {
     for party in &PARTIES {
         let consent = json!({
