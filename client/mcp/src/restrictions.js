@@ -28,6 +28,12 @@ export async function restricted(conversation, { lift_restrictions, ...chosen },
   if (thread && (only_to || burn)) {
     throw new Error("Nothing was sent: a thread cannot have the only_to or burn of this answer. Use reply_to alone.");
   }
+  // The node leaves this check to this package.
+  const audience = inherited?.only_to && [context.user, ...inherited.only_to];
+  const outsiders = only_to?.filter((reader) => audience && !audience.includes(reader));
+  if (outsiders?.length) {
+    throw new Error(`Nothing was sent: ${outsiders.join(", ")} cannot read the message that this answers.`);
+  }
   if (chosen.only_to && !only_to && !lift_restrictions && conversation.startsWith("g:")) {
     console.warn("Campanile: only_to is empty, which older clusters take for everybody");
     only_to = [];

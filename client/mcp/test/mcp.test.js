@@ -156,6 +156,12 @@ test("an answer is as private as its question", async (t) => {
       send(conversation, { ...names, ...chosen, lift_restrictions: lifts }),
   });
 
+  await t.test("a reply has more readers only with lift_restrictions", async () => {
+    const reply = { reply_to: await send(group, { only_to: ["bob"] }), only_to: ["bob", "alice"] };
+    await assert.rejects(send(group, reply), /alice cannot read/);
+    await send(group, { ...reply, lift_restrictions: true });
+  });
+
   await t.test("a model's empty values lift nothing, even from a note to oneself", async () => {
     const note = await send(group, { only_to: ["helper"], expires_in_ms: 600_000 });
     await send(group, { reply_to: note, only_to: [], expires_in_ms: 0, burn: false });

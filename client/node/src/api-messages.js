@@ -2,7 +2,7 @@ import { isDate } from "node:util/types";
 import { ApiBase } from "./api-base.js";
 import { withFile } from "./content.js";
 import { newId } from "./ids.js";
-import { idSpelled, refuseIgnored, takeRestrictions, withEmptyRecipients } from "./options.js";
+import { hasEmptyRecipients, idSpelled, refuseIgnored, takeRestrictions, withEmptyRecipients } from "./options.js";
 import { allHits, fullPage } from "./search.js";
 
 /** @import * as Api from "../types/api.js" */
@@ -212,6 +212,8 @@ export class MessageApi extends ApiBase {
   async schedule(to, content, options) {
     const { when, from = "system", laterId, replace, replyTo, thread, mentions, file, ...upload } = options;
     const time = timeOf(when);
+    // The node has no recipients for these messages, so it cannot refuse an empty list.
+    if ("group" in to && hasEmptyRecipients(upload, content)) throw new TypeError("onlyTo: there is no such option");
     const body = await this.#bodyOf(content, file, upload);
     return this.request("PUT /users/{user}/scheduled/{later_id}", {
       user: from,

@@ -14,7 +14,7 @@ import { userId } from "./ids.js";
 import { Message } from "./message.js";
 import { Nodes } from "./nodes.js";
 import { isQuestion, settleQuestion } from "./question.js";
-import { restrictedBySeq } from "./restrictions.js";
+import { restrictedBySeq, withInheritedReaders } from "./restrictions.js";
 import { Saving } from "./saving.js";
 import { fullPage } from "./search.js";
 import { Sender } from "./sender.js";
@@ -177,7 +177,7 @@ export class Bot {
     const { user, attempts = Number.POSITIVE_INFINITY, concurrency = 100, chainMax } = this.#options;
     const state = await this.#load();
     const client = await this.#createClient(state);
-    this.#client = client;
+    this.#client = withInheritedReaders(client);
     const ended = new AbortController();
     const sender = new Sender(client, this.#createFiles(ended.signal));
     this.#sender = sender;

@@ -8,7 +8,7 @@
 /** @import { More, Sender } from "./sender.js" */
 import { streamAnswer } from "./answer.js";
 import { answerId, derivedId, questionId } from "./ids.js";
-import { refuseCamelCase } from "./options.js";
+import { refuseCamelCase, withEmptyRecipients } from "./options.js";
 import { answerTo, closeEarlierQuestions } from "./question.js";
 import { refusal, restricted } from "./restrictions.js";
 
@@ -97,14 +97,14 @@ export class Message {
     if (!(Symbol.asyncIterator in Object(parts) || Symbol.iterator in Object(parts)))
       throw new TypeError("stream: expected an iterable of strings, such as the result of an async generator");
     refuseCamelCase(more);
-    more = this.#restricted(more);
+    more = withEmptyRecipients(this.#restricted(more));
     const count = this.#streams++;
     return streamAnswer(parts, {
       client: this.#sender.client,
       to: this.#to,
       cause: this.event,
       stopping: this.#stopping,
-      isShown: fitsThread(more) && (more.thread ?? this.thread) === this.thread,
+      isShown: !more.only_to && fitsThread(more) && (more.thread ?? this.thread) === this.thread,
       idOf: (index) => answerId(this.#versionId("stream", count, index), this.seq),
       fields: this.#fields(more),
     });
@@ -130,7 +130,7 @@ export class Message {
     const { only_to, expires_in_ms, burn } = rest;
     if (burn) throw refusal("invalid_field", "ask: buttons that burn end before the press");
     const more = this.#restricted({ only_to, expires_in_ms, burn }, text, false);
-    if (Array.isArray(more.only_to)) more.only_to = [...new Set([...more.only_to, user])];
+    if (Array.isArray(more.only_to) && more.only_to.length > 0) more.only_to = [...new Set([...more.only_to, user])];
     // One press would approve both.
     if (this.#steps.has(step)) throw new TypeError(`ask: the step "${step}" was already asked; give each its own name`);
     this.#steps.add(step);

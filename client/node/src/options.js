@@ -21,6 +21,19 @@ function restrictionsIn(options, names) {
 export function refuseIgnored(rest, names = RESTRICTION) {
   const [name] = restrictionsIn(rest, names);
   if (name) throw new TypeError(`${name}: there is no such option`);
+  refuseInMore(rest, names);
+}
+
+/** Only the client's `send` has the option `more`. @param {{ more?: unknown }} options @param {RegExp} names */
+function refuseInMore({ more }, names) {
+  const [name] = restrictionsIn(Object(more), names);
+  if (name) throw new TypeError(`more.${name}: there is no such option. Pass it beside the others`);
+}
+
+/** Whether one of the objects has an empty list of recipients, in any spelling, also in its `more`. @param {any[]} parts */
+export function hasEmptyRecipients(...parts) {
+  const fields = parts.flatMap((part) => [part, part?.more]).flatMap((part) => Object.entries(part ?? {}));
+  return fields.some(([name, value]) => RECIPIENTS.test(name) && Array.isArray(value) && !value.length);
 }
 
 /** Takes the restrictions out of options, in both spellings. The node decides on an empty list. @param {Record<string, any>} options */
@@ -38,15 +51,14 @@ export function takeRestrictions({ onlyTo, only_to, expiresInMs, expires_in_ms, 
  * @template {Record<string, any>} Fields @param {Fields} message @param {object} [options] @returns {Fields}
  */
 export function withEmptyRecipients(message, options) {
-  const fields = [message, message.body, options].flatMap((part) => Object.entries(part ?? {}));
-  const isEmpty = fields.some(([name, value]) => RECIPIENTS.test(name) && Array.isArray(value) && !value.length);
-  if (!isEmpty || isSet(message.only_to)) return message;
+  if (!hasEmptyRecipients(message, message.body, options) || isSet(message.only_to)) return message;
   console.warn("Campanile: only_to is empty, which older clusters take for everybody");
   return { ...message, only_to: [] };
 }
 
 /** The service ignores fields of a frame that it does not know, such as `onlyTo`. @param {object} fields */
 export function refuseCamelCase(fields) {
+  refuseInMore(fields, RESTRICTION);
   for (const name of restrictionsIn(fields, RESTRICTION)) {
     const spelled = name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
     if (spelled !== name) throw new TypeError(`${name}: fields of a message are in snake case, such as ${spelled}`);

@@ -4,9 +4,11 @@
 /** @import { MessageEvent } from "./message.js" */
 import { ServiceError } from "./errors.js";
 import { eventAt } from "./history.js";
+import { newId } from "./ids.js";
 
 /**
  * An answer inherits each of these that is missing or null. `[]`, `0` and `false` lift it.
+ * In a group, `[]` is left to the node if there is nothing to lift.
  * @typedef {{ only_to?: (string | number)[] | null, expires_in_ms?: number | null, burn?: boolean | null }} Restrictions
  */
 
@@ -14,6 +16,9 @@ import { eventAt } from "./history.js";
 const FALLBACK_EXPIRY_MS = 86_400_000;
 /** The codes make these refusals final, so that the handler is not tried again. */
 const CODES = { invalid_field: 1003, event_not_found: 1321 };
+
+/** @param {unknown} value */
+const isEmptyList = (value) => Array.isArray(value) && value.length === 0;
 
 /** @param {keyof typeof CODES} name @param {string} message */
 export const refusal = (name, message) => new ServiceError({ name, message, code: CODES[name], effect: "none" });
@@ -33,18 +38,20 @@ export function restricted(question, self, more = {}, content = "", mayBurn = tr
   const { from, time_ms = 0, expires_ms, recalled } = question;
   const isThreadOrPoll = fields.thread || Object(content).kind === "poll";
   const losesBurn = question.burn && (burn ?? null) === null && (isThreadOrPoll || !mayBurn);
+  // Such a list was most likely computed, and is meant for nobody.
+  const isSlip = isEmptyList(only_to) && !question.only_to?.length && question.conversation?.startsWith("g:");
   // An author always reads their message. Without `self`, the list has room for the one who asked.
   only_to ??= question.only_to?.length ? [...new Set([from, ...question.only_to.filter((user) => user !== self)])] : [];
   // The same duration, unlike the time that is left, is the same content if the answer is repeated.
   expires_in_ms ??= expires_ms && expires_ms - time_ms;
   if (recalled?.expired || losesBurn) expires_in_ms ??= FALLBACK_EXPIRY_MS;
   if (!losesBurn) burn ??= question.burn;
-  if (!Array.isArray(only_to) || only_to.length > 0) fields.only_to = only_to;
+  if (!isEmptyList(only_to)) fields.only_to = only_to;
   if (expires_in_ms) fields.expires_in_ms = expires_in_ms;
   if (burn) fields.burn = burn;
   if ((fields.only_to || burn) && isThreadOrPoll)
     throw refusal("invalid_field", "a thread or a poll cannot have the only_to or burn of this answer");
-  return fields;
+  return isSlip ? { ...fields, only_to } : fields;
 }
 
 /**
@@ -56,18 +63,53 @@ export function restricted(question, self, more = {}, content = "", mayBurn = tr
  * @param {string | Partial<Body>} [content]
  */
 export async function restrictedBySeq(client, to, more = {}, content = "") {
+  // As `Server.send` and the client spell it. Ignoring it would answer a restricted message to everybody.
+  if (Number.isInteger(more.replyTo)) more = { ...more, reply_to: more.reply_to ?? more.replyTo, replyTo: undefined };
   const seq = Number(more.reply_to ?? more.thread);
   if (!seq) return more;
   // The first message of a thread can only expire.
   const names = more.reply_to ? ["only_to", "expires_in_ms", "burn"] : ["expires_in_ms"];
   const open = names.filter((name) => (more[name] ?? null) === null);
-  if (open.length === 0) return restricted({}, client.user, more, content);
+  if (open.length === 0 && !isEmptyList(more.only_to)) return restricted({}, client.user, more, content);
   const conversation = client.conversationId(to);
   const question = await eventAt(client, conversation, seq);
   // Only a group has messages for some of its members, and none of those begins a thread.
-  if (open.includes("only_to") && "group" in to && seq !== more.thread && !showsReaders(question))
+  const hasUnknownReaders = "group" in to && seq !== more.thread && !showsReaders(question);
+  if (open.includes("only_to") && hasUnknownReaders)
     throw refusal("event_not_found", `message ${seq} cannot be read, so its answer needs its own only_to, or []`);
-  return restricted(question?.event === "message" ? question : {}, client.user, more, content);
+  const known = question?.event === "message" ? question : {};
+  const fields = restricted({ ...known, conversation }, client.user, more, content);
+  if (hasUnknownReaders && isEmptyList(fields.only_to)) delete fields.only_to;
+  return fields;
+}
+
+/**
+ * Returns a bot's client with a `send` whose replies inherit their readers. The node leaves that to this package, and
+ * the client knows only messages that it has loaded.
+ * @param {ChatClient} client @returns {ChatClient}
+ */
+export function withInheritedReaders(client) {
+  /** Messages keep their order while an original is read. @type {Promise<unknown> | undefined} */
+  let last;
+  /** @type {ChatClient["send"]} */
+  function send(target, content, options) {
+    const { more, replyTo } = options ?? {};
+    const reply_to = more?.reply_to ?? replyTo;
+    const inherits = reply_to && !Object(more?.only_to).length;
+    const [, thread, group] = (inherits && /^(?:t:(\d+):)?g:(.+)/.exec(client.conversationId(target))) || [];
+    if (!group && !last) return client.send(target, content, options);
+    const chosen = { reply_to, thread: Number(thread) || more?.thread, expires_in_ms: 0, burn: false };
+    const inherited = group ? restrictedBySeq(client, { group }, chosen) : {};
+    const turn = Promise.allSettled([inherited, last]);
+    last = turn;
+    return turn.then(([found]) => {
+      if (last === turn) last = undefined;
+      if (found.status === "rejected") return { status: "refused", error: found.reason, id: newId() };
+      const { only_to } = /** @type {Restrictions} */ (found.value);
+      return client.send(target, content, only_to ? { ...options, more: { ...more, only_to } } : options);
+    });
+  }
+  return { ...client, send };
 }
 
 /** A recalled or expired message has lost its `only_to`. If it is part of a thread, it had none. @param {WireEvent} [event] */

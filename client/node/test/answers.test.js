@@ -44,6 +44,17 @@ test("an answer is as private as its question", async (t) => {
     poll: handled((message) => message.reply({ kind: "poll", question: "Which?", options: ["4711", "4712"] })),
   });
 
+  await t.test("the option replyTo inherits the readers, also in the bot's client", async () => {
+    const note = messages.find(({ onlyTo }) => onlyTo?.includes("alice"));
+    const { conversation } = note;
+    const to = { group: conversation.slice(2) };
+    const seq = await bot.send(to, "4711", { replyTo: note.seq });
+    await Promise.all([bot.client.send(to, "4712", { replyTo: note.seq }), bot.client.send(to, "4713")]);
+    const { events } = await bot.client.request({ type: "history", conversation, after: seq - 1, limit: 50 });
+    const sent = events.filter(({ body }) => body).map(({ body, only_to }) => `${body.text} ${only_to?.toSorted()}`);
+    assert.deepEqual(sent, ["4711 alice,bob", "4712 alice,bob", "4713 undefined"]);
+  });
+
   await t.test("a question that expires is waited for no longer", { timeout: 60_000 }, async () => {
     assert.equal(await messages[0].ask("soon", "4711?", buttons, { expires_in_ms: 1_000 }), undefined);
   });

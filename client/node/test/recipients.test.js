@@ -20,7 +20,13 @@ for (const [name, sender] of Object.entries({ server, bot })) {
 
   test(`${name}.send refuses recipients in the body`, () =>
     assert.rejects(sender.send(to, { ...body, only_to: ["bob"] }), /only_to/));
+
+  test(`${name}.send refuses recipients in the client's option more`, () =>
+    assert.rejects(sender.send(to, body, { more: { only_to: ["bob"] } }), /more\.only_to/));
 }
+
+test("server.schedule refuses an empty list", () =>
+  assert.rejects(server.schedule(to, body, { when: new Date(), onlyTo: [] }), /onlyTo/));
 
 test("a message lists its recipients", () => {
   assert.deepEqual(new Message({ body, only_to: ["bot"] }).onlyTo, ["bot"]);

@@ -23,3 +23,5 @@ class Recipients(unittest.TestCase):
             SERVER.send({"group": "ward"}, {"kind": "text", "text": "note", "only_to": ["bob"]})
         with self.assertRaisesRegex(TypeError, "only_to"):
             with_checked_recipients({"onlyTo": ["bob"]})
+        with self.assertRaisesRegex(TypeError, "only_to"):
+            with_checked_recipients({"more": {"only_to": ["bob"]}})

@@ -20,6 +20,8 @@ def body_of(content: str | Mapping[str, Any], uploaded: Mapping[str, Any] | None
 def with_checked_recipients(message: dict[str, Any]) -> dict[str, Any]:
     """Refuses misspelled recipients, and puts an empty list of them where the node sees it."""
     _refuse_recipients({name: value for name, value in message.items() if name != "only_to"})
+    if isinstance(message.get("more"), Mapping):
+        _refuse_recipients(message["more"])
     if message.get("only_to") or not (_recipients_in(message) or _recipients_in(message.get("body", {}))):
         return message
     logging.getLogger("campanile").warning("only_to is empty, which older clusters take for everybody")

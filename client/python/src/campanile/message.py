@@ -116,7 +116,7 @@ class Message:
             to=self._to,
             cause=self.event,
             stopping=self._stopping or asyncio.Event(),
-            is_shown=_fits_thread(more) and more.get("thread", self.thread) == self.thread,
+            is_shown="only_to" not in more and _fits_thread(more) and more.get("thread", self.thread) == self.thread,
             id_of=lambda index: answer_id(self._version_id("stream", count, index), self.seq),
             fields=self._fields(more),
         )
@@ -148,7 +148,7 @@ class Message:
         if burn:
             raise refusal("invalid_field", "ask: buttons that burn end before the press")
         more = self._restricted({"only_to": only_to, "expires_in_ms": expires_in_ms, "burn": burn}, may_burn=False)
-        if "only_to" in more and user not in more["only_to"]:
+        if more.get("only_to") and user not in more["only_to"]:
             more["only_to"] = [*more["only_to"], user]
         # One press would approve both.
         if step in self._steps:

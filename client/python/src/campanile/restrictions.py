@@ -29,7 +29,10 @@ def restricted(
     *,
     may_burn: bool = True,
 ) -> dict[str, Any]:
-    """The fields of an answer. It inherits each restriction that is missing or ``None``; an empty value lifts it."""
+    """The fields of an answer. It inherits each restriction that is missing or ``None``; an empty value lifts it.
+
+    In a group, an empty ``only_to`` is left to the node if there is nothing to lift.
+    """
     is_thread_or_poll = more.get("thread") or (isinstance(content, Mapping) and content.get("kind") == "poll")
     loses_burn = question.get("burn") and more.get("burn") is None and (is_thread_or_poll or not may_burn)
     fields: dict[str, Any] = {"burn": question.get("burn") and not loses_burn}
@@ -44,7 +47,11 @@ def restricted(
     fields.update({name: value for name, value in more.items() if name not in _NAMES or value is not None})
     if (fields.get("only_to") or fields["burn"]) and is_thread_or_poll:
         raise refusal("invalid_field", "a thread or a poll cannot have the only_to or burn of this answer")
-    return {name: value for name, value in fields.items() if name not in _NAMES or value}
+    fields = {name: value for name, value in fields.items() if name not in _NAMES or value}
+    # Such a list was most likely computed, and is meant for nobody.
+    if _names_nobody(more) and not question.get("only_to") and question.get("conversation", "").startswith("g:"):
+        fields["only_to"] = []
+    return fields
 
 
 async def restricted_by_seq(
@@ -56,13 +63,23 @@ async def restricted_by_seq(
         return more
     # The first message of a thread can only expire.
     unchosen = [name for name in (_NAMES if more.get("reply_to") else ["expires_in_ms"]) if more.get(name) is None]
-    if not unchosen:
+    if not unchosen and not _names_nobody(more):
         return restricted({}, link.user, more, content)
-    question = await event_at(link, conversation_id(link.user, to), seq) or {"event": "hidden"}
+    conversation = conversation_id(link.user, to)
+    question = await event_at(link, conversation, seq) or {"event": "hidden"}
     # Only a group has messages for some of its members, and none of those begins a thread.
-    if "only_to" in unchosen and "group" in to and seq != more.get("thread") and not _shows_readers(question):
+    has_unknown_readers = "group" in to and seq != more.get("thread") and not _shows_readers(question)
+    if "only_to" in unchosen and has_unknown_readers:
         raise refusal("event_not_found", f"message {seq} cannot be read, so its answer needs its own only_to, or []")
-    return restricted(question if question["event"] == "message" else {}, link.user, more, content)
+    known = question if question["event"] == "message" else {}
+    fields = restricted({**known, "conversation": conversation}, link.user, more, content)
+    if has_unknown_readers and _names_nobody(fields):
+        del fields["only_to"]
+    return fields
+
+
+def _names_nobody(fields: Mapping[str, Any]) -> bool:
+    return fields.get("only_to") is not None and not fields["only_to"]
 
 
 def _shows_readers(event: Mapping[str, Any]) -> bool:
