@@ -1,5 +1,6 @@
 // Finds a client's app before it shares anything. With `getToken` that is the `aud` of the first token, and until then the client
-// writes to a temporary place. If no token comes, the option `app` counts, or with `offline` the only app that this device knows.
+// writes to a temporary place. If no token comes, the option `app` counts. With `offline` and without `app`, the only app that this
+// device knows counts, but only once `getToken` has failed or the browser is offline: a slow token may be another app's.
 // A token of another app ends the login with `wrong_app`.
 
 import { tokenOf } from "./credentials.js";
@@ -46,7 +47,8 @@ export class AccountFinder {
     if (!getToken) this.#enter(app ?? "main");
     if (this.#app) return this.#entered;
     await new Promise((resolve) => {
-      const timer = offline || toLogOut ? setTimeout(resolve, TOKEN_WAIT_MS) : undefined;
+      const mayAssume = offline && (app || globalThis.navigator?.onLine === false);
+      const timer = mayAssume || toLogOut ? setTimeout(resolve, TOKEN_WAIT_MS) : undefined;
       this.peek()
         .then(resolve, resolve)
         .then(() => clearTimeout(timer));

@@ -75,7 +75,10 @@ export class Login {
 
   /** @param {string | null | undefined} secret */
   keep(secret) {
-    this.kept.keepSecret(this.#app, secret);
+    const { kept } = this;
+    const key = kept.secrets + this.#app;
+    if (!secret) kept.dropCopy(this.#app);
+    kept.queued(() => (secret ? kept.storage.set(key, secret) : kept.storage.delete(key)));
   }
 }
 

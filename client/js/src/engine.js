@@ -92,8 +92,10 @@ export class Engine {
     const { storage, user } = options;
     this.#storage =
       storage || (storage === false || !globalThis.indexedDB ? memoryStorage() : browserStorage(indexedDB));
-    this.#service = hostOf(this.url);
-    this.shortName = `campanile/${this.#service}/${user}`;
+    this.host = hostOf(this.url);
+    const path = this.url.match(/\/\/[^/]+(.*?)\/v1\/connect/)?.[1] ?? "";
+    this.#service = this.host + path;
+    this.shortName = `campanile/${this.host}${encodeURIComponent(path)}/${user}`;
     this.kept = this.#firstPlace();
     this.store = this.#newStore();
   }

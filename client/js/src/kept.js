@@ -78,13 +78,6 @@ export class Kept {
     return typeof secret === "string" ? secret : undefined;
   }
 
-  /** @param {string} app @param {string | null | undefined} secret */
-  keepSecret(app, secret) {
-    const key = this.secrets + app;
-    if (!secret) this.dropCopy(app);
-    return this.queued(() => (secret ? this.storage.set(key, secret) : this.storage.delete(key)));
-  }
-
   dropCopy(app = "main") {
     return this.queued(() => this.storage.delete(this.copies + app));
   }

@@ -71,13 +71,13 @@ export function makeLogouts(prefix, Connection, deviceId, wayOf) {
    * It waits only for this account's logout, which would end a new login on this device.
    * @param {Debtor} engine @param {string[]} keys
    */
-  async function finishAll({ kept, options, login, shortName }, keys) {
+  async function finishAll({ kept, options, login, shortName, host }, keys) {
     const own = prefix + kept.account;
     const attempt = (/** @type {string} */ key) => finish(key, kept, Connection, wayOf(options));
     for (const key of keys.filter((one) => one !== own)) {
       const done = attempt(key);
       // A released client may have left this account's logout there.
-      if (key === prefix + shortName) await done;
+      if (key === prefix + shortName || key === `${prefix}campanile/${host}/${options.user}`) await done;
     }
     if (!keys.includes(own)) return;
     await addToken(own, kept, async () => login?.credentials());

@@ -4,6 +4,8 @@
 //   campanile/HOST/USER              the place of the one app that its key `app` names. Released clients use it for all apps
 //   campanile/HOST/USER:?OPTION?ID   the temporary place of a client without a token
 //
+// For a service under a path, HOST ends with that path, percent-encoded. Released clients leave it out.
+//
 // What may be another app's is moved as failed, so it leaves only if the user sends it again. A failed move is repeated at the next start.
 
 /** @import { Kept } from "./kept.js" */
@@ -54,9 +56,9 @@ export class Places {
   #short;
 
   /** @param {import("./engine.js").Engine} engine */
-  constructor(engine) {
+  constructor(engine, name = engine.shortName) {
     this.#engine = engine;
-    this.#short = engine.keptAt(engine.shortName);
+    this.#short = engine.keptAt(name);
   }
 
   /** The other places of this user id. */
@@ -82,10 +84,20 @@ export class Places {
     return traces.filter(({ app }) => app);
   }
 
+  /** A released client's place without the service's path, unless a service at the root has claimed it. */
+  async #withoutPath(suffix = "") {
+    const { host, shortName, options } = this.#engine;
+    const name = `campanile/${host}/${options.user}`;
+    if (name === shortName) return undefined;
+    const places = new Places(this.#engine, name + suffix);
+    return (await read(places.#short, places.#short.owner)) ? undefined : places;
+  }
+
   /** The apps that a client without a token may be for. In released programs, the option `app` may be any label. */
   async candidates() {
     const { app } = this.#engine.options;
-    const known = [...(await this.owners()), ...(await this.#traces())];
+    const former = await this.#withoutPath();
+    const known = [...(await this.owners()), ...(await this.#traces()), ...(former ? await former.#traces() : [])];
     if (!app) return [...new Set(known.map((one) => one.app))];
     return [(known.find((one) => one.app === app) ?? known.find((one) => one.option === app))?.app ?? app];
   }
@@ -103,7 +115,8 @@ export class Places {
     const engine = this.#engine;
     const short = this.#short;
     const long = `${short.account}:${app}`;
-    if (engine.kept.account === long) return;
+    const first = engine.kept;
+    if (first.account === long) return first.queued(() => this.#inheritWithoutPath(first, app));
     const owner = await this.#ownerOfShort();
     const inUse = await placesInUse();
     const isOpen = inUse.includes(short.account);
@@ -122,6 +135,7 @@ export class Places {
     const moved = [kept.queued(() => this.#leave(before, kept))];
     if (!isShort && !isOpen && (owner ?? app) === app)
       moved.push(kept.queued(() => this.#inherit(kept, app, traces, owner)));
+    moved.push(kept.queued(() => this.#inheritWithoutPath(kept, app)));
     for (const one of temporary.filter((one) => !engine.isWriting(one))) {
       const option = decodeURIComponent(one.split("?")[1]);
       if (option && option !== (engine.options.app ?? app)) continue;
@@ -162,11 +176,27 @@ export class Places {
     if (traces.length && !own.length) return;
     const isAlone = own.length === traces.length;
     const isCertain = isAlone && Boolean(owner || own.length);
-    await moveUnsent(short, kept, !isCertain);
+    await moveUnsent(short, kept, !isCertain || short.account !== this.#engine.shortName);
     if (isCertain) await move(short, kept, short.consent);
     // A copy is never stored in clear.
     for (const { key, option } of own) if (!option || kept.sealed) await move(short, kept, key);
     if (isAlone) await short.forget();
+  }
+
+  /** The first service of a host that asks takes it. Unsent messages may be another's. @param {Kept} kept @param {string} app */
+  async #inheritWithoutPath(kept, app) {
+    for (const suffix of [`:${app}`, ""]) {
+      const former = await this.#withoutPath(suffix);
+      if (!former) continue;
+      const from = former.#short;
+      const traces = await former.#traces();
+      const secret = await from.secret(app);
+      if (secret && !(await kept.storage.get(kept.secrets + app))) await kept.storage.set(kept.secrets + app, secret);
+      // An open tab goes on with its place.
+      if ((await placesInUse()).includes(from.account)) continue;
+      if (secret) await from.queued(() => from.storage.delete(from.secrets + app));
+      await former.#inherit(kept, app, traces);
+    }
   }
 
   /** Records whose the client's place is, until the logout. */

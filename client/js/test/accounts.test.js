@@ -158,3 +158,55 @@ test("an encrypted copy under the short name opens before any token, with its ou
   await until(() => chat.getConversations().stored && shown(chat)[0]?.status === "sending", "both are shown");
   assert.deepEqual([chat.getAccount().app, await storage.keys(`${SHORT}/`)], ["north", []]);
 });
+
+test("a slow token opens no other app's messages", async (t) => {
+  const service = pretendService(t);
+  await leave(service, LOGINS.token("north"), "note");
+  const getToken = () => new Promise((resolve) => setTimeout(resolve, 1_200, tokenFor("south")));
+  const chat = await service.client({ offline: true, getToken });
+  assert.deepEqual([chat.getAccount().app, shown(chat)], ["south", []]);
+});
+
+const under = (path) => ({ url: `wss://chat.example${path}/v1/connect` });
+
+for (const [first, second] of [
+  ["/a", "/b"],
+  ["", "/a"],
+  ["/a", ""],
+]) {
+  test(`services at "${first}" and "${second}" of one host share nothing`, async (t) => {
+    const service = pretendService(t);
+    await leave(service, { ...under(first), ...LOGINS.token("main") }, "note");
+    const other = await service.client({ ...under(second), ...LOGINS.token("main") });
+    assert.deepEqual([shown(other), other.getAccount().service], [[], `chat.example${second}`]);
+    await other.logout();
+    await service.client({ ...under(first), ...LOGINS.token("main") });
+    assert.deepEqual(sent(service), ["note in main"]);
+  });
+}
+
+for (const [app, place] of [
+  ["main", SHORT],
+  ["north", `${SHORT}:north`],
+]) {
+  test(`a service under a path takes the released login and outbox of ${app}`, async (t) => {
+    const service = pretendService(t);
+    const frame = { to: BOB, body: { kind: "text", text: "note" } };
+    const entry = { id: "1", user: "alice", conversation: "p:alice:bob", time: 1, frame };
+    await service.storage.set(`${place}/outbox/all/1`, entry);
+    await service.storage.set(`${place}/stay/${app}`, "secret");
+    const chat = await service.client({ ...under("/a"), app, stay: true });
+    assert.deepEqual([shown(chat)[0].error.name, await service.storage.keys(SHORT)], ["app_unknown", []]);
+  });
+}
+
+test("a service under a path opens the released copy before any token", async (t) => {
+  const service = pretendService(t);
+  const first = await service.client({ ...LOGINS.token("main"), offline: true });
+  await until(() => service.storage.get(`${SHORT}/copy/main`), "a copy");
+  first.close();
+  await service.storage.delete(`${SHORT}/app`);
+  const chat = service.unconnected({ ...under("/a"), offline: true, getToken: noToken });
+  chat.connect();
+  await until(() => chat.getConversations().stored, "the copy");
+});
