@@ -10,7 +10,7 @@ import { Uploads } from "./uploads.js";
 
 /** @param {Store} store */
 export function addConnectionCode(store) {
-  store.connected = { up, receive, sendProfile };
+  store.connected = { up, receive, sendProfile, refuseStale };
   store.delivery ??= new Delivery(store);
   store.uploads ??= new Uploads(store);
 }
@@ -71,4 +71,20 @@ export function sendProfile(store, changes, ask, done) {
       done(answer, error, refusal);
     });
   });
+}
+
+/**
+ * Fails queued messages that name a seq from before a restore.
+ * The last two are handed in, because bundlers would make another file of the first paint for an import.
+ * @param {Store} store @param {typeof import("./requests.js").isStale} isStale @param {import("../types.js").ServiceError} error
+ */
+export function refuseStale({ outbox, epoch }, isStale, error) {
+  const stale = [...outbox.all.values()].filter(({ stored }) => isStale(stored, epoch));
+  // All at once, because a refusal lets the next one leave. They stand in their conversation then, where `resend` sends them plainly.
+  for (const pending of stale) {
+    pending.stored.frame = { ...pending.stored.frame, reply_to: undefined, thread: undefined };
+    delete pending.stored.frame.forwarded?.seq;
+    outbox.show(pending, { status: "failed" });
+  }
+  for (const pending of stale) outbox.refuse(pending, error);
 }

@@ -7,9 +7,10 @@ import { DISCARDED, isStale, NOT_FOUND, pauseAfter } from "./requests.js";
 /**
  * A message on its way, as it is stored: `tried` says when it was sent for the first time, `error` why it is not sent again,
  * `drafts` which drafts of it the service may still have. `epoch` is that of the seqs in its frame. `version` counts its changes.
+ * `inherits` marks a reply whose readers only the service knows.
  * @typedef {{ id: string, user: string, conversation: string, time: number, frame: any, tried?: number,
  *   error?: import("./link-types.js").Refused, file?: Blob, upload?: import("./uploads.js").Upload,
- *   drafts?: string[], epoch?: number, version?: number }} Stored
+ *   drafts?: string[], epoch?: number, version?: number, inherits?: boolean }} Stored
  */
 /**
  * From `slowAt` on, texts overtake its file. `reduced` is the thumbnail of that.
@@ -132,7 +133,7 @@ export class Outbox {
   /**
    * @param {string} conversation
    * @param {any} frame
-   * @param {Pick<Stored, "file" | "upload" | "drafts" | "epoch">} [more]
+   * @param {Pick<Stored, "file" | "upload" | "drafts" | "epoch" | "inherits">} [more]
    */
   send(conversation, frame, more) {
     const { user, now, makeId, out, epoch, online } = this.#store;
@@ -314,14 +315,7 @@ export class Outbox {
     const store = this.#store;
     store.uploads?.next();
     if (!store.online || !store.isSender) return;
-    const stale = [...this.all.values()].filter(({ stored }) => isStale(stored, store.epoch));
-    // All at once, because a refusal lets the next one leave. They stand in their conversation then, where `resend` sends them plainly.
-    for (const pending of stale) {
-      pending.stored.frame = { ...pending.stored.frame, reply_to: undefined, thread: undefined };
-      delete pending.stored.frame.forwarded?.seq;
-      this.show(pending, { status: "failed" });
-    }
-    for (const pending of stale) this.refuse(pending, serviceError(NOT_FOUND));
+    store.connected?.refuseStale(store, isStale, serviceError(NOT_FOUND));
     for (const { stored } of this.all.values()) this.next(store.conversation(stored.conversation));
   }
 

@@ -78,7 +78,7 @@ export class Store {
   uploads;
   /** The same, and so before any frame. */
   delivery = /** @type {import("./delivery.js").Delivery} */ (/** @type {unknown} */ (undefined));
-  /** The same. @type {Pick<typeof import("./connected.js"), "up" | "receive" | "sendProfile"> | undefined} */
+  /** The same. @type {Pick<typeof import("./connected.js"), "up" | "receive" | "sendProfile" | "refuseStale"> | undefined} */
   connected;
   /** With the option `offline`, once its code is here. @type {import("../offline/copy.js").OfflineCopy | undefined} */
   copy;

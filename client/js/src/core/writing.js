@@ -33,17 +33,16 @@ function queue(store, target, frame, more) {
   // The message stands at the end, and its author expects to see it.
   if (place.timeline?.last) store.timelines.move(place, Infinity);
   const original = frame.reply_to && store.getMessage(id, frame.reply_to);
-  return store.outbox.send(
-    id,
-    narrowed({ to, ...frame }, original, store.user),
-    drafts.length ? { ...more, drafts } : more,
-  );
+  if (drafts.length) more = { ...more, drafts };
+  if (frame.reply_to && !original && !thread && "group" in to && !frame.only_to?.length)
+    more = { ...more, inherits: true };
+  return store.outbox.send(id, narrowed({ to, ...frame }, original, store.user), more);
 }
 
 /** @param {Store} store @param {Target} target @param {Message} message */
 export function forward(store, target, { conversation, seq, from, body, poll, onlyTo }) {
   if (!body || !seq) return rejected(store);
-  if (onlyTo) return rejected(store, RESTRICTED);
+  if (onlyTo || (conversation && store.getMessage(conversation, seq)?.onlyTo)) return rejected(store, RESTRICTED);
   const forwarded = { from };
   if (poll) return queue(store, target, { body: pollBody(poll), forwarded });
   if (!("file" in body)) return queue(store, target, { body, forwarded });
@@ -54,9 +53,11 @@ export function forward(store, target, { conversation, seq, from, body, poll, on
 
 /** @param {Store} store @param {string} id */
 export function resend(store, id) {
-  const { error, conversation, frame, file, upload, epoch } = store.outbox.all.get(id)?.stored ?? {};
-  if (!error || !conversation) return rejected(store);
-  const sent = store.outbox.send(conversation, frame, { epoch, file, upload: upload && { ...upload, again: false } });
+  const { error, conversation, frame, file, upload, epoch, inherits } = store.outbox.all.get(id)?.stored ?? {};
+  // A restore takes `reply_to` away. Without it, a reply that inherits its readers would reach everybody.
+  if (!error || !conversation || (inherits && !frame.reply_to)) return rejected(store);
+  const more = { epoch, file, inherits, upload: upload && { ...upload, again: false } };
+  const sent = store.outbox.send(conversation, frame, more);
   store.outbox.discard(id);
   return sent;
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { forward, send } from "../../src/core/writing.js";
+import { forward, resend, send } from "../../src/core/writing.js";
 import { checkSendOptions } from "../../src/options.js";
 import { BOB, line, message, Talk } from "./talk.js";
 
@@ -34,6 +34,23 @@ for (const { name, original, recalled, more, body, sent, refused } of CASES) {
 
 test("forward rejects a restricted message", () => {
   const talk = talkWith({ only_to: ["alice"] });
-  forward(talk.store, { user: "carol" }, talk.store.getMessage(BOB, 1));
+  forward(talk.store, { user: "carol" }, { ...talk.store.getMessage(BOB, 1), onlyTo: undefined });
   assert.deepEqual([talk.take("settle")[0].error.name, talk.asked("send")], ["invalid_field", []]);
+});
+
+test("a reply leaves out an erased reader", () => {
+  const talk = talkWith({ only_to: ["alice", "deleted-user"] });
+  send(talk.store, BOB, "reply", { replyTo: 1 });
+  assert.deepEqual(talk.asked("send")[0].only_to, ["bob"]);
+});
+
+test("after a restore, a reply with unknown readers is not sent again", () => {
+  const group = "g:01936f3e-7c00-7000-8000-00000000000a";
+  const talk = new Talk();
+  talk.up([line(group, 9)]);
+  talk.store.down();
+  const id = send(talk.store, group, "reply", { replyTo: 1 });
+  talk.up([line(group, 9)], { epoch: 2 });
+  resend(talk.store, id);
+  assert.deepEqual([talk.take("settle").at(-1).error.name, talk.asked("send")], ["event_not_found", []]);
 });
