@@ -11,7 +11,7 @@ import { AT } from "./mentions.js";
 import { isOnline, OFFLINE } from "./offline.js";
 import { draftOf, setDraft } from "./own-account.js";
 import { titleIn } from "./people.js";
-import { refusal } from "./words.js";
+import { DELETED_USER, refusal } from "./words.js";
 
 /** As the service has it: docs/reference/limits.md. */
 export const TEXT_BYTES_MAX = 16_384;
@@ -90,7 +90,9 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
 
   /** The options of a reply. It names its recipients: the original may not be loaded, and of several files only one quotes it. */
   function replying({ seq, from, onlyTo } = {}) {
-    const only_to = onlyTo && [...new Set(onlyTo.map((user) => (user === client.user ? from : user)))];
+    // The service refuses an erased reader. The author takes that place, so the list is never empty.
+    const known = (user) => (user === DELETED_USER ? client.user : user);
+    const only_to = onlyTo && [...new Set(onlyTo.map((user) => known(user === client.user ? from : user)))];
     return { replyTo: seq, ...(only_to && { more: { only_to } }) };
   }
 
@@ -206,7 +208,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     set(send, "hidden", !speak.hidden);
     sendLater?.draw(id, !nothing && !edits && !files);
     fit();
-    writing?.draw();
+    writing?.draw(id);
   }
 
   function fit() {
@@ -389,7 +391,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     lastTyped.set(id, field.value);
     // Another tab or device would show the text without its recipients.
     setDraft(client, id, restricted() ? "" : field.value);
-    if (field.value) client.typing(id);
+    if (field.value && !restricted()) client.typing(id);
   });
   function insert(sign) {
     focusUnlessPhone();
@@ -420,7 +422,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
 
   function extend({ makeTray, makeSendLater, makeWriting, members: known }) {
     members = known;
-    writing = makeWriting(client, { field, about, desk, edit, stop, attach });
+    writing = makeWriting(client, { field, about, desk, edit, stop, attach, change });
     sendLater = makeSendLater({ form, written });
     const refuse = (sentence) => set(problem, "textContent", sentence);
     tray = makeTray(client, { box: form.querySelector(".tray"), desks, changed: draw, refuse, signal });

@@ -231,14 +231,17 @@ export class ChatElement extends Base {
   /** Returns the client that is no longer needed. @param {string | undefined} service @param {string | null} user @param {boolean} threads */
   #updateClient(service, user, threads) {
     const token = this.getAttribute("token");
-    const canLogIn = user && (token || this.#values.getToken || this.getAttribute("token-url"));
+    const url = this.getAttribute("token-url");
+    const canLogIn = user && (token || this.#values.getToken || url);
     const isNeeded = canLogIn && this.isConnected && !this.#given;
     const offline = /^(|true)$/.test(this.getAttribute("offline") ?? "false");
     const app = this.getAttribute("app") || undefined;
-    const login = `${service} ${app} ${user} ${threads} ${offline}`;
+    // Another address may give tokens of another app.
+    const login = `${service} ${app} ${user} ${threads} ${offline} ${url}`;
     const before = this.#made;
-    // A client takes a new token when it needs one. After a refusal that takes a new client.
-    const hasNewChance = before?.token !== token && before?.client.getConnection().status === "closed";
+    // A client takes a new token when it needs one. After a refusal, or for another app, that takes a new client.
+    const hasNewChance =
+      before?.token !== token && (before?.client.getConnection().status === "closed" || this.#site?.hasOtherApp());
     if (isNeeded && before?.login === login && !hasNewChance) return undefined;
     this.#made = undefined;
     if (isNeeded && service) {

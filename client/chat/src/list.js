@@ -287,7 +287,8 @@ function lastLine(client, { id, typing, lastMessage, kind }, isOpen) {
 export function said(client, message, kind = "group") {
   const author = (message.from === client.user || kind === "group") && authorName(client, message.from);
   const text = inShort(client, message);
-  return make("span", { className: "last" }, author && [author, ": "], fileIcon(message), isolated(text));
+  const sign = message.onlyTo ? icon("lock") : fileIcon(message);
+  return make("span", { className: "last" }, author && [author, ": "], sign, isolated(text));
 }
 
 /** A long text costs a long time to lay out, and a row shows one line. */

@@ -1,7 +1,8 @@
 // What is offered while one writes: members of the group after an @, commands of bots after a /, and emoji after a colon.
 
 import { make } from "./dom.js";
-import { emoji, findEmoji, loadEmoji } from "./emoji/shortcodes.js";
+import { findEmoji } from "./emoji/find.js";
+import { emoji, loadEmoji } from "./emoji/shortcodes.js";
 import { t } from "./language.js";
 import { mayMentionAll } from "./mentioning.js";
 import { WORDS_FOR_ALL } from "./mentions.js";

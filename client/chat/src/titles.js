@@ -33,10 +33,3 @@ export function distinctTitle(client, conversation) {
   const count = titleCounts(client.getConversations().items).get(title) ?? 0;
   return count > 1 ? `${title} (${client.getMailAddress?.(conversation.peer) ?? conversation.peer})` : title;
 }
-
-/** The conversation may be beyond the loaded part of the list. @param {ChatClient} client @param {string} id */
-export function titleOf(client, id) {
-  const { title, peer } = client.getConversation(id);
-  if (peer) client.loadProfiles([peer]);
-  return distinctTitle(client, { id, peer, title });
-}

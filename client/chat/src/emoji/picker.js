@@ -5,8 +5,9 @@ import { focused, make, placeAt, tell } from "../dom.js";
 import { direction, t } from "../language.js";
 import { deviceMemory } from "../memory.js";
 import { addStyles } from "../styles.js";
+import { findEmoji } from "./find.js";
 import css from "./picker.css";
-import { emoji, findEmoji, loadEmoji } from "./shortcodes.js";
+import { emoji, loadEmoji } from "./shortcodes.js";
 
 addStyles(css);
 

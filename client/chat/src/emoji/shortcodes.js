@@ -32,11 +32,3 @@ export const withEmoji = (text, list = emoji) =>
     REPLACED,
     (whole, code) => (code ? list?.find(({ codes }) => codes.includes(code))?.sign : FACES[whole]) ?? whole,
   );
-
-/** The one of that name first, then those whose names begin so, then those that have to do with it. @param {string} wanted */
-export function findEmoji(wanted) {
-  const rank = (/** @type {Emoji} */ { codes }) =>
-    codes.includes(wanted) ? 0 : codes.some((code) => code.startsWith(wanted)) ? 1 : 2;
-  const fitting = (emoji ?? []).filter(({ words }) => words.includes(` ${wanted.replaceAll("_", " ")}`));
-  return fitting.sort((a, b) => rank(a) - rank(b));
-}

@@ -46,17 +46,17 @@ async function claim(script, recipient) {
   return registration;
 }
 
-/** A click on a notification arrives from the worker, or in a site's address. @param {string} key @param {(notified: Notified) => void} show @param {AbortSignal} signal */
-function takeClicks(key, show, signal) {
+/** A click on a notification arrives from the worker, or in a site's address. @param {Parameters<typeof accountKey>[0]} who @param {(notified: Notified) => void} show @param {AbortSignal} signal */
+function takeClicks(who, show, signal) {
   /** The worker first asks who shows the account. @param {MessageEvent} event */
   function hear({ data, ports: [answer] }) {
-    if (data?.key !== key) return;
+    if (data?.key !== accountKey(who)) return;
     if (answer) answer.postMessage(true);
     else show(data);
   }
   navigator.serviceWorker.addEventListener("message", hear, { signal });
   const link = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
-  if (!link[SITE_LINK]) return;
+  if (!link[SITE_LINK] || (link.app && who.app && link.app !== who.app)) return;
   history.replaceState(history.state, "", location.pathname + location.search);
   show({ conversation: link[SITE_LINK], thread: Number(link.thread) || undefined, seq: Number(link.at) || undefined });
 }
@@ -67,9 +67,12 @@ function takeClicks(key, show, signal) {
  */
 export function makeSubscription(client, { script, account, settings, show, signal }) {
   const isWholePage = Boolean(account.isWholePage);
-  // A site has one app, whose name a token does not tell before the login.
-  const who = { service: account.service, app: isWholePage ? account.app : "", user: client.user, isWholePage };
-  const isOwn = (/** @type {Recipient} */ one) => accountKey(one) === accountKey(who);
+  /** Undefined until the first token. A site's client of an earlier version never tells it. */
+  const findApp = () => (isWholePage ? account.app : client.getAccount ? client.getAccount()?.app : "");
+  const who = { service: account.service, app: findApp(), user: client.user, isWholePage };
+  /** Released kits have one registration for all apps. @param {Recipient} one */
+  const isShared = (one) => !isWholePage && who.app !== "" && accountKey(one) === accountKey({ ...who, app: "" });
+  const isOwn = (/** @type {Recipient} */ one) => accountKey(one) === accountKey(who) || isShared(one);
   /** @type {ServiceWorkerRegistration | undefined} */
   let registration;
 
@@ -85,6 +88,8 @@ export function makeSubscription(client, { script, account, settings, show, sign
       registration = undefined;
       await forgetRecipients(isOwn);
     } else if (connection.status !== "closed") {
+      // Only with a connection can the account's own registration take over.
+      if (connection.status === "online") await forgetRecipients(isShared);
       const page = isWholePage ? `${who.service}?app=${who.app}` : location.href.split("#")[0];
       registration = await claim(script, { ...who, page, words: notificationWords(), language, sound, quiet });
     }
@@ -93,6 +98,7 @@ export function makeSubscription(client, { script, account, settings, show, sign
 
   /** @returns {Promise<PushState>} */
   async function apply() {
+    if (who.app === undefined) return settings().notifications ? "waiting" : "off";
     try {
       if (!(await navigator.locks.request("campanile-push", prepare))) return "off";
       if (client.getConnection().status !== "online") return "waiting";
@@ -115,7 +121,12 @@ export function makeSubscription(client, { script, account, settings, show, sign
   const unsubscribe = client.subscribe(() => {
     const before = status;
     status = client.getConnection().status;
-    if (status !== before && (status === "online" || status === "closed")) renew();
+    const isFound = who.app === undefined && findApp() !== undefined;
+    if (isFound) {
+      who.app = findApp();
+      takeClicks(who, show, signal);
+    }
+    if (isFound || (status !== before && (status === "online" || status === "closed"))) renew();
   });
   signal.addEventListener("abort", () => {
     unsubscribe();
@@ -123,6 +134,6 @@ export function makeSubscription(client, { script, account, settings, show, sign
     // A site may remove the chat in the moment of the logout.
     if (client.getConnection().status === "closed") renew();
   });
-  takeClicks(accountKey(who), show, signal);
+  if (who.app !== undefined) takeClicks(who, show, signal);
   return { renew, state: () => state, registration: () => registration };
 }

@@ -56,7 +56,7 @@ export function notificationOf(content, { words, language, service, isWholePage,
 
 /** @param {Notified} notified @param {Recipient} recipient */
 export function addressOf({ conversation, thread, seq }, { page, isWholePage, user, app }) {
-  const where = isWholePage ? { user, app, chat: conversation } : { [SITE_LINK]: conversation };
+  const where = isWholePage ? { user, app, chat: conversation } : { [SITE_LINK]: conversation, app };
   const given = Object.entries({ ...where, thread, at: seq }).filter(([, value]) => value);
   return `${page}#${new URLSearchParams(given.map(([name, value]) => [name, `${value}`]))}`;
 }

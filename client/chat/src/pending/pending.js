@@ -6,7 +6,7 @@ import { icon, make, onceAFrame, set, tell } from "../dom.js";
 import { t } from "../language.js";
 import { isOnline } from "../offline.js";
 import { isolated } from "../people.js";
-import { titleOf } from "../titles.js";
+import { titleOf } from "../title-of.js";
 import { refusal } from "../words.js";
 
 /** @import { ChatClient, Message, PendingRequest } from "@campanile/client" */

@@ -27,7 +27,9 @@ export function makePinBar(client, { scroller, jumpTo }, signal) {
   let end = () => {};
   const head = make("b");
   const said = make("bdi");
-  const bar = make("button", { id: "pins", type: "button", hidden: true }, icon("pin"), make("span", {}, head, said));
+  const lock = icon("lock");
+  const text = make("span", {}, head, said);
+  const bar = make("button", { id: "pins", type: "button", hidden: true }, icon("pin"), text);
   bar.onclick = () => {
     jumpTo(pins[place].seq);
     place = (place + 1) % pins.length;
@@ -38,6 +40,8 @@ export function makePinBar(client, { scroller, jumpTo }, signal) {
     const counts = { place: place + 1, count: pins.length };
     set(head, "textContent", pins.length > 1 ? t("Pinned message {place} of {count}", counts) : t("Pinned message"));
     set(said, "textContent", pins.length ? pinText(client, pins[place]) : "");
+    if (!pins[place]?.only_to?.length) lock.remove();
+    else if (!lock.parentNode) text.before(lock);
     if (bar.hidden === !pins.length) return;
     // What one reads stays where it is.
     const { scrollTop, clientHeight } = scroller;

@@ -4,7 +4,7 @@
 import { isOnline } from "../offline.js";
 
 /** @import { ChatClient } from "@campanile/client" */
-/** A message as the service sends it. @typedef {{ seq: number, from: string, body?: any, poll?: any, mentions?: any, expires_ms?: number }} Pin */
+/** A message as the service sends it. @typedef {{ seq: number, from: string, body?: any, poll?: any, mentions?: any, only_to?: string[], expires_ms?: number }} Pin */
 
 /** Timers take no longer times than some weeks. */
 const WAIT_MS_MAX = 86_400_000;

@@ -9,7 +9,7 @@ import { number, t } from "../language.js";
 import { isolated } from "../people.js";
 import { whereIs } from "../place.js";
 import { shortTime } from "../time.js";
-import { titleOf } from "../titles.js";
+import { titleOf } from "../title-of.js";
 import { refusal } from "../words.js";
 import { changeItem, changeNote } from "./changes.js";
 import { failureOf, namesIn, noteOf, quoteOf } from "./quotes.js";

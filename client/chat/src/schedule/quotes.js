@@ -5,7 +5,7 @@ import { make } from "../dom.js";
 import { t } from "../language.js";
 import { fileIcon, inShort } from "../message.js";
 import { authorName, personText } from "../people.js";
-import { titleOf } from "../titles.js";
+import { titleOf } from "../title-of.js";
 import { refusal } from "../words.js";
 
 /** @import { ChatClient, LaterItem, Message, SavedMessage } from "@campanile/client" */

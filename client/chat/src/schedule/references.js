@@ -5,7 +5,7 @@ import { make } from "../dom.js";
 import { t } from "../language.js";
 import { isolated, SYSTEM } from "../people.js";
 import { whereIs } from "../place.js";
-import { titleOf } from "../titles.js";
+import { titleOf } from "../title-of.js";
 import { failureOf, namesIn, noteOf, quoteOf } from "./quotes.js";
 
 /** @import { ChatClient, Message } from "@campanile/client" */

@@ -8,7 +8,7 @@ import { icon, iconButton, make } from "../dom.js";
 import { form } from "../forms.js";
 import { locale, parts, t } from "../language.js";
 import { isolated, marked } from "../people.js";
-import { titleOf } from "../titles.js";
+import { titleOf } from "../title-of.js";
 
 /** @import { ChatClient, SearchQuery } from "@campanile/client" */
 /** What a filter adds to the query, and what its button says then. @typedef {{ query: SearchQuery, label: any }} Filter */

@@ -7,7 +7,7 @@ import { isolatedTitle, lines } from "../list.js";
 import { fileIcon, inShort } from "../message.js";
 import { authorName, face, isolated, marked, personName, titleIn } from "../people.js";
 import { shortTime } from "../time.js";
-import { titleOf } from "../titles.js";
+import { titleOf } from "../title-of.js";
 import { joinLabel, memberCount } from "./groups.js";
 import { excerpt } from "./marks.js";
 

@@ -6,7 +6,7 @@ import { iconButton, make, onceAFrame, set } from "../dom.js";
 import { makeFinder } from "../finder.js";
 import { t } from "../language.js";
 import { addStyles } from "../styles.js";
-import { titleOf } from "../titles.js";
+import { titleOf } from "../title-of.js";
 import { refusal } from "../words.js";
 import { makeFilters } from "./filters.js";
 import { findGroups, offerToJoin } from "./groups.js";

@@ -187,6 +187,12 @@ export function joinSite(element, { known, ask, token, emit, changed }) {
     tokenError,
     again: visitor.forget,
     isGuest: () => isGuest(element),
+    /** Whether the attribute `token` is for another app than the client. */
+    hasOtherApp() {
+      const [app] = [claimsOf(element.token)?.aud].flat();
+      const account = element.client?.getAccount?.();
+      return Boolean(app && account && app !== account.app);
+    },
     showRoom: makeShowRoom(element, { emit, token, warn, parts: () => chosen.parts }),
     /** Before the element makes its client. @param {string | undefined} service @param {boolean} hasTarget */
     update(service, hasTarget) {

@@ -11,6 +11,7 @@ import { addStyles } from "../styles.js";
 import { replaceIn, selectedIn } from "./field.js";
 import { makeFormatBar } from "./format-bar.js";
 import { openFence } from "./formats.js";
+import { keepReplies } from "./kept-replies.js";
 import { isApple } from "./keys.js";
 import { pasted } from "./pasted.js";
 import { offerAsFile } from "./too-long.js";
@@ -19,12 +20,12 @@ import css from "./writing.css";
 /** @import { ChatClient, Message } from "@campanile/client" */
 /** @typedef {{ answers?: Message, edits?: Message }} Purpose */
 /** @typedef {{ field: HTMLTextAreaElement, about: HTMLElement, desk: () => Purpose, edit: (message: Message) => void, stop: () => void,
- *   attach: (files: File[]) => void }} Composer */
+ *   attach: (files: File[]) => void, change: (desk: object) => void }} Composer */
 
 addStyles(css);
 
 /** Of a file that is its caption. @param {ChatClient} client @param {Message} message */
-export function canEdit(client, { type, from, seq, body, poll, call, time }) {
+export function canEdit(client, { type, from, seq, body, poll, call, time, onlyTo }) {
   const hasText = body?.kind === "text" || body?.kind === "action" || isFile(body);
   const isTooOld = client.getEditWindow && client.getServiceTime() - time > client.getEditWindow();
   return (
@@ -35,6 +36,7 @@ export function canEdit(client, { type, from, seq, body, poll, call, time }) {
     hasText &&
     !poll &&
     !call &&
+    !onlyTo &&
     !isTooOld
   );
 }
@@ -43,6 +45,7 @@ export function canEdit(client, { type, from, seq, body, poll, call, time }) {
 export function makeWriting(client, composer) {
   const { field, about, desk, edit, stop } = composer;
   const drawOffer = offerAsFile(client, composer);
+  const keepReply = keepReplies(client, composer);
   const hint = make("p", { className: "hint in-code", "aria-live": "polite" });
   field.parentElement?.before(hint);
   const drawBar = isOn(client, "formatting") ? makeFormatBar(field) : undefined;
@@ -68,14 +71,20 @@ export function makeWriting(client, composer) {
   });
 
   return {
-    draw,
+    /** @param {string} id */
+    draw(id) {
+      keepReply(id);
+      draw();
+    },
     insert: (/** @type {string} */ text) => replaceIn(field, { text }),
     /** Returns true for an Enter that must not send. @param {KeyboardEvent} event @param {string} id */
     pressed(event, id) {
       const { edits, answers } = desk();
       if (event.key === "Escape" && (edits || answers)) {
         event.preventDefault();
-        stop();
+        // One stray key must not turn what was written for some into a message for all.
+        const hasContent = field.value || field.form?.querySelector(".tray li");
+        if (edits || !(answers?.onlyTo && hasContent)) stop();
       } else if (event.key === "ArrowUp" && !field.value && !edits) {
         const own = /** @type {Message[]} */ (client.getMessages(id).items).findLast((item) => canEdit(client, item));
         if (!own) return false;

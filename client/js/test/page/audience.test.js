@@ -223,3 +223,94 @@ test("what is typed before the first token replaces no draft", async (t) => {
   await until(async () => (await field.inputValue()) === "Too high\nHalve it", "both texts");
   await page.locator("#about-message", { hasText: "Visible only to: doctor, You" }).waitFor();
 });
+
+for (const source of ["token", "tokenUrl"]) {
+  test(`a ${source} of another app gets a new client`, async (t) => {
+    const page = await newTab(t);
+    const peer = randomUUID();
+    const { heard } = await connect(t, "south", peer);
+    const field = await showKit(page, "north", "doc", { peer });
+    const token = signToken({ key, app: "south", user: "doc" });
+    await page.route("**/south", (route) => route.fulfill({ body: token }));
+    const chat = page.locator("campanile-chat");
+    await chat.evaluate(
+      (one, more) => void Object.assign(one, more),
+      source === "token" ? { token } : { tokenUrl: "/south" },
+    );
+    await until(() => chat.evaluate(({ client }) => client.getAccount()?.app === "south"), "the other app");
+    await write(field, "Hello");
+    await until(() => heard.includes("Hello"), "the message");
+  });
+}
+
+test("each app has its own notifications, in place of a released kit's", async (t) => {
+  const context = (await newTab(t)).context();
+  await context.addInitScript(() => {
+    Object.defineProperty(Notification, "permission", { value: "granted" });
+    localStorage.setItem("campanile//alerts/settings", '{"notifications":true}');
+  });
+  const [north, south] = await Promise.all([1, 2].map(() => context.newPage()));
+  const apps = (added) =>
+    south.evaluate(async (added) => {
+      const result = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
+      const opening = indexedDB.open("campanile-push");
+      opening.onupgradeneeded = () => opening.result.createObjectStore("recipients", { keyPath: "scope" });
+      const store = (await result(opening)).transaction("recipients", "readwrite").objectStore("recipients");
+      if (added) store.put(added);
+      return `${(await result(store.getAll())).map(({ app }) => app).sort()}`;
+    }, added);
+  await south.goto(site.url);
+  const user = randomUUID();
+  await apps({ scope: "released", service: new URL(node.page).href, app: "", user });
+  await showKit(north, "north", user, { worker: "/push-worker.js" });
+  await showKit(south, "south", user, { worker: "/push-worker.js" });
+  await until(async () => (await apps()) === "north,south", "a registration for each");
+  await north.locator("campanile-chat").evaluate(({ client }) => client.logout());
+  await until(async () => (await apps()) === "south", "the other app's registration stays");
+});
+
+test("a reply to a note outlasts Escape, shows no typing, and cannot be edited", async (t) => {
+  const { page } = await beginReply(t);
+  const field = page.getByRole("textbox", { name: "Message" });
+  const readers = page.locator("#about-message", { hasText: "Visible only to" });
+  await page.locator("campanile-chat").evaluate(({ client }) => {
+    client.typing = () => Object.assign(window, { hasTyped: true });
+  });
+  // The file alone, and then a text too.
+  for (const text of ["", "Halve it"]) {
+    await field.fill(text);
+    await field.press("Escape");
+    assert.equal(await readers.isVisible(), true);
+  }
+  assert.equal(await page.evaluate(() => window.hasTyped), undefined);
+  await field.press("Enter");
+  const own = (one) => one.client.getMessages({ group: one.group }).items.at(-1);
+  await until(async () => (await page.locator("campanile-chat").evaluate(own)).status === "sent", "the reply");
+  await field.press("ArrowUp");
+  assert.equal(await field.inputValue(), "");
+});
+
+test("the list and the pinned bar show a note with a lock", async (t) => {
+  const user = randomUUID();
+  const doctor = await connect(t, "north", user);
+  const group = await doctor.createGroup("Ward", []);
+  const { seq } = await doctor.send(group, "Check the dose", { more: { only_to: [user] } });
+  await doctor.pin(group, seq);
+  await doctor.send(group, "And the time", { more: { only_to: [user] } });
+  const page = await newTab(t);
+  await showKit(page, "north", user, { conversation: doctor.conversationId(group) });
+  for (const place of [".last", "#pins"])
+    await page.locator(`${place} [data-icon=lock]`).waitFor({ state: "attached" });
+});
+
+test("the draft of a reply to a note outlives its tab, until it is sent", async (t) => {
+  const { page, group, sharedDraft } = await beginReply(t);
+  await until(() => !sharedDraft(), "no shared draft");
+  const next = await page.context().newPage();
+  await page.close();
+  const field = await showKit(next, "north", "nurse", { group });
+  await until(async () => (await field.inputValue()) === "Too high", "the draft");
+  await next.locator("#about-message", { hasText: "Visible only to: doctor, You" }).waitFor();
+  await field.press("Enter");
+  await next.waitForFunction(() => !Object.values(localStorage).some((value) => value.includes("Too high")));
+});
