@@ -173,6 +173,53 @@ async fn the_apps_backend_writes_notifications_itself() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restricted_message_changes_no_notification_of_other_members() -> Result<()> {
+    let mut stage = TestStage::configured(1, 1, LOOPBACK).await?;
+    let receiver = HookReceiver::plain(0).await?;
+    let config = stage.config_file(1);
+    done(&["push", "backend", "--config", &config, "main", &format!("http://127.0.0.1:{}/push", receiver.port)])
+        .await?;
+    done(&["push", "texts", "--config", &config, "main", "on"]).await?;
+    for name in ["nurse", "patient"] {
+        register(&stage, name, "phone", json!({ "carrier": "backend", "token": name })).await?;
+    }
+    let group = Uuid::now_v7();
+    let mut doctor = stage.logged_in("doctor", "desk", 1).await?;
+    let create =
+        json!({ "id": 2, "type": "create_group", "group": group, "name": "Ward", "members": ["nurse", "patient"] });
+    ensure!(ask(&mut doctor, create).await?["type"] == "ack");
+    let message = |id: u64, text: &str, only_to: Value| {
+        let body = json!({ "kind": "text", "text": text });
+        json!({ "id": id, "type": "send", "to": { "group": group }, "client_msg_id": Uuid::now_v7(), "body": body, "only_to": only_to })
+    };
+    let texts = |name| {
+        let calls = sent_to(&receiver.calls(), name)?;
+        anyhow::Ok(calls.iter().map(|call| call["data"]["content"]["text"].clone()).collect::<Vec<_>>())
+    };
+
+    // Both are in one entry of the feed.
+    doctor.text(message(3, "public", Value::Null).to_string()).await?;
+    let seq = ask(&mut doctor, message(4, "note", json!(["nurse"]))).await?["seq"].take();
+    until("both are notified", async || Ok(texts("nurse")?.contains(&json!("note")) && !texts("patient")?.is_empty()))
+        .await?;
+
+    // After a restart, the node does not know whom it has notified.
+    let read = json!({ "id": 2, "type": "read", "conversation": format!("g:{group}"), "seq": seq.as_u64().map(|seq| seq - 1) });
+    ensure!(ask(&mut stage.logged_in("patient", "desk", 1).await?, read).await?["type"] == "ack");
+    until("the notification is taken back", async || Ok(texts("patient")?.len() == 2)).await?;
+    ensure!(stage.cluster.stop(1, tests::DEADLINE).await?);
+    stage.cluster.start(1)?;
+    stage.cluster.wait_ready(1, tests::DEADLINE).await?;
+    let mut doctor = stage.logged_in("doctor", "desk", 1).await?;
+    ask(&mut doctor, json!({ "id": 2, "type": "recall", "conversation": format!("g:{group}"), "seq": seq })).await?;
+    ask(&mut doctor, message(3, "last", Value::Null)).await?;
+    until("the last message is notified", async || Ok(texts("patient")?.contains(&json!("last")))).await?;
+    let calls = sent_to(&receiver.calls(), "patient")?;
+    ensure!(calls.iter().all(|call| call["data"]["content"]["seq"] != seq), "{}", json!(calls));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_reminder_notifies_with_its_note_although_the_app_is_muted() -> Result<()> {
     let stage = TestStage::configured(1, 1, LOOPBACK).await?;
     let receiver = HookReceiver::plain(0).await?;

@@ -61,7 +61,7 @@ pub(super) fn to_app_event(
         _ => None,
     };
     let data = EventData::Account(AccountData { user: user.clone(), device, time_ms, feed_key, seq });
-    AppEvent { id, kind, timestamp: rfc3339(time_ms), from_backend: false, data }
+    AppEvent { id, kind, timestamp: rfc3339(time_ms), from_backend: false, audience: Vec::new(), data }
 }
 
 #[cfg(test)]

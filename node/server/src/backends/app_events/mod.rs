@@ -46,6 +46,9 @@ pub(crate) struct AppEvent {
     /// As in docs/reference/events.md. Events of accounts have `user`, `time_ms`, and `device` if there is one.
     #[schema(value_type = Object)]
     data: EventData,
+    /// The only members who see the event. Unlike `only_to`, it outlasts a recall.
+    #[serde(skip)]
+    pub(crate) audience: Vec<UserId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -201,7 +204,8 @@ impl AppEvents {
         let shown = span.events.iter().filter(|shown| shown.seq() <= item.last);
         let events = shown.map(|shown| {
             let event = to_app_event(epoch, &shown.event, self.0.encoder().show(shown, &viewer)?, texts);
-            Ok(AppEvent { from_backend: shown.from_backend, ..event })
+            let audience = shown.audience.as_ref().map(|audience| audience.users.clone()).unwrap_or_default();
+            Ok(AppEvent { from_backend: shown.from_backend, audience, ..event })
         });
         let events: Vec<AppEvent> = events.collect::<Result<_, HistoryError>>()?;
         let next = next_to_read(item, span.oldest_seq, events.last().map(AppEvent::seq));
@@ -237,7 +241,7 @@ fn to_app_event(epoch: u32, event: &SequencedEvent, mut data: WireEvent, texts: 
     let id = event_id(epoch, app, conversation, *seq);
     let kind = kind::of(&data.content);
     let data = EventData::Conversation(Box::new(data));
-    AppEvent { id, kind, timestamp: rfc3339(*time_ms), from_backend: false, data }
+    AppEvent { id, kind, timestamp: rfc3339(*time_ms), from_backend: false, data, audience: Vec::new() }
 }
 
 /// Deterministic, so that a receiver recognizes an event that it has already received.

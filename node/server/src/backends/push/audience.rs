@@ -1,6 +1,6 @@
 //! Selects the users and devices that are notified of a message.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use chat::containment::Contained;
@@ -37,7 +37,7 @@ pub(super) struct UnreadMessage {
     pub(super) seq: u64,
     pub(super) from: UserId,
     pub(super) text: Option<String>,
-    only_to: Vec<UserId>,
+    pub(super) only_to: Vec<UserId>,
     pub(super) mentioned: BTreeSet<UserId>,
     mentions_all: bool,
     /// The thread, if the message is an answer.
@@ -54,12 +54,14 @@ pub(super) struct PushRecipient {
 }
 
 impl UnreadMessage {
-    /// Returns the message to notify of in the main stream, and that in each thread, oldest first. They have different
-    /// recipients.
-    pub(super) fn by_thread(events: &[AppEvent]) -> Vec<Self> {
-        let threads: BTreeSet<Option<u64>> = events.iter().map(AppEvent::thread).collect();
-        let newest_in = |thread| Self::from_events(events.iter().filter(move |event| event.thread() == thread));
-        let mut messages: Vec<Self> = threads.into_iter().filter_map(newest_in).collect();
+    /// Returns the message to notify of for each audience, in the main stream and in each thread, oldest first. They have
+    /// different recipients.
+    pub(super) fn by_recipients(events: &[AppEvent]) -> Vec<Self> {
+        let mut parts: BTreeMap<_, Vec<&AppEvent>> = BTreeMap::new();
+        for event in events {
+            parts.entry((event.thread(), &event.audience)).or_default().push(event);
+        }
+        let mut messages: Vec<Self> = parts.into_values().filter_map(Self::from_events).collect();
         messages.sort_by_key(|message| message.seq);
         messages
     }

@@ -168,6 +168,7 @@ impl PushSink {
         let removed = || {
             let mut removed = UnreadMessage::removed(conversation.clone(), seq, from.clone(), event.time_ms());
             removed.thread = event.thread();
+            removed.only_to.clone_from(&event.audience);
             removed
         };
         self.absent_recipients(&Arc::new(UnreadMessage::from_event(event).unwrap_or_else(removed))).await

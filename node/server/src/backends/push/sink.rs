@@ -239,13 +239,14 @@ impl PushSink {
             |count: u64| FeedItem { first: item.first.max(item.last.saturating_sub(count - 1)), ..item.clone() };
         let mut events = self.read_events(&newest(MAX_EVENTS_READ)).await?;
         if item.last - item.first >= MAX_EVENTS_READ
-            && (may_have_alarms(&item.conversation) || events.iter().any(|event| event.thread().is_some()))
+            && (may_have_alarms(&item.conversation)
+                || events.iter().any(|event| event.thread().is_some() || !event.audience.is_empty()))
         {
             events = self.read_events(&newest(MAX_EVENTS_WITH_ANSWERS)).await?;
         }
         self.notify_of_calls(&mut events).await?;
         let alarms = self.notifier.0.audience.take_alarms(&self.app, &mut events).await?;
-        for message in alarms.into_iter().chain(UnreadMessage::by_thread(&events)) {
+        for message in alarms.into_iter().chain(UnreadMessage::by_recipients(&events)) {
             let message = Arc::new(message);
             let recipients = self.notifier.0.audience.recipients(&self.app, &message).await;
             let recipients = recipients.map_err(|error| error.to_string())?;
