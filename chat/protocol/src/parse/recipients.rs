@@ -27,12 +27,16 @@ pub(super) fn check_frame(kind: &str, frame: &Map<String, Value>) -> Result<(), 
 
 /// Refuses a message in JSON whose recipients are misspelled or inside its `body`. Few messages are parsed for that.
 pub fn check_json(json: &[u8]) -> Result<(), Problem> {
-    if !json.windows(5).any(|word| word[0] == b'"' && word[1..].eq_ignore_ascii_case(b"only")) {
+    if !may_have_field(json) {
         return Ok(());
     }
     // The caller's own parser reports all other faults.
     mend::read_mended(&String::from_utf8_lossy(json), |text| serde_json::from_str(text))
         .map_or(Ok(()), |message| check_message(&message))
+}
+
+fn may_have_field(json: &[u8]) -> bool {
+    json.windows(4).any(|word| word.eq_ignore_ascii_case(b"only"))
 }
 
 fn check_message(message: &Map<String, Value>) -> Result<(), Problem> {
@@ -44,36 +48,51 @@ fn check_message(message: &Map<String, Value>) -> Result<(), Problem> {
 }
 
 fn check_body(request: &Map<String, Value>) -> Result<(), Problem> {
-    match request.get("body") {
-        Some(Value::Object(body)) => {
-            refuse_in(body, None, "it has no effect inside `body`: put it beside `body` in a new message")
-        }
-        _ => Ok(()),
-    }
+    let message = "it has no effect inside another field: put it beside `body` in a new message";
+    inner_objects(request).try_for_each(|fields| refuse_in(fields, None, message))
+}
+
+/// Such as `body` and `mentions`. An app's own data lies deeper.
+fn inner_objects(message: &Map<String, Value>) -> impl Iterator<Item = &Map<String, Value>> {
+    message.values().filter_map(Value::as_object)
+}
+
+/// The values of all fields that are `only_to` in some spelling.
+fn spellings(fields: &Map<String, Value>) -> impl Iterator<Item = (&String, &Value)> {
+    fields.iter().filter(|(name, _)| {
+        name.bytes().filter(u8::is_ascii_alphanumeric).map(|letter| letter.to_ascii_lowercase()).eq(*b"onlyto")
+    })
 }
 
 fn refuse_in(fields: &Map<String, Value>, except: Option<&str>, message: &str) -> Result<(), Problem> {
-    let is_slip = |(name, value): (&String, &Value)| {
-        let letters = name.bytes().filter(u8::is_ascii_alphanumeric).map(|letter| letter.to_ascii_lowercase());
-        letters.eq(*b"onlyto") && Some(name.as_str()) != except && names_somebody(value)
-    };
-    if fields.iter().any(is_slip) { Err(Problem::Field { field: FIELD, message: message.to_owned() }) } else { Ok(()) }
+    match spellings(fields).any(|(name, value)| Some(name.as_str()) != except && names_somebody(value)) {
+        true => Err(Problem::Field { field: FIELD, message: message.to_owned() }),
+        false => Ok(()),
+    }
 }
 
 fn names_somebody(value: &Value) -> bool {
     !value.is_null() && value.as_array().is_none_or(|users| !users.is_empty())
 }
 
-/// Returns true if the frame `text` has a group message with `"only_to": []`. Its parsed `request` does not show that.
+/// Returns true if the frame `text` has a group message with an empty list of recipients. Its parsed `request` does not show
+/// that.
 pub fn is_empty_list(request: &Request, text: &str) -> bool {
-    let (to, only_to, pointer) = match request {
-        Request::Send { to, only_to, .. } => (to, only_to, "/only_to"),
-        Request::Schedule { message, .. } => (&message.to, &message.only_to, "/message/only_to"),
+    let (to, only_to) = match request {
+        Request::Send { to, only_to, .. } => (to, only_to),
+        Request::Schedule { message, .. } => (&message.to, &message.only_to),
         _ => return false,
     };
-    let has_list = |frame| Value::Object(frame).pointer(pointer).is_some_and(Value::is_array);
-    matches!(to, Target::Group(_))
-        && only_to.is_empty()
-        && text.contains(FIELD)
-        && mend::read_mended(text, strict::parse_object).is_ok_and(has_list)
+    matches!(to, Target::Group(_)) && only_to.is_empty() && has_empty_list(text.as_bytes())
+}
+
+/// Returns true if a message in JSON, or the `message` in it, has an empty list of recipients in any place or spelling.
+pub fn has_empty_list(json: &[u8]) -> bool {
+    let is_in = |message: &Map<String, Value>| {
+        let mut lists = inner_objects(message).chain([message]).flat_map(spellings);
+        lists.any(|(_, value)| value.as_array().is_some_and(Vec::is_empty))
+    };
+    may_have_field(json)
+        && mend::read_mended(&String::from_utf8_lossy(json), strict::parse_object)
+            .is_ok_and(|frame| is_in(&frame) || frame.get("message").and_then(Value::as_object).is_some_and(is_in))
 }

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::Views;
 use super::place::Slot;
 use crate::json::Fields;
+use crate::message::DELETED_USER;
 use crate::output::ServiceError;
 
 /// Returns the values of `only_to` under another spelling or inside the body, where older nodes ignore them.
@@ -33,7 +34,7 @@ impl Views {
         let author = &original["from"];
         let readers: Vec<&Value> = std::iter::once(author)
             .chain(original.list("onlyTo").iter().filter(|user| *user != author))
-            .filter(|user| **user != self.user)
+            .filter(|user| **user != self.user && **user != DELETED_USER)
             .collect();
         frame["only_to"] = if readers.is_empty() { json!([self.user]) } else { json!(readers) };
         Ok(())

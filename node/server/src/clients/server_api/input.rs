@@ -16,11 +16,18 @@ use serde::{Deserialize, Deserializer};
 use super::problem::ApiProblem;
 
 /// A body of JSON. Its `Content-Type` does not matter: many clients send none, or a wrong one.
-pub(crate) struct JsonBody<T>(T);
+pub(crate) struct JsonBody<T>(T, web::Bytes);
+
+const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 impl<T> JsonBody<T> {
     pub(super) fn into_inner(self) -> T {
         self.0
+    }
+
+    /// The body as it was sent.
+    pub(super) fn json(&self) -> &[u8] {
+        self.1.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&self.1)
     }
 }
 
@@ -47,7 +54,8 @@ impl<T: DeserializeOwned + 'static> FromRequest for JsonBody<T> {
             }
             let body =
                 body.await.map_err(|_| invalid("the request body was incomplete or took too long".to_owned()))?;
-            parse_json(&body).map(JsonBody).map_err(invalid)
+            let value = parse_json(&body).map_err(invalid)?;
+            Ok(Self(value, body))
         })
     }
 }
@@ -111,7 +119,7 @@ pub(super) fn null_as_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + D
 }
 
 fn parse_json<T: DeserializeOwned>(body: &[u8]) -> Result<T, String> {
-    let body = body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(body);
+    let body = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(body);
     if body.trim_ascii().is_empty() {
         return Err("the body is empty: expected a JSON object".to_owned());
     }

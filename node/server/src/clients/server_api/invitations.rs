@@ -259,7 +259,8 @@ async fn claimed_account(
         AddressAccount::None => return Ok(None),
         AddressAccount::FullMember(user) => {
             format!(
-                "user {user} has this mail address, and was imported as a full member: make that account a guest first"
+                "user {user} has this mail address, and was imported as a full member: make that account a guest first, and \
+                 remove it from the groups that a guest must not read"
             )
         }
         AddressAccount::Unclaimed(user, kind) => return Ok(Some((user, kind))),

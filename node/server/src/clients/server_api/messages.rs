@@ -7,6 +7,7 @@ use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::event::{InThread, Life, Mentions, Relations};
 use chat::ids::{ClientMsgId, ConversationId, UserId};
+use chat::parse::recipients;
 use chat::state::query;
 use chat::wire::{Body, EventContent, Target, WireEvent};
 use chat::{level, limits};
@@ -64,6 +65,7 @@ pub(crate) struct Sent {
 #[utoipa::path(tag = "messages", request_body = NewMessage, responses((status = 200, description = "The message is stored", body = Sent), Refusals), security(("api_key" = ["messages:send"])))]
 #[post("/messages")]
 pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> Result<web::Json<Sent>, ApiProblem> {
+    let has_empty_list = call.services().refuses_empty_only_to && recipients::has_empty_list(body.json());
     let NewMessage { from, to, client_msg_id, body, reply_to, mentions, thread, only_to, expires_in_ms, burn } =
         body.into_inner();
     let body = tidied(body)?;
@@ -78,10 +80,10 @@ pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> R
             format!("mentions: at most {} users", limits::MENTION_USERS),
         ));
     }
-    if call.services().refuses_empty_only_to && matches!((&to, only_to.as_deref()), (Target::Group(_), Some([]))) {
-        return Err(invalid(chat::parse::recipients::EMPTY_LIST));
-    }
     let only_to = only_to.unwrap_or_default();
+    if has_empty_list && only_to.is_empty() && matches!(to, Target::Group(_)) {
+        return Err(invalid(recipients::EMPTY_LIST));
+    }
     if only_to.len() > limits::TARGET_USERS {
         return Err(invalid(&format!("only_to: at most {} users", limits::TARGET_USERS)));
     }

@@ -210,6 +210,11 @@ async fn slips_in_only_to_are_refused() -> Result<()> {
         json!({"Only-To": "nurse"}),
         in_body("only_to"),
         in_body("onlyTo"),
+        in_body("_only_to"),
+        json!({"onlyTo": []}),
+        json!({"body": {"kind": "text", "text": SECRET, "only_to": []}}),
+        json!({"mentions": {"only_to": ["nurse"]}}),
+        json!({"more": {"only_to": ["nurse"]}}),
     ];
     let schedule = json!({"type": "schedule", "later_id": Uuid::now_v7(), "when": {"at_ms": unix_ms()}});
     let mut frames = vec![
