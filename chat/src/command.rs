@@ -197,6 +197,9 @@ pub enum ClusterCommand {
     Provider { command: Box<ProviderCommand> },
     /// Feature level 7: decisions of staff about deferred work.
     Deferred { command: DeferredCommand },
+    /// Feature level 10: changes the epoch after an accepted loss, so that clients drop their stored events.
+    #[cfg(feature = "latest")]
+    BeginEpoch { epoch: u32 },
 }
 
 /// A node's description of itself.

@@ -170,6 +170,9 @@ pub const AUDIENCES: u16 = 10;
 /// From this level on, an account records since when it has its mail address.
 pub const ADDRESS_TIMES: u16 = 10;
 
+/// From this level on, an accepted loss begins a new epoch.
+pub const LOSS_EPOCHS: u16 = 10;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -291,7 +294,8 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
     FeatureLevel {
         level: 10,
         description: "only the readers of a restricted message see its reactions, pins, recall and expiry; \
-                 a shared email address logs in to the account that had it first, even if another account is older",
+                 a shared email address logs in to the account that had it first, even if another account is older; \
+                 clients drop the undone messages after an accepted loss",
     },
 ];
 
@@ -461,6 +465,8 @@ pub fn required_level(command: &Command) -> u16 {
             | ClusterCommand::Keys { .. }
             | ClusterCommand::Erased { .. } => 4,
             ClusterCommand::Deferred { .. } => PROMISES,
+            #[cfg(feature = "latest")]
+            ClusterCommand::BeginEpoch { .. } => LOSS_EPOCHS,
             ClusterCommand::Disclosure { command } => command.required_level(),
             ClusterCommand::RenewCertificate { .. } => 5,
             ClusterCommand::Provider { command } => match **command {

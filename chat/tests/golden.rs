@@ -2057,3 +2057,12 @@ fn address_times() {
     since.replaced = Some(([7; 8], TIME_MS - 1));
     state("address_since", since);
 }
+
+#[test]
+fn loss_epochs() {
+    let mut loss = chat::state::record::LossEpoch::default();
+    loss.epoch = 300;
+    state("loss_epoch", loss);
+    let commands = vec![Command::Cluster(ClusterCommand::BeginEpoch { epoch: 300 })];
+    golden(Kind::Entry, "entry_begin_epoch", &EntryBatch { time_ms: TIME_MS, commands });
+}

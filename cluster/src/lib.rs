@@ -6,9 +6,10 @@
 //! applied events through [`ApplyListener`], from the local replica or from another node's, and reads every shard in
 //! the same way.
 //!
-//! Modules use only those below them. From the bottom: the nodes' identities (`identity`), communication between nodes (`peer`), one shard on this node
+//! Modules use only those below them. From the bottom: the nodes' identities (`identity`), the judgement of their logs (`survey`),
+//! communication between nodes (`peer`), one shard on this node
 //! (`integrity`, `consensus`, `proposer`, `replica`), the state that all parts of a running node share (`context`),
-//! shards without a local replica (`remote`), background tasks (`leadership`, `membership`, `fitness`, `maintenance`, `outbox`),
+//! shards without a local replica (`remote`), background tasks (`leadership`, `membership`, `fitness`, `recovery`, `maintenance`, `outbox`),
 //! the start and removal of replicas (`holding`), requests of peers (`requests`), and the public handle (`handle`).
 
 #![cfg_attr(feature = "simulation", allow(warnings, reason = "this source is linted where nodes compile it"))]
@@ -45,6 +46,7 @@ pub mod pending_calls;
 pub mod process_clock;
 mod proposal;
 mod proposer;
+mod recovery;
 mod remote;
 mod replica;
 mod requests;
@@ -54,6 +56,7 @@ pub mod serving;
 mod start_error;
 mod storage_work;
 mod stream;
+mod survey;
 mod write_pause;
 
 pub use callbacks::{AppliedEvents, ApplyListener, PeerService};
@@ -83,3 +86,4 @@ pub use replica::ShardLeader;
 pub use restore::{LostEvents, RestoredShard, RestoredView, ShardRestoreError, StoppedShard};
 pub use roster::Peer;
 pub use start_error::StartError;
+pub use survey::{ContinuedShard, History, LossRefusal, Recovery, Remedy, WaitingShard};

@@ -33,7 +33,7 @@ pub(crate) struct MemberTable {
     /// By id.
     pub(crate) members: Vec<ClusterMember>,
     /// Configured nodes that joined after everything that this node has applied. An operator names them if the node was
-    /// down while the members changed.
+    /// down while the members changed. After a loss of data, such nodes are also added when they call.
     pub(crate) newer: Vec<ClusterMember>,
     pub(crate) removed: BTreeSet<NodeId>,
     /// Members that must not vote during an incident.
@@ -43,6 +43,8 @@ pub(crate) struct MemberTable {
     pub(crate) roster: Option<Roster>,
     /// The time of the founding entry.
     pub(crate) founded_ms: Option<u64>,
+    /// Changes with a restore and with an accepted loss. 0 before the cluster's founding.
+    pub(crate) epoch: u32,
     /// The recorded feature level. 0 before the cluster's founding.
     pub(crate) level: u16,
     /// The build of each member, if it has reported one.
@@ -96,10 +98,19 @@ impl MemberTable {
             placements: query::placements(view, usize::from(SHARDS_MAX) + 1)?.into_iter().collect(),
             roster,
             founded_ms: query::cluster_settings(view)?.map(|settings| settings.founded_ms),
+            epoch: query::epoch(view)?,
             level: query::level(view)?,
             builds: query::builds(view)?.into_iter().collect(),
             certificates: certificates.map(|(id, certificate)| (id, certificate.since_s)).collect(),
         })
+    }
+
+    /// Adds those of the nodes that have joined after everything in this table.
+    pub(crate) fn add_newer(&mut self, addresses: &BTreeMap<NodeId, String>) {
+        let is_missing = |id: NodeId| self.is_newer(id) && self.newer.iter().all(|known| known.id != id);
+        let missing = addresses.iter().filter(|(id, _)| is_missing(**id));
+        let missing: Vec<Peer> = missing.map(|(id, address)| Peer { id: *id, address: address.clone() }).collect();
+        self.newer.extend(Self::configured(&missing).members);
     }
 
     pub(crate) fn ids(&self) -> impl Iterator<Item = NodeId> {

@@ -403,6 +403,7 @@ async fn a_leader_that_comes_back_without_its_newest_entries_does_not_go_on_as_l
         heartbeat: Duration::from_millis(200),
         election_min: Duration::from_secs(2),
         election_max: Duration::from_secs(3),
+        ..Timing::default()
     };
     let mut nodes = three(dir.path(), &authority, &peers, slow).await;
     let (conversation, first) = send("alice", "bob", 1);

@@ -14,6 +14,7 @@ mod nodes;
 mod outcome;
 mod people;
 mod reading;
+pub mod rollbacks;
 mod sharded;
 mod story;
 mod strikes;

@@ -125,7 +125,7 @@ fn own_address() -> SocketAddr {
     peer_address(Process::current().machine().0)
 }
 
-struct IgnoredMessages;
+pub(crate) struct IgnoredMessages;
 
 impl PeerService for IgnoredMessages {
     fn on_message(&self, _: NodeId, _: Bytes) {}

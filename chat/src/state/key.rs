@@ -277,6 +277,10 @@ pub(crate) fn cluster_settings() -> Bytes {
     of_cluster(Space::ClusterSettings, b"")
 }
 
+pub(crate) fn loss_epoch() -> Bytes {
+    of_cluster(Space::LossEpoch, b"")
+}
+
 pub(crate) fn apps() -> Bytes {
     of_cluster(Space::App, b"")
 }

@@ -78,7 +78,9 @@ pub use messages::{
     Located, annotation, annotations, count_messages_from, floor, last_message, locate, oldest_seq, pins,
     seq_of_message, was_sent,
 };
-pub use nodes::{builds, cluster_settings, has_join_token, level, node_certificates, nodes, placements, roster, turn};
+pub use nodes::{
+    builds, cluster_settings, epoch, has_join_token, level, node_certificates, nodes, placements, roster, turn,
+};
 pub use poll::{ballot, open_ballots, poll, polls, polls_due};
 pub use privacy::{consent, consent_lines, known_conversations, policies, request, requests, requests_due};
 pub use reaction::{reactions, reactors};

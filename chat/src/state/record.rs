@@ -426,6 +426,13 @@ pub struct ClusterSettings {
     pub founded_ms: u64,
 }
 
+/// The epoch since the last accepted loss. It replaces [`ClusterSettings::stream_epoch`], which only a restore changes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct LossEpoch {
+    pub epoch: u32,
+}
+
 /// Settings for all nodes together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roster {
@@ -599,6 +606,7 @@ stored! {
     ClusterSettings in ClusterSettings: OPERATION {
         cluster: G1, shards: G1, stream_epoch: G1, nodes: G1, founded_ms: G1,
     } => CLUSTER;
+    LossEpoch in LossEpoch: OPERATION { epoch: G1 } => CLUSTER;
     Roster in Roster: OPERATION { next: G1, replicas: G1, rebalance: G1 } => CLUSTER;
     Node in Node: OPERATION { facts: G1, state: G1, since_ms: G1, key: G1 } => CLUSTER;
     Placement in Placement: OPERATION { voters: G1 } => CLUSTER;

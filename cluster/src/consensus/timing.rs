@@ -9,6 +9,9 @@ pub struct Timing {
     pub heartbeat: Duration,
     pub election_min: Duration,
     pub election_max: Duration,
+    /// After a start, an only voter waits this long before it elects itself. Its disk may be from before other nodes
+    /// joined, which only their calls can show.
+    pub peer_wait: Duration,
 }
 
 impl Default for Timing {
@@ -17,6 +20,7 @@ impl Default for Timing {
             heartbeat: Duration::from_millis(200),
             election_min: Duration::from_millis(600),
             election_max: Duration::from_millis(750),
+            peer_wait: Duration::from_secs(2),
         }
     }
 }

@@ -5,7 +5,8 @@ use std::time::Duration;
 use chat::ids::NodeId;
 
 use super::ClusterInner;
-use crate::integrity::history::{COMPARED_AT_ONCE, entry_times};
+use crate::integrity::history::{COMPARED_AT_ONCE, entry_times, first_difference};
+use crate::integrity::record_at;
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::connection::CallError;
 use crate::peer::hello::PROTOCOL_8;
@@ -15,17 +16,40 @@ use crate::storage_work::blocking;
 
 impl ClusterInner {
     /// Returns whether `node` has the same entries as the replica, up to `last`, and keeps the replica apart if not.
-    /// Another history differs in its last entries, so one page is enough.
     pub(crate) async fn compare_history(&self, replica: &Replica, node: NodeId, last: u64) -> Result<bool, CallError> {
-        if last == 0 {
-            return Ok(true);
-        }
-        let found =
-            self.find_other_entry(replica, node, last.saturating_sub(COMPARED_AT_ONCE - 1), PEER_TIMEOUT).await?;
+        let found = self.find_other_time(replica, node, last).await?;
         if let Some(index) = found {
             self.peers.identity.keep_apart(replica.shard, node, index);
         }
         Ok(found.is_none())
+    }
+
+    /// Returns an entry up to `last`, which both nodes have applied, in whose place `node` has another one.
+    pub(crate) async fn find_conflict(
+        &self,
+        replica: &Replica,
+        node: NodeId,
+        last: u64,
+    ) -> Result<Option<u64>, CallError> {
+        let found = self.find_other_time(replica, node, last).await?;
+        let Some(connection) = self.peer_connection(node).filter(|_| found.is_none() && last > 0) else {
+            return Ok(found);
+        };
+        // The entries of elections have no time.
+        let request = PeerRequest::LogRecord { shard: replica.shard, index: last };
+        let Response::LogRecord { record: Some(other), .. } = connection.call(request, PEER_TIMEOUT).await? else {
+            return Ok(None);
+        };
+        let own = record_at(&replica.log, last).ok().and_then(|(own, _)| own);
+        Ok(own.is_some_and(|own| own.position != other.position).then_some(last))
+    }
+
+    /// Another history differs in its last entries, so one page is enough.
+    async fn find_other_time(&self, replica: &Replica, node: NodeId, last: u64) -> Result<Option<u64>, CallError> {
+        if last == 0 {
+            return Ok(None);
+        }
+        self.find_other_entry(replica, node, last.saturating_sub(COMPARED_AT_ONCE - 1), PEER_TIMEOUT).await
     }
 
     /// Returns an entry of the page that begins at `from`, in whose place `node` has applied another one. Earlier releases
@@ -46,9 +70,7 @@ impl ClusterInner {
             return Err(CallError::NoAnswer);
         };
         let own = applied_times(replica, from).await.ok_or(CallError::NoAnswer)?;
-        let differs =
-            |(own, other): (Option<u64>, Option<u64>)| own.zip(other).is_some_and(|(own, other)| own != other);
-        Ok(own.into_iter().zip(others).position(differs).map(|at| from + at as u64))
+        Ok(first_difference(&own, &others).map(|at| from + at as u64))
     }
 }
 

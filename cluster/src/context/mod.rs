@@ -6,6 +6,7 @@ pub(crate) mod held;
 pub(crate) mod history;
 pub(crate) mod leaving;
 pub(crate) mod reach;
+pub(crate) mod recovery;
 pub(crate) mod relays;
 pub(crate) mod subscriptions;
 pub(crate) mod unresponsive;
@@ -28,6 +29,7 @@ use self::answers::WholeReader;
 use self::held::HeldShards;
 use self::leaving::Leaving;
 use self::reach::PeerReach;
+use self::recovery::RecoveryFindings;
 use self::relays::Relays;
 use self::subscriptions::Subscriptions;
 use self::writable::AnnouncedShards;
@@ -83,6 +85,7 @@ pub(crate) struct ClusterInner {
     pub(crate) peer_service: Arc<dyn PeerService>,
     pub(crate) leaving: Leaving,
     pub(crate) peer_reach: PeerReach,
+    pub(crate) recovery: RecoveryFindings,
     pub(crate) announced_shards: AnnouncedShards,
     pub(crate) disk_space: DiskSpaceGauge,
     pub(crate) disk_pace: Arc<DiskPace>,
@@ -155,7 +158,7 @@ impl ClusterInner {
 
     /// The members that this node is connected to, and the node itself.
     pub(crate) fn reachable_members(&self) -> BTreeSet<NodeId> {
-        self.member_table().ids().filter(|node| self.connected(*node)).collect()
+        self.member_table().peers().map(|peer| peer.id).filter(|node| self.connected(*node)).collect()
     }
 }
 
@@ -164,6 +167,10 @@ impl ClusterInner {
     /// Stores the address that a connecting node reports for itself. The metadata shard may learn it only later,
     /// through this connection.
     pub(crate) fn update_peer_address(&self, node: NodeId, address: &str) {
+        if self.member_table().is_newer(node) {
+            self.recovery.newer_peers.lock().insert(node, address.to_owned());
+            self.reload_member_table();
+        }
         if self.peers.report_address(node, address) {
             tracing::info!(event = "peer_moved", peer = node, address, "peer address changed");
             self.peers.sync_with(&self.member_table());
@@ -186,10 +193,17 @@ impl ClusterInner {
     pub(crate) fn reload_member_table(&self) {
         let Some(meta) = self.replica(ShardId::META) else { return };
         match MemberTable::read(&meta.view(), self.node, &self.configured_members) {
-            Ok(table) => {
+            Ok(mut table) => {
+                // A node that has lost data may know none of today's members.
+                if !self.peers.identity.counts_in(ShardId::META) {
+                    table.add_newer(&self.recovery.newer_peers.lock());
+                }
                 self.feature_levels.raise(table.level);
                 self.event_streams.set_needed(table.uses_placement());
                 let mut current = self.member_table.write();
+                if current.epoch != table.epoch && current.epoch != 0 {
+                    self.forget_remote_positions();
+                }
                 if **current != table {
                     *current = Arc::new(table);
                     self.peers.sync_with(&current);
@@ -203,6 +217,15 @@ impl ClusterInner {
             // The state machine finds the same damage, and that stops the node.
             Err(error) => tracing::error!(%error, "cannot read the member table"),
         }
+    }
+
+    /// After an accepted loss, a shard on other nodes may have a lower term and fewer entries than this node has seen.
+    fn forget_remote_positions(&self) {
+        for shard in (1..=self.shards).map(ShardId).filter(|shard| !self.event_streams.reads_locally(*shard)) {
+            self.subscriptions.forget_position(shard);
+            self.event_streams.forget_position(shard);
+        }
+        self.subscriptions.source_lost.notify_one();
     }
 
     /// The shard's voters in the order in which they should lead.

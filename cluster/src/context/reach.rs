@@ -92,7 +92,7 @@ impl ClusterInner {
     }
 
     pub(crate) fn receive_report(&self, peer: NodeId, IntroducedReport { sender, report }: IntroducedReport) {
-        if self.peers.identity.meet(peer, &sender) {
+        if self.peers.identity.meet(peer, &sender, true) {
             self.peer_reach.set(peer, report);
         } else if let Some(connection) = self.peer_connection(peer) {
             connection.reset();

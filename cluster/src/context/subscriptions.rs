@@ -137,6 +137,15 @@ impl Subscriptions {
         self.shard(shard)?.subscription.lock().silent_source
     }
 
+    /// Keeps only the listeners, so that the next subscription begins at the shard's present end.
+    pub(crate) fn forget_position(&self, shard: ShardId) {
+        if let Some(subscribed_shard) = self.shard(shard) {
+            let mut subscription = subscribed_shard.subscription.lock();
+            let listener_counts = std::mem::take(&mut subscription.listener_counts);
+            *subscription = Subscription { listener_counts, ..Subscription::default() };
+        }
+    }
+
     /// From now on, reads show at least this entry.
     pub(crate) fn raise_min_index(&self, shard: ShardId, index: u64) {
         if let Some(subscribed_shard) = self.shard(shard) {

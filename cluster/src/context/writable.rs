@@ -1,7 +1,7 @@
 //! Which shards take writes, and who leads them. The known leader of a shard may be dead, or may reach no majority.
 //! Therefore a node only counts as a leader if it says so itself, and if a majority answers it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ use super::ClusterInner;
 use crate::peer::hello::PROTOCOL_6;
 use crate::peer::message::LedShard;
 use crate::replica::Replica;
+use crate::survey::have_majority;
 
 /// A leader without an answer of a majority for this long is none. A quiet shard has a heartbeat every 10 s.
 const MAJORITY_SILENT_FOR: Duration = Duration::from_secs(13);
@@ -50,16 +51,6 @@ pub(crate) struct ActiveLeader {
     pub(crate) term: u64,
     /// Not set if the leader's disk is nearly full, or if the other voters store nothing.
     pub(crate) takes_writes: bool,
-}
-
-/// Returns whether the connected nodes are a majority of each of these sets of voters. During a change there are two.
-fn have_majority(voters: &[BTreeSet<NodeId>], connected: impl Fn(NodeId) -> bool) -> bool {
-    voters.iter().all(|voters| is_majority(voters, &connected))
-}
-
-/// Returns whether most of the voters count.
-pub(crate) fn is_majority<'a>(voters: impl IntoIterator<Item = &'a NodeId>, counts: impl Fn(NodeId) -> bool) -> bool {
-    voters.into_iter().map(|node| if counts(*node) { 1 } else { -1 }).sum::<i32>() > 0
 }
 
 impl ClusterInner {
@@ -111,6 +102,8 @@ impl ClusterInner {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     #[test]

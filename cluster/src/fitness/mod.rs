@@ -15,11 +15,11 @@ use self::lag::Lag;
 use self::verdict::{Others, PATIENCE, Verdict};
 use crate::context::ClusterInner;
 use crate::context::reach::{Reports, is_linked};
-use crate::context::writable::is_majority;
 use crate::leadership::transfer;
 use crate::peer::connection::HandshakeRefusal;
 use crate::peer::hello::REPLACED;
 use crate::peer::report::{Condition, Unfit, UnfitCause};
+use crate::survey::is_majority;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// The checks that a node has after its start to connect to its peers.
@@ -106,7 +106,7 @@ impl Checks {
         let has_majority = is_majority(voters, linked);
         self.since_start = if has_majority { CHECKS_TO_CONNECT } else { CHECKS_TO_CONNECT.min(self.since_start + 1) };
         let running: Vec<NodeId> =
-            voters.iter().copied().filter(|node| !linked(*node) && may_run(inner, reports, *node)).collect();
+            voters.iter().copied().filter(|node| !linked(*node) && may_run(inner, reports, voters, *node)).collect();
         let could_have_majority = is_majority(voters, |node| linked(node) || running.contains(&node));
         (!has_majority && could_have_majority && self.since_start == CHECKS_TO_CONNECT)
             .then(|| format!("calls do not work in both directions with {}", named(running)))
@@ -184,14 +184,22 @@ fn hanging_disk(inner: &ClusterInner) -> Option<String> {
 }
 
 /// Returns `false` if the node's process is known to have ended.
-fn may_run(inner: &ClusterInner, reports: &Reports, node: NodeId) -> bool {
-    reports.contains_key(&node) || inner.peer_connection(node).is_some_and(|connection| !connection.has_ended())
+fn may_run(inner: &ClusterInner, reports: &Reports, voters: &BTreeSet<NodeId>, node: NodeId) -> bool {
+    reports.contains_key(&node)
+        || inner.peer_connection(node).is_some_and(|peer| !peer.has_ended() || may_be_rejected(inner, voters))
+}
+
+/// Returns whether a firewall may be the reason why this node reaches no majority. A busy process that is killed can reset
+/// its connections, too, but then clients lose less by leaving than they would by staying behind a firewall.
+fn may_be_rejected(inner: &ClusterInner, voters: &BTreeSet<NodeId>) -> bool {
+    let is_rejected = |node: &NodeId| inner.peer_connection(*node).is_some_and(|peer| peer.may_be_rejected());
+    !is_majority(voters, |node| inner.connected(node)) && voters.iter().any(is_rejected)
 }
 
 fn others(inner: &ClusterInner, reports: &Reports, voters: &BTreeSet<NodeId>) -> Others {
     let are_most = |is_good: fn(&Condition) -> bool| {
         let reports_well = |node| reports.get(&node).is_none_or(|report| is_good(&report.condition));
-        is_majority(voters, |node| node != inner.node && may_run(inner, reports, node) && reports_well(node))
+        is_majority(voters, |node| node != inner.node && may_run(inner, reports, voters, node) && reports_well(node))
     };
     match () {
         () if are_most(|condition| !condition.is_strained) => Others::Fine,

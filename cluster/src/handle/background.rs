@@ -9,9 +9,9 @@ use crate::leadership::{election, heartbeat};
 use crate::maintenance::housekeeping::Housekeeping;
 use crate::maintenance::scrub::{self, Scrub, Scrubbing};
 use crate::maintenance::{calls, clock_watch, expiry, format_upgrade, log_gc, log_purge, retention, segments, verify};
-use crate::membership::{balance, peers, placement, regaining, remembering};
+use crate::membership::{balance, peers, placement, remembering};
 use crate::remote::subscription;
-use crate::{fitness, holding};
+use crate::{fitness, holding, recovery};
 
 pub(super) fn start_all(
     inner: &Arc<ClusterInner>,
@@ -32,7 +32,7 @@ pub(super) fn start_all(
     tokio::spawn(balance::run(inner.clone()));
     tokio::spawn(fitness::run(inner.clone()));
     tokio::spawn(remembering::run(inner.clone()));
-    tokio::spawn(regaining::run(inner.clone()));
+    tokio::spawn(recovery::run(inner.clone()));
     tokio::spawn(verify::run(inner.clone()));
     tokio::spawn(format_upgrade::run(inner.clone(), engine.clone()));
     tokio::spawn(scrub::run(inner.clone(), scrub.clone(), engine, scrubbing));

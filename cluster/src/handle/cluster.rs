@@ -194,6 +194,11 @@ impl Cluster {
         self.inner.peer_reach.drains.subscribe()
     }
 
+    /// The epoch of clients' positions, as far as this node knows.
+    pub fn epoch(&self) -> u32 {
+        self.inner.member_table.read().epoch
+    }
+
     /// The feature level that is enabled, as far as this node knows.
     pub fn level(&self) -> u16 {
         self.inner.feature_levels.enabled()

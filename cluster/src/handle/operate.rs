@@ -15,10 +15,12 @@ use crate::jobs::Jobs;
 use crate::leadership::transfer;
 use crate::maintenance::maintenance_slot::{self, NotNow};
 use crate::maintenance::verify::{self, Comparison};
+use crate::membership::drain;
 use crate::membership::placement::{self, PlacementPlan};
-use crate::membership::{drain, regaining};
 use crate::peer::message::PeerRequest;
 use crate::proposal::ProposeError;
+use crate::recovery::loss;
+use crate::survey::{ContinuedShard, LossRefusal};
 
 impl Cluster {
     pub fn jobs(&self) -> &Jobs {
@@ -99,10 +101,20 @@ impl Cluster {
         others.any(|node| inner.may_lead(node))
     }
 
-    /// Lets a node that has lost data, or that has another history, vote at once. Writes that no running node has are then
-    /// lost for good. Returns `false` if it votes anyway.
-    pub fn accept_loss(&self) -> bool {
-        regaining::accept_loss(&self.inner)
+    /// Returns what [`Self::accept_loss`] would continue now.
+    pub async fn preview_loss(&self) -> Result<Vec<ContinuedShard>, LossRefusal> {
+        loss::preview(&self.inner).await
+    }
+
+    /// Lets the shards that wait go on with this node's history. Writes that its nodes lack are then permanently lost, so
+    /// [`Self::begin_epoch`] must follow.
+    pub async fn accept_loss(&self) -> Result<Vec<ContinuedShard>, LossRefusal> {
+        loss::accept(&self.inner).await
+    }
+
+    /// Makes all clients drop their stored events. Returns once that is committed, which can take any time.
+    pub async fn begin_epoch(&self) {
+        loss::begin_epoch(&self.inner).await;
     }
 
     /// Checks that every shard in which this node votes keeps working without it: all other voters must be connected

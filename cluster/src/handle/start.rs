@@ -121,6 +121,7 @@ pub(super) async fn start(
         peer_service: service,
         leaving: Leaving::default(),
         peer_reach: PeerReach::default(),
+        recovery: Default::default(),
         announced_shards: AnnouncedShards::default(),
         disk_space: DiskSpaceGauge::default(),
         disk_pace,

@@ -12,13 +12,13 @@ use serde::{Deserialize, Serialize};
 use crate::clock::status::ClockStatus;
 use crate::context::ClusterInner;
 use crate::context::reach::Reports;
-use crate::context::writable::is_majority;
 use crate::integrity::Integrity;
 use crate::maintenance::scrub::ScrubProgress;
 use crate::membership::placement;
 use crate::peer::report::{NodeReport, ReplicaLag, Unfit, UnfitCause};
 use crate::replica::Replica;
 use crate::roster::ClusterMember;
+use crate::survey::{Recovery, is_majority};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterStatus {
@@ -38,6 +38,9 @@ pub struct ClusterStatus {
     pub scrub: ScrubProgress,
     #[serde(default)]
     pub clock: ClockStatus,
+    /// The shards that wait for an operator, and the next step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<Recovery>,
 }
 
 impl ClusterStatus {
@@ -294,6 +297,7 @@ pub(super) fn cluster_status(inner: &ClusterInner, scrub: ScrubProgress) -> Clus
         shards: (0..=inner.shards).map(ShardId).map(|id| shard_status(inner, id, &reports)).collect(),
         scrub,
         clock: inner.clock.status(),
+        recovery: inner.recovery.advice.lock().clone(),
     }
 }
 
@@ -415,6 +419,7 @@ mod tests {
             shards: (0..).zip(shards).map(shard).collect(),
             scrub: ScrubProgress::default(),
             clock: ClockStatus::default(),
+            recovery: None,
         }
     }
 

@@ -10,6 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use chat::ids::{NodeId, ShardId};
 use serde::{Deserialize, Serialize};
 
+use super::standing::Standings;
+
 /// A node that has lost data counts on from far ahead, because a peer that is down may know a higher count than the one
 /// that revealed the loss.
 const LEAP: u64 = 1 << 24;
@@ -64,9 +66,7 @@ pub(super) struct Lineage {
     /// Only a count that is on the disk is announced. Otherwise a crash would look like a loss.
     stored_count: u64,
     first_index: u64,
-    pub(super) has_lost_data: bool,
-    /// The shards whose replicas have another history.
-    pub(super) kept_apart: BTreeSet<ShardId>,
+    pub(super) standings: Standings,
     others: BTreeMap<NodeId, NodeLife>,
     /// The time of the founding entry, once it is applied. It tells apart foundings of earlier releases.
     pub(super) founded_ms: Option<u64>,
@@ -86,8 +86,7 @@ impl Lineage {
             first_count: count,
             stored_count: count,
             first_index,
-            has_lost_data,
-            kept_apart,
+            standings: Standings::new(node, has_lost_data, kept_apart),
             others,
             founded_ms: None,
             removed: BTreeSet::new(),
@@ -102,9 +101,9 @@ impl Lineage {
         let nodes = self.nodes(self.own.count);
         Remembered {
             first_index: self.first_index,
-            has_lost_data: self.has_lost_data,
+            has_lost_data: self.standings.has_lost_data(),
             nodes,
-            kept_apart: self.kept_apart.clone(),
+            kept_apart: self.standings.apart().collect(),
         }
     }
 
@@ -122,8 +121,15 @@ impl Lineage {
         self.own.count += 1;
     }
 
-    pub(super) fn known_nodes(&self) -> usize {
-        self.others.len() + 1
+    pub(super) fn known_peers(&self) -> impl ExactSizeIterator<Item = NodeId> {
+        self.others.keys().copied()
+    }
+
+    /// Makes the peer take its directory for rolled back at the next meeting.
+    pub(super) fn distrust(&mut self, peer: NodeId) {
+        if let Some(life) = self.others.get_mut(&peer) {
+            *life = NodeLife { count: life.count.saturating_add(LEAP), process: 0, ..*life };
+        }
     }
 
     pub(super) fn forget(&mut self, removed: &BTreeSet<NodeId>) {
@@ -141,7 +147,8 @@ impl Lineage {
     }
 
     /// Compares what the two nodes remember, and learns from the other if they share a history.
-    pub(super) fn meet(&mut self, last_index: u64, other: &Introduction) -> Meeting {
+    /// `informed` is the other node, if it has already received this one's introduction.
+    pub(super) fn meet(&mut self, last_index: u64, other: &Introduction, informed: Option<NodeId>) -> Meeting {
         let own = self.introduction(last_index);
         let foundings = own.founded_ms.zip(other.founded_ms);
         if let Some((own_ms, other_ms)) = foundings.filter(|(own_ms, other_ms)| own_ms != other_ms) {
@@ -162,13 +169,16 @@ impl Lineage {
                 return Meeting::SameHistory;
             }
         }
-        self.learn(other)
+        self.learn(other, informed)
     }
 
-    fn learn(&mut self, other: &Introduction) -> Meeting {
+    fn learn(&mut self, other: &Introduction, informed: Option<NodeId>) -> Meeting {
         for (node, life) in other.nodes.iter().filter(|(node, _)| **node != self.node && !self.removed.contains(node)) {
             let known = self.others.entry(*node).or_insert(*life);
-            if known.directory != life.directory || known.count < life.count {
+            // A new process may have begun below the known count. That count is the proof, until the process has seen it.
+            let has_seen = informed == Some(*node) || life.count >= known.count.saturating_add(LEAP);
+            let is_later = known.count < life.count && (known.process == life.process || has_seen);
+            if known.directory != life.directory || is_later {
                 *known = *life;
             }
         }
@@ -178,7 +188,7 @@ impl Lineage {
         let Some(earlier) = other.nodes.get(&self.node).filter(is_ahead) else { return Meeting::SameHistory };
         self.first_count = earlier.count.max(self.own.count).saturating_add(LEAP);
         self.own = NodeLife { directory: earlier.directory, count: self.first_count.saturating_add(1), ..self.own };
-        self.has_lost_data = true;
+        self.standings.reveal_loss();
         Meeting::LostData
     }
 }
@@ -211,8 +221,8 @@ mod tests {
         }
 
         fn meet(&mut self, other: &mut Self) -> [Meeting; 2] {
-            let first = self.0.meet(self.1, &other.0.introduction(other.1));
-            [first, other.0.meet(other.1, &self.0.introduction(self.1))]
+            let first = self.0.meet(self.1, &other.0.introduction(other.1), None);
+            [first, other.0.meet(other.1, &self.0.introduction(self.1), Some(self.0.node))]
         }
     }
 
@@ -248,7 +258,7 @@ mod tests {
         for number in [1, 20] {
             let mut two = Node::start(2, None, number, 0);
             assert_eq!(two.meet(&mut three), FIRST_HAS_LOST);
-            assert!(two.0.has_lost_data && !two.0.is_stored());
+            assert!(two.0.standings.has_lost_data() && !two.0.is_stored());
             assert_eq!(two.meet(&mut one), SAME);
             two.store();
             assert_eq!([two.meet(&mut one), two.meet(&mut three)], [SAME; 2]);
@@ -264,7 +274,33 @@ mod tests {
         let mut back = Node::start(2, Some(snapshot), 20, 2);
         (0..10).for_each(|_| back.write(5));
         assert_eq!(back.meet(&mut one), FIRST_HAS_LOST, "however far it has counted since");
-        assert!(Node::start(2, Some(back.store()), 30, 2).0.has_lost_data);
+        assert!(Node::start(2, Some(back.store()), 30, 2).0.standings.has_lost_data());
+    }
+
+    #[test]
+    fn a_higher_count_of_a_rolled_back_node_does_not_replace_the_proof() {
+        for is_told_by_third in [false, true] {
+            let [mut one, mut two, mut three] = founded([1, 2, 3], 10, 5);
+            let snapshot = one.store();
+            one.write(5);
+            assert_eq!(three.meet(&mut one), SAME);
+            let mut back = Node::start(1, Some(snapshot), 20, 2);
+            (0..10).for_each(|_| back.write(5));
+            assert_eq!(back.meet(&mut two), SAME);
+            if is_told_by_third {
+                assert_eq!(two.meet(&mut three), SAME);
+            }
+            assert_eq!(three.meet(&mut back), [Meeting::SameHistory, Meeting::LostData]);
+        }
+    }
+
+    #[test]
+    fn a_distrusted_node_learns_of_a_loss_once() {
+        let [mut one, mut two] = founded([1, 2], 10, 5);
+        one.0.distrust(2);
+        assert_eq!(two.meet(&mut one), FIRST_HAS_LOST);
+        two.store();
+        assert_eq!([two.meet(&mut one), two.meet(&mut one)], [SAME; 2]);
     }
 
     #[test]

@@ -1,9 +1,11 @@
 //! The identity of this node's data directory and process, and what it knows of its peers' (ADR 177). `lineage`
-//! decides. `crate::membership::remembering` stores the result, and `crate::membership::regaining` ends a loss.
+//! detects a loss, and `standing` says what each replica may still do. `crate::membership::remembering` stores the result,
+//! and `crate::recovery` ends a loss.
 
 mod lineage;
+mod standing;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -16,6 +18,7 @@ use tokio::time::Instant;
 
 pub(crate) use self::lineage::Introduction;
 use self::lineage::{Lineage, Meeting, Remembered};
+pub(crate) use self::standing::{CommitPoint, Standing, StandingEvent};
 use crate::outside;
 use crate::roster::MemberTable;
 
@@ -23,18 +26,6 @@ use crate::roster::MemberTable;
 const YOUNG_FOR: Duration = Duration::from_secs(30);
 /// The bits of a directory's or process' number that are random. The others are the time.
 const RANDOM_BITS: u32 = 21;
-
-/// How far a node that has lost data has come in one shard.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Regaining {
-    /// It takes entries from this leader only, which a majority has confirmed without it.
-    Following {
-        leader: NodeId,
-        term: u64,
-        through: u64,
-    },
-    Done,
-}
 
 pub(crate) struct Identity {
     began: Instant,
@@ -53,7 +44,6 @@ struct Known {
     processes: BTreeMap<NodeId, u64>,
     /// Peers with another history, and whether this node's is the younger one.
     apart: BTreeMap<NodeId, bool>,
-    regaining: BTreeMap<ShardId, Regaining>,
 }
 
 /// A record on its way to the disk.
@@ -69,11 +59,11 @@ impl Identity {
         let number =
             (outside::now_ms() << RANDOM_BITS) | (outside::chance() * f64::from((1 << RANDOM_BITS) - 1)) as u64;
         let lineage = Lineage::start(node, stored.clone(), number, last_index(meta_log.as_ref()));
-        let (processes, apart, regaining) = Default::default();
+        let (processes, apart) = Default::default();
         Ok(Self {
             began: Instant::now(),
             meta_log,
-            known: Mutex::new(Known { lineage, stored, processes, apart, regaining }),
+            known: Mutex::new(Known { lineage, stored, processes, apart }),
             urgent: Notify::new(),
             first_process: watch::Sender::new(None),
         })
@@ -91,19 +81,20 @@ impl Identity {
     }
 
     /// As [`Self::meet`], in a handshake. Earlier releases send no introduction.
-    pub(crate) fn greet(&self, peer: NodeId, other: Option<&Introduction>) -> bool {
+    pub(crate) fn greet(&self, peer: NodeId, other: Option<&Introduction>, is_informed: bool) -> bool {
         match other {
             Some(other) => self.known.lock().processes.insert(peer, other.process),
             None => self.known.lock().processes.remove(&peer),
         };
-        other.is_none_or(|other| self.meet(peer, other))
+        other.is_none_or(|other| self.meet(peer, other, is_informed))
     }
 
-    /// Learns from a peer. Returns `false` if it has another history.
-    pub(crate) fn meet(&self, peer: NodeId, other: &Introduction) -> bool {
+    /// Learns from a peer. Returns `false` if it has another history. `is_informed` says that it has received this
+    /// node's introduction.
+    pub(crate) fn meet(&self, peer: NodeId, other: &Introduction, is_informed: bool) -> bool {
         let mut known = self.known.lock();
-        let nodes = known.lineage.known_nodes();
-        match known.lineage.meet(last_index(self.meta_log.as_ref()), other) {
+        let nodes = known.lineage.known_peers().len();
+        match known.lineage.meet(last_index(self.meta_log.as_ref()), other, is_informed.then_some(peer)) {
             Meeting::OtherHistory { is_younger } => {
                 if known.apart.insert(peer, is_younger).is_none() {
                     let message = "the peer's data is of another founding of this cluster: the two refuse each other";
@@ -115,10 +106,9 @@ impl Identity {
                 let message = "this node's data directory is new or went back in time. It counts for no majority until it \
                                has caught up from leaders that were elected without it";
                 tracing::error!(event = "data_lost", peer, "{message}");
-                known.regaining.clear();
                 self.urgent.notify_one();
             }
-            Meeting::SameHistory if known.lineage.known_nodes() > nodes => self.urgent.notify_one(),
+            Meeting::SameHistory if known.lineage.known_peers().len() > nodes => self.urgent.notify_one(),
             Meeting::SameHistory => {}
         }
         known.apart.remove(&peer);
@@ -168,12 +158,20 @@ impl Identity {
     }
 }
 
-/// Replicas with another history.
+/// The standings of this node's replicas.
 impl Identity {
+    pub(crate) fn standing(&self, shard: ShardId) -> Standing {
+        self.known.lock().lineage.standings.of(shard)
+    }
+
+    pub(crate) fn apply(&self, shard: ShardId, event: StandingEvent) {
+        self.known.lock().lineage.standings.apply(shard, event);
+    }
+
     /// The committed entry `index` of the shard's replica is not in the log of `node`. From now on the replica takes no
     /// part in the shard, so that nothing replaces its entries or its state.
     pub(crate) fn keep_apart(&self, shard: ShardId, node: NodeId, index: u64) {
-        if self.known.lock().lineage.kept_apart.insert(shard) {
+        if self.known.lock().lineage.standings.apply(shard, StandingEvent::ConflictFound) {
             self.urgent.notify_one();
             let message = "this replica has committed entries that the others lack: it is left as it is";
             tracing::error!(event = "other_history", %shard, node, index, "{message}");
@@ -181,75 +179,54 @@ impl Identity {
     }
 
     pub(crate) fn is_kept_apart(&self, shard: ShardId) -> bool {
-        self.known.lock().lineage.kept_apart.contains(&shard)
+        self.standing(shard) == Standing::Apart
     }
 
     /// The first of the shards that are kept apart.
     pub(crate) fn first_kept_apart(&self) -> Option<ShardId> {
-        self.known.lock().lineage.kept_apart.first().copied()
+        self.known.lock().lineage.standings.apart().next()
     }
 
-    /// An operator gives up their histories. Returns whether there was one.
-    pub(crate) fn end_keeping_apart(&self) -> bool {
-        self.urgent.notify_one();
-        !std::mem::take(&mut self.known.lock().lineage.kept_apart).is_empty()
-    }
-}
-
-impl Known {
-    fn has_regained(&self, shard: ShardId) -> bool {
-        !self.lineage.has_lost_data || self.regaining.get(&shard) == Some(&Regaining::Done)
-    }
-}
-
-/// After a loss of data.
-impl Identity {
     pub(crate) fn has_lost_data(&self) -> bool {
-        self.known.lock().lineage.has_lost_data
+        self.known.lock().lineage.standings.has_lost_data()
     }
 
-    /// Returns whether the node has lost data, and would know that after a restart.
-    pub(crate) fn may_regain(&self) -> bool {
-        let known = self.known.lock();
-        known.lineage.has_lost_data && known.lineage.is_stored()
+    /// Returns whether a restart would know of each loss that this process has learned of.
+    pub(crate) fn is_stored(&self) -> bool {
+        self.known.lock().lineage.is_stored()
     }
 
-    /// The number of nodes that this one has heard of, itself included.
-    pub(crate) fn known_nodes(&self) -> usize {
-        self.known.lock().lineage.known_nodes()
+    /// The other nodes that this one has heard of.
+    pub(crate) fn known_nodes(&self) -> BTreeSet<NodeId> {
+        self.known.lock().lineage.known_peers().collect()
     }
 
-    /// Returns whether this node has all entries of the shard that it has ever acknowledged.
-    pub(crate) fn has_regained(&self, shard: ShardId) -> bool {
-        self.known.lock().has_regained(shard)
-    }
-
-    /// Returns whether this node may vote and lead in the shard.
-    pub(crate) fn counts_in(&self, shard: ShardId) -> bool {
-        let known = self.known.lock();
-        known.has_regained(shard) && !known.lineage.kept_apart.contains(&shard)
-    }
-
-    /// Returns whether this node may acknowledge the entries and heartbeats of `node`.
-    pub(crate) fn follows(&self, shard: ShardId, node: NodeId) -> bool {
-        let known = self.known.lock();
-        let is_confirmed =
-            || matches!(known.regaining.get(&shard), Some(Regaining::Following { leader, .. }) if *leader == node);
-        (known.has_regained(shard) || is_confirmed()) && !known.lineage.kept_apart.contains(&shard)
-    }
-
-    pub(crate) fn regaining(&self, shard: ShardId) -> Option<Regaining> {
-        self.known.lock().regaining.get(&shard).copied()
-    }
-
-    pub(crate) fn set_regaining(&self, shard: ShardId, step: Regaining) {
-        self.known.lock().regaining.insert(shard, step);
-    }
-
-    /// The node counts again in all shards. Returns whether it had lost data.
-    pub(crate) fn end_loss(&self) -> bool {
+    /// These nodes have missed an accepted loss. They must compare their logs before they vote again.
+    pub(crate) fn distrust(&self, peers: &BTreeSet<NodeId>) {
+        let mut known = self.known.lock();
+        peers.iter().for_each(|peer| known.lineage.distrust(*peer));
         self.urgent.notify_one();
-        std::mem::take(&mut self.known.lock().lineage.has_lost_data)
+    }
+
+    /// Returns whether this node may stand for election and lead in the shard.
+    pub(crate) fn counts_in(&self, shard: ShardId) -> bool {
+        self.standing(shard) == Standing::Intact
+    }
+
+    /// Returns whether this node may add entries as the shard's leader. A second founding keeps its metadata shard, so that
+    /// an operator can remove the node of the first.
+    pub(crate) fn may_write(&self, shard: ShardId) -> bool {
+        let known = self.known.lock();
+        known.lineage.standings.of(shard) == Standing::Intact
+            && (shard == ShardId::META || !known.apart.values().any(|is_younger| *is_younger))
+    }
+
+    /// Ends a loss if the shards up to `last` are intact again.
+    pub(crate) fn end_loss(&self, last: ShardId) {
+        if self.known.lock().lineage.standings.end_loss(last) {
+            self.urgent.notify_one();
+            tracing::warn!(target: "cluster::membership::regaining", event = "data_regained", "this node has caught up, and votes again");
+        }
     }
 }
 

@@ -19,14 +19,18 @@ use crate::replica::Replica;
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// Each election without a winner doubles the wait for the next one, up to this many times.
 const DOUBLINGS_MAX: u64 = 2;
+/// A transfer of leadership has failed after this many election timeouts.
+const HANDOVER_TIMEOUTS: u32 = 4;
 
 pub(crate) async fn run(inner: Arc<ClusterInner>, timing: Timing) {
     let begun = Instant::now();
     let random_timeout = || timing.election_min + (timing.election_max - timing.election_min).mul_f64(chance());
     let new_timer = |replica: &Replica| {
         // The random delay keeps candidates apart. The only voter has no rival.
-        let spread = if replica.is_only_voter(inner.node) { Duration::ZERO } else { timing.election_min };
-        let (from, spread) = first_attempt(begun, replica.lease_granted_until(inner.node), spread);
+        let (from, spread) = match replica.needs_no_votes(inner.node) {
+            true => (begun + timing.peer_wait, Duration::ZERO),
+            false => first_attempt(begun, replica.lease_granted_until(inner.node), timing.election_min),
+        };
         ElectionTimer::new(from, spread.mul_f64(chance()), random_timeout(), replica.term())
     };
     let mut timers: BTreeMap<ShardId, ElectionTimer> = BTreeMap::new();
@@ -39,6 +43,11 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, timing: Timing) {
             let leader = replica.leader();
             timer.on_term(replica.term(), leader.is_some());
             let leads = leader == Some(inner.node);
+            // The other voters may have lost their data, and then vote only for this node.
+            if timer.handed_over_for(now, leads && replica.has_handed_over()) > timing.election_max * HANDOVER_TIMEOUTS
+            {
+                replica.step_down().await;
+            }
             if leads || !timer.is_due(now, replica.leader_liveness.trusted_until(), random_timeout) {
                 continue;
             }
@@ -68,11 +77,19 @@ struct ElectionTimer {
     /// The last term that had a leader, and the number of terms since.
     led_term: u64,
     failed_terms: u64,
+    handed_over_at: Option<Instant>,
 }
 
 impl ElectionTimer {
     fn new(begun: Instant, first: Duration, wait: Duration, term: u64) -> Self {
-        Self { leader_trusted_until: begun, election_at: begun + first, wait, led_term: term, failed_terms: 0 }
+        Self {
+            leader_trusted_until: begun,
+            election_at: begun + first,
+            wait,
+            led_term: term,
+            failed_terms: 0,
+            handed_over_at: None,
+        }
     }
 
     fn on_term(&mut self, term: u64, has_leader: bool) {
@@ -80,6 +97,11 @@ impl ElectionTimer {
             self.led_term = term;
         }
         self.failed_terms = term.saturating_sub(self.led_term);
+    }
+
+    fn handed_over_for(&mut self, now: Instant, has_handed_over: bool) -> Duration {
+        self.handed_over_at = has_handed_over.then(|| self.handed_over_at.unwrap_or(now));
+        now - self.handed_over_at.unwrap_or(now)
     }
 
     /// Elections that are slower than the wait would interrupt each other for ever.

@@ -5,5 +5,4 @@ pub(crate) mod drain;
 pub(crate) mod peers;
 pub(crate) mod placement;
 mod reach;
-pub(crate) mod regaining;
 pub(crate) mod remembering;

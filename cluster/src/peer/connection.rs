@@ -9,9 +9,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use chat::ids::{NodeId, ShardId};
 use chat::limits::{PEER_FRAME_BYTES, PEER_QUEUE};
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use tokio::io::{AsyncWrite, BufReader};
+use tokio::net::TcpStream;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
@@ -32,7 +35,10 @@ const BUNDLE_MESSAGES: usize = 256;
 const BUNDLE_BYTES: usize = PEER_FRAME_BYTES / 2;
 /// Timeout for the connection attempt.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// Timeout for that, the TLS handshake and the hello together. A busy peer would only get more work from another attempt.
+/// Another attempt begins beside one that has had no answer for this long. A host that was down drops packets, and must
+/// be called soon after its start (`Timing::peer_wait`).
+const NEXT_ATTEMPT_AFTER: Duration = Duration::from_millis(500);
+/// Timeout for the TLS handshake and the hello together. A busy peer would only get more work from another attempt.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause after a failed attempt. Short, so that a returning peer is found at once.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
@@ -88,9 +94,20 @@ struct ConnectionShared {
     reset: Notify,
     peer_hello: Mutex<PeerHello>,
     heard: Arc<Mutex<Instant>>,
-    has_ended: AtomicBool,
+    is_refused: AtomicBool,
+    fell_silent: AtomicBool,
+    /// Set from a connection's start until the peer closes it, or its own one, in an orderly way.
+    is_unclosed: AtomicBool,
     /// When the last part of a file was sent.
     part_sent: Mutex<Option<Instant>>,
+}
+
+impl ConnectionShared {
+    fn on_ended(&self, error: Option<&io::Error>) {
+        if error.is_none_or(|error| error.kind() == io::ErrorKind::UnexpectedEof) {
+            self.is_unclosed.store(false, Ordering::Relaxed);
+        }
+    }
 }
 
 /// The reason why a handshake has failed.
@@ -139,9 +156,10 @@ impl PeerConnection {
     pub(crate) fn start(options: ConnectionOptions) -> Self {
         let (queue, waiting) = mpsc::channel(PEER_QUEUE);
         let (connected_sender, connected) = watch::channel(false);
-        let (reset, peer_hello, has_ended, part_sent) = Default::default();
+        let (reset, peer_hello, is_refused, fell_silent, is_unclosed, part_sent) = Default::default();
         let heard = Arc::new(Mutex::new(Instant::now()));
-        let shared = Arc::new(ConnectionShared { reset, peer_hello, heard, has_ended, part_sent });
+        let shared =
+            Arc::new(ConnectionShared { reset, peer_hello, heard, is_refused, fell_silent, is_unclosed, part_sent });
         tokio::spawn(run(options, waiting, connected_sender, shared.clone()));
         Self { queue, connected, shared }
     }
@@ -155,10 +173,21 @@ impl PeerConnection {
         self.shared.peer_hello.lock().clone()
     }
 
-    /// Returns whether the peer's machine says that its process has ended: it has closed the connection, and refuses new
-    /// ones. A firewall may refuse them too, but it silences the open one.
+    /// Returns whether the peer's machine says that its process has ended: it has ended the connection, and refuses new
+    /// ones. A firewall may refuse them too: see [`Self::may_be_rejected`].
     pub(crate) fn has_ended(&self) -> bool {
-        self.shared.has_ended.load(Ordering::Relaxed)
+        self.shared.is_refused.load(Ordering::Relaxed) && !self.shared.fell_silent.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether connections are refused, although the peer has closed none. A firewall can reset or silence them, but
+    /// only the peer's machine closes them.
+    pub(crate) fn may_be_rejected(&self) -> bool {
+        self.shared.is_refused.load(Ordering::Relaxed) && self.shared.is_unclosed.load(Ordering::Relaxed)
+    }
+
+    /// The peer's connection to this node has ended, with this error or without one.
+    pub(crate) fn on_incoming_ended(&self, error: Option<&io::Error>) {
+        self.shared.on_ended(error);
     }
 
     pub(crate) fn connected(&self) -> bool {
@@ -255,23 +284,33 @@ async fn run(
     shared: Arc<ConnectionShared>,
 ) {
     let mut is_failure_logged = false;
-    let mut fell_silent = false;
+    let mut dials = FuturesUnordered::new();
     for address in options.addresses.iter().cycle() {
-        let attempt = timeout(HANDSHAKE_TIMEOUT, connect(&options, address, &shared.peer_hello)).await;
-        let attempt = attempt.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+        dials.push(async move { (address, timed(CONNECT_TIMEOUT, link::reach(address)).await) });
+        let Ok(Some((address, dialled))) = timeout(NEXT_ATTEMPT_AFTER, dials.next()).await else { continue };
+        let attempt = match dialled {
+            Ok(tcp) => {
+                dials.clear();
+                timed(HANDSHAKE_TIMEOUT, connect(&options, tcp, address, &shared.peer_hello)).await
+            }
+            Err(error) => Err(error),
+        };
         let is_refused = attempt.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused);
-        shared.has_ended.store(is_refused && !fell_silent, Ordering::Relaxed);
+        shared.is_refused.store(is_refused, Ordering::Relaxed);
         match attempt {
             Ok(stream) => {
                 tracing::info!(peer = options.peer, "peer connected");
                 is_failure_logged = false;
+                shared.is_unclosed.store(true, Ordering::Relaxed);
                 connected.send_replace(true);
                 // Also ends a write that waits for space in the socket, because a peer that is cut off never makes any.
                 let ended = tokio::select! {
                     ended = serve(stream, &mut queue, &shared) => ended,
                     () = shared.reset.notified() => Err(io::ErrorKind::TimedOut.into()),
                 };
-                fell_silent = ended.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::TimedOut);
+                let fell_silent = ended.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::TimedOut);
+                shared.fell_silent.store(fell_silent, Ordering::Relaxed);
+                shared.on_ended(ended.as_ref().err());
                 connected.send_replace(false);
                 // The senders see a closed channel. The result of requests that were already sent is unknown.
                 while queue.try_recv().is_ok() {}
@@ -293,12 +332,16 @@ async fn run(
     }
 }
 
+async fn timed<T>(within: Duration, work: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    timeout(within, work).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+}
+
 async fn connect(
     options: &ConnectionOptions,
+    tcp: TcpStream,
     address: &str,
     peer_hello: &Mutex<PeerHello>,
 ) -> io::Result<link::Dialled> {
-    let tcp = timeout(CONNECT_TIMEOUT, link::reach(address)).await.map_err(|_| io::ErrorKind::TimedOut)??;
     tcp.set_nodelay(true)?;
     let mut stream = link::dial(options.tls.clone(), tcp, &options.cluster, options.peer).await?;
     let hello = Hello::new(options.versions, options.feature_levels.peer_levels(), &options.cluster, options.node);
@@ -342,7 +385,7 @@ fn check_welcome(
         return Err(HandshakeRefusal::Other(reason));
     }
     let introduction = peer_hello.introduction.as_ref();
-    if (verdict.is_ok() || introduction.is_some()) && !options.identity.greet(options.peer, introduction) {
+    if (verdict.is_ok() || introduction.is_some()) && !options.identity.greet(options.peer, introduction, true) {
         return Err(HandshakeRefusal::OtherHistory);
     }
     let version = verdict.map_err(|reason| on_refused(options, reason))?;
@@ -506,9 +549,10 @@ mod tests {
     #[test]
     fn the_sender_says_what_is_a_part_of_a_file_whatever_its_size() {
         let (queue, waiting) = mpsc::channel(2);
-        let (reset, peer_hello, has_ended, part_sent) = Default::default();
+        let (reset, peer_hello, is_refused, fell_silent, is_unclosed, part_sent) = Default::default();
         let heard = Arc::new(Mutex::new(Instant::now()));
-        let shared = Arc::new(ConnectionShared { reset, peer_hello, heard, has_ended, part_sent });
+        let shared =
+            Arc::new(ConnectionShared { reset, peer_hello, heard, is_refused, fell_silent, is_unclosed, part_sent });
         let connection = PeerConnection { queue, connected: watch::channel(true).1, shared };
         connection.send_message(vec![7; chat::limits::FILE_PART_BYTES].into()).unwrap();
         assert!(!connection.carries_files());

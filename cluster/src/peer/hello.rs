@@ -29,6 +29,8 @@ pub(crate) const PROTOCOL_6: u16 = 6;
 pub(crate) const PROTOCOL_7: u16 = 7;
 /// The peer protocol version since which nodes exchange reports, and entries and copies travel through a window.
 pub(crate) const PROTOCOL_8: u16 = 8;
+/// The peer protocol version since which nodes answer surveys, and accept a loss together.
+pub(crate) const PROTOCOL_9: u16 = 9;
 
 /// Sent to a second process of a node, followed by the address of the first. It compares this text, so it must never
 /// change.
@@ -46,7 +48,7 @@ pub struct Versions {
 impl Default for Versions {
     /// The range of this build. Versions 1 and 2 had another handshake. Since version 4 nodes compare their clocks.
     fn default() -> Self {
-        Self { oldest: 3, newest: PROTOCOL_8 }
+        Self { oldest: 3, newest: PROTOCOL_9 }
     }
 }
 

@@ -12,6 +12,7 @@ use storage::{AppliedPosition, Change, HistoryPage, KeyRange, LogPosition, LogRe
 use super::report::IntroducedReport;
 use super::streamed::StreamedEvents;
 use crate::load::ShardLoads;
+use crate::survey::{ContinuedShard, NodeSurvey};
 
 /// A vote as it is stored and sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -335,6 +336,10 @@ pub(crate) enum PeerRequest {
         reads: Vec<ShardRead>,
         question: Option<Bytes>,
     },
+    /// Returns what the receiver has of each shard. Since [`super::hello::PROTOCOL_9`].
+    Survey,
+    /// An operator has accepted a loss in these shards. Since [`super::hello::PROTOCOL_9`].
+    AcceptLoss(Vec<ContinuedShard>),
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -417,6 +422,7 @@ pub(crate) enum Response {
     },
     /// As many as fit.
     ReadAhead(Vec<(ShardRead, ReadAnswer)>),
+    Survey(Box<NodeSurvey>),
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -475,9 +481,14 @@ impl PeerRequest {
             | Self::ReadAhead { shard, .. }
             | Self::Submit { shard, .. } => Some(*shard),
             Self::ConfirmLeader => Some(ShardId::META),
-            Self::Leaving { .. } | Self::Reach | Self::Report(_) | Self::Clock | Self::Loads | Self::Pause { .. } => {
-                None
-            }
+            Self::Leaving { .. }
+            | Self::Reach
+            | Self::Report(_)
+            | Self::Clock
+            | Self::Loads
+            | Self::Pause { .. }
+            | Self::Survey
+            | Self::AcceptLoss(_) => None,
         }
     }
 
@@ -525,6 +536,8 @@ impl PeerRequest {
             | Self::Report(_)
             | Self::EntryTimes { .. }
             | Self::ReadAhead { .. }
+            | Self::Survey
+            | Self::AcceptLoss(_)
             | Self::ConfirmLeader => false,
         }
     }
@@ -535,7 +548,7 @@ impl PeerRequest {
             Self::Append { append, .. } => append.records.iter().map(LogRecord::size_hint).sum(),
             Self::Snapshot { .. } => 256 * 1024,
             Self::SnapshotChunks { chunks, .. } => chunks.iter().map(SnapshotChunk::size_hint).sum(),
-            Self::Report(_) => 4 * 1024,
+            Self::Report(_) | Self::AcceptLoss(_) => 4 * 1024,
             Self::Submit { .. } => chat::limits::ENTRY_BYTES,
             Self::Subscribe { keys, .. } | Self::Listen { keys, .. } => 64 + 10 * keys.len(),
             Self::Read { reads, .. } => 128 * reads.len(),
@@ -558,6 +571,7 @@ impl PeerRequest {
             | Self::Changes { .. }
             | Self::EntryTimes { .. }
             | Self::ConfirmLeader
+            | Self::Survey
             | Self::Reach
             | Self::Clock
             | Self::Pause { .. }

@@ -40,13 +40,11 @@ impl UnfitCause {
     pub fn next(self) -> &'static str {
         match self {
             Self::OtherHistory => {
-                "save a copy of each node's data directory, and choose the history to keep. For that of the majority, remove \
-                 the other node: campanile node remove --help. For another one, see \"Two histories\" in the manual's \
-                 failures.md"
+                "delete nothing. campanile cluster status --config FILE lists the histories and the next step"
             }
             Self::LostData => {
-                "start all other nodes, and it catches up by itself. If most nodes have lost their data, restore a backup, or \
-                 go on with what is left: campanile node accept-loss --config FILE"
+                "start all other nodes, and wait while it catches up. If it cannot, campanile cluster status --config FILE \
+                 names the next step"
             }
             Self::Disk => "check that node's disk: dmesg, campanile doctor --config FILE",
             Self::CutOff => "check the firewalls and routes between the nodes' peer ports, in both directions",

@@ -46,8 +46,8 @@ pub(crate) trait PeerHandler: Send + Sync + 'static {
     /// Receives a peer message, in the order of sending. Must not block.
     fn on_message(&self, from: NodeId, message: Bytes);
 
-    /// Returns whether the cluster may have members that this node does not know yet, because it reaches no leader that it
-    /// knows. Must not block.
+    /// Returns whether the cluster may have members that this node does not know yet, because it has lost data, or
+    /// reaches no leader that it knows. Must not block.
     fn may_lack_members(&self) -> bool;
 
     /// The peer has connected and reports its address. Must not block.
@@ -181,7 +181,7 @@ async fn check_identity(hello: &Hello, peers: &PeerPool, own: &mut Hello) -> Res
     if let Some(address) = peers.other_process(hello).await {
         return Err(running_at(hello.node) + &address);
     }
-    let has_same_history = peers.identity.greet(hello.node, hello.introduction.as_ref());
+    let has_same_history = peers.identity.greet(hello.node, hello.introduction.as_ref(), false);
     own.introduction = Some(peers.identity.introduction());
     if has_same_history { Ok(()) } else { Err(OTHER_HISTORY.to_owned()) }
 }
@@ -246,9 +246,11 @@ async fn serve<H: PeerHandler>(accepted: AcceptedPeer, options: &ServerOptions, 
     loop {
         let messages = match read_messages(&mut reader, &mut parts).await {
             Ok(Some(messages)) => messages,
-            Ok(None) => break,
-            Err(error) => {
-                tracing::info!(peer, %error, "connection from peer ended");
+            ended => {
+                let error = ended.err().inspect(|error| tracing::info!(peer, %error, "connection from peer ended"));
+                if let Some(connection) = options.peers.get(peer) {
+                    connection.on_incoming_ended(error.as_ref());
+                }
                 break;
             }
         };
@@ -318,10 +320,11 @@ async fn read_messages(
 }
 
 /// Returns true for messages that a peer may send before this node's metadata lists it. The metadata will show whether
-/// it is a member or was removed.
+/// it is a member or was removed. A node that has lost data may need the others before it gets any metadata.
 fn brings_metadata(message: &ConnectionMessage) -> bool {
     let ConnectionMessage::Request { request, .. } = message else { return false };
     request.shard() == Some(ShardId::META) && request.reads().is_none()
+        || matches!(request, PeerRequest::Report(_) | PeerRequest::Survey | PeerRequest::AcceptLoss(_))
 }
 
 /// Returns the request, if the message is one. Messages without a response are handled here.

@@ -4,8 +4,6 @@
 //! acknowledged may be committed only because of that. A candidate must therefore have a log as long as the old one, as
 //! if the old one were still here.
 
-use std::sync::atomic::Ordering;
-
 use storage::LogPosition;
 
 use super::Replica;
@@ -24,7 +22,7 @@ impl Replica {
     /// Grants the vote or refuses it.
     pub(crate) async fn answer_vote_request(&self, request: VoteRequest) -> Response {
         let VoteRequest { vote, last, transfer, pre } = request;
-        if !self.is_long_enough(last) || !self.counts() {
+        if !self.is_long_enough(last) || !self.identity.standing(self.shard).supports(vote.node) {
             return self.refuse_vote();
         }
         serve::vote(&self.raft, vote, last, transfer, pre).await
@@ -41,6 +39,5 @@ impl Replica {
 
     fn is_long_enough(&self, last: Option<LogPosition>) -> bool {
         last >= self.log.vote_floor()
-            && last.map_or(0, |last| last.index) >= self.surviving_index.load(Ordering::Relaxed)
     }
 }

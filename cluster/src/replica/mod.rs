@@ -10,7 +10,7 @@ mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -36,7 +36,7 @@ use crate::consensus::changed::ChangedConversations;
 use crate::consensus::copies::ShardCopies;
 use crate::consensus::log_store::{RaftLogStore, blocking};
 use crate::consensus::network::ShardNetwork;
-use crate::consensus::serve::{Raft, SnapshotReceiver};
+use crate::consensus::serve::{self, Raft, SnapshotReceiver};
 use crate::consensus::state_machine::{MachineShared, MaintenanceHints, ShardStateMachine, meets_damage};
 use crate::consensus::timing::Timing;
 use crate::consensus::types::{EncodedProposal, Types};
@@ -44,7 +44,6 @@ use crate::consensus::vote_store::VoteStore;
 use crate::disk_pace::DiskPace;
 use crate::gathering::SharedDelay;
 use crate::identity::Identity;
-use crate::integrity::history::exclude_each_other;
 use crate::integrity::{Digests, Health, LogRepair, ShardView, StateSource};
 use crate::level::FeatureLevels;
 use crate::peer::message::VoteRecord;
@@ -54,6 +53,7 @@ use crate::proposal::ProposeError;
 use crate::proposer::{AppliedEntry, EntryLog, Proposer, WriteRefused};
 use crate::start_error::StartError;
 use crate::stream::EventStreams;
+use crate::survey::exclude_each_other;
 
 /// Deadline of a log purge, once the state is durable.
 const PURGE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -89,8 +89,8 @@ pub(crate) struct Replica {
     pub(crate) commit_progress: CommitProgress,
     /// The term in which this node transferred its leadership.
     handed_over_term: AtomicU64,
-    /// After an accepted loss: the last entry that a running node had applied. No shorter log gets this replica's vote.
-    pub(crate) surviving_index: AtomicU64,
+    /// Set if this node founds the shard alone, and has not begun to: that would elect it at once.
+    founds_alone: AtomicBool,
     votes: Arc<VoteStore>,
     identity: Arc<Identity>,
 }
@@ -231,10 +231,19 @@ impl Replica {
             0 => consensus(error),
             _ => StartError::Damaged { what: format!("shard {shard}: {error}") },
         })?;
-        initialize(&raft, options.founders).await.map_err(consensus)?;
+        let is_alone = options.founders.is_some_and(|founders| founders.len() == 1);
+        let founds_alone = is_alone && !raft.is_initialized().await.map_err(consensus)?;
+        initialize(&raft, options.founders.filter(|_| !is_alone)).await.map_err(consensus)?;
         health.mark_running();
         let stamps = EntryTimestamps::new(options.clock.clone(), log.clone());
-        let writer = RaftWriter { raft: raft.clone(), state: state.clone(), health: health.clone() };
+        let identity = options.peers.identity.clone();
+        let writer = RaftWriter {
+            shard,
+            raft: raft.clone(),
+            state: state.clone(),
+            health: health.clone(),
+            identity: identity.clone(),
+        };
         let proposer = Proposer::start(shard, writer, options.feature_levels, stamps, options.shared_delay);
         Ok(Self {
             shard,
@@ -259,9 +268,9 @@ impl Replica {
             traffic,
             commit_progress: CommitProgress::default(),
             handed_over_term: AtomicU64::new(0),
-            surviving_index: AtomicU64::new(0),
+            founds_alone: AtomicBool::new(founds_alone),
             votes,
-            identity: options.peers.identity.clone(),
+            identity,
         })
     }
 
@@ -285,7 +294,7 @@ impl Replica {
         metrics.replication.iter().flatten().map(|(node, matched)| lag(*node, matched.map(|id| id.index))).collect()
     }
 
-    /// Returns whether this replica may vote and lead.
+    /// Returns whether this replica may stand for election and lead.
     pub(crate) fn counts(&self) -> bool {
         self.identity.counts_in(self.shard)
     }
@@ -301,7 +310,12 @@ impl Replica {
         {
             self.identity.keep_apart(self.shard, vote.node, applied.index);
         }
-        self.identity.follows(self.shard, vote.node)
+        self.identity.standing(self.shard).supports(vote.node)
+    }
+
+    /// The voters. During a change there are two sets.
+    pub(crate) fn voter_sets(&self) -> Vec<BTreeSet<NodeId>> {
+        self.metrics.borrow_watched().membership_config.membership().get_joint_config().clone()
     }
 
     pub(crate) fn members(&self) -> ShardMembers {
@@ -338,6 +352,13 @@ impl Replica {
     /// heartbeats, so that the others elect a leader even if the successor did not take over.
     pub(crate) fn has_handed_over(&self) -> bool {
         self.handed_over_term.load(Ordering::Relaxed) == self.term()
+    }
+
+    /// Ends a leadership that no successor has taken, so that this node can stand again. openraft steps down only for a
+    /// higher vote, so the replica gives one to a node that does not exist.
+    pub(crate) async fn step_down(&self) {
+        let vote = VoteRecord { term: self.term() + 1, node: 0, committed: false };
+        serve::vote(&self.raft, vote, self.log.bounds().last, true, false).await;
     }
 
     pub(crate) fn view(&self) -> ShardView {
@@ -386,6 +407,11 @@ impl Replica {
         voters.next() == Some(node) && voters.next().is_none()
     }
 
+    /// Returns whether this node can elect itself without asking a peer.
+    pub(crate) fn needs_no_votes(&self, node: NodeId) -> bool {
+        self.is_only_voter(node) || self.founds_alone.load(Ordering::Relaxed)
+    }
+
     /// After a restart: the end of the lease that this node may have granted before. Until then it does not stand for
     /// election. The only voter of a shard has granted none.
     pub(crate) fn lease_granted_until(&self, node: NodeId) -> Option<Instant> {
@@ -425,6 +451,9 @@ impl Replica {
             || self.snapshot_receiver.is_installing()
         {
             return true;
+        }
+        if self.founds_alone.swap(false, Ordering::Relaxed) && self.log.bounds().last.is_none() {
+            return initialize(&self.raft, Some(&BTreeSet::from([node]))).await.is_ok();
         }
         // openraft does nothing if this node is no voter.
         self.raft.trigger().elect(!self.is_only_voter(node)).await.is_ok()
@@ -481,6 +510,8 @@ async fn renew_lease(raft: &Raft) {
 
 /// The log that the proposer writes to.
 struct RaftWriter {
+    shard: ShardId,
+    identity: Arc<Identity>,
     raft: Raft,
     state: StateStore,
     health: Arc<Health>,
@@ -502,6 +533,10 @@ impl RaftWriter {
 
 impl EntryLog for RaftWriter {
     async fn replicate(&self, entry: Bytes) -> Result<AppliedEntry, WriteRefused> {
+        // The only voter needs no peer to commit, and may have been elected before it learned of its loss.
+        if !self.identity.may_write(self.shard) {
+            return Err(WriteRefused::NotLeader { leader: None });
+        }
         if self.would_stall(&entry).await {
             return Err(WriteRefused::Damaged);
         }

@@ -14,11 +14,11 @@ use crate::context::ClusterInner;
 use crate::context::history::applied_times;
 use crate::integrity::{StatePart, record_at};
 use crate::membership::placement::settle::{self, ShardTarget};
-use crate::membership::regaining;
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::message::{Append, AppendOutcome, PeerFailure, PeerRequest, Response, StreamMessage};
 use crate::peer::server::PeerHandler;
 use crate::proposal::ProposeError;
+use crate::recovery;
 use crate::remote::{ahead, serve as remote};
 use crate::replica::Replica;
 use crate::replica::ballot::VoteRequest;
@@ -42,6 +42,11 @@ impl ClusterInner {
                 return Response::Clock { unix_ms, sure };
             }
             PeerRequest::Loads => return Response::Loads(self.local_loads()),
+            PeerRequest::Survey => return Response::Survey(Box::new(recovery::collect::own_survey(self))),
+            PeerRequest::AcceptLoss(plan) => {
+                recovery::loss::carry_out(self, &plan);
+                return Response::Done;
+            }
             PeerRequest::Pause { paused } => {
                 self.shared_delay.pause.set(paused).await;
                 return Response::Done;
@@ -69,6 +74,8 @@ impl ClusterInner {
             | PeerRequest::Report(_)
             | PeerRequest::Clock
             | PeerRequest::Loads
+            | PeerRequest::Survey
+            | PeerRequest::AcceptLoss(_)
             | PeerRequest::Pause { .. } => Response::Done,
             PeerRequest::Settle { voters, members, .. } => {
                 settle::serve(self, replica, ShardTarget { voters, members }).await
@@ -119,7 +126,7 @@ impl ClusterInner {
                 .await
                 .map_or(Response::Failed(PeerFailure::Unavailable), Response::EntryTimes),
             PeerRequest::ConfirmLeader => {
-                regaining::confirm_leader(self, replica).await.unwrap_or(Response::Failed(PeerFailure::Unavailable))
+                recovery::confirm_leader(self, replica).await.unwrap_or(Response::Failed(PeerFailure::Unavailable))
             }
             // The caller knows no other leader, and its clock has not stopped.
             PeerRequest::ReadIndex { .. } => match replica.read_index(false).await {
@@ -199,7 +206,7 @@ impl ClusterInner {
     /// Returns the records that the leader's copy may leave out.
     async fn begin_copy(&self, replica: &Replica, leader: NodeId) -> Response {
         let shard = replica.shard;
-        if !self.peers.identity.follows(shard, leader) {
+        if !self.peers.identity.standing(shard).supports(leader) {
             return Response::Failed(PeerFailure::Unavailable);
         }
         if !self.shard_copies.admit_incoming(shard) {
@@ -276,6 +283,7 @@ impl PeerHandler for ClusterInner {
         let leader = self.replica(ShardId::META).and_then(|meta| meta.leader());
         // A replica that was down still names the leader of that time.
         !leader.is_some_and(|leader| self.connected(leader) && self.member_table().member(leader).is_some())
+            || !self.peers.identity.counts_in(ShardId::META)
     }
 
     fn on_message(&self, from: NodeId, message: Bytes) {

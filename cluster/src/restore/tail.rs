@@ -5,6 +5,8 @@ use chat::ids::ShardId;
 use storage::{AppliedPosition, LogPosition, StorageError};
 
 use super::salvage::{StoppedShard, batch_of};
+use crate::integrity::history::{COMPARED_AT_ONCE, entry_times, first_difference};
+use crate::survey::exclude_each_other;
 
 /// Elections and changes of members add entries without a time. This many of them are passed over.
 const UNTIMED_ENTRIES: usize = 1_000;
@@ -25,6 +27,30 @@ impl StoppedShard {
             self.state.apply(delta.writes, AppliedPosition { position: Some(position), ..applied.clone() })?;
         }
         self.state.checkpoint()
+    }
+
+    /// Returns whether the two replicas have different histories, by the checks that running nodes apply.
+    pub fn contradicts(&self, other: &Self) -> Result<bool, StorageError> {
+        let (Some(own_end), Some(other_end)) = (self.end(), other.end()) else { return Ok(false) };
+        let (shorter, longer) = if own_end < other_end { (self, other) } else { (other, self) };
+        // Entries that are not committed may differ in one history, too.
+        let Some(committed) = shorter.committed()? else { return Ok(false) };
+        let in_longer = longer.log.get(committed.index)?.map(|record| record.position);
+        let from = committed.index.saturating_sub(COMPARED_AT_ONCE - 1);
+        let [one, other] = [shorter, longer].map(|replica| entry_times(&replica.log, from, committed.index));
+        Ok(exclude_each_other(committed, own_end.max(other_end))
+            || committed.index > 0 && in_longer.is_some_and(|position| position != committed)
+            || first_difference(&one, &other).is_some())
+    }
+
+    /// The last entry that the replica has or had.
+    pub fn end(&self) -> Option<LogPosition> {
+        let bounds = self.log.bounds();
+        bounds.last.max(bounds.purged)
+    }
+
+    fn committed(&self) -> Result<Option<LogPosition>, StorageError> {
+        Ok(self.log.committed()?.max(self.state.applied().position))
     }
 
     /// The time of the last entry with commands, in Unix milliseconds, if the log still has it.

@@ -87,6 +87,14 @@ impl EventStreams {
         self.needed.load(Ordering::Acquire)
     }
 
+    /// The shard has lost entries of which the listener may have been notified.
+    pub(crate) fn forget_position(&self, shard: ShardId) {
+        if let Some(streamed) = self.shard(shard) {
+            streamed.stream.lock().notified_index = 0;
+            self.listener.jumped(shard, 0);
+        }
+    }
+
     /// The last entry that the listener was notified of.
     pub(crate) fn notified_index(&self, shard: ShardId) -> u64 {
         self.shard(shard).map_or(0, |streamed| streamed.stream.lock().notified_index)

@@ -118,6 +118,7 @@ fn dispatch(command: CliCommand, server: Server) -> Result<(), CommandFailure> {
             block_on(node::renew::run(&config, insist, json))
         }
         CliCommand::Node(NodeCommand::Repair(args)) => node::repair::run(&args),
+        CliCommand::Node(NodeCommand::Reset(args)) => node::reset::run(&args),
         CliCommand::Node(NodeCommand::Trust(args)) => block_on(node::trust::trust(args)),
         CliCommand::Cluster(ClusterSubcommand::Authority(args)) => cluster::authority::authority(&args),
         CliCommand::Node(NodeCommand::ConfirmTime { at, yes }) => block_on(node::clock::confirm_time(&at, yes)),

@@ -1,4 +1,4 @@
-//! Notes of lost data that a node and `campanile node repair` leave for each other in the data directory. They name no
+//! Notes of lost data that a node and the commands `node repair` and `node reset` leave for each other in the data directory. They name no
 //! user and no conversation, so erasures, holds and copies do not concern them. No backup has them.
 
 use std::collections::BTreeSet;
@@ -6,6 +6,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
+use cluster::Cluster;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -58,5 +59,37 @@ impl AcceptedLosses {
 
     pub fn remove(self) -> io::Result<()> {
         fs::remove_file(self.0)
+    }
+}
+
+/// An empty file that exists from an accepted loss until the cluster has begun a new epoch.
+#[derive(Debug, Clone)]
+pub struct DueEpoch(PathBuf);
+
+impl DueEpoch {
+    pub fn of(data_dir: &Path) -> Self {
+        Self(data_dir.join("epoch-due"))
+    }
+
+    pub fn is_set(&self) -> bool {
+        self.0.exists()
+    }
+
+    /// Durable on return.
+    pub fn set(&self) -> io::Result<()> {
+        storage::place::replace(&self.0, &[])
+    }
+
+    /// A file that stays causes one more epoch, which does no harm.
+    pub fn clear(&self) {
+        let _ = fs::remove_file(&self.0);
+    }
+
+    /// Begins the epoch if it is due. That may wait for a majority, or for a feature level.
+    pub async fn begin(self, cluster: Cluster) {
+        if self.is_set() {
+            cluster.begin_epoch().await;
+            self.clear();
+        }
     }
 }

@@ -340,6 +340,7 @@ mod tests {
 
     fn cluster(shards: Vec<ShardStatus>) -> ClusterStatus {
         ClusterStatus {
+            recovery: None,
             cluster: "c".into(),
             node: 1,
             level: 1,

@@ -69,6 +69,7 @@ mod cluster {
     mod power;
     mod restarts;
     mod returns;
+    mod rollbacks;
     mod stolen_machine;
 }
 

@@ -24,6 +24,8 @@ pub enum Fault {
     IncomingRefused,
     OutgoingRefused,
     CutOff,
+    /// A firewall resets all connections with the peers.
+    Rejected,
     OneLinkCut,
     SlowLinks,
     ThinLink,
@@ -36,7 +38,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::IncomingRefused,
         Self::OutgoingRefused,
         Self::CutOff,
@@ -49,6 +51,7 @@ impl Fault {
         Self::Reinstalled,
         Self::RolledBack,
         Self::Cloned,
+        Self::Rejected,
     ];
 
     /// Returns whether the status of a healthy node shows this fault of the node at `place`.
@@ -58,7 +61,7 @@ impl Fault {
             |is_slow| status.link_faults().iter().any(|link| link.to == NODES[place] && link.is_slow == is_slow);
         match self {
             Self::IncomingRefused | Self::OutgoingRefused => scene.cause(asked, place) == Some(UnfitCause::CutOff),
-            Self::CutOff | Self::Frozen => !status.peers[place].connected,
+            Self::CutOff | Self::Rejected | Self::Frozen => !status.peers[place].connected,
             Self::OneLinkCut => has_fault(false),
             Self::SlowLinks => has_fault(true),
             Self::HangingDisk => scene.cause(asked, place) == Some(UnfitCause::Disk),
@@ -140,6 +143,13 @@ fn begin(scene: &mut Scene, fault: Fault, place: usize) -> Option<SimulatedNode<
         Fault::IncomingRefused => others.into_iter().for_each(|other| net::refuse(other, own)),
         Fault::OutgoingRefused => others.into_iter().for_each(|other| net::refuse(own, other)),
         Fault::CutOff => others.into_iter().for_each(cut),
+        Fault::Rejected => {
+            for other in others {
+                net::refuse(own, other);
+                net::refuse(other, own);
+                net::reset_between(own, other);
+            }
+        }
         Fault::OneLinkCut => cut(others[0]),
         Fault::SlowLinks => move_away(place, Duration::from_millis(400)),
         Fault::ThinLink => {

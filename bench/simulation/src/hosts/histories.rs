@@ -60,7 +60,7 @@ pub fn deploy_twice(seed: u64) -> Vec<String> {
     })
 }
 
-/// Two nodes come back empty, and meet the third. They wait until the operator accepts the loss, on one of them or on both.
+/// Two nodes come back empty, and meet the third. They wait until the operator accepts the loss, on any node.
 pub fn lose_two_disks(seed: u64) -> Vec<String> {
     tell(seed, async |scene| {
         let survivor = scene.leader(SHARD)?;
@@ -75,9 +75,8 @@ pub fn lose_two_disks(seed: u64) -> Vec<String> {
         if scene.all_are_served(seconds(15)).await.is_ok() {
             return Err("nodes that have lost their data made a majority".to_owned());
         }
-        for place in [first, second].into_iter().take(1 + seed as usize % 2) {
-            scene.nodes.spawn(place, |cluster| async move { assert!(cluster.accept_loss()) });
-        }
+        let place = [first, survivor][seed as usize % 2];
+        scene.nodes.spawn(place, |cluster| async move { assert_eq!(cluster.accept_loss().await.err(), None) });
         scene.all_are_served(seconds(30)).await?;
         scene.judge().await
     })

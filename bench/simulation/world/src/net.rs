@@ -274,13 +274,10 @@ impl AsyncRead for TcpStream {
         loop {
             let mut state = this.reading.state.lock();
             state.reader = Some(context.waker().clone());
-            if is_refused(this.reading.dialled) {
-                return Poll::Pending;
-            }
             if state.end == Some(End::Reset) {
                 return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
             }
-            if is_cut(this.reading.link) {
+            if is_cut(this.reading.link) || is_refused(this.reading.dialled) {
                 return Poll::Pending;
             }
             let Some((due, chunk)) = state.chunks.front() else {

@@ -48,6 +48,11 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterComm
         | ClusterCommand::SetLevel { .. }
         | ClusterCommand::WithdrawJoinTokens => nodes::apply(overlay, command),
         ClusterCommand::Restored { cluster, stream_epoch, nodes } => restore(overlay, cluster, *stream_epoch, nodes),
+        #[cfg(feature = "latest")]
+        ClusterCommand::BeginEpoch { epoch } => {
+            overlay.store(key::loss_epoch(), &crate::state::record::LossEpoch { epoch: *epoch });
+            Ok(done(false))
+        }
     }
 }
 
@@ -67,6 +72,9 @@ fn restore<V: View>(
     let settings = ClusterSettings { cluster, stream_epoch, nodes, ..before.clone() };
     if settings != before {
         overlay.store(key::cluster_settings(), &settings);
+        if overlay.level >= crate::level::LOSS_EPOCHS {
+            overlay.remove(key::loss_epoch());
+        }
         nodes::reset(overlay, &settings)?;
         webhook::switch_off_all(overlay)?;
         super::deferred::on_restore(overlay);

@@ -45,6 +45,8 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterComm
         | ClusterCommand::Notice { .. }
         | ClusterCommand::Disclosure { .. }
         | ClusterCommand::Restored { .. } => Err(ApplyError::Rejected(ErrorCode::Internal)),
+        #[cfg(feature = "latest")]
+        ClusterCommand::BeginEpoch { .. } => Err(ApplyError::Rejected(ErrorCode::Internal)),
     }
 }
 

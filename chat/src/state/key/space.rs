@@ -213,6 +213,7 @@ pub(crate) enum Space {
     AppPeople = 86,
     ClaimedAccount = 87,
     AddressSince = 89,
+    LossEpoch = 94,
 }
 
 /// Passes the bytes of a key to `write`, in pieces. The pieces of `last` form one part.

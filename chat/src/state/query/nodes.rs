@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::load::load;
 use crate::ids::{NodeId, ShardId};
 use crate::state::record::{
-    Build, ClusterLevel, ClusterSettings, Node, NodeCertificate, Placement, Record, Roster, Turn,
+    Build, ClusterLevel, ClusterSettings, LossEpoch, Node, NodeCertificate, Placement, Record, Roster, Turn,
 };
 use crate::state::view::View;
 use crate::state::{key, roster};
@@ -13,6 +13,14 @@ use crate::state::{key, roster};
 /// The cluster's settings (metadata shard). None before the cluster is created.
 pub fn cluster_settings<V: View>(view: &V) -> Result<Option<ClusterSettings>, V::Error> {
     load(view, &key::cluster_settings())
+}
+
+/// The epoch of the positions that clients store (metadata shard). 0 before the cluster is created.
+pub fn epoch<V: View>(view: &V) -> Result<u32, V::Error> {
+    match load::<_, LossEpoch>(view, &key::loss_epoch())? {
+        Some(loss) => Ok(loss.epoch),
+        None => Ok(cluster_settings(view)?.map_or(0, |settings| settings.stream_epoch)),
+    }
 }
 
 /// Returns true if a join token with this secret was created, even if it is used up (metadata shard).

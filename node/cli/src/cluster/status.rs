@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use chat::ids::{NodeId, ShardId};
 use chat::limits::CLOCK_APART_MS;
-use cluster::{ClusterStatus, DiskSpace, Integrity, OtherClock, ShardDigest, ShardStatus};
+use cluster::{ClusterStatus, DiskSpace, Integrity, OtherClock, Recovery, ShardDigest, ShardStatus};
 use futures_util::future::join_all;
 use node_control::client::{AdminClient, AdminError};
 use node_control::deferred::DeferredWait;
@@ -25,6 +25,7 @@ use crate::shared::cluster_nodes::{ClusterNodes, node_options};
 use crate::shared::copies::{self, files_missing};
 use crate::shared::node_settings::{self, SAME_SETTINGS, SettingDifferences};
 use crate::shared::output::{bytes, pluralize, print_result, table};
+use crate::shared::recovery;
 use crate::shared::when::span;
 
 /// Time that the other nodes have once one has answered. That one knows what is wrong with them.
@@ -93,6 +94,12 @@ fn best_informed(answers: &[NodeAnswer]) -> Option<usize> {
     fit.or_else(|| answers.iter().position(|answer| answer.status.is_some()))
 }
 
+/// A node that has another history may be the only one that knows of it.
+fn recovery_of(answers: &[NodeAnswer]) -> Option<&Recovery> {
+    let (before, from_best) = answers.split_at(best_informed(answers)?);
+    from_best.iter().chain(before).find_map(|answer| answer.status.as_ref()?.cluster.recovery.as_ref())
+}
+
 async fn ask(
     admin: String,
     client: &AdminClient,
@@ -146,7 +153,10 @@ fn report(answers: &[NodeAnswer]) -> String {
             upgrade(cluster)
         ));
         parts.extend(cluster.stopped_writes().map(|why| format!("NO WRITES: {why}")));
-        parts.extend(cluster.lacks_majority().then(|| format!("next: {WITHOUT_MAJORITY}")));
+        parts.extend(match recovery_of(answers) {
+            Some(found) => Some(format!("WAITING: {}", recovery::describe(found).join("\nWAITING: "))),
+            None => cluster.lacks_majority().then(|| format!("next: {WITHOUT_MAJORITY}")),
+        });
         let reminders = super::restored::reminders(first.restore, " --config FILE");
         parts.extend(reminders.into_iter().map(|(found, next)| format!("RESTORED: {found}\nnext: {next}")));
         parts.push(nodes(answers, first));
@@ -432,6 +442,11 @@ fn uptime(uptime_ms: u64) -> String {
 
 fn next(args: &StatusArgs, answers: &[NodeAnswer]) -> String {
     let nodes = node_options(&args.node);
+    match recovery_of(answers).map(recovery::next_step) {
+        Some((Some(node), step)) => return format!("\nnext, for node {node}: {step}"),
+        Some((None, step)) => return format!("\nnext: {step}"),
+        None => {}
+    }
     let damage = |status: &NodeStatus| {
         Some((status.cluster.node, status.damage().into_iter().max_by_key(|damage| damage.needs_operator)?))
     };
@@ -449,6 +464,14 @@ fn next(args: &StatusArgs, answers: &[NodeAnswer]) -> String {
     };
     if !faults.is_empty() || !answers.iter().all(is_settled) {
         return format!("\nnext: campanile cluster status{nodes} --wait returns once all copies are complete");
+    }
+    let seen = best_informed(answers).and_then(|index| answers[index].status.as_ref()).map(|status| &status.cluster);
+    let with_majority = seen.filter(|cluster| !cluster.lacks_majority());
+    if let Some(away) = with_majority.and_then(|cluster| cluster.peers.iter().find(|peer| !peer.connected)) {
+        return format!(
+            "\nnext: start node {0}. If its machine is lost, run campanile node remove {0}{nodes}, and add a new node",
+            away.node
+        );
     }
     match &args.node.dir {
         Some(_) if !args.digests => format!("\nnext: campanile cluster status{nodes} --digests compares the replicas"),

@@ -62,6 +62,7 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
         jobs: Vec::new(),
         settings: None,
         cluster: ClusterStatus {
+            recovery: None,
             cluster: "c".into(),
             node: id,
             level: 1,

@@ -112,7 +112,18 @@ mod tests {
 
     fn status(level: u16, supported: u16, peers: Vec<PeerStatus>) -> ClusterStatus {
         let (shards, scrub, clock) = Default::default();
-        ClusterStatus { cluster: "c".into(), node: 1, level, supported, copies: 3, peers, shards, scrub, clock }
+        ClusterStatus {
+            cluster: "c".into(),
+            node: 1,
+            level,
+            supported,
+            copies: 3,
+            peers,
+            shards,
+            scrub,
+            clock,
+            recovery: None,
+        }
     }
 
     #[test]

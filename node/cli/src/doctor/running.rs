@@ -8,6 +8,7 @@ use node_control::status::{NodeStatus, Readiness};
 use super::backups;
 use super::finding::Finding;
 use crate::cluster::restored::reminders;
+use crate::shared::recovery;
 use crate::shared::when::span;
 use crate::top::answers::NodeAnswers;
 
@@ -24,6 +25,7 @@ pub(crate) fn judge(answers: &NodeAnswers, config: &str, now_ms: u64) -> Vec<Fin
     let status = &answers.status;
     let mut findings = readiness(&answers.readiness, status, config);
     findings.extend(fitness(status, config));
+    findings.extend(waiting_shards(status, config));
     findings.push(writes(status, config));
     findings.extend(peers(status, config));
     findings.extend(damage(status, config));
@@ -65,6 +67,18 @@ fn fitness(status: &NodeStatus, config: &str) -> Vec<Finding> {
         }
     };
     NodeFault::all(&status.cluster).into_iter().map(finding).collect()
+}
+
+fn waiting_shards(status: &NodeStatus, config: &str) -> Option<Finding> {
+    let found = status.cluster.recovery.as_ref()?;
+    let next = match recovery::next_step(found) {
+        (Some(node), step) if node == status.cluster.node => {
+            step.replace("--config FILE", &format!("--config {config}"))
+        }
+        (Some(node), step) => format!("on node {node}: {step}"),
+        (None, step) => step,
+    };
+    Some(Finding::problem(DATA, recovery::describe(found).join(". "), next))
 }
 
 fn writes(status: &NodeStatus, config: &str) -> Finding {

@@ -66,13 +66,15 @@ Example:
     },
     /// Repair the damaged data of a stopped node from a backup, or accept its loss
     Repair(RepairArgs),
-    /// Let a running node vote again without the data that it has lost, if too few other nodes have kept theirs
+    /// Let the shards that have lost their majority continue with what the running nodes have
     #[command(after_help = "\
 A node whose data directory is new or went back in time does not vote until it has caught up from a majority of the others. That
-needs no command. If no such majority is left, the node waits until you restore a backup or accept the loss. What no running node
-has is then lost for good, so first start every node that still has its data.
+needs no command. If a shard has no such majority, it waits, and campanile cluster status names the node on which to run this.
+The shards then continue with that node's history. What it lacks is permanently lost, so first start every node that still has
+its data.
 
-Accept the loss on one node at a time, and only until a majority votes. It needs the root account, and is recorded in the audit log.
+The command lists the losses before it asks. It refuses while a majority works without the node. It needs the root account, and is
+recorded in the audit log.
 
 Example:
   campanile node accept-loss --config chat/node-2/campanile.toml")]
@@ -83,6 +85,8 @@ Example:
         #[arg(long)]
         yes: bool,
     },
+    /// Empty a stopped node that has another history, so that it fetches the cluster's
+    Reset(ResetArgs),
     /// Issue a new certificate and key for a node, signed by the cluster's authority
     #[command(after_help = "\
 A running node uses them for new connections within seconds. To use a certificate of another authority, write it into the files
@@ -286,6 +290,25 @@ pub(crate) struct RepairArgs {
     /// Give up what cannot be repaired. This cannot be undone
     #[arg(long)]
     pub(crate) accept_loss: bool,
+    /// Print JSON
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Run it when campanile cluster status recommends it. The node keeps its id, keys and configuration. Its old data, with its files and
+audit logs, moves into a directory before-reset-* within the data directory. Nothing is deleted.
+
+Example:
+  campanile node reset --config chat/node-1/campanile.toml")]
+pub(crate) struct ResetArgs {
+    /// The node's configuration
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
+    /// Do not ask for confirmation
+    #[arg(long)]
+    pub(crate) yes: bool,
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,

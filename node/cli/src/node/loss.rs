@@ -1,35 +1,45 @@
-//! `campanile node accept-loss`.
+//! `campanile node accept-loss`. The node decides whether that is allowed.
 
-use cluster::UnfitCause;
+use cluster::ContinuedShard;
+use node_control::client::AdminError;
 use serde_json::json;
 
 use crate::shared::at::AdminTarget;
-use crate::shared::output::confirm;
+use crate::shared::output::{confirm, eprint};
+use crate::shared::recovery::losses;
 use crate::{Code, CommandFailure, Exit};
+
+const BEFORE_EPOCHS: &str = "warning: clients may go on showing the lost messages until campanile cluster upgrade";
 
 pub(crate) async fn accept(at: &AdminTarget, yes: bool) -> Result<(), CommandFailure> {
     let admin = at.client()?;
     let status = admin.status().await?.cluster;
     let node = status.node;
     let status_command = format!("campanile cluster status{}", at.options());
-    if status.own().and_then(|own| own.unfit.as_ref()).is_none_or(|unfit| unfit.cause != UnfitCause::LostData) {
-        let why = format!("node {node} does not wait for lost data: nothing was changed");
-        return Err(CommandFailure::new(Code::Node, Exit::Refused, why).next(status_command));
-    }
-    let question = format!(
-        "node {node} has lost data that it had acknowledged, and is to vote again without it.\n\
-         Messages and changes that no running node has are then lost for good. First start every node that still has its data.\n\
-         Type yes to accept the loss: "
-    );
-    if !yes && !confirm(&question, "yes") {
+    let refused = |error| match error {
+        AdminError::Refused { problem } if problem.code != chat::errors::ErrorCode::Forbidden.number() => {
+            let why = format!("node {node} refuses, and nothing was changed: {}", problem.message);
+            CommandFailure::new(Code::Node, Exit::Refused, why).next(status_command.clone())
+        }
+        error => error.into(),
+    };
+    let plan: Vec<ContinuedShard> = match admin.preview_loss().await {
+        // An earlier release has no preview.
+        Err(error) if error.is_unknown_request() => Vec::new(),
+        plan => plan.map_err(refused)?,
+    };
+    losses(&plan).into_iter().for_each(eprint);
+    let question = "These messages and changes are permanently lost. First start every node that still has its data.\n\
+                    Type yes to accept the loss: ";
+    if !yes && !confirm(question, "yes") {
         let failure = CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed");
         return Err(failure.next("--yes confirms without a question"));
     }
-    admin.accept_loss().await?;
-    at.print(&json!({ "node": node, "accepted": true }), || {
-        format!(
-            "node {node} votes again. Other nodes that have lost data catch up by themselves once a majority votes\n\
-             next: {status_command} --wait"
-        )
+    admin.accept_loss().await.map_err(refused)?;
+    if admin.status().await.is_ok_and(|status| (1..chat::level::LOSS_EPOCHS).contains(&status.cluster.level)) {
+        eprint(BEFORE_EPOCHS);
+    }
+    at.print(&json!({ "node": node, "accepted": true, "shards": plan }), || {
+        format!("the loss is accepted, and the nodes that have lost data catch up\nnext: {status_command} --wait")
     })
 }

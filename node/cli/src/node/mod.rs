@@ -14,5 +14,6 @@ mod panics;
 pub(crate) mod removal;
 pub(crate) mod renew;
 pub(crate) mod repair;
+pub(crate) mod reset;
 pub(crate) mod start;
 pub(crate) mod trust;

@@ -45,6 +45,7 @@ fn cluster(voters: &[&[NodeId]]) -> ClusterStatus {
         lag: Vec::new(),
     };
     ClusterStatus {
+        recovery: None,
         cluster: "c".into(),
         node: 1,
         level: 5,

@@ -129,6 +129,7 @@ mod tests {
     fn missing(peers: Vec<PeerStatus>, plan: &PlacementPlan, files: &ClusterFiles) -> Vec<String> {
         let (shards, scrub, clock) = Default::default();
         let cluster = ClusterStatus {
+            recovery: None,
             cluster: "c".into(),
             node: 1,
             level: 5,

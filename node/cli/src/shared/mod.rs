@@ -17,6 +17,7 @@ pub(crate) mod output;
 pub(crate) mod password;
 pub(crate) mod progress;
 pub(crate) mod read_progress;
+pub(crate) mod recovery;
 pub(crate) mod retryable;
 pub(crate) mod runtime;
 pub(crate) mod set_aside;

@@ -100,7 +100,9 @@ endpoints! {
     PUT "/v1/level" raise_level() body: RaiseLevel => IgnoredAny, [Operator], Change("level.raise", ".level");
     /// confirms the machine's clock. Command: `node confirm-time`
     POST "/v1/clock/confirm" confirm_time() => ConfirmedTime, [Operator], Change("node.confirm_time", "");
-    /// lets a node vote again without the data that it has lost. Command: `node accept-loss`
+    /// the shards that accepting a loss would continue, with the histories that are `kept` and `undone`. Command: `node accept-loss`
+    GET "/v1/loss" preview_loss() => Vec<cluster::ContinuedShard>, [Operator], None;
+    /// lets the shards that have lost their majority continue with this node's history. Command: `node accept-loss`
     POST "/v1/loss/accept" accept_loss() => IgnoredAny, [], Change("node.accept_loss", "votes");
     /// tries the services that the node calls. Command: `doctor --outbound`
     POST "/v1/outbound/test" try_outbound() => Vec<TriedService>, [Operator], Change("node.try_outbound", "");

@@ -42,6 +42,9 @@ pub use pauses::PollPauses;
 pub use process::{declare_own_binary, find_binary};
 pub use refusals::{LoggedRefusal, RefusalLog};
 
+/// Set for a node that is known never to have had peers. It does not wait for their calls after its start.
+pub const NO_PEERS_VARIABLE: &str = "CAMPANILE_LOCAL_NODE_IS_ALONE";
+
 #[derive(Debug, thiserror::Error)]
 pub enum LocalError {
     #[error(transparent)]
@@ -299,6 +302,9 @@ impl LocalCluster {
         settings.extend(self.settings.iter().cloned());
         if self.is_drill {
             settings.push((DRILL_VARIABLE, "1".to_owned()));
+        }
+        if self.configs.len() == 1 {
+            settings.push((NO_PEERS_VARIABLE, "1".to_owned()));
         }
         if self.logs_refusals {
             settings.push(("CAMPANILE_LOG__LEVEL", level));

@@ -101,7 +101,18 @@ mod tests {
         let peers = Vec::new();
         let scrub = Default::default();
         let clock = Default::default();
-        ClusterStatus { cluster, node: 1, level: 4, supported: 4, copies: 3, peers, shards: vec![shard], scrub, clock }
+        ClusterStatus {
+            cluster,
+            node: 1,
+            level: 4,
+            supported: 4,
+            copies: 3,
+            peers,
+            shards: vec![shard],
+            scrub,
+            clock,
+            recovery: None,
+        }
     }
 
     #[test]

@@ -75,8 +75,6 @@ pub(crate) struct Services {
     pub(crate) broadcasts: Broadcasts,
     /// Copies of users' data.
     pub archives: Arc<Archives>,
-    /// Changes when the service was restored from a backup.
-    pub epoch: u32,
     /// The devices with which users are connected, on all nodes.
     pub(crate) connected_devices: ConnectedDevices,
     /// Finds users by name.

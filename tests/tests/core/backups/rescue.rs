@@ -23,10 +23,15 @@ async fn site(nodes: u16, shards: u16, level: u16) -> Result<Site> {
 }
 
 async fn rescue(site: &Site, nodes: &[NodeId], to: &Path) -> Result<CommandEnd> {
+    rescue_with(site, nodes, to, &[]).await
+}
+
+async fn rescue_with(site: &Site, nodes: &[NodeId], to: &Path, more: &[&str]) -> Result<CommandEnd> {
     fs::create_dir_all(to)?;
     let configs: Vec<String> = nodes.iter().map(|node| site.stage.config_file(*node)).collect();
     let to = text(to);
     let mut arguments = vec!["backup", "rescue", "--key", &site.key, "--to", &to, "--json"];
+    arguments.extend(more);
     arguments.extend(configs.iter().flat_map(|config| ["--config", config]));
     campanile(&arguments).await
 }
@@ -146,6 +151,7 @@ async fn files_come_from_earlier_backups_or_are_named_and_the_audit_log_knows_th
 async fn a_shard_that_no_survivor_has_is_named_with_its_nodes() -> Result<()> {
     let mut site = site(5, 5, chat::level::NEWEST).await?;
     chat(&mut site, 3).await?;
+    site.back_up_on(1).await?;
     site.stage.equal_digests().await?;
     let shards = site.stage.cluster.admin(1)?.status().await?.cluster.shards;
     let survivor = *shards[0].voters.first().context("a voter of the metadata")?;
@@ -156,6 +162,12 @@ async fn a_shard_that_no_survivor_has_is_named_with_its_nodes() -> Result<()> {
     let refused = rescue(&site, &[survivor], &site.backups()).await?;
     let names_all = lacking.voters.iter().all(|node| refused.err.contains(&format!("node {node}")));
     ensure!(refused.err.contains(&format!("has shard {}", lacking.shard)) && names_all, "{refused:?}");
+
+    let filled = rescue_with(&site, &[survivor], &site.backups(), &["--fill-from-backup"]).await?;
+    for (shard, rescued) in shards.iter().zip(json_of(&filled)?["rescued"].as_array().context("the shards")?) {
+        ensure!(rescued["backup"].is_string() != shard.voters.contains(&survivor), "{filled:?}");
+    }
+    site.restores_whole(&site.backups()).await?;
 
     // Any three of five nodes have a replica of each shard.
     let ended = rescue(&site, &[3, 4, 5], &site.backups()).await?;

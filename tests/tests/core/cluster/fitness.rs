@@ -20,7 +20,7 @@ async fn readyz(stage: &TestStage, node: NodeId) -> Result<u16> {
     Ok(HttpBackend::new(&url, stage.cluster.ca_pem(), "")?.ask("GET", "/readyz", None).await?.status)
 }
 
-async fn until_unfit(stage: &TestStage, node: NodeId, cause: &str) -> Result<()> {
+pub(super) async fn until_unfit(stage: &TestStage, node: NodeId, cause: &str) -> Result<()> {
     until(&format!("node {node} is unfit: {cause}"), async || {
         let Ok(status) = stage.cluster.admin(node)?.status().await else { return Ok(false) };
         Ok(status.cluster.own().and_then(|own| own.unfit.as_ref()).is_some_and(|unfit| unfit.cause.name() == cause))
@@ -79,8 +79,11 @@ async fn two_reinstalled_nodes_wait_until_the_loss_is_accepted_on_one() -> Resul
         stage.cluster.start(*node)?;
         until_unfit(&stage, *node, "lost_data").await?;
     }
-    let doctor = campanile(&["doctor", "--config", &two]).await?;
-    ensure!(doctor.code == Some(1) && doctor.out.contains(&format!("node accept-loss --config {two}")), "{doctor:?}");
+    until("the doctor names the command", async || {
+        let doctor = campanile(&["doctor", "--config", &two]).await?;
+        Ok(doctor.code == Some(1) && doctor.out.contains(&format!("node accept-loss --config {two}")))
+    })
+    .await?;
     refused(&accept[..4], 2, "nothing was changed").await?;
 
     done(&accept).await?;

@@ -19,6 +19,7 @@ const OUT_OF_REACH: &[(&str, &str)] = &[
     ("Unlisted", "it takes a user with more than 2,000 conversations"),
     ("ItemsInUse", "it takes a user with 10,000 items, which the journey `full_limits` has"),
     ("Turn", "it lives while a node restarts by itself to compact a database that is mostly dead"),
+    ("LossEpoch", "it takes a cluster that has lost data, and names no user"),
     ("WaitingNewcomer", "it takes a first login while a welcome group is quarantined, and names no user"),
     ("ClaimedAccount", "it takes a sign-up with a mailed code, and the test of its command erases it"),
     ("FileFacts", "it lies beside each file of the fixture, and has no key in the state"),

@@ -36,6 +36,7 @@ POST   /v1/files/{file}/copy           operator
 POST   /v1/drain                       operator
 DELETE /v1/drain                       operator
 POST   /v1/clock/confirm               operator
+GET    /v1/loss                        operator
 POST   /v1/loss/accept                 -
 POST   /v1/outbound/test               operator
 POST   /v1/users                       operator app_admin

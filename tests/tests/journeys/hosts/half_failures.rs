@@ -46,6 +46,7 @@ enum Fault {
     PeerPortClosed,
     OutgoingDropped,
     CutOff,
+    Rejected,
     LinkCut,
     HangingDisk,
     Frozen,
@@ -109,6 +110,7 @@ rows! {
     peer_port_closed: PeerPortClosed, Sign::Status(StatusLine::Unfit("cut_off"));
     outgoing_dropped: OutgoingDropped, Sign::Status(StatusLine::Unfit("cut_off"));
     cut_off: CutOff, Sign::Status(StatusLine::Unreachable);
+    rejected: Rejected, Sign::Status(StatusLine::Unreachable);
     link_cut: LinkCut, Sign::Status(StatusLine::BrokenLink);
     hanging_disk: HangingDisk, Sign::Status(StatusLine::Unfit("disk"));
     frozen: Frozen, Sign::Status(StatusLine::Unreachable);
@@ -200,6 +202,7 @@ impl Scene {
                 others.try_for_each(|other| self.hosts.drop_packets(node, &format!("OUTPUT {}", to_peer_port(other)?)))
             }
             Fault::CutOff => others.try_for_each(|other| self.cut_link(other)),
+            Fault::Rejected => others.try_for_each(|other| self.hosts.reject(node, other)),
             Fault::LinkCut => self.cut_link(others.find(|other| *other != WITNESS).context("a third node")?),
             Fault::HangingDisk => self.disk.as_ref().context("a disk")?.fsfreeze("--freeze"),
             Fault::Frozen => Ok(self.hosts.stage.cluster.freeze(node)?),
@@ -262,9 +265,12 @@ impl Scene {
 
     fn mend(&mut self) -> Result<()> {
         match self.fault {
-            Fault::PeerPortClosed | Fault::OutgoingDropped | Fault::CutOff | Fault::LinkCut | Fault::SilentHost => {
-                self.hosts.open_firewall(self.node)
-            }
+            Fault::PeerPortClosed
+            | Fault::OutgoingDropped
+            | Fault::CutOff
+            | Fault::Rejected
+            | Fault::LinkCut
+            | Fault::SilentHost => self.hosts.open_firewall(self.node),
             Fault::HangingDisk => self.disk.as_ref().context("a disk")?.fsfreeze("--unfreeze"),
             Fault::Frozen => Ok(self.hosts.stage.cluster.resume(self.node)?),
             Fault::SlowDisksAndKill => {

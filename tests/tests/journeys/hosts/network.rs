@@ -132,6 +132,17 @@ impl Hosts {
         shell(&self.net.namespace(host), &format!("iptables -A {matching} -j DROP")).map(drop)
     }
 
+    /// Lets the host's firewall answer all TCP packets to and from the other host with resets.
+    pub(crate) fn reject(&self, host: NodeId, other: NodeId) -> Result<()> {
+        let address = self.address(other);
+        let rule = |chain| {
+            format!("iptables -A {chain} {address} -p tcp ! --tcp-flags RST RST -j REJECT --reject-with tcp-reset")
+        };
+        ["INPUT -s", "OUTPUT -d"]
+            .into_iter()
+            .try_for_each(|chain| shell(&self.net.namespace(host), &rule(chain)).map(drop))
+    }
+
     pub(crate) fn open_firewall(&self, host: NodeId) -> Result<()> {
         shell(&self.net.namespace(host), "iptables -F").map(drop)
     }

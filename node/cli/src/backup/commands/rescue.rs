@@ -14,6 +14,7 @@ use super::run::failure;
 use crate::backup::{self, NightlyBackup, NightlyOptions, NightlySource, RescueError, Survivors, back_up};
 use crate::shared::files::{load_config, load_keys};
 use crate::shared::output::{eprint, print_result, table};
+use crate::shared::recovery;
 use crate::shared::when::time;
 use crate::{Code, CommandFailure, Exit};
 
@@ -33,7 +34,8 @@ pub(super) async fn run(args: RescueArgs) -> Result<(), CommandFailure> {
     }
     let _lock = backup::lock(&args.to).map_err(|error| failure(&error, &args.to))?;
     let scratch = args.scratch.as_ref().unwrap_or(&args.to);
-    let survivors = Survivors::open(nodes, scratch, &args.to, &key).map_err(|error| rescue_failure(&error))?;
+    let survivors = Survivors::open(nodes, scratch, &args.to, &key, args.fill_from_backup)
+        .map_err(|error| rescue_failure(&error))?;
     let (config, keys) = survivors.first();
     let options = NightlyOptions {
         source: NightlySource::Stopped(&survivors),
@@ -66,7 +68,8 @@ pub(super) async fn run(args: RescueArgs) -> Result<(), CommandFailure> {
 fn describe(made: &NightlyBackup, survivors: &Survivors, key: &Path) -> String {
     let mut rows = vec![["shard", "from node", "last change"].map(str::to_owned).to_vec()];
     for shard in &survivors.shards {
-        rows.push(vec![shard.shard.to_string(), shard.node.to_string(), shard.last_ms.map_or("-".to_owned(), time)]);
+        let source = shard.backup.as_ref().map_or(shard.node.to_string(), |dir| format!("none: {}", dir.display()));
+        rows.push(vec![shard.shard.to_string(), source, shard.last_ms.map_or("-".to_owned(), time)]);
     }
     let dir = shell_quoted(made.dir.display());
     let in_bucket = match made.files.in_bucket {
@@ -93,20 +96,27 @@ pub(super) fn rescue_failure(error: &RescueError) -> CommandFailure {
         RescueError::TwoClusters(..) => {
             CommandFailure::new(Code::Argument, Exit::Usage, error.to_string()).next("name only nodes of one cluster")
         }
+        RescueError::Histories(histories) => {
+            let described = histories.iter().fold(failure, |failure, history| {
+                let last = history.last_ms.map_or("unknown".to_owned(), time);
+                failure.detail(format_args!("{}: last change {last}", recovery::nodes(&history.nodes)))
+            });
+            described.next("name only the nodes of the history that you want to keep")
+        }
+        RescueError::Fill { .. } => failure.next("check that backup with campanile backup check"),
         RescueError::Copy { .. } => {
             failure.next("check both disks. --scratch DIR names one with room for the nodes' data")
         }
         RescueError::Open { .. } | RescueError::Read(_) => {
             failure.next("leave out the damaged node, or restore the last backup")
         }
-        RescueError::NoReplica { holders, .. } if holders.is_empty() => {
-            failure.next("name more nodes with --config, or restore the last backup")
-        }
+        RescueError::NoReplica { holders, .. } if holders.is_empty() => failure
+            .next("name more nodes with --config, or take it from the last backup in --to with --fill-from-backup"),
         RescueError::NoReplica { holders, .. } => {
             let holders: Vec<String> = holders.iter().map(|node| format!("node {node}")).collect();
             failure
                 .detail(format_args!("it was on {}", holders.join(", ")))
-                .next("add one of them with --config, or restore the last backup")
+                .next("add one of them with --config, or take it from the last backup in --to with --fill-from-backup")
         }
         RescueError::Behind { .. } => failure
             .detail("they were cut off or stopped before that backup was made")

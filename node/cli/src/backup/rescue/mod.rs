@@ -1,8 +1,9 @@
 //! Stopped nodes as the source of a backup (ADR 181). Their own directories are only read: the databases are opened in
 //! copies, where each shard's log is applied to its end.
 //!
-//! - `survivor`: one node's copy. `logs`: the audit logs.
+//! - `survivor`: one node's copy. `histories`: the check that the nodes agree. `logs`: the audit logs.
 
+mod histories;
 mod logs;
 mod survivor;
 
@@ -11,16 +12,17 @@ use std::path::{Path, PathBuf};
 
 use chat::ids::{NodeId, ShardId};
 use chat::state::query;
-use cluster::StoppedShard;
+use cluster::{RestoredShard, ShardRestoreError, StoppedShard};
 use node_base::config::{NodeConfig, NodeKeys, SecretError};
 use serde::Serialize;
-use storage::backup::{BackupError, BackupKey, BackupReuse, BackupWriter, IncrementalWriter, LayerReceiver};
+use storage::backup::{Backup, BackupError, BackupKey, BackupReuse, BackupWriter, IncrementalWriter, LayerReceiver};
 use storage::files::FileStore;
 use storage::vault::VaultContents;
 use storage::{OpenError, StorageError};
 
+use self::histories::SurvivingHistory;
 use self::survivor::Survivor;
-use super::catalog::Catalog;
+use super::catalog::{Catalog, FoundBackup};
 use super::create::{CreatedBackup, about};
 use super::scratch::ScratchDirectory;
 use super::stored_files::FileDirectory;
@@ -31,6 +33,10 @@ pub(crate) enum RescueError {
     Running { node: NodeId },
     #[error("the configurations are of two clusters, {0} and {1}")]
     TwoClusters(String, String),
+    #[error("these nodes have {} histories, which cannot be merged", .0.len())]
+    Histories(Vec<SurvivingHistory>),
+    #[error("cannot take a shard from the backup {}", backup.display())]
+    Fill { backup: PathBuf, source: ShardRestoreError },
     #[error("cannot copy {}", path.display())]
     Copy { path: PathBuf, source: io::Error },
     #[error("cannot open a copy of the data of node {node}")]
@@ -54,6 +60,9 @@ pub(crate) struct RescuedShard {
     pub(crate) node: NodeId,
     /// The time of its last command. Later ones are lost.
     pub(crate) last_ms: Option<u64>,
+    /// No survivor has it, so it is as old as this backup.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) backup: Option<PathBuf>,
     /// The node's place among the survivors.
     #[serde(skip)]
     place: usize,
@@ -69,12 +78,13 @@ pub(crate) struct Survivors {
 
 impl Survivors {
     /// Copies the nodes' data into `scratch`, and brings the best replica of each shard to its end. Fails if the newest
-    /// backup in `backups` has more of a shard. Blocks.
+    /// backup in `backups` has more of a shard. With `fills`, that backup supplies the shards that no node has. Blocks.
     pub(crate) fn open(
         nodes: Vec<(NodeConfig, NodeKeys)>,
         scratch: &Path,
         backups: &Path,
         key: &BackupKey,
+        fills: bool,
     ) -> Result<Self, RescueError> {
         let cluster = nodes[0].0.cluster.clone();
         if let Some((other, _)) = nodes.iter().find(|(config, _)| config.cluster.id != cluster.id) {
@@ -90,8 +100,17 @@ impl Survivors {
         let open = |(place, (config, keys))| Survivor::open(config, keys, scratch.dir().join(format!("{place}")));
         let nodes = nodes.into_iter().enumerate().map(open).collect::<Result<_, _>>()?;
         let mut survivors = Self { nodes, shards: Vec::new(), _scratch: scratch };
+        let histories = histories::find(&survivors.nodes, cluster.shards)?;
+        if histories.len() > 1 {
+            return Err(RescueError::Histories(histories));
+        }
         for shard in (0..=cluster.shards).map(ShardId) {
-            let (place, replica) = survivors.best_replica(shard)?;
+            let (place, replica, backup) = match (survivors.best_replica(shard), newest.filter(|_| fills)) {
+                (Err(RescueError::NoReplica { .. }), Some(newest)) => {
+                    (0, survivors.fill(shard, newest, key)?, Some(newest.dir.clone()))
+                }
+                (best, _) => best.map(|(place, replica)| (place, replica, None))?,
+            };
             replica.apply_log(shard)?;
             let cut = newest.and_then(|newest| newest.manifest.cuts.get(usize::from(shard.0)));
             let reached = replica.state.applied().position.map(|position| (position.term, position.index));
@@ -99,7 +118,7 @@ impl Survivors {
                 return Err(RescueError::Behind { shard, backup: newest.dir.clone() });
             }
             let node = survivors.nodes[place].config.node.id;
-            survivors.shards.push(RescuedShard { shard, node, last_ms: replica.last_time_ms(shard), place });
+            survivors.shards.push(RescuedShard { shard, node, last_ms: replica.last_time_ms(shard), backup, place });
         }
         Ok(survivors)
     }
@@ -108,9 +127,22 @@ impl Survivors {
     fn best_replica(&self, shard: ShardId) -> Result<(usize, StoppedShard), RescueError> {
         let replicas = self.nodes.iter().map(|node| StoppedShard::open(&node.engine, shard));
         let replicas = replicas.collect::<Result<Vec<_>, _>>()?.into_iter().enumerate();
-        let end = |replica: &StoppedShard| replica.log.bounds().last.map(|last| (last.term, last.node, last.index));
-        let best = replicas.filter(|(_, replica)| end(replica).is_some()).max_by_key(|(_, replica)| end(replica));
+        // A founder that was deployed again has the first entry of each shard, and nothing else.
+        let has_entries = |replica: &StoppedShard| replica.end().is_some_and(|end| end.index > 0);
+        let best = replicas.filter(|(_, replica)| has_entries(replica)).max_by_key(|(_, replica)| replica.end());
         best.ok_or_else(|| RescueError::NoReplica { shard, holders: self.holders(shard).unwrap_or_default() })
+    }
+
+    /// Installs the backup's shard in the copy of the first node.
+    fn fill(&self, shard: ShardId, found: &FoundBackup, key: &BackupKey) -> Result<StoppedShard, RescueError> {
+        let Survivor { engine, config, .. } = &self.nodes[0];
+        let backup = Backup::open(&found.messages, key)?;
+        let mut reader = backup.shard(shard).ok_or(RescueError::NoReplica { shard, holders: Vec::new() })?;
+        let position = reader.position();
+        let next = || reader.next_chunk().map_err(|error| StorageError::Source { reason: error.to_string() });
+        RestoredShard::install(engine, shard, position, &[config.node.id].into(), next)
+            .map_err(|source| RescueError::Fill { backup: found.dir.clone(), source })?;
+        Ok(StoppedShard::open(engine, shard)?)
     }
 
     /// The nodes on which the shard was placed, if the metadata shard is there.

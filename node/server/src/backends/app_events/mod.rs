@@ -181,7 +181,7 @@ impl AppEvents {
     /// ids.
     pub(crate) fn epoch(&self) -> Result<u32, HistoryError> {
         let meta = self.cluster().view(ShardId::META).ok_or(HistoryError::NoShard)?;
-        Ok(query::cluster_settings(&meta)?.map_or(0, |settings| settings.stream_epoch))
+        Ok(query::epoch(&meta)?)
     }
 
     /// Returns up to `limit` events of the item in their current state, with message texts if `texts` is set. Blocks on

@@ -121,7 +121,7 @@ impl SessionContext {
         let service = NodeInfo {
             cluster: services.cluster.cluster().to_owned(),
             node: services.cluster.node(),
-            epoch: services.epoch,
+            epoch: services.cluster.epoch(),
             refuses_empty_only_to: services.refuses_empty_only_to,
         };
         let client = &connection.client;
@@ -275,8 +275,10 @@ impl SessionContext {
         }
         // The drain of an unfit node reaches only sessions that have logged in, and a login may wait for its disk.
         let is_stranded = self.user.borrow().is_none() && self.services.cluster.drains();
+        let epoch = self.services.cluster.epoch();
         self.step(|core, now| {
-            if is_stranded {
+            // Only `hello` tells a client to drop its stored events.
+            if is_stranded || core.epoch() != epoch {
                 core.close(now, CloseCode::GoingAway);
             }
             core.tick(now, queue.last_received_ms(), queue.stalled_ms(now));

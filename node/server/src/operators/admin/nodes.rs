@@ -6,6 +6,7 @@ use actix_web::middleware::Next;
 use actix_web::{Error, HttpResponse, web};
 use chat::errors::ErrorCode;
 use chat::ids::NodeId;
+use cluster::LossRefusal;
 use node_base::net::http::replayed;
 use node_base::operator_error::OperatorRefusal;
 use node_control::nodes::{LeavingNode, NewJoinToken, NodeJoin, NodeRemoval, RaiseLevel, Rebalance, ShardPlacement};
@@ -77,12 +78,37 @@ pub(super) async fn remove(
     respond(removed.await)
 }
 
+pub(super) async fn preview_loss(parts: web::Data<NodeParts>) -> HttpResponse {
+    respond(parts.cluster.preview_loss().await.map_err(loss_refusal))
+}
+
 /// Needs neither the metadata nor a majority: the node has lost the one, and waits for the other.
 pub(super) async fn accept_loss(parts: web::Data<NodeParts>) -> HttpResponse {
-    respond(match parts.cluster.accept_loss() {
-        true => Ok(json!({ "accepted": true })),
-        false => Err(OperatorRefusal::new(ErrorCode::NoSuchResource, "this node has lost no data")),
-    })
+    // It goes on if the operator hangs up, because the new epoch must follow.
+    let accepted = actix::spawn(async move {
+        parts.cluster.preview_loss().await.map_err(loss_refusal)?;
+        let noted = parts.due_epoch.set();
+        noted
+            .map_err(|error| OperatorRefusal::new(ErrorCode::Internal, format!("cannot write to the disk: {error}")))?;
+        let accepted = parts.cluster.accept_loss().await;
+        actix::spawn(parts.due_epoch.clone().begin(parts.cluster.clone()));
+        accepted.map(|shards| json!({ "accepted": true, "shards": shards })).map_err(loss_refusal)
+    });
+    respond(
+        accepted.await.unwrap_or_else(|_| Err(OperatorRefusal::new(ErrorCode::Unavailable, "the node is stopping"))),
+    )
+}
+
+fn loss_refusal(refusal: LossRefusal) -> OperatorRefusal {
+    let code = match refusal {
+        LossRefusal::NothingLost => ErrorCode::NoSuchResource,
+        LossRefusal::Unclear | LossRefusal::Unanswered(_) => ErrorCode::Unavailable,
+        LossRefusal::MajorityWorks
+        | LossRefusal::NoMajority(_)
+        | LossRefusal::Ambiguous(_)
+        | LossRefusal::OtherFounding => ErrorCode::OutOfOrder,
+    };
+    OperatorRefusal::new(code, refusal.to_string())
 }
 
 pub(super) async fn leaving(service: NodesData, parts: web::Data<NodeParts>, node: web::Path<NodeId>) -> HttpResponse {

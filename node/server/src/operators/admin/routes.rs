@@ -42,6 +42,7 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         Name::leaving_node => route.to(nodes::leaving),
         Name::raise_level => route.to(nodes::raise),
         Name::confirm_time => route.to(server::confirm_time),
+        Name::preview_loss => route.to(nodes::preview_loss),
         Name::accept_loss => route.to(nodes::accept_loss),
         Name::try_outbound => route.to(server::try_outbound),
         Name::verify_shard => route.to(server::verify),

@@ -20,9 +20,9 @@ const FIRST_EPOCH: u32 = 1;
 /// Limit for the repair of the metadata shard's records.
 const REPAIR_TIMEOUT: Duration = Duration::from_millis(REPAIR_PATIENCE_MS);
 
-/// Returns the cluster's stream epoch once the cluster and the configured apps are in the state. Damaged records are
+/// Returns once the cluster and the configured apps are in the state. Damaged records are
 /// being repaired from other nodes, so they are read again.
-pub(super) async fn found_cluster(cluster: &Cluster, config: &NodeConfig) -> anyhow::Result<u32> {
+pub(super) async fn found_cluster(cluster: &Cluster, config: &NodeConfig) -> anyhow::Result<()> {
     let started = Instant::now();
     loop {
         match try_found_cluster(cluster, config).await {
@@ -38,7 +38,7 @@ fn is_repairable(error: &anyhow::Error) -> bool {
     error.chain().any(|cause| cause.downcast_ref::<storage::StorageError>().is_some_and(|error| error.is_repairable()))
 }
 
-async fn try_found_cluster(cluster: &Cluster, config: &NodeConfig) -> anyhow::Result<u32> {
+async fn try_found_cluster(cluster: &Cluster, config: &NodeConfig) -> anyhow::Result<()> {
     let view = cluster.view(ShardId::META).context("every node has the metadata shard")?;
     if config.cluster.joined {
         wait_until_active(cluster).await;
@@ -66,7 +66,7 @@ async fn try_found_cluster(cluster: &Cluster, config: &NodeConfig) -> anyhow::Re
     if settings.shards != cluster.shards() {
         bail!("this cluster has {} shards, the configuration says {}", settings.shards, cluster.shards());
     }
-    Ok(settings.stream_epoch)
+    Ok(())
 }
 
 /// A new cluster has the usual number of copies. Each founder proposes the configured one, unless that has happened.

@@ -49,6 +49,7 @@ impl NodeListeners {
         let node = Arc::new(NodeParts {
             cluster: cluster.clone(),
             engine: stored.engine.clone(),
+            due_epoch: node_control::losses::DueEpoch::of(&config.node.data_dir),
             passwords: parts.logins.passwords.clone(),
             security: replicas.security.clone(),
             drain_control: parts.drain_control.clone(),
@@ -111,13 +112,12 @@ impl NodeListeners {
         Ok(Self { operators: spawn(server), clients: None, people, node, serving })
     }
 
-    /// Opens the listener for clients. `epoch` changes when the service was restored from a backup.
+    /// Opens the listener for clients.
     pub(super) fn serve_clients(
         &mut self,
         config: &NodeConfig,
         replicas: &Replicas,
         parts: &NodeServices,
-        epoch: u32,
     ) -> anyhow::Result<()> {
         let node = self.node.clone();
         let services = Arc::new(Services {
@@ -150,7 +150,6 @@ impl NodeListeners {
             polling_backends: PollingBackends::default(),
             later: parts.later.clone(),
             broadcasts: parts.backends.broadcasts.clone(),
-            epoch,
             connected_devices: replicas.connected_devices.clone(),
             user_search: replicas.user_search.clone(),
             message_search: replicas.message_search.clone(),

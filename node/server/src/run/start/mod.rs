@@ -100,20 +100,20 @@ async fn serve(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<N
     let mut node = RunningNode { stored, replicas, parts, listeners, supervisor };
     let mut signals = StopSignals::listen();
     let cluster = node.replicas.cluster.clone();
-    let epoch = tokio::select! {
+    tokio::select! {
         founded = wait_founded(&cluster, &config, &node.replicas.key_sync, &node.stored.clock) => founded?,
         () = cluster.expelled() => return removed(node, &config.node.data_dir).await,
         level = cluster.outgrown() => return outgrown(node, level).await,
         address = cluster.duplicated() => return duplicated(node, address).await,
         () = signals.await_stop() => return stop(node).await,
-    };
+    }
     let containments = &node.replicas.containments;
     containments.load(&cluster).context("cannot read the containment measures")?;
     node.replicas.filters.reload();
     node.parts.response.mutes.apply(&node.replicas.detector).context("cannot read the muted rules")?;
     tokio::spawn(containments.clone().run(cluster.clone()));
     actix::spawn(containments.clone().apply_to_node(node.parts.drain_control.clone()));
-    node.listeners.serve_clients(&config, &node.replicas, &node.parts, epoch)?;
+    node.listeners.serve_clients(&config, &node.replicas, &node.parts)?;
     print_ready(&config);
     node.supervisor.ready(&config.client.listen.to_string());
     if !is_drill_node() {
@@ -133,6 +133,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     if let Some(acme) = &replicas.acme {
         tokio::spawn(acme.clone().run());
     }
+    tokio::spawn(node_control::losses::DueEpoch::of(&config.node.data_dir).begin(cluster.clone()));
     tokio::spawn(nodes::publish_build(cluster.clone(), node));
     tokio::spawn(nodes::publish_facts(cluster.clone(), node, nodes::node_facts(config)));
     tokio::spawn(shard_level::propose_upgrades(cluster.clone()));
@@ -183,15 +184,17 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
 }
 
 /// Returns once the cluster is founded, and this node has applied the ledger of keys, knows the time and does not drain.
-async fn wait_founded(cluster: &Cluster, config: &NodeConfig, keeper: &KeySync, clock: &Clock) -> anyhow::Result<u32> {
-    let epoch = founding::found_cluster(cluster, config).await?;
+async fn wait_founded(cluster: &Cluster, config: &NodeConfig, keeper: &KeySync, clock: &Clock) -> anyhow::Result<()> {
+    founding::found_cluster(cluster, config).await?;
     keeper.catch_up(cluster).await;
     // By the time from before a long pause, it would refuse valid tokens and accept expired ones.
     while clock.waits_for_peers() {
         tokio::time::sleep(CLOCK_POLL_INTERVAL).await;
     }
     cluster.drain_changes().wait_for(|drains| !drains).await.context("the replicas have stopped")?;
-    Ok(epoch)
+    // Sessions take the epoch from the member table, which follows the state with a delay.
+    cluster.refresh();
+    Ok(())
 }
 
 /// Serves until there is a reason to stop, and stops.

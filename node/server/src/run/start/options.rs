@@ -26,6 +26,10 @@ pub(super) fn cluster_options(config: &NodeConfig, engine: &Engine, clock: Clock
             heartbeat: config.cluster.heartbeat,
             election_min: config.cluster.election_min,
             election_max: config.cluster.election_max,
+            peer_wait: match std::env::var_os(node_control::local::NO_PEERS_VARIABLE) {
+                Some(_) => std::time::Duration::ZERO,
+                None => Timing::default().peer_wait,
+            },
         },
         housekeeping: Housekeeping {
             sweep_every: config.retention.sweep_every,

@@ -305,6 +305,11 @@ pub(super) struct SessionCore {
 }
 
 impl SessionCore {
+    /// The epoch that `hello` has announced.
+    pub(super) fn epoch(&self) -> u32 {
+        self.node_info.epoch
+    }
+
     pub(super) fn with_login_due(self, login_due_ms: u64) -> Self {
         Self { login_due_ms, ..self }
     }

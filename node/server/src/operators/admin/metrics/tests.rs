@@ -58,6 +58,7 @@ fn readings() -> NodeReadings {
         bucket_error: None,
         settings: None,
         cluster: ClusterStatus {
+            recovery: None,
             cluster: "c".into(),
             node: 1,
             level: 5,

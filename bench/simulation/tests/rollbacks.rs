@@ -1,0 +1,61 @@
+//! Each loss of data, crossed with each change of members, on one to five nodes.
+
+use simulation::rollbacks::{Change, Loss, Scenario, roll_back};
+
+fn is_journey() -> bool {
+    std::env::var_os("JOURNEY_SCALE").is_some()
+}
+
+fn permutations(places: Vec<usize>) -> Vec<Vec<usize>> {
+    if places.len() < 2 {
+        return vec![places];
+    }
+    let beginning_with = |first: &usize| {
+        let rest = permutations(places.iter().copied().filter(|place| place != first).collect());
+        rest.into_iter().map(|rest| [vec![*first], rest].concat()).collect::<Vec<_>>()
+    };
+    places.iter().flat_map(beginning_with).collect()
+}
+
+/// The journeys try every order of starts. Otherwise each row has one, beside the restart of the affected nodes alone.
+fn cross(loss: Loss) {
+    let sizes = Change::ALL.into_iter().flat_map(|change| (1..=5).map(move |nodes| (change, nodes)));
+    // Only a backup helps if no node has any data left.
+    let sizes = sizes.filter(|(_, nodes)| loss != Loss::TwoWiped || *nodes > 2);
+    let mut failed = Vec::new();
+    let first_seed: usize = std::env::var("CAMPANILE_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(0);
+    let mut seed = first_seed as u64;
+    for (row, (change, nodes)) in sizes.filter(|(change, nodes)| change.founders(*nodes).is_some()).enumerate() {
+        let mut orders = permutations((0..nodes as usize).collect());
+        if !is_journey() {
+            orders = vec![orders.swap_remove((row * 7 + first_seed) % orders.len())];
+        }
+        for order in orders.into_iter().map(Some).chain([None]) {
+            seed += 1;
+            let scenario = Scenario { loss, change, nodes, order };
+            let wrong = roll_back(seed, &scenario);
+            failed.extend((!wrong.is_empty()).then(|| format!("{scenario:?}, seed {seed}:\n  {}", wrong.join("\n  "))));
+        }
+    }
+    assert!(failed.is_empty(), "{} scenarios failed\n{}", failed.len(), failed.join("\n"));
+}
+
+#[test]
+fn cluster_recovers_from_one_wiped_node() {
+    cross(Loss::Wiped);
+}
+
+#[test]
+fn cluster_recovers_from_two_wiped_nodes() {
+    cross(Loss::TwoWiped);
+}
+
+#[test]
+fn cluster_recovers_from_one_rollback() {
+    cross(Loss::RolledBack);
+}
+
+#[test]
+fn cluster_recovers_from_rollbacks_to_different_moments() {
+    cross(Loss::AllRolledBack);
+}

@@ -1,0 +1,88 @@
+//! `campanile node reset`: gives a stopped node an empty data directory, which its peers then fill.
+//!
+//! The old data moves into a directory within, because the data directory may be a mount point. The identity moves first,
+//! so that a node does not start on a part of its data. An interrupted reset can be repeated.
+
+use std::fs::{self, File, TryLockError};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use node_base::clock::unix_ms;
+use node_base::config::NodeConfig;
+use node_base::quoting::shell_quoted;
+use node_control::losses::{AcceptedLosses, DueEpoch};
+use serde_json::json;
+use storage::{DirectoryFormat, Engine};
+
+use super::args::ResetArgs;
+use crate::shared::files::{load_config, load_keys};
+use crate::shared::output::{confirm, print_result};
+use crate::{Code, CommandFailure, Exit};
+
+/// The beginning of the name of the directory with the old data.
+const OLD_DATA: &str = "before-reset-";
+/// These do not depend on the cluster's history.
+const STAYING: [&str; 3] = ["lock", "acme", "lost+found"];
+
+pub(crate) fn run(args: &ResetArgs) -> Result<(), CommandFailure> {
+    let config = load_config(&args.config)?;
+    let keys = load_keys(&config)?;
+    let node = config.node.id;
+    let data_dir = &config.node.data_dir;
+    let lock = File::open(data_dir.join("lock")).ok();
+    if lock.as_ref().is_some_and(|lock| matches!(lock.try_lock(), Err(TryLockError::WouldBlock))) {
+        let failure = CommandFailure::new(Code::Node, Exit::Failed, format!("node {node} is running"));
+        return Err(failure.next("stop the node first"));
+    }
+    let question = format!(
+        "node {node} will begin without data, and fetch that of the other nodes. Messages that only it has are undone.\n\
+         Type yes to reset it: "
+    );
+    if !args.yes && !confirm(&question, "yes") {
+        let failure = CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed");
+        return Err(failure.next("--yes confirms without a question"));
+    }
+    let failed = |error: &(dyn std::error::Error + 'static)| {
+        CommandFailure::new(Code::Node, Exit::Failed, format!("{} was not reset", data_dir.display()))
+            .because(error)
+            .next("check the disk and the directory's owner, and run this command again")
+    };
+    let old_data = move_aside(&config, &args.config).map_err(|error| failed(&error))?;
+    DueEpoch::of(data_dir).set().map_err(|error| failed(&error))?;
+    AcceptedLosses::of(data_dir).add("the node's history, by node reset").map_err(|error| failed(&error))?;
+    drop(lock);
+    let format = DirectoryFormat::of_level(config.cluster.level);
+    Engine::create_as(&config.storage_options(&keys), format).map_err(|error| failed(&error))?;
+    node_control::init::hand_over(data_dir).map_err(|error| CommandFailure::of_file(&error))?;
+    print_result(args.json, &json!({ "node": node, "old_data": old_data }), || {
+        format!(
+            "node {node} is empty. Its old data is in {}: delete that when you no longer need it\n\
+             next: campanile node start --config {}",
+            old_data.display(),
+            shell_quoted(args.config.display())
+        )
+    })
+}
+
+/// Returns the directory that has the data now.
+fn move_aside(config: &NodeConfig, config_file: &Path) -> io::Result<PathBuf> {
+    let data_dir = config.node.data_dir.canonicalize()?;
+    // An operator may have put these into the data directory.
+    let keys = &config.keys;
+    let needed = [config_file, &keys.vault, &keys.node_key, &keys.cluster_key, &keys.ca_key];
+    let needed: Vec<PathBuf> = needed.into_iter().filter_map(|path| path.canonicalize().ok()).collect();
+    let mut names = fs::read_dir(&data_dir)?.map(|entry| Ok(entry?.file_name())).collect::<io::Result<Vec<_>>>()?;
+    names.retain(|name| {
+        !STAYING.iter().any(|staying| name == staying)
+            && !name.to_string_lossy().starts_with(OLD_DATA)
+            && !needed.iter().any(|path| path.starts_with(data_dir.join(name)))
+    });
+    names.sort_by_key(|name| name != "identity.toml");
+    let old_data = data_dir.join(format!("{OLD_DATA}{}", unix_ms()));
+    fs::create_dir(&old_data)?;
+    for name in names {
+        fs::rename(data_dir.join(&name), old_data.join(&name))?;
+    }
+    File::open(&old_data)?.sync_all()?;
+    Ok(old_data)
+}

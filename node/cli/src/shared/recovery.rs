@@ -1,0 +1,125 @@
+//! Puts the cluster's advice for shards that wait into words, for `cluster status`, `doctor` and `node accept-loss`.
+
+use std::collections::BTreeSet;
+
+use chat::ids::{NodeId, ShardId};
+use cluster::{ContinuedShard, History, Recovery, Remedy, WaitingShard};
+
+use super::when::time;
+
+pub(crate) fn nodes<'a>(nodes: impl IntoIterator<Item = &'a NodeId>) -> String {
+    listed("node", nodes.into_iter().map(NodeId::to_string).collect())
+}
+
+fn listed(noun: &str, mut names: Vec<String>) -> String {
+    let last = names.pop().unwrap_or_default();
+    if names.is_empty() { format!("{noun} {last}") } else { format!("{noun}s {} and {last}", names.join(", ")) }
+}
+
+/// One line for all shards that have the same text.
+fn by_text(texts: impl Iterator<Item = (ShardId, String)>) -> Vec<String> {
+    let mut lines: Vec<(String, Vec<String>)> = Vec::new();
+    for (shard, text) in texts {
+        match lines.iter_mut().find(|(known, _)| *known == text) {
+            Some((_, shards)) => shards.push(shard.to_string()),
+            None => lines.push((text, vec![shard.to_string()])),
+        }
+    }
+    lines.into_iter().map(|(text, shards)| format!("{}: {text}", listed("shard", shards))).collect()
+}
+
+fn history(history: &History) -> String {
+    let end = history.last_change_ms.map(|ms| format!(" (last change {})", time(ms)));
+    nodes(&history.nodes) + &end.unwrap_or_default()
+}
+
+/// A line for each group of shards, with its voters and what they have.
+pub(crate) fn describe(recovery: &Recovery) -> Vec<String> {
+    let describe = |waiting: &WaitingShard| {
+        let mut facts = vec![format!("the voters are {}", nodes(&waiting.voters))];
+        for (fact, set) in
+            [("not reached", &waiting.down), ("lost data", &waiting.lost), ("kept apart", &waiting.apart)]
+        {
+            facts.extend((!set.is_empty()).then(|| format!("{fact}: {}", nodes(set))));
+        }
+        facts.push(match waiting.histories.as_slice() {
+            [] => "no running node has its data".to_owned(),
+            [only] => format!("one history, on {}", nodes(&only.nodes)),
+            all => {
+                let each: Vec<String> = all.iter().map(|it| format!("one on {}", history(it))).collect();
+                format!("{} histories: {}", all.len(), each.join(", "))
+            }
+        });
+        (waiting.shard, facts.join("; "))
+    };
+    by_text(recovery.shards.iter().map(describe))
+}
+
+/// The node that `--config FILE` in the text stands for, if it is a single one, and the operator's next step.
+pub(crate) fn next_step(recovery: &Recovery) -> (Option<NodeId>, String) {
+    const RESCUE: &str = "stop all nodes, and save their data: campanile backup rescue --fill-from-backup --help";
+    let is_disputed = recovery.shards.iter().any(|waiting| waiting.histories.len() > 1);
+    let choice = if is_disputed { ". To keep another history, see the manual's rollbacks.md" } else { "" };
+    match &recovery.remedy {
+        Remedy::AcceptLoss { node } => {
+            let down: BTreeSet<NodeId> = recovery.shards.iter().flat_map(|waiting| &waiting.down).copied().collect();
+            let first = (!down.is_empty()).then(|| format!("start {}, if possible. Otherwise ", nodes(&down)));
+            let step = "continue with what is left: campanile node accept-loss --config FILE";
+            (Some(*node), format!("{}{step}{choice}", first.unwrap_or_default()))
+        }
+        Remedy::Reset { nodes: reset } => {
+            let (node, each) = if reset.len() == 1 { (reset.first().copied(), "it") } else { (None, "each") };
+            let reset = nodes(reset);
+            (node, format!("stop {reset}, run campanile node reset --config FILE for {each}, and start again{choice}"))
+        }
+        Remedy::Start { nodes: down } => (None, format!("start {}. If that is impossible, {RESCUE}", nodes(down))),
+        Remedy::Rescue => (None, RESCUE.to_owned()),
+    }
+}
+
+/// A line for each shard, with the messages that an accepted loss gives up.
+pub(crate) fn losses(plan: &[ContinuedShard]) -> Vec<String> {
+    let describe = |ContinuedShard { shard, kept, undone, down }: &ContinuedShard| {
+        let mut facts = vec![match kept.last_change_ms {
+            Some(ms) => format!("continues from node {}, and loses all changes after {}", kept.head, time(ms)),
+            None => format!("continues from node {}, whose log shows no changes", kept.head),
+        }];
+        let only_there = |it: &History| History { nodes: &it.nodes - &kept.nodes, ..it.clone() };
+        facts.extend(undone.iter().map(|it| format!("gives up the history of {}", history(&only_there(it)))));
+        facts.extend((!down.is_empty()).then(|| format!("gives up what is only on {}", nodes(down))));
+        (*shard, facts.join("; "))
+    };
+    by_text(plan.iter().map(describe))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shards_in_the_same_state_share_a_line() {
+        let history = |head, nodes: &[NodeId]| History {
+            head,
+            nodes: nodes.iter().copied().collect(),
+            last_change_ms: None,
+            can_continue: false,
+        };
+        let waiting = |shard, histories| WaitingShard {
+            shard: ShardId(shard),
+            has_majority: false,
+            voters: [1, 2, 3].into(),
+            down: [].into(),
+            lost: [2].into(),
+            apart: [].into(),
+            histories,
+        };
+        let one = vec![history(1, &[1, 2, 3])];
+        let two = vec![history(1, &[1, 2]), history(3, &[3])];
+        let shards = vec![waiting(0, one.clone()), waiting(1, two), waiting(2, one)];
+        let expected = [
+            "shards 0 and 2: the voters are nodes 1, 2 and 3; lost data: node 2; one history, on nodes 1, 2 and 3",
+            "shard 1: the voters are nodes 1, 2 and 3; lost data: node 2; 2 histories: one on nodes 1 and 2, one on node 3",
+        ];
+        assert_eq!(describe(&Recovery { shards, remedy: Remedy::Rescue }), expected);
+    }
+}

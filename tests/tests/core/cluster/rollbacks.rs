@@ -1,0 +1,201 @@
+//! Nodes return from snapshots. The tests run the commands that `cluster status` recommends.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, Result, ensure};
+use chat::ids::NodeId;
+use serde_json::{Value, json};
+use tests::attachments::ask;
+use tests::cli::{campanile, done, refused};
+use tests::raw::Raw;
+use tests::{DEADLINE, TestStage, sized, until};
+
+use super::returns::copy_dir;
+
+/// A copy of a node's data directory, made while its process was paused.
+struct Snapshot {
+    node: NodeId,
+    dir: PathBuf,
+}
+
+impl Snapshot {
+    fn take(stage: &TestStage, node: NodeId) -> Result<Self> {
+        let dir = stage.cluster.dir().join(format!("snapshot-{node}"));
+        stage.cluster.freeze(node)?;
+        copy_dir(&stage.cluster.config(node)?.node.data_dir, &dir)?;
+        stage.cluster.resume(node)?;
+        Ok(Self { node, dir })
+    }
+
+    /// Leaves the node stopped.
+    fn put_back(&self, stage: &mut TestStage) -> Result<()> {
+        stage.cluster.kill(self.node)?;
+        let data_dir = &stage.cluster.config(self.node)?.node.data_dir;
+        std::fs::remove_dir_all(data_dir)?;
+        copy_dir(&self.dir, data_dir)
+    }
+}
+
+async fn say(stage: &TestStage, node: NodeId, text: &str) -> Result<()> {
+    let (alice, _events) = stage.connect("alice", &[node]).await?;
+    alice.send_text(chat::wire::Target::User(tests::user("alice")), text).await?;
+    Ok(())
+}
+
+/// The epoch that a new session gets, and the texts that it reads.
+async fn read(stage: &TestStage, node: NodeId) -> Result<(Value, Vec<String>)> {
+    let mut alice = Raw::connect(&stage.cluster.client_url(node)?, stage.cluster.ca_pem()).await?;
+    let hello = alice.login(&stage.token("alice")?, "reader").await?;
+    let page = ask(&mut alice, 2, json!({ "type": "history", "conversation": "p:alice:alice", "after": 0 })).await?;
+    let events = page["events"].as_array().with_context(|| page.to_string())?;
+    Ok((hello["epoch"].clone(), events.iter().filter_map(|it| Some(it["body"]["text"].as_str()?.to_owned())).collect()))
+}
+
+/// Waits for a new epoch, in which all nodes show these texts.
+async fn all_show(stage: &mut TestStage, old_epoch: &Value, texts: &[String]) -> Result<()> {
+    stage.cluster.wait_all_ready(DEADLINE).await?;
+    for node in stage.cluster.nodes() {
+        let is_new = async || Ok(read(stage, node).await.is_ok_and(|(epoch, _)| epoch != *old_epoch));
+        until("a new epoch begins", is_new).await?;
+        assert_eq!(read(stage, node).await?.1, texts, "node {node}");
+    }
+    Ok(())
+}
+
+/// Returns the status once its next step has these words.
+async fn until_advised(stage: &TestStage, words: &str) -> Result<String> {
+    let dir = stage.cluster.dir().to_string_lossy();
+    let mut status = String::new();
+    let advised = until(words, async || {
+        status = campanile(&["cluster", "status", "--dir", &dir]).await?.out;
+        Ok(status.lines().last().is_some_and(|next| next.contains(words)))
+    });
+    advised.await.with_context(|| status.clone())?;
+    Ok(status)
+}
+
+async fn reset(stage: &mut TestStage, node: NodeId) -> Result<()> {
+    let reset = ["node", "reset", "--config", &stage.config_file(node), "--yes"];
+    refused(&reset, 1, "is running").await?;
+    stage.cluster.kill(node)?;
+    refused(&reset[..4], 2, "nothing was changed").await?;
+    done(&reset).await?;
+    Ok(stage.cluster.start(node)?)
+}
+
+/// Returns a snapshot of node 1 from the time when it was alone.
+async fn grown_from_one() -> Result<(TestStage, Snapshot)> {
+    let mut stage = TestStage::start(1, 2).await?;
+    say(&stage, 1, "alone").await?;
+    let snapshot = Snapshot::take(&stage, 1)?;
+    for _ in 0..2 {
+        let node = stage.cluster.join("", None).await?;
+        stage.cluster.start(node)?;
+        stage.cluster.wait_ready(node, DEADLINE).await?;
+    }
+    done(&["cluster", "status", "--config", &stage.config_file(1), "--wait"]).await?;
+    Ok((stage, snapshot))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn first_node_catches_up_from_a_snapshot_without_its_peers() -> Result<()> {
+    let (mut stage, snapshot) = grown_from_one().await?;
+    let starts = sized(1, 30);
+    for _ in 0..starts {
+        snapshot.put_back(&mut stage)?;
+        stage.cluster.start(1)?;
+        // The client connects as soon as the node lets it.
+        say(&stage, 1, "again").await?;
+    }
+    stage.equal_digests().await?;
+    assert_eq!(read(&stage, 2).await?.1.len(), 1 + starts);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn first_node_that_ran_alone_is_reset_instead_of_splitting_the_cluster() -> Result<()> {
+    let (mut stage, snapshot) = grown_from_one().await?;
+    say(&stage, 2, "kept").await?;
+    let (epoch, texts) = read(&stage, 2).await?;
+    snapshot.put_back(&mut stage)?;
+    [2, 3].into_iter().try_for_each(|node| stage.cluster.kill(node))?;
+    stage.cluster.start(1)?;
+    say(&stage, 1, "undone").await?;
+    [2, 3].into_iter().try_for_each(|node| stage.cluster.start(node))?;
+
+    let status = until_advised(&stage, "next, for node 1: stop node 1, run campanile node reset").await?;
+    ensure!(status.contains("one on nodes 2 and 3") && status.contains("one on node 1"), "{status}");
+    refused(&["node", "accept-loss", "--config", &stage.config_file(1), "--yes"], 5, "would split").await?;
+    let mut connected = stage.logged_in("alice", "desk", 2).await?;
+    reset(&mut stage, 1).await?;
+    while connected.frame().await.is_ok() {}
+    all_show(&mut stage, &epoch, &texts).await
+}
+
+/// Nodes 1 and 2 return from earlier snapshots than node 3, and take a message before that one starts. Returns the epoch,
+/// and the texts of the majority and of node 3.
+async fn two_histories() -> Result<(TestStage, Value, [Vec<String>; 2])> {
+    let mut stage = TestStage::start(3, 2).await?;
+    say(&stage, 1, "shared").await?;
+    stage.equal_digests().await?;
+    let snapshots = [Snapshot::take(&stage, 1)?, Snapshot::take(&stage, 2)?];
+    // Each start counts, so node 3 certainly remembers later states of both.
+    for node in [1, 2] {
+        ensure!(stage.cluster.stop(node, DEADLINE).await?);
+        stage.cluster.start(node)?;
+        stage.cluster.wait_all_ready(DEADLINE).await?;
+    }
+    say(&stage, 3, "only on node 3").await?;
+    stage.equal_digests().await?;
+    let (epoch, of_third) = read(&stage, 3).await?;
+    ensure!(stage.cluster.stop(3, DEADLINE).await?);
+    snapshots.iter().try_for_each(|snapshot| snapshot.put_back(&mut stage))?;
+    [1, 2].into_iter().try_for_each(|node| stage.cluster.start(node))?;
+    say(&stage, 1, "of the majority").await?;
+    let (_, of_majority) = read(&stage, 2).await?;
+    stage.cluster.start(3)?;
+    let status = until_advised(&stage, "campanile node accept-loss").await?;
+    ensure!(status.contains("one on nodes 1 and 2") && status.contains("one on node 3"), "{status}");
+    Ok((stage, epoch, [of_majority, of_third]))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn accepted_loss_keeps_the_history_of_the_majority() -> Result<()> {
+    let (mut stage, epoch, [of_majority, _]) = two_histories().await?;
+    refused(&["node", "accept-loss", "--config", &stage.config_file(3), "--yes"], 5, "no majority").await?;
+    let accepted = campanile(&["node", "accept-loss", "--config", &stage.config_file(1), "--yes"]).await?;
+    ensure!(accepted.code == Some(0) && accepted.err.contains("gives up the history of node 3"), "{accepted:?}");
+    until_advised(&stage, "next, for node 3: stop node 3, run campanile node reset").await?;
+    reset(&mut stage, 3).await?;
+    all_show(&mut stage, &epoch, &of_majority).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reset_of_the_majority_keeps_the_other_history() -> Result<()> {
+    let (mut stage, epoch, [_, of_third]) = two_histories().await?;
+    for node in [1, 2] {
+        reset(&mut stage, node).await?;
+    }
+    for node in [1, 2] {
+        super::fitness::until_unfit(&stage, node, "lost_data").await?;
+    }
+    until_advised(&stage, "campanile node accept-loss").await?;
+    done(&["node", "accept-loss", "--config", &stage.config_file(3), "--yes"]).await?;
+    all_show(&mut stage, &epoch, &of_third).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rescue_refuses_two_histories() -> Result<()> {
+    let (mut stage, ..) = two_histories().await?;
+    ensure!(stage.cluster.stop_all(DEADLINE).await);
+    let to = tempfile::tempdir()?;
+    let key = stage.cluster.dir().join("backup.key").to_string_lossy().into_owned();
+    done(&["backup", "key", "new", &key]).await?;
+    let [one, two, three] = [1, 2, 3].map(|node| stage.config_file(node));
+    let rescue =
+        ["backup", "rescue", "--key", &key, "--to", &to.path().to_string_lossy(), "--config", &one, &two, &three];
+    let all = campanile(&rescue).await?;
+    let lists_both = all.err.contains("nodes 1 and 2: last change") && all.err.contains("node 3: last change");
+    ensure!(all.code == Some(1) && lists_both, "{all:?}");
+    done(&rescue[..rescue.len() - 1]).await.map(drop)
+}
