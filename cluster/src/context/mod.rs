@@ -20,7 +20,7 @@ use chat::command::Command;
 use chat::ids::{NodeId, ShardId};
 use chat::state::record::NodeState;
 use chat::{level, limits};
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use storage::Engine;
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
@@ -65,6 +65,8 @@ pub(crate) struct ClusterInner {
     pub(crate) founding_level: u16,
     /// The members according to the metadata shard.
     pub(crate) member_table: Arc<RwLock<Arc<MemberTable>>>,
+    /// Held from reading a member table until it is stored, so that no older one replaces it.
+    pub(crate) reloading: Mutex<()>,
     /// Signals that the peer connections follow a new member table.
     pub(crate) peers_changed: Notify,
     /// Changes with the member table, and when a peer connects or is lost.
@@ -192,6 +194,7 @@ impl ClusterInner {
     /// Reads the member table from the metadata shard again and connects to the members in it.
     pub(crate) fn reload_member_table(&self) {
         let Some(meta) = self.replica(ShardId::META) else { return };
+        let _reloading = self.reloading.lock();
         match MemberTable::read(&meta.view(), self.node, &self.configured_members) {
             Ok(mut table) => {
                 // A node that has lost data may know none of today's members.

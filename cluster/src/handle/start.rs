@@ -104,6 +104,7 @@ pub(super) async fn start(
         configured_members: options.members,
         founding_level: options.founding_level,
         member_table: table,
+        reloading: Default::default(),
         peers_changed: Notify::new(),
         member_changes: watch::Sender::default(),
         expelled: peers.expelled.clone(),

@@ -66,7 +66,8 @@ pub(crate) fn own_survey(inner: &ClusterInner) -> NodeSurvey {
         (None, standing) => Some((shard, ReplicaSurvey::empty(standing))),
     };
     NodeSurvey {
-        members: table.ids().chain(table.removed.iter().copied()).collect(),
+        members: table.ids().collect(),
+        removed: table.removed.clone(),
         placements: table.placements.clone(),
         heard_of: identity.known_nodes(),
         reaches: inner.reachable_members(),

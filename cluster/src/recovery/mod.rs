@@ -84,7 +84,16 @@ async fn step(inner: &ClusterInner, shard: ShardId, survey: Option<&Survey>) -> 
         return None;
     }
     // A peer or an operator may have changed the standing meanwhile.
-    (identity.standing(shard) == standing).then(|| identity.apply(shard, event))
+    (identity.standing(shard) == standing).then(|| apply(inner, shard, event))
+}
+
+fn apply(inner: &ClusterInner, shard: ShardId, event: StandingEvent) {
+    inner.peers.identity.apply(shard, event);
+    if let StandingEvent::HeadFound { head } | StandingEvent::LossAccepted { head } = event
+        && let Some(replica) = inner.replica(shard).filter(|_| head == inner.node)
+    {
+        replica.promises.release_missing();
+    }
 }
 
 async fn follow_leader(inner: &ClusterInner, shard: ShardId, standing: Standing) -> Option<StandingEvent> {

@@ -54,6 +54,11 @@ impl Promises {
         is_news
     }
 
+    /// A survey has shown that no other voter has the missing entries.
+    pub(crate) fn release_missing(&self) {
+        *self.missing_entry.lock() = None;
+    }
+
     /// Returns whether a log that ends with `last` still lacks an acknowledged entry.
     pub(crate) fn lacks_entries(&self, last: Option<LogPosition>) -> bool {
         let mut lacks = self.missing_entry.lock();

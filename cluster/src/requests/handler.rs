@@ -241,7 +241,8 @@ impl ClusterInner {
         // A leader that transfers its leadership has given up its lease.
         if !ballot.transfer {
             replica.promises.wait_lease_over().await;
-            if self.has_live_leader(replica, from) || !replica.has_acknowledged_entries() {
+            // A replica that has lost data votes only for the node from which it gets its entries.
+            if self.has_live_leader(replica, from) || !replica.has_acknowledged_entries() && replica.counts() {
                 return replica.refuse_vote();
             }
         }

@@ -56,7 +56,7 @@ pub enum LossRefusal {
     Ambiguous(ShardId),
     #[error("some nodes have founded the cluster a second time")]
     OtherFounding,
-    #[error("node {0} did not take the decision: stop it or upgrade it, and try again")]
+    #[error("node {0} did not take the decision, but other nodes may have: stop it or upgrade it")]
     Unanswered(NodeId),
 }
 
@@ -122,13 +122,44 @@ impl Survey {
         let remedy = match stopped.iter().find_map(|waiting| self.remedy(waiting)) {
             Some(remedy) => remedy,
             None if shards.is_empty() => return None,
-            None if stopped.is_empty() => {
-                Remedy::Reset { nodes: shards.iter().flat_map(|waiting| &waiting.apart).copied().collect() }
-            }
+            None if stopped.is_empty() => self.rejoin(&shards)?,
             None if down.is_empty() => Remedy::Rescue,
             None => Remedy::Start { nodes: down },
         };
         Some(Recovery { shards, remedy })
+    }
+
+    /// All shards work. The nodes that are apart are reset together, or one at a time if a shard needs the others. Returns
+    /// `None` while a node that is needed catches up.
+    fn rejoin(&self, shards: &[WaitingShard]) -> Option<Remedy> {
+        let apart: BTreeSet<NodeId> = shards.iter().flat_map(|waiting| &waiting.apart).copied().collect();
+        let mut choices = [apart.clone()].into_iter().chain(apart.iter().map(|node| [*node].into()));
+        if let Some(nodes) = choices.find(|nodes| self.survives_reset(nodes)) {
+            return Some(Remedy::Reset { nodes });
+        }
+        let replicas = || self.nodes.values().flat_map(|node| node.replicas.values());
+        let voters = replicas().flat_map(|replica| replica.voters.iter().flatten());
+        let down: BTreeSet<NodeId> = voters.copied().filter(|node| !self.nodes.contains_key(node)).collect();
+        let catches_up = replicas().any(|replica| matches!(replica.standing, Standing::Following { .. }));
+        match down.is_empty() {
+            true => (!catches_up).then_some(Remedy::Rescue),
+            false => Some(Remedy::Start { nodes: down }),
+        }
+    }
+
+    /// Returns whether the shards that work now go on without an operator once these nodes are empty.
+    fn survives_reset(&self, nodes: &BTreeSet<NodeId>) -> bool {
+        let mut after = self.clone();
+        let emptied = after.nodes.iter_mut().filter(|(id, _)| nodes.contains(id));
+        emptied
+            .flat_map(|(_, node)| node.replicas.values_mut())
+            .for_each(|it| *it = ReplicaSurvey::empty(Standing::Lost));
+        let goes_on = |verdict: ShardVerdict| match verdict {
+            ShardVerdict::Works | ShardVerdict::Resumes { .. } => true,
+            ShardVerdict::Waits(waiting) => waiting.has_majority,
+            ShardVerdict::Unclear => false,
+        };
+        self.verdicts().zip(after.verdicts()).all(|(before, after)| !goes_on(before) || goes_on(after))
     }
 
     /// Prefers a history in which all running nodes are members, then one with a majority, then the latest one.
@@ -149,8 +180,8 @@ impl Survey {
                 return Some(Remedy::AcceptLoss { node });
             }
             let nodes = &shard.nodes_that(ReplicaSurvey::has_entries) - &history.nodes;
-            (!nodes.is_empty() && shard.can_continue(history.head, &(&history.nodes | &nodes)))
-                .then_some(Remedy::Reset { nodes })
+            let helps = !nodes.is_empty() && shard.can_continue(history.head, &(&history.nodes | &nodes));
+            (helps && self.survives_reset(&nodes)).then_some(Remedy::Reset { nodes })
         })
     }
 

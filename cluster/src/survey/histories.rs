@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chat::ids::{NodeId, ShardId};
 use serde::{Deserialize, Serialize};
 
-use super::{ReplicaSurvey, Survey, exclude_each_other, have_majority, is_majority};
+use super::{NodeSurvey, ReplicaSurvey, Survey, exclude_each_other, have_majority, is_majority};
 use crate::identity::Standing;
 
 /// One course that a shard's log has taken.
@@ -29,7 +29,7 @@ pub struct WaitingShard {
     /// It works, but without the replicas in `apart`.
     pub has_majority: bool,
     pub voters: BTreeSet<NodeId>,
-    /// The voters that do not answer.
+    /// The voters that do not answer, and other silent nodes that may have become voters.
     pub down: BTreeSet<NodeId>,
     /// The voters that have lost data.
     pub lost: BTreeSet<NodeId>,
@@ -68,9 +68,16 @@ impl Survey {
         self.shard(shard).verdict()
     }
 
-    /// The nodes of which some node has heard, and that neither answer nor are in any metadata.
+    /// The nodes that do not answer, and may have become voters without any answering node's knowledge: those that are in no
+    /// metadata, or all of them if no metadata is intact.
     fn unknown_nodes(&self) -> BTreeSet<NodeId> {
-        let is_known = |id: &NodeId| self.nodes.iter().any(|(own, node)| own == id || node.members.contains(id));
+        let is_intact =
+            |node: &NodeSurvey| node.replicas.get(&ShardId::META).is_some_and(|it| it.standing == Standing::Intact);
+        let is_current = self.nodes.values().any(is_intact);
+        let is_known = |id: &NodeId| {
+            let knows = |node: &NodeSurvey| node.removed.contains(id) || is_current && node.members.contains(id);
+            self.nodes.contains_key(id) || self.nodes.values().any(knows)
+        };
         self.nodes.values().flat_map(|node| &node.heard_of).copied().filter(|id| !is_known(id)).collect()
     }
 }
@@ -84,11 +91,10 @@ impl ShardSurvey<'_> {
         }
         let histories = self.histories();
         let of_heads = histories.iter().flat_map(|history| self.replicas[&history.head].voters.iter().flatten());
-        let mut voters: BTreeSet<NodeId> = of_heads.copied().chain(self.placed_voters()).collect();
-        if !has_majority {
-            voters.extend(self.survey.unknown_nodes());
-        }
-        let down: BTreeSet<NodeId> = voters.iter().copied().filter(|node| !self.answers(*node)).collect();
+        let voters: BTreeSet<NodeId> = of_heads.copied().chain(self.placed_voters()).collect();
+        let unknown = if has_majority { BTreeSet::new() } else { self.survey.unknown_nodes() };
+        let down: BTreeSet<NodeId> =
+            voters.iter().copied().filter(|node| !self.answers(*node)).chain(unknown).collect();
         let runs_unheard = self.survey.nodes.values().any(|node| !node.reaches.is_disjoint(&down));
         // A node that is joining knows no voters yet.
         if voters.is_empty() || !self.is_compared() || runs_unheard && !has_majority {
@@ -187,9 +193,9 @@ impl ShardSurvey<'_> {
         let placed = self.placed_voters().into_iter().collect();
         let has_rivals = of_rivals.chain([&placed]).any(|voters| is_majority(voters, is_rival));
         // The voters are unknown then, and two nodes are a majority of three.
-        let unknown = self.survey.unknown_nodes().len();
-        let absent = replica.voters.iter().flatten().filter(|node| !self.answers(**node)).count();
-        let may_have_rivals = unknown > 0 && unknown + absent > 1;
+        let unknown = self.survey.unknown_nodes();
+        let absent = replica.voters.iter().flatten().filter(|node| !self.answers(**node));
+        let may_have_rivals = !unknown.is_empty() && absent.chain(&unknown).collect::<BTreeSet<_>>().len() > 1;
         is_voter(head, replica)
             && have_majority(&replica.voters, |node| nodes.contains(&node))
             && !has_rivals

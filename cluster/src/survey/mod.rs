@@ -31,8 +31,9 @@ pub(crate) struct Survey {
 /// The order of the fields is the format.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct NodeSurvey {
-    /// The members in its metadata, removed ones included.
+    /// The present and the former members in its metadata.
     pub(crate) members: BTreeSet<NodeId>,
+    pub(crate) removed: BTreeSet<NodeId>,
     /// The voters that its metadata assigns to shards.
     pub(crate) placements: BTreeMap<ShardId, Vec<NodeId>>,
     /// The nodes of which peers have told it. After a rollback, its metadata may lack some.

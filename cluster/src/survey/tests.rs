@@ -77,3 +77,28 @@ fn a_voter_that_only_a_peer_reaches_is_not_taken_for_down() {
     partial.nodes.get_mut(&2).unwrap().reaches = [1, 2, 3].into();
     assert_eq!((partial.plan_loss(1), remedy(&partial)), (Err(LossRefusal::Unclear), None));
 }
+
+#[test]
+fn rolled_back_voters_cannot_continue_while_other_members_are_silent() {
+    let rolled_back = |id| (id, Standing::Lost, at(1, 1, 9), &[1, 2, 3][..]);
+    let mut cut_off = survey(&[rolled_back(1), rolled_back(2)]);
+    cut_off.nodes.get_mut(&1).unwrap().heard_of = [2, 3].into();
+    assert!(cut_off.plan_loss(1).is_ok());
+    let node = cut_off.nodes.get_mut(&1).unwrap();
+    node.members = (1..=5).collect();
+    node.heard_of = (2..=5).collect();
+    assert_eq!(cut_off.plan_loss(1), Err(LossRefusal::NoMajority(SHARD)));
+    assert_eq!(remedy(&cut_off), Some(Remedy::Start { nodes: [3, 4, 5].into() }));
+}
+
+#[test]
+fn no_reset_is_advised_while_another_shard_needs_the_node() {
+    let intact = |id, voters| (id, Standing::Intact, at(1, 1, 30), voters);
+    let voters = &[1, 2, 3][..];
+    let mut both = survey(&[(1, Standing::Apart, at(2, 1, 20), voters), intact(2, voters), intact(3, voters)]);
+    for (id, mut node) in survey(&[intact(1, &[1, 2, 4]), intact(2, &[1, 2, 4])]).nodes {
+        both.nodes.get_mut(&id).unwrap().replicas.insert(ShardId(1), node.replicas.remove(&SHARD).unwrap());
+    }
+    both.shards = 1;
+    assert_eq!(remedy(&both), Some(Remedy::Start { nodes: [4].into() }));
+}

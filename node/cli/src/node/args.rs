@@ -298,7 +298,7 @@ pub(crate) struct RepairArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Run it when campanile cluster status recommends it. The node keeps its id, keys and configuration. Its old data, with its files and
-audit logs, moves into a directory before-reset-* within the data directory. Nothing is deleted.
+audit logs, moves into the directory before-reset within the data directory. Nothing is deleted.
 
 Example:
   campanile node reset --config chat/node-1/campanile.toml")]

@@ -1,6 +1,7 @@
 //! `campanile node accept-loss`. The node decides whether that is allowed.
 
-use cluster::ContinuedShard;
+use chat::errors::ErrorCode;
+use cluster::{ContinuedShard, UnfitCause};
 use node_control::client::AdminError;
 use serde_json::json;
 
@@ -16,17 +17,20 @@ pub(crate) async fn accept(at: &AdminTarget, yes: bool) -> Result<(), CommandFai
     let status = admin.status().await?.cluster;
     let node = status.node;
     let status_command = format!("campanile cluster status{}", at.options());
-    let refused = |error| match error {
-        AdminError::Refused { problem } if problem.code != chat::errors::ErrorCode::Forbidden.number() => {
-            let why = format!("node {node} refuses, and nothing was changed: {}", problem.message);
-            CommandFailure::new(Code::Node, Exit::Refused, why).next(status_command.clone())
+    let refusal = |why| CommandFailure::new(Code::Node, Exit::Refused, why).next(status_command.clone());
+    let refused = |error, result| match error {
+        AdminError::Refused { problem } if problem.code != ErrorCode::Forbidden.number() => {
+            refusal(format!("{result}: {}", problem.message))
         }
         error => error.into(),
     };
     let plan: Vec<ContinuedShard> = match admin.preview_loss().await {
-        // An earlier release has no preview.
-        Err(error) if error.is_unknown_request() => Vec::new(),
-        plan => plan.map_err(refused)?,
+        // An earlier release has neither a preview nor checks.
+        Err(error) if error.is_unknown_request() => match status.own().and_then(|own| own.unfit.as_ref()) {
+            Some(unfit) if unfit.cause == UnfitCause::LostData => Vec::new(),
+            _ => return Err(refusal(format!("node {node} does not wait for lost data: nothing was changed"))),
+        },
+        plan => plan.map_err(|error| refused(error, "nothing was changed"))?,
     };
     losses(&plan).into_iter().for_each(eprint);
     let question = "These messages and changes are permanently lost. First start every node that still has its data.\n\
@@ -35,7 +39,7 @@ pub(crate) async fn accept(at: &AdminTarget, yes: bool) -> Result<(), CommandFai
         let failure = CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed");
         return Err(failure.next("--yes confirms without a question"));
     }
-    admin.accept_loss().await.map_err(refused)?;
+    admin.accept_loss().await.map_err(|error| refused(error, "the command was not completed"))?;
     if admin.status().await.is_ok_and(|status| (1..chat::level::LOSS_EPOCHS).contains(&status.cluster.level)) {
         eprint(BEFORE_EPOCHS);
     }

@@ -19,10 +19,10 @@ use crate::shared::files::{load_config, load_keys};
 use crate::shared::output::{confirm, print_result};
 use crate::{Code, CommandFailure, Exit};
 
-/// The beginning of the name of the directory with the old data.
-const OLD_DATA: &str = "before-reset-";
+/// Has a directory with the old data of each reset.
+const OLD_DATA: &str = "before-reset";
 /// These do not depend on the cluster's history.
-const STAYING: [&str; 3] = ["lock", "acme", "lost+found"];
+const STAYING: [&str; 4] = [OLD_DATA, "lock", "acme", "lost+found"];
 
 pub(crate) fn run(args: &ResetArgs) -> Result<(), CommandFailure> {
     let config = load_config(&args.config)?;
@@ -36,6 +36,7 @@ pub(crate) fn run(args: &ResetArgs) -> Result<(), CommandFailure> {
     }
     let question = format!(
         "node {node} will begin without data, and fetch that of the other nodes. Messages that only it has are undone.\n\
+         It keeps its user keys. If it has erased users or rotated keys without the others, replace the node instead.\n\
          Type yes to reset it: "
     );
     if !args.yes && !confirm(&question, "yes") {
@@ -74,12 +75,11 @@ fn move_aside(config: &NodeConfig, config_file: &Path) -> io::Result<PathBuf> {
     let mut names = fs::read_dir(&data_dir)?.map(|entry| Ok(entry?.file_name())).collect::<io::Result<Vec<_>>>()?;
     names.retain(|name| {
         !STAYING.iter().any(|staying| name == staying)
-            && !name.to_string_lossy().starts_with(OLD_DATA)
             && !needed.iter().any(|path| path.starts_with(data_dir.join(name)))
     });
     names.sort_by_key(|name| name != "identity.toml");
-    let old_data = data_dir.join(format!("{OLD_DATA}{}", unix_ms()));
-    fs::create_dir(&old_data)?;
+    let old_data = data_dir.join(OLD_DATA).join(unix_ms().to_string());
+    fs::create_dir_all(&old_data)?;
     for name in names {
         fs::rename(data_dir.join(&name), old_data.join(&name))?;
     }

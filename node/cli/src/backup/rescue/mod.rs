@@ -60,7 +60,7 @@ pub(crate) struct RescuedShard {
     pub(crate) node: NodeId,
     /// The time of its last command. Later ones are lost.
     pub(crate) last_ms: Option<u64>,
-    /// No survivor has it, so it is as old as this backup.
+    /// No survivor has a later state than this backup, which has supplied the shard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) backup: Option<PathBuf>,
     /// The node's place among the survivors.
@@ -78,7 +78,7 @@ pub(crate) struct Survivors {
 
 impl Survivors {
     /// Copies the nodes' data into `scratch`, and brings the best replica of each shard to its end. Fails if the newest
-    /// backup in `backups` has more of a shard. With `fills`, that backup supplies the shards that no node has. Blocks.
+    /// backup in `backups` has more of a shard. With `fills`, that backup supplies such shards, and those that no node has. Blocks.
     pub(crate) fn open(
         nodes: Vec<(NodeConfig, NodeKeys)>,
         scratch: &Path,
@@ -105,22 +105,32 @@ impl Survivors {
             return Err(RescueError::Histories(histories));
         }
         for shard in (0..=cluster.shards).map(ShardId) {
-            let (place, replica, backup) = match (survivors.best_replica(shard), newest.filter(|_| fills)) {
-                (Err(RescueError::NoReplica { .. }), Some(newest)) => {
+            let (place, replica, backup) = match (survivors.complete_replica(shard, newest), newest.filter(|_| fills)) {
+                (Err(RescueError::NoReplica { .. } | RescueError::Behind { .. }), Some(newest)) => {
                     (0, survivors.fill(shard, newest, key)?, Some(newest.dir.clone()))
                 }
                 (best, _) => best.map(|(place, replica)| (place, replica, None))?,
             };
-            replica.apply_log(shard)?;
-            let cut = newest.and_then(|newest| newest.manifest.cuts.get(usize::from(shard.0)));
-            let reached = replica.state.applied().position.map(|position| (position.term, position.index));
-            if let Some(newest) = newest.filter(|_| cut.map(|cut| (cut.term, cut.index)) > reached) {
-                return Err(RescueError::Behind { shard, backup: newest.dir.clone() });
-            }
             let node = survivors.nodes[place].config.node.id;
             survivors.shards.push(RescuedShard { shard, node, last_ms: replica.last_time_ms(shard), backup, place });
         }
         Ok(survivors)
+    }
+
+    /// Brings the best replica to its end. Fails if the `newest` backup has more.
+    fn complete_replica(
+        &self,
+        shard: ShardId,
+        newest: Option<&FoundBackup>,
+    ) -> Result<(usize, StoppedShard), RescueError> {
+        let (place, replica) = self.best_replica(shard)?;
+        replica.apply_log(shard)?;
+        let cut = newest.and_then(|newest| newest.manifest.cuts.get(usize::from(shard.0)));
+        let reached = replica.state.applied().position.map(|position| (position.term, position.index));
+        match newest.filter(|_| cut.map(|cut| (cut.term, cut.index)) > reached) {
+            Some(newest) => Err(RescueError::Behind { shard, backup: newest.dir.clone() }),
+            None => Ok((place, replica)),
+        }
     }
 
     /// The one that Raft would elect: it has all committed entries that any of the others has.

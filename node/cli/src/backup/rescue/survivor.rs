@@ -10,7 +10,7 @@ use storage::{Engine, EngineOptions};
 use super::RescueError;
 
 /// Parts of a data directory that are read in place, or that no backup has.
-const NOT_COPIED: [&str; 6] = ["files", "audit-copies", "search", "spool", "usage", "lost+found"];
+const NOT_COPIED: [&str; 7] = ["before-reset", "files", "audit-copies", "search", "spool", "usage", "lost+found"];
 
 pub(super) struct Survivor {
     pub(super) config: NodeConfig,

@@ -86,12 +86,16 @@ pub(super) async fn preview_loss(parts: web::Data<NodeParts>) -> HttpResponse {
 pub(super) async fn accept_loss(parts: web::Data<NodeParts>) -> HttpResponse {
     // It goes on if the operator hangs up, because the new epoch must follow.
     let accepted = actix::spawn(async move {
-        parts.cluster.preview_loss().await.map_err(loss_refusal)?;
+        let was_due = parts.due_epoch.is_set();
         let noted = parts.due_epoch.set();
         noted
             .map_err(|error| OperatorRefusal::new(ErrorCode::Internal, format!("cannot write to the disk: {error}")))?;
         let accepted = parts.cluster.accept_loss().await;
-        actix::spawn(parts.due_epoch.clone().begin(parts.cluster.clone()));
+        if matches!(accepted, Ok(_) | Err(LossRefusal::Unanswered(_))) {
+            actix::spawn(parts.due_epoch.clone().begin(parts.cluster.clone()));
+        } else if !was_due {
+            parts.due_epoch.clear();
+        }
         accepted.map(|shards| json!({ "accepted": true, "shards": shards })).map_err(loss_refusal)
     });
     respond(
