@@ -97,7 +97,7 @@ fn best_informed(answers: &[NodeAnswer]) -> Option<usize> {
 /// A node that has another history may be the only one that knows of it.
 fn recovery_of(answers: &[NodeAnswer]) -> Option<&Recovery> {
     let (before, from_best) = answers.split_at(best_informed(answers)?);
-    from_best.iter().chain(before).find_map(|answer| answer.status.as_ref()?.cluster.recovery.as_ref())
+    from_best.iter().chain(before).find_map(|answer| recovery::of(&answer.status.as_ref()?.cluster))
 }
 
 async fn ask(

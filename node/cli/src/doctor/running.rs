@@ -70,7 +70,7 @@ fn fitness(status: &NodeStatus, config: &str) -> Vec<Finding> {
 }
 
 fn waiting_shards(status: &NodeStatus, config: &str) -> Option<Finding> {
-    let found = status.cluster.recovery.as_ref()?;
+    let found = recovery::of(&status.cluster)?;
     let next = match recovery::next_step(found) {
         (Some(node), step) if node == status.cluster.node => {
             step.replace("--config FILE", &format!("--config {config}"))

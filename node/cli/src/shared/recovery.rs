@@ -3,9 +3,15 @@
 use std::collections::BTreeSet;
 
 use chat::ids::{NodeId, ShardId};
-use cluster::{ContinuedShard, History, Recovery, Remedy, WaitingShard};
+use cluster::{ClusterStatus, ContinuedShard, History, Recovery, Remedy, UnfitCause, WaitingShard};
 
 use super::when::time;
+
+/// A node that is cut off takes the others for down. They may well work, so its own fault comes first.
+pub(crate) fn of(status: &ClusterStatus) -> Option<&Recovery> {
+    let is_cut_off = status.own().and_then(|own| own.unfit.as_ref()).is_some_and(|it| it.cause == UnfitCause::CutOff);
+    status.recovery.as_ref().filter(|recovery| !is_cut_off || !matches!(recovery.remedy, Remedy::Start { .. }))
+}
 
 pub(crate) fn nodes<'a>(nodes: impl IntoIterator<Item = &'a NodeId>) -> String {
     listed("node", nodes.into_iter().map(NodeId::to_string).collect())
@@ -117,7 +123,7 @@ mod tests {
         let two = vec![history(1, &[1, 2]), history(3, &[3])];
         let shards = vec![waiting(0, one.clone()), waiting(1, two), waiting(2, one)];
         let expected = [
-            "shards 0 and 2: the voters are nodes 1, 2 and 3; lost data: node 2; one history, on nodes 1, 2 and 3",
+            "shards meta and 2: the voters are nodes 1, 2 and 3; lost data: node 2; one history, on nodes 1, 2 and 3",
             "shard 1: the voters are nodes 1, 2 and 3; lost data: node 2; 2 histories: one on nodes 1 and 2, one on node 3",
         ];
         assert_eq!(describe(&Recovery { shards, remedy: Remedy::Rescue }), expected);
