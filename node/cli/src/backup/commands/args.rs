@@ -179,7 +179,7 @@ pub(crate) struct RescueArgs {
     /// Directory with room for a temporary copy of the nodes' data, without files of messages [default: that of --to]
     #[arg(long, value_name = "DIR")]
     pub(crate) scratch: Option<PathBuf>,
-    /// Take a shard from the newest backup in --to if the nodes lack it, or have an older state
+    /// Take the shards that none of the nodes has from the newest backup in --to
     #[arg(long)]
     pub(crate) fill_from_backup: bool,
     /// Print JSON

@@ -118,8 +118,8 @@ pub(super) fn rescue_failure(error: &RescueError) -> CommandFailure {
                 .detail(format_args!("it was on {}", holders.join(", ")))
                 .next("add one of them with --config, or take it from the last backup in --to with --fill-from-backup")
         }
-        RescueError::Behind { .. } => failure.detail("they were cut off or stopped before that backup was made").next(
-            "restore that backup, name more nodes with --config, or take such shards from it with --fill-from-backup",
+        RescueError::Behind { .. } => failure.detail("they were cut off or stopped before that backup was made, or went on from older snapshots").next(
+            "restore that backup, or name more nodes with --config. To keep their history, rescue into an empty directory",
         ),
         RescueError::OtherKey { .. } => CommandFailure::new(Code::BackupKey, Exit::Configuration, error.to_string())
             .detail("without that key, users who were erased while these nodes were down would come back")

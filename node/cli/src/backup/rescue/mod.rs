@@ -60,7 +60,7 @@ pub(crate) struct RescuedShard {
     pub(crate) node: NodeId,
     /// The time of its last command. Later ones are lost.
     pub(crate) last_ms: Option<u64>,
-    /// No survivor has a later state than this backup, which has supplied the shard.
+    /// No survivor has the shard, so it is as old as this backup.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) backup: Option<PathBuf>,
     /// The node's place among the survivors.
@@ -78,7 +78,7 @@ pub(crate) struct Survivors {
 
 impl Survivors {
     /// Copies the nodes' data into `scratch`, and brings the best replica of each shard to its end. Fails if the newest
-    /// backup in `backups` has more of a shard. With `fills`, that backup supplies such shards, and those that no node has. Blocks.
+    /// backup in `backups` has more of a shard. With `fills`, that backup supplies the shards that no node has. Blocks.
     pub(crate) fn open(
         nodes: Vec<(NodeConfig, NodeKeys)>,
         scratch: &Path,
@@ -105,8 +105,9 @@ impl Survivors {
             return Err(RescueError::Histories(histories));
         }
         for shard in (0..=cluster.shards).map(ShardId) {
+            // A replica that is behind the backup may have another history, so it is never replaced.
             let (place, replica, backup) = match (survivors.complete_replica(shard, newest), newest.filter(|_| fills)) {
-                (Err(RescueError::NoReplica { .. } | RescueError::Behind { .. }), Some(newest)) => {
+                (Err(RescueError::NoReplica { .. }), Some(newest)) => {
                     (0, survivors.fill(shard, newest, key)?, Some(newest.dir.clone()))
                 }
                 (best, _) => best.map(|(place, replica)| (place, replica, None))?,
