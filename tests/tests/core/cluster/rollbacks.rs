@@ -1,6 +1,7 @@
 //! Nodes return from snapshots. The tests run the commands that `cluster status` recommends.
 
 use std::path::PathBuf;
+use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use chat::ids::NodeId;
@@ -62,16 +63,16 @@ async fn all_show(stage: &mut TestStage, old_epoch: &Value, texts: &[String]) ->
     Ok(())
 }
 
-/// Returns the status once its next step has these words.
-async fn until_advised(stage: &TestStage, words: &str) -> Result<String> {
+/// Waits until the status has these `facts`, and its next step these words. Earlier ones may lack a node that is starting.
+async fn until_advised(stage: &TestStage, facts: &[&str], words: &str) -> Result<()> {
     let dir = stage.cluster.dir().to_string_lossy();
     let mut status = String::new();
     let advised = until(words, async || {
         status = campanile(&["cluster", "status", "--dir", &dir]).await?.out;
-        Ok(status.lines().last().is_some_and(|next| next.contains(words)))
+        let has_facts = facts.iter().all(|fact| status.contains(fact)) && !status.contains("not reached");
+        Ok(has_facts && status.lines().last().is_some_and(|next| next.contains(words)))
     });
-    advised.await.with_context(|| status.clone())?;
-    Ok(status)
+    advised.await.context(status)
 }
 
 async fn reset(stage: &mut TestStage, node: NodeId) -> Result<()> {
@@ -123,8 +124,9 @@ async fn first_node_that_ran_alone_is_reset_instead_of_splitting_the_cluster() -
     say(&stage, 1, "undone").await?;
     [2, 3].into_iter().try_for_each(|node| stage.cluster.start(node))?;
 
-    let status = until_advised(&stage, "next, for node 1: stop node 1, run campanile node reset").await?;
-    ensure!(status.contains("one on nodes 2 and 3") && status.contains("one on node 1"), "{status}");
+    let histories = ["one on nodes 2 and 3", "one on node 1"];
+    until_advised(&stage, &histories, "next, for node 1: stop node 1, run campanile node reset").await?;
+    stage.cluster.wait_ready(2, DEADLINE).await?;
     refused(&["node", "accept-loss", "--config", &stage.config_file(1), "--yes"], 5, "would split").await?;
     let mut connected = stage.logged_in("alice", "desk", 2).await?;
     reset(&mut stage, 1).await?;
@@ -139,7 +141,7 @@ async fn two_histories() -> Result<(TestStage, Value, [Vec<String>; 2])> {
     say(&stage, 1, "shared").await?;
     stage.equal_digests().await?;
     let snapshots = [Snapshot::take(&stage, 1)?, Snapshot::take(&stage, 2)?];
-    // Each start counts, so node 3 certainly remembers later states of both.
+    // Each start counts, so node 3 hears of later states of both.
     for node in [1, 2] {
         ensure!(stage.cluster.stop(node, DEADLINE).await?);
         stage.cluster.start(node)?;
@@ -148,14 +150,16 @@ async fn two_histories() -> Result<(TestStage, Value, [Vec<String>; 2])> {
     say(&stage, 3, "only on node 3").await?;
     stage.equal_digests().await?;
     let (epoch, of_third) = read(&stage, 3).await?;
+    // It stores them once a second, which nothing shows. Before that it could not reveal the rollback.
+    let heard = Instant::now();
+    until("node 3 has stored them", async || Ok(heard.elapsed().as_secs() >= 5)).await?;
     ensure!(stage.cluster.stop(3, DEADLINE).await?);
     snapshots.iter().try_for_each(|snapshot| snapshot.put_back(&mut stage))?;
     [1, 2].into_iter().try_for_each(|node| stage.cluster.start(node))?;
     say(&stage, 1, "of the majority").await?;
     let (_, of_majority) = read(&stage, 2).await?;
     stage.cluster.start(3)?;
-    let status = until_advised(&stage, "campanile node accept-loss").await?;
-    ensure!(status.contains("one on nodes 1 and 2") && status.contains("one on node 3"), "{status}");
+    until_advised(&stage, &["one on nodes 1 and 2", "one on node 3"], "campanile node accept-loss").await?;
     Ok((stage, epoch, [of_majority, of_third]))
 }
 
@@ -165,7 +169,7 @@ async fn accepted_loss_keeps_the_history_of_the_majority() -> Result<()> {
     refused(&["node", "accept-loss", "--config", &stage.config_file(3), "--yes"], 5, "no majority").await?;
     let accepted = campanile(&["node", "accept-loss", "--config", &stage.config_file(1), "--yes"]).await?;
     ensure!(accepted.code == Some(0) && accepted.err.contains("gives up the history of node 3"), "{accepted:?}");
-    until_advised(&stage, "next, for node 3: stop node 3, run campanile node reset").await?;
+    until_advised(&stage, &[], "next, for node 3: stop node 3, run campanile node reset").await?;
     reset(&mut stage, 3).await?;
     all_show(&mut stage, &epoch, &of_majority).await
 }
@@ -179,7 +183,7 @@ async fn reset_of_the_majority_keeps_the_other_history() -> Result<()> {
     for node in [1, 2] {
         super::fitness::until_unfit(&stage, node, "lost_data").await?;
     }
-    until_advised(&stage, "campanile node accept-loss").await?;
+    until_advised(&stage, &[], "campanile node accept-loss").await?;
     done(&["node", "accept-loss", "--config", &stage.config_file(3), "--yes"]).await?;
     all_show(&mut stage, &epoch, &of_third).await
 }
