@@ -10,7 +10,9 @@ use crate::shared::output::{confirm, eprint};
 use crate::shared::recovery::losses;
 use crate::{Code, CommandFailure, Exit};
 
-const BEFORE_EPOCHS: &str = "warning: clients may go on showing the lost messages until campanile cluster upgrade";
+/// A node that has lost its metadata does not know the level yet.
+const BEFORE_EPOCHS: &str = "warning: if the cluster is below feature level 10, clients may go on showing the lost messages \
+                             until you run campanile cluster upgrade";
 
 pub(crate) async fn accept(at: &AdminTarget, yes: bool) -> Result<(), CommandFailure> {
     let admin = at.client()?;

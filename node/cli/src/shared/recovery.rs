@@ -88,7 +88,7 @@ pub(crate) fn losses(plan: &[ContinuedShard]) -> Vec<String> {
     let describe = |ContinuedShard { shard, kept, undone, down }: &ContinuedShard| {
         let mut facts = vec![match kept.last_change_ms {
             Some(ms) => format!("continues from node {}, and loses all changes after {}", kept.head, time(ms)),
-            None => format!("continues from node {}, whose log shows no changes", kept.head),
+            None => format!("continues from node {}, and loses all changes that it lacks", kept.head),
         }];
         let only_there = |it: &History| History { nodes: &it.nodes - &kept.nodes, ..it.clone() };
         facts.extend(undone.iter().map(|it| format!("gives up the history of {}", history(&only_there(it)))));
