@@ -135,8 +135,8 @@ async fn first_node_that_ran_alone_is_reset_instead_of_splitting_the_cluster() -
 }
 
 /// Nodes 1 and 2 return from earlier snapshots than node 3, and take a message before that one starts. Returns the epoch,
-/// and the texts of the majority and of node 3.
-async fn two_histories() -> Result<(TestStage, Value, [Vec<String>; 2])> {
+/// and the texts of node 3.
+async fn two_histories() -> Result<(TestStage, Value, Vec<String>)> {
     let mut stage = TestStage::start(3, 2).await?;
     say(&stage, 1, "shared").await?;
     stage.equal_digests().await?;
@@ -157,26 +157,23 @@ async fn two_histories() -> Result<(TestStage, Value, [Vec<String>; 2])> {
     snapshots.iter().try_for_each(|snapshot| snapshot.put_back(&mut stage))?;
     [1, 2].into_iter().try_for_each(|node| stage.cluster.start(node))?;
     say(&stage, 1, "of the majority").await?;
-    let (_, of_majority) = read(&stage, 2).await?;
     stage.cluster.start(3)?;
     until_advised(&stage, &["one on nodes 1 and 2", "one on node 3"], "campanile node accept-loss").await?;
-    Ok((stage, epoch, [of_majority, of_third]))
+    Ok((stage, epoch, of_third))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn accepted_loss_keeps_the_history_of_the_majority() -> Result<()> {
-    let (mut stage, epoch, [of_majority, _]) = two_histories().await?;
+async fn accepted_loss_sets_the_history_of_the_minority_apart() -> Result<()> {
+    let (stage, ..) = two_histories().await?;
     refused(&["node", "accept-loss", "--config", &stage.config_file(3), "--yes"], 5, "no majority").await?;
     let accepted = campanile(&["node", "accept-loss", "--config", &stage.config_file(1), "--yes"]).await?;
     ensure!(accepted.code == Some(0) && accepted.err.contains("gives up the history of node 3"), "{accepted:?}");
-    until_advised(&stage, &[], "next, for node 3: stop node 3, run campanile node reset").await?;
-    reset(&mut stage, 3).await?;
-    all_show(&mut stage, &epoch, &of_majority).await
+    super::fitness::until_unfit(&stage, 3, "other_history").await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reset_of_the_majority_keeps_the_other_history() -> Result<()> {
-    let (mut stage, epoch, [_, of_third]) = two_histories().await?;
+    let (mut stage, epoch, of_third) = two_histories().await?;
     for node in [1, 2] {
         reset(&mut stage, node).await?;
     }
