@@ -2,7 +2,14 @@ import { isDate } from "node:util/types";
 import { ApiBase } from "./api-base.js";
 import { withFile } from "./content.js";
 import { newId } from "./ids.js";
-import { hasEmptyRecipients, idSpelled, refuseIgnored, takeRestrictions, withEmptyRecipients } from "./options.js";
+import {
+  hasEmptyRecipients,
+  idSpelled,
+  refuseIgnored,
+  replySpelled,
+  takeRestrictions,
+  withEmptyRecipients,
+} from "./options.js";
 import { allHits, fullPage } from "./search.js";
 
 /** @import * as Api from "../types/api.js" */
@@ -39,6 +46,7 @@ export class MessageApi extends ApiBase {
    */
   async send(to, content, { from = "system", clientMsgId, replyTo, thread, mentions, file, ...rest } = {}) {
     clientMsgId ??= idSpelled(rest, "client_msg_id") ?? newId();
+    replyTo ??= replySpelled(rest);
     const { restrictions, upload } = takeRestrictions(rest);
     const body = await this.#bodyOf(content, file, upload);
     const message = { from, to, client_msg_id: clientMsgId, body, reply_to: replyTo, thread, mentions };
@@ -218,7 +226,7 @@ export class MessageApi extends ApiBase {
     return this.request("PUT /users/{user}/scheduled/{later_id}", {
       user: from,
       later_id: laterId ?? idSpelled(upload, "later_id") ?? newId(),
-      body: { to, body, reply_to: replyTo, thread, mentions, when: time, replace },
+      body: { to, body, reply_to: replyTo ?? replySpelled(upload), thread, mentions, when: time, replace },
     });
   }
 

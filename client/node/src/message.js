@@ -8,7 +8,7 @@
 /** @import { More, Sender } from "./sender.js" */
 import { streamAnswer } from "./answer.js";
 import { answerId, derivedId, questionId } from "./ids.js";
-import { refuseCamelCase, withEmptyRecipients } from "./options.js";
+import { refuseCamelCase, withEmptyRecipients, withReplyTo } from "./options.js";
 import { answerTo, closeEarlierQuestions } from "./question.js";
 import { refusal, restricted } from "./restrictions.js";
 
@@ -156,7 +156,7 @@ export class Message {
   /** @param {More} [more] @param {string | Partial<Body>} [content] @param {boolean} [mayBurn] */
   #restricted(more, content, mayBurn) {
     // A message that a test has built may have a sender without a client.
-    return restricted(this.event, this.#sender.client?.user, more, content, mayBurn);
+    return restricted(this.event, this.#sender.client?.user, withReplyTo(more), content, mayBurn);
   }
 
   get #to() {

@@ -2,6 +2,8 @@
 
 const RESTRICTION = /^(only_?to|expires_?in_?ms|burn)$/i;
 export const RECIPIENTS = /^only_?to$/i;
+const REPLY = /^reply_?to$/i;
+const SEQ = /^[1-9]\d*$/;
 const UUID = /^[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$/i;
 /** Options with one of these beside an id were spread from an event or a scheduled message, whatever was taken out. */
 const FIELDS_OF_EVENTS = ["conversation", "seq", "event", "time_ms"];
@@ -9,6 +11,8 @@ const FIELDS_OF_SCHEDULED = ["state", "message", "from_backend"];
 
 /** @param {any} value */
 const isSet = (value) => value && value.length !== 0;
+/** @param {unknown} value */
+const isSeq = (value) => typeof value !== "object" && SEQ.test(String(value));
 
 /** @param {object} options @param {RegExp} names */
 function restrictionsIn(options, names) {
@@ -63,6 +67,29 @@ export function refuseCamelCase(fields) {
     const spelled = name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
     if (spelled !== name) throw new TypeError(`${name}: fields of a message are in snake case, such as ${spelled}`);
   }
+}
+
+/**
+ * The seq that the caller replies to, in any spelling, also in the option `more`. Ignoring it would answer a restricted
+ * message to everybody. A value that is no seq, such as an email address, is left out.
+ *
+ * @param {Record<string, any>} [options]
+ */
+export function replySpelled(options) {
+  const fields = [options, options?.more].flatMap((part) => Object.entries(part ?? {}));
+  const seqs = fields.filter(([name, value]) => REPLY.test(name) && isSeq(value)).map(([, value]) => Number(value));
+  // A spread event brings its own readers, and the earlier message that it quotes may be in another conversation.
+  const isQuotedByEvent = (/** @type {number} */ seq) =>
+    options?.event === "message" && seq === options.reply_to && seq < options.seq;
+  return seqs.find((seq) => !isQuotedByEvent(seq));
+}
+
+/** Returns the fields of a frame with a `reply_to` that was given in any spelling. @param {Record<string, unknown>} [fields] */
+export function withReplyTo(fields = {}) {
+  const reply_to = fields.reply_to || replySpelled(fields);
+  if (!reply_to) return fields;
+  const others = Object.entries(fields).filter(([name]) => !REPLY.test(name));
+  return { ...Object.fromEntries(others), reply_to };
 }
 
 /**

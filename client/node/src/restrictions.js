@@ -5,6 +5,7 @@
 import { ServiceError } from "./errors.js";
 import { eventAt } from "./history.js";
 import { newId } from "./ids.js";
+import { replySpelled, withReplyTo } from "./options.js";
 
 /**
  * An answer inherits each of these that is missing or null. `[]`, `0` and `false` lift it.
@@ -63,8 +64,7 @@ export function restricted(question, self, more = {}, content = "", mayBurn = tr
  * @param {string | Partial<Body>} [content]
  */
 export async function restrictedBySeq(client, to, more = {}, content = "") {
-  // As `Server.send` and the client spell it. Ignoring it would answer a restricted message to everybody.
-  if (Number.isInteger(more.replyTo)) more = { ...more, reply_to: more.reply_to ?? more.replyTo, replyTo: undefined };
+  more = withReplyTo(more);
   const seq = Number(more.reply_to ?? more.thread);
   if (!seq) return more;
   // The first message of a thread can only expire.
@@ -94,7 +94,8 @@ export function withInheritedReaders(client) {
   /** @type {ChatClient["send"]} */
   function send(target, content, options) {
     const { more, replyTo } = options ?? {};
-    const reply_to = more?.reply_to ?? replyTo;
+    const reply_to = more?.reply_to ?? replyTo ?? replySpelled(options);
+    if (reply_to && !more?.reply_to) options = { ...options, more: { ...more, reply_to } };
     const inherits = reply_to && !Object(more?.only_to).length;
     const [, thread, group] = (inherits && /^(?:t:(\d+):)?g:(.+)/.exec(client.conversationId(target))) || [];
     if (!group && !last) return client.send(target, content, options);
@@ -106,7 +107,7 @@ export function withInheritedReaders(client) {
       if (last === turn) last = undefined;
       if (found.status === "rejected") return { status: "refused", error: found.reason, id: newId() };
       const { only_to } = /** @type {Restrictions} */ (found.value);
-      return client.send(target, content, only_to ? { ...options, more: { ...more, only_to } } : options);
+      return client.send(target, content, only_to ? { ...options, more: { ...options?.more, only_to } } : options);
     });
   }
   return { ...client, send };

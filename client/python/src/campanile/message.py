@@ -20,7 +20,7 @@ from .files import Progress
 from .ids import answer_id, derived_id, question_id
 from .link import Link
 from .question import Question, answer_to, close_earlier_questions
-from .restrictions import refusal, restricted
+from .restrictions import refusal, restricted, with_reply_to
 from .slots import Idle
 
 # The service remembers the id of a question for this long.
@@ -183,7 +183,8 @@ class Message:
     def _restricted(self, more: dict[str, Any], content: object = "", *, may_burn: bool = True) -> dict[str, Any]:
         # A message that a test has built may have a partial event, and no link.
         question = {"from": self.from_, "time_ms": self.time_ms, **self.event}
-        return restricted(question, self._link.user if self._link else None, more, content, may_burn=may_burn)
+        answerer = self._link.user if self._link else None
+        return restricted(question, answerer, with_reply_to(more), content, may_burn=may_burn)
 
     @property
     def _to(self) -> Mapping[str, str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -11,6 +12,8 @@ from .ids import conversation_id
 from .link import Link
 
 _NAMES = ("only_to", "expires_in_ms", "burn")
+_REPLY = re.compile(r"reply_?to", re.IGNORECASE)
+_SEQ = re.compile(r"[1-9][0-9]*")
 # An answer ends after this time if its question has expired, or burns while the answer cannot.
 _FALLBACK_EXPIRY_MS = 86_400_000
 # The codes make these refusals final, so that the handler is not tried again.
@@ -19,6 +22,21 @@ _CODES = {"invalid_field": 1003, "event_not_found": 1321}
 
 def refusal(name: str, message: str) -> ServiceError:
     return ServiceError({"name": name, "message": message, "code": _CODES[name], "effect": "none"})
+
+
+def with_reply_to(fields: Mapping[str, Any]) -> Mapping[str, Any]:
+    """The fields with a ``reply_to`` that was given in any spelling, also in JavaScript's option ``more``.
+
+    Ignoring it would answer a restricted message to everybody. A value that is no seq, such as an email address, is
+    left out.
+    """
+    nested = fields["more"] if isinstance(fields.get("more"), Mapping) else {}
+    values = [str(value) for name, value in (*fields.items(), *nested.items()) if _REPLY.fullmatch(str(name))]
+    reply_to = fields.get("reply_to") or next((int(value) for value in values if _SEQ.fullmatch(value)), None)
+    if not reply_to:
+        return fields
+    others = {name: value for name, value in fields.items() if not _REPLY.fullmatch(name)}
+    return {**others, "reply_to": reply_to}
 
 
 def restricted(
@@ -58,6 +76,7 @@ async def restricted_by_seq(
     link: Link, to: Mapping[str, Any], more: Mapping[str, Any], content: object
 ) -> Mapping[str, Any]:
     """As :func:`restricted`, for a message that names its question by ``reply_to`` or ``thread``, if it has one."""
+    more = with_reply_to(more)
     seq = more.get("reply_to") or more.get("thread")
     if not seq:
         return more
