@@ -1,6 +1,7 @@
 // The field. Each conversation has a desk of its own, with its text and what the text is for, and the field shows the one that is open:
 // both change in one step, so nothing typed to one person ever stands in front of another.
 
+import { replyReaders } from "../../js/src/core/recipients.js";
 import { make, set, tell } from "./dom.js";
 import { emoji, loadEmoji, mayHaveShortcode, withEmoji } from "./emoji/shortcodes.js";
 import { isOn } from "./features.js";
@@ -11,7 +12,7 @@ import { AT } from "./mentions.js";
 import { isOnline, OFFLINE } from "./offline.js";
 import { draftOf, setDraft } from "./own-account.js";
 import { titleIn } from "./people.js";
-import { DELETED_USER, refusal } from "./words.js";
+import { refusal } from "./words.js";
 
 /** As the service has it: docs/reference/limits.md. */
 export const TEXT_BYTES_MAX = 16_384;
@@ -89,11 +90,9 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
   }
 
   /** The options of a reply. It names its recipients: the original may not be loaded, and of several files only one quotes it. */
-  function replying({ seq, from, onlyTo } = {}) {
-    // The service refuses an erased reader. The author takes that place, so the list is never empty.
-    const known = (user) => (user === DELETED_USER ? client.user : user);
-    const only_to = onlyTo && [...new Set(onlyTo.map((user) => known(user === client.user ? from : user)))];
-    return { replyTo: seq, ...(only_to && { more: { only_to } }) };
+  function replying(original) {
+    const only_to = replyReaders(original, client.user);
+    return { replyTo: original?.seq, more: only_to && { only_to } };
   }
 
   /** Which message the next one of this conversation answers. Asked once: then it is answered. */

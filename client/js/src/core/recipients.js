@@ -2,15 +2,25 @@
 import { DELETED_USER } from "./message.js";
 
 /**
+ * The `only_to` of a reply by `user`, if its original is restricted. It has no erased reader, whom the node would refuse,
+ * and is never empty.
+ * @param {Pick<import("../types.js").Message, "from" | "onlyTo"> | undefined} original @param {string} user
+ */
+export function replyReaders(original, user) {
+  if (!original?.onlyTo) return undefined;
+  const readers = [...new Set([original.from, ...original.onlyTo])].filter(
+    (one) => one !== user && one !== DELETED_USER,
+  );
+  return readers.length ? readers : [user];
+}
+
+/**
  * Narrows a reply to the audience of its original, which older nodes do not do.
  * @param {any} frame @param {import("../types.js").Message | undefined} original @param {string} user
  */
 export function narrowed(frame, original, user) {
   const chosen = frame.only_to ?? [];
+  const only_to = replyReaders(original, user);
   // The node refuses a chosen list that is wider. Shortening it here would drop a recipient silently.
-  if (!original?.onlyTo || chosen.length !== 0) return frame;
-  const readers = [...new Set([original.from, ...original.onlyTo])].filter(
-    (one) => one !== user && one !== DELETED_USER,
-  );
-  return { ...frame, only_to: readers.length ? readers : [user] };
+  return only_to && chosen.length === 0 ? { ...frame, only_to } : frame;
 }
