@@ -39,7 +39,7 @@ export function restricted(question, self, more = {}, content = "", mayBurn = tr
   const { from, time_ms = 0, expires_ms, recalled } = question;
   const isThreadOrPoll = fields.thread || Object(content).kind === "poll";
   const losesBurn = question.burn && (burn ?? null) === null && (isThreadOrPoll || !mayBurn);
-  // Such a list was most likely computed, and is meant for nobody.
+  // An empty list with no restriction to lift is probably a filter's empty result, so it must not mean "everybody".
   const isSlip = isEmptyList(only_to) && !question.only_to?.length && question.conversation?.startsWith("g:");
   // An author always reads their message. Without `self`, the list has room for the one who asked.
   only_to ??= question.only_to?.length ? [...new Set([from, ...question.only_to.filter((user) => user !== self)])] : [];

@@ -66,7 +66,7 @@ def restricted(
     if (fields.get("only_to") or fields["burn"]) and is_thread_or_poll:
         raise refusal("invalid_field", "a thread or a poll cannot have the only_to or burn of this answer")
     fields = {name: value for name, value in fields.items() if name not in _NAMES or value}
-    # Such a list was most likely computed, and is meant for nobody.
+    # An empty list with no restriction to lift is probably a filter's empty result, so it must not mean "everybody".
     if _names_nobody(more) and not question.get("only_to") and question.get("conversation", "").startswith("g:"):
         fields["only_to"] = []
     return fields
