@@ -35,8 +35,11 @@ pub fn check_json(json: &[u8]) -> Result<(), Problem> {
         .map_or(Ok(()), |message| check_message(&message))
 }
 
+/// Looks for a key with the word, because many texts have it too.
 fn may_have_field(json: &[u8]) -> bool {
-    json.windows(4).any(|word| word.eq_ignore_ascii_case(b"only"))
+    let parts = || json.split(|byte| *byte == b'"');
+    let has_word = |part: &[u8]| part.windows(4).any(|word| word.eq_ignore_ascii_case(b"only"));
+    parts().zip(parts().skip(1)).any(|(part, next)| next.trim_ascii_start().starts_with(b":") && has_word(part))
 }
 
 fn check_message(message: &Map<String, Value>) -> Result<(), Problem> {
@@ -95,4 +98,15 @@ pub fn has_empty_list(json: &[u8]) -> bool {
     may_have_field(json)
         && mend::read_mended(&String::from_utf8_lossy(json), strict::parse_object)
             .is_ok_and(|frame| is_in(&frame) || frame.get("message").and_then(Value::as_object).is_some_and(is_in))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::may_have_field;
+
+    #[test]
+    fn second_parse_needs_a_key_with_the_word() {
+        assert!(may_have_field(b"{\"Only-To\"\n : []}"));
+        assert!(!may_have_field(br#"{"text": "only to you", "to": "bob"}"#));
+    }
 }
