@@ -1,5 +1,5 @@
-import "./page/kit-BSOCYNWD.js";
-import "./page/chunk-W4GEU4ZM.js";
-import "./page/chunk-7HUWQCSF.js";
+import "./page/kit-4GCGMSC6.js";
+import "./page/chunk-4HWSE7HU.js";
+import "./page/chunk-7OS637AG.js";
 import "./page/chunk-OO5KWIBK.js";
 import "./page/chunk-WOT6VMZA.js";
