@@ -1,5 +1,7 @@
 //! Cosigning in the actor: it proposes checkpoints and handles messages from other nodes.
 
+use std::collections::BTreeSet;
+
 use actix::Handler;
 use chat::ids::NodeId;
 use chat::state::checkpoint::Checkpoint;
@@ -43,7 +45,7 @@ impl SecurityActor {
         if self.cosigning.is_exchange_due() {
             let others = peers.stored_checkpoints().into_iter().filter(|kept| kept.node != self.parts.node);
             others.filter(|kept| self.checkpoint_history.contradicts(&kept.note)).for_each(|kept| {
-                report_fork(&**peers, kept.node, &kept.log);
+                report_fork(&mut self.forked_logs, &**peers, kept.node, &kept.log);
             });
         }
     }
@@ -57,7 +59,7 @@ impl SecurityActor {
             }
             Err(refusal) => {
                 if refusal == CosignRefusal::Fork {
-                    report_fork(&**peers, from, log.as_str());
+                    report_fork(&mut self.forked_logs, &**peers, from, log.as_str());
                 }
                 peers.send(from, AuditMessage::Refused { log, refusal });
             }
@@ -77,7 +79,11 @@ impl SecurityActor {
     }
 }
 
-fn report_fork(peers: &dyn Peers, node: NodeId, log: &str) {
+/// A forked log contradicts its history at every checkpoint, so it is reported once.
+fn report_fork(reported: &mut BTreeSet<(NodeId, String)>, peers: &dyn Peers, node: NodeId, log: &str) {
+    if !reported.insert((node, log.to_owned())) {
+        return;
+    }
     tracing::error!(event = "audit_log_forked", node, log, "a node's audit log has two histories");
     peers.report_fork(node, log);
 }

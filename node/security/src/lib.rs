@@ -50,6 +50,7 @@ pub mod usage;
 pub mod watch;
 pub mod witness;
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -115,6 +116,8 @@ pub struct SecurityActor {
     closed: bool,
     cosigning: Cosigning,
     checkpoint_history: CheckpointHistory,
+    /// The nodes and logs whose forks this process has reported.
+    forked_logs: BTreeSet<(NodeId, String)>,
     refusals: RefusalCounts,
 }
 
@@ -139,6 +142,7 @@ fn start(parts: SecurityParts, core: LogCore, journal: Box<dyn LogJournal>, mail
                 closed: false,
                 cosigning: Cosigning::default(),
                 checkpoint_history: CheckpointHistory::default(),
+                forked_logs: BTreeSet::new(),
                 refusals: RefusalCounts::default(),
             }
         });
