@@ -78,6 +78,14 @@ impl Ground {
         self.disks[node as usize - 1].copy().put(Machine(node));
     }
 
+    /// Opens the directory of a stopped node.
+    pub(crate) fn with_engine<T>(&self, node: NodeId, work: impl FnOnce(&Engine) -> T) -> Result<T, String> {
+        let process = Process::on(Machine(node));
+        let result = process.run(|| self.open(node).map(|engine| work(&engine)));
+        process.kill(false);
+        result
+    }
+
     /// Copies the node's directory to the current process's machine, and opens it there.
     fn open_copy(&self, node: NodeId) -> Result<Engine, String> {
         let options = self.options(node);

@@ -1,6 +1,6 @@
 //! Each loss of data, crossed with each change of members, on one to five nodes.
 
-use simulation::rollbacks::{Change, Loss, Scenario, roll_back};
+use simulation::rollbacks::{Change, Loss, Scenario, roll_back, roll_back_unnoticed};
 
 fn is_journey() -> bool {
     std::env::var_os("JOURNEY_SCALE").is_some()
@@ -58,4 +58,11 @@ fn cluster_recovers_from_one_rollback() {
 #[test]
 fn cluster_recovers_from_rollbacks_to_different_moments() {
     cross(Loss::AllRolledBack);
+}
+
+#[test]
+fn histories_with_equal_terms_are_not_mixed() {
+    let seeds = 0..if is_journey() { 200 } else { 12 };
+    let failed: Vec<_> = seeds.map(|seed| (seed, roll_back_unnoticed(seed))).filter(|it| !it.1.is_empty()).collect();
+    assert!(failed.is_empty(), "{failed:#?}");
 }

@@ -4,12 +4,12 @@
 use chat::codec::{self, Kind};
 use chat::command::EntryBatch;
 use chat::limits::CLOCK_APART_MS;
-use storage::{LogPayload, LogStore};
+use storage::{LogPayload, LogRecord, LogStore};
 
 use super::Clock;
 
 /// Maximum number of records without a time that are skipped. Each election writes one.
-const LOOK_BACK: u64 = 64;
+pub(crate) const LOOK_BACK: u64 = 64;
 
 /// A shard's log, reduced to the times of its entries.
 pub(crate) trait LogTimes: Send + 'static {
@@ -25,10 +25,13 @@ impl LogTimes for LogStore {
     }
 
     fn time_ms(&self, index: u64) -> Option<u64> {
-        let record = self.get(index).ok()??;
-        let LogPayload::Batch(bytes) = &record.payload else { return None };
-        codec::decode::<EntryBatch>(Kind::Entry, bytes).ok().map(|batch| batch.time_ms)
+        record_time_ms(&*self.get(index).ok()??)
     }
+}
+
+pub(crate) fn record_time_ms(record: &LogRecord) -> Option<u64> {
+    let LogPayload::Batch(bytes) = &record.payload else { return None };
+    codec::decode::<EntryBatch>(Kind::Entry, bytes).ok().map(|batch| batch.time_ms)
 }
 
 /// The time of the newest entry.

@@ -121,8 +121,12 @@ impl Lineage {
         self.own.count += 1;
     }
 
-    pub(super) fn known_peers(&self) -> impl ExactSizeIterator<Item = NodeId> {
+    pub(super) fn known_peers(&self) -> impl Iterator<Item = NodeId> {
         self.others.keys().copied()
+    }
+
+    pub(super) fn peer_processes(&self) -> Vec<u64> {
+        self.others.values().map(|life| life.process).collect()
     }
 
     /// Makes the peer take its directory for rolled back at the next meeting.

@@ -40,10 +40,12 @@ pub(crate) struct Identity {
 struct Known {
     lineage: Lineage,
     stored: Option<Remembered>,
-    /// The process of each peer that was accepted last.
-    processes: BTreeMap<NodeId, u64>,
+    /// The process of each peer that was accepted last, and the time of their first meeting.
+    processes: BTreeMap<NodeId, (u64, Instant)>,
     /// Peers with another history, and whether this node's is the younger one.
     apart: BTreeMap<NodeId, bool>,
+    /// The replicas of those processes whose history an operator has given up. Their last requests may still arrive.
+    overruled: BTreeSet<(NodeId, ShardId)>,
 }
 
 /// A record on its way to the disk.
@@ -59,11 +61,11 @@ impl Identity {
         let number =
             (outside::now_ms() << RANDOM_BITS) | (outside::chance() * f64::from((1 << RANDOM_BITS) - 1)) as u64;
         let lineage = Lineage::start(node, stored.clone(), number, last_index(meta_log.as_ref()));
-        let (processes, apart) = Default::default();
+        let (processes, apart, overruled) = Default::default();
         Ok(Self {
             began: Instant::now(),
             meta_log,
-            known: Mutex::new(Known { lineage, stored, processes, apart }),
+            known: Mutex::new(Known { lineage, stored, processes, apart, overruled }),
             urgent: Notify::new(),
             first_process: watch::Sender::new(None),
         })
@@ -82,18 +84,29 @@ impl Identity {
 
     /// As [`Self::meet`], in a handshake. Earlier releases send no introduction.
     pub(crate) fn greet(&self, peer: NodeId, other: Option<&Introduction>, is_informed: bool) -> bool {
-        match other {
-            Some(other) => self.known.lock().processes.insert(peer, other.process),
-            None => self.known.lock().processes.remove(&peer),
+        let Some(other) = other else {
+            self.known.lock().processes.remove(&peer);
+            return true;
         };
-        other.is_none_or(|other| self.meet(peer, other, is_informed))
+        let mut known = self.known.lock();
+        if known.processes.get(&peer).is_none_or(|(process, _)| *process != other.process) {
+            known.processes.insert(peer, (other.process, Instant::now()));
+            known.overruled.retain(|(node, _)| *node != peer);
+        }
+        drop(known);
+        self.meet(peer, other, is_informed)
+    }
+
+    /// The time at which this node first met the peer's present process.
+    pub(crate) fn met_at(&self, peer: NodeId) -> Option<Instant> {
+        self.known.lock().processes.get(&peer).map(|(_, met_at)| *met_at)
     }
 
     /// Learns from a peer. Returns `false` if it has another history. `is_informed` says that it has received this
     /// node's introduction.
     pub(crate) fn meet(&self, peer: NodeId, other: &Introduction, is_informed: bool) -> bool {
         let mut known = self.known.lock();
-        let nodes = known.lineage.known_peers().len();
+        let processes = known.lineage.peer_processes();
         match known.lineage.meet(last_index(self.meta_log.as_ref()), other, is_informed.then_some(peer)) {
             Meeting::OtherHistory { is_younger } => {
                 if known.apart.insert(peer, is_younger).is_none() {
@@ -108,7 +121,8 @@ impl Identity {
                 tracing::error!(event = "data_lost", peer, "{message}");
                 self.urgent.notify_one();
             }
-            Meeting::SameHistory if known.lineage.known_peers().len() > nodes => self.urgent.notify_one(),
+            // A peer that has started begins new terms. If it forgets them, only this record reveals that.
+            Meeting::SameHistory if known.lineage.peer_processes() != processes => self.urgent.notify_one(),
             Meeting::SameHistory => {}
         }
         known.apart.remove(&peer);
@@ -118,7 +132,7 @@ impl Identity {
     /// Returns whether an open connection of this process of the peer may still be used.
     pub(crate) fn admits(&self, peer: NodeId, process: Option<u64>) -> bool {
         let known = self.known.lock();
-        known.processes.get(&peer).copied() == process && !known.apart.contains_key(&peer)
+        known.processes.get(&peer).map(|(process, _)| *process) == process && !known.apart.contains_key(&peer)
     }
 
     /// The peers with another history, and whether this node's is the younger one.
@@ -171,11 +185,19 @@ impl Identity {
     /// The committed entry `index` of the shard's replica is not in the log of `node`. From now on the replica takes no
     /// part in the shard, so that nothing replaces its entries or its state.
     pub(crate) fn keep_apart(&self, shard: ShardId, node: NodeId, index: u64) {
-        if self.known.lock().lineage.standings.apply(shard, StandingEvent::ConflictFound) {
+        let mut known = self.known.lock();
+        if !known.overruled.contains(&(node, shard))
+            && known.lineage.standings.apply(shard, StandingEvent::ConflictFound)
+        {
             self.urgent.notify_one();
             let message = "this replica has committed entries that the others lack: it is left as it is";
             tracing::error!(event = "other_history", %shard, node, index, "{message}");
         }
+    }
+
+    /// Conflicts with these nodes' present logs of the shard are decided, and keep this replica apart no more.
+    pub(crate) fn overrule(&self, shard: ShardId, nodes: impl IntoIterator<Item = NodeId>) {
+        self.known.lock().overruled.extend(nodes.into_iter().map(|node| (node, shard)));
     }
 
     pub(crate) fn is_kept_apart(&self, shard: ShardId) -> bool {
@@ -231,5 +253,5 @@ impl Identity {
 }
 
 fn last_index(log: Option<&LogStore>) -> u64 {
-    log.and_then(|log| log.bounds().last.max(log.bounds().purged)).map_or(0, |last| last.index)
+    log.and_then(|log| log.bounds().last).map_or(0, |last| last.index)
 }

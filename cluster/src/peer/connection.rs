@@ -286,6 +286,9 @@ async fn run(
     let mut is_failure_logged = false;
     let mut dials = FuturesUnordered::new();
     for address in options.addresses.iter().cycle() {
+        if queue.is_closed() {
+            return;
+        }
         dials.push(async move { (address, timed(CONNECT_TIMEOUT, link::reach(address)).await) });
         let Ok(Some((address, dialled))) = timeout(NEXT_ATTEMPT_AFTER, dials.next()).await else { continue };
         let attempt = match dialled {
@@ -324,9 +327,6 @@ async fn run(
                 is_failure_logged = true;
             }
             Err(_) => {}
-        }
-        if queue.is_closed() {
-            return;
         }
         tokio::time::sleep(RECONNECT_PAUSE).await;
     }

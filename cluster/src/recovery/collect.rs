@@ -78,11 +78,10 @@ pub(crate) fn own_survey(inner: &ClusterInner) -> NodeSurvey {
 
 fn describe(inner: &ClusterInner, replica: &Replica, standing: Standing) -> ReplicaSurvey {
     let applied = replica.state.applied().position;
-    let bounds = replica.log.bounds();
     ReplicaSurvey {
         standing,
         applied,
-        last: bounds.last.max(bounds.purged).max(applied),
+        last: replica.log.bounds().last.max(applied),
         last_change_ms: newest_time_ms(&replica.log),
         voters: replica.voter_sets(),
         members: replica.members().members,

@@ -74,6 +74,7 @@ pub(crate) fn carry_out(inner: &ClusterInner, plan: &[ContinuedShard]) {
     let identity = &inner.peers.identity;
     for ContinuedShard { shard, kept, undone, .. } in plan {
         if kept.nodes.contains(&inner.node) {
+            identity.overrule(*shard, undone.iter().flat_map(|history| &history.nodes - &kept.nodes));
             super::apply(inner, *shard, StandingEvent::LossAccepted { head: kept.head });
         } else if undone.iter().any(|history| history.nodes.contains(&inner.node)) {
             identity.keep_apart(*shard, kept.head, inner.replica(*shard).map_or(0, |it| it.applied_index()));

@@ -97,6 +97,15 @@ fn apply(inner: &ClusterInner, shard: ShardId, event: StandingEvent) {
 }
 
 async fn follow_leader(inner: &ClusterInner, shard: ShardId, standing: Standing) -> Option<StandingEvent> {
+    // This needs no answer, so it also works if the leader has just died.
+    if let Standing::Following { leader, target: Some(target) } = standing
+        && let Some(replica) = inner.replica(shard)
+        && replica.leader() == Some(leader)
+        && replica.term() >= target.term
+        && replica.applied_index() >= target.index
+    {
+        return Some(StandingEvent::CaughtUp);
+    }
     let Some(active) = inner.active_leader(shard) else {
         return if shard == ShardId::META { find_unknown_leader(inner).await } else { None };
     };
@@ -104,17 +113,11 @@ async fn follow_leader(inner: &ClusterInner, shard: ShardId, standing: Standing)
         // An old replica may take itself for the only voter, so it must be removed first.
         return inner.replica(shard).is_none().then_some(StandingEvent::CaughtUp);
     }
-    match standing {
-        Standing::Following { leader, target: Some(target) } if leader == active.node => {
-            let replica = inner.replica(shard)?;
-            let follows = replica.leader() == Some(leader) && replica.term() >= target.term;
-            (follows && replica.applied_index() >= target.index).then_some(StandingEvent::CaughtUp)
-        }
-        _ => {
-            let target = CommitPoint { term: active.term, index: ask_committed(inner, active.node, shard).await? };
-            Some(StandingEvent::LeaderConfirmed { leader: active.node, target })
-        }
+    if matches!(standing, Standing::Following { leader, target: Some(_) } if leader == active.node) {
+        return None;
     }
+    let target = CommitPoint { term: active.term, index: ask_committed(inner, active.node, shard).await? };
+    Some(StandingEvent::LeaderConfirmed { leader: active.node, target })
 }
 
 /// The leader may have joined after everything that this node still knows. Only its entries name it, so a peer asks it.

@@ -7,21 +7,21 @@ mod promise;
 #[cfg(test)]
 mod tests;
 mod traffic;
+mod writer;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use bytes::Bytes;
 use chat::ids::{NodeId, ShardId};
 use openraft::ReadPolicy;
 use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::errors::{ClientWriteError, Fatal, ForwardReason, RaftError};
-use openraft::impls::ProgressResponder;
+use openraft::errors::{Fatal, RaftError};
 use openraft::metrics::RaftServerMetrics;
 use openraft::{Config, SnapshotPolicy};
+use parking_lot::Mutex;
 use storage::{Engine, LogPosition, LogStore, StateStore};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
@@ -30,6 +30,7 @@ use self::commit_progress::CommitProgress;
 use self::leader_liveness::LeaderLiveness;
 use self::promise::Promises;
 use self::traffic::Traffic;
+use self::writer::{RaftWriter, renew_lease};
 use crate::clock::Clock;
 use crate::clock::stamps::EntryTimestamps;
 use crate::consensus::changed::ChangedConversations;
@@ -37,9 +38,9 @@ use crate::consensus::copies::ShardCopies;
 use crate::consensus::log_store::{RaftLogStore, blocking};
 use crate::consensus::network::ShardNetwork;
 use crate::consensus::serve::{self, Raft, SnapshotReceiver};
-use crate::consensus::state_machine::{MachineShared, MaintenanceHints, ShardStateMachine, meets_damage};
+use crate::consensus::state_machine::{MachineShared, MaintenanceHints, ShardStateMachine};
 use crate::consensus::timing::Timing;
-use crate::consensus::types::{EncodedProposal, Types};
+use crate::consensus::types::Types;
 use crate::consensus::vote_store::VoteStore;
 use crate::disk_pace::DiskPace;
 use crate::gathering::SharedDelay;
@@ -50,7 +51,7 @@ use crate::peer::message::VoteRecord;
 use crate::peer::pool::PeerPool;
 use crate::peer::report::ReplicaLag;
 use crate::proposal::ProposeError;
-use crate::proposer::{AppliedEntry, EntryLog, Proposer, WriteRefused};
+use crate::proposer::Proposer;
 use crate::start_error::StartError;
 use crate::stream::EventStreams;
 use crate::survey::exclude_each_other;
@@ -87,6 +88,8 @@ pub(crate) struct Replica {
     pub(crate) leader_liveness: LeaderLiveness,
     pub(crate) traffic: Arc<Traffic>,
     pub(crate) commit_progress: CommitProgress,
+    /// The last leader whose log was compared with this one, and the time at which its process was first met.
+    pub(crate) compared_leader: Mutex<Option<(VoteRecord, Option<Instant>)>>,
     /// The term in which this node transferred its leadership.
     handed_over_term: AtomicU64,
     /// Set if this node founds the shard alone, and has not begun to: that would elect it at once.
@@ -267,6 +270,7 @@ impl Replica {
             leader_liveness: LeaderLiveness::default(),
             traffic,
             commit_progress: CommitProgress::default(),
+            compared_leader: Mutex::default(),
             handed_over_term: AtomicU64::new(0),
             founds_alone: AtomicBool::new(founds_alone),
             votes,
@@ -309,6 +313,7 @@ impl Replica {
             && positions.into_iter().any(|position| exclude_each_other(applied, position))
         {
             self.identity.keep_apart(self.shard, vote.node, applied.index);
+            return false;
         }
         self.identity.standing(self.shard).supports(vote.node)
     }
@@ -497,60 +502,6 @@ impl Replica {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) => Err(ProposeError::Storage),
             Err(_) => Err(ProposeError::Unavailable),
-        }
-    }
-}
-
-async fn renew_lease(raft: &Raft) {
-    if raft.get_read_log_id(ReadPolicy::LeaseRead).await.is_err() {
-        // This node no longer leads, or there is no majority. The operation that needs the lease then fails.
-        let _ = raft.get_read_log_id(ReadPolicy::ReadIndex).await;
-    }
-}
-
-/// The log that the proposer writes to.
-struct RaftWriter {
-    shard: ShardId,
-    identity: Arc<Identity>,
-    raft: Raft,
-    state: StateStore,
-    health: Arc<Health>,
-}
-
-impl RaftWriter {
-    /// True if the entry would wait for a repair that has failed before. In the log, it would stop all later ones.
-    async fn would_stall(&self, entry: &Bytes) -> bool {
-        if !self.health.may_stall() {
-            return false;
-        }
-        if self.health.is_stalled() {
-            return true;
-        }
-        let _gate = self.health.apply_lock.lock().await;
-        meets_damage(&self.state, entry)
-    }
-}
-
-impl EntryLog for RaftWriter {
-    async fn replicate(&self, entry: Bytes) -> Result<AppliedEntry, WriteRefused> {
-        // The only voter needs no peer to commit, and may have been elected before it learned of its loss.
-        if !self.identity.may_write(self.shard) {
-            return Err(WriteRefused::NotLeader { leader: None });
-        }
-        if self.would_stall(&entry).await {
-            return Err(WriteRefused::Damaged);
-        }
-        let (responder, outcome) = ProgressResponder::<Types, _>::complete_only();
-        self.raft.client_write_ff(EncodedProposal(entry), Some(responder)).await.map_err(|_| WriteRefused::Storage)?;
-        match outcome.await {
-            Ok(Ok(written)) => Ok(AppliedEntry { index: written.log_id.index, outcomes: written.data.outcomes }),
-            // The entry was rejected before it was appended.
-            Ok(Err(ClientWriteError::ForwardToLeader(to))) if to.reason == ForwardReason::LeaseExpired => {
-                renew_lease(&self.raft).await;
-                Err(WriteRefused::LeaseExpired)
-            }
-            Ok(Err(ClientWriteError::ForwardToLeader(to))) => Err(WriteRefused::NotLeader { leader: to.leader_id }),
-            Ok(Err(_)) | Err(_) => Err(WriteRefused::Unknown),
         }
     }
 }

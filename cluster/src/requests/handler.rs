@@ -182,9 +182,8 @@ fn has_peer_timeout(request: &PeerRequest) -> bool {
 impl ClusterInner {
     async fn append(&self, replica: &Replica, append: Append) -> Response {
         let previous = append.previous;
-        if !replica
-            .follows(append.vote, previous.into_iter().chain(append.records.iter().map(|record| record.position)))
-        {
+        let positions = previous.into_iter().chain(append.records.iter().map(|record| record.position));
+        if !replica.follows(append.vote, positions) || !self.continues_log(replica, &append).await {
             return Response::Failed(PeerFailure::Unavailable);
         }
         let is_empty = append.records.is_empty();

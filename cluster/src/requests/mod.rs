@@ -1,4 +1,5 @@
 //! Serves the requests of peers.
 
+mod forks;
 mod handler;
 pub(crate) mod startup;

@@ -5,7 +5,7 @@ use chat::ids::ShardId;
 use storage::{AppliedPosition, LogPosition, StorageError};
 
 use super::salvage::{StoppedShard, batch_of};
-use crate::integrity::history::{COMPARED_AT_ONCE, entry_times, first_difference};
+use crate::integrity::history::{COMPARED_AT_ONCE, is_fork};
 use crate::survey::exclude_each_other;
 
 /// Elections and changes of members add entries without a time. This many of them are passed over.
@@ -33,20 +33,36 @@ impl StoppedShard {
     pub fn contradicts(&self, other: &Self) -> Result<bool, StorageError> {
         let (Some(own_end), Some(other_end)) = (self.end(), other.end()) else { return Ok(false) };
         let (shorter, longer) = if own_end < other_end { (self, other) } else { (other, self) };
+        if shorter.has_fork_with(longer)? {
+            return Ok(true);
+        }
         // Entries that are not committed may differ in one history, too.
         let Some(committed) = shorter.committed()? else { return Ok(false) };
-        let in_longer = longer.log.get(committed.index)?.map(|record| record.position);
-        let from = committed.index.saturating_sub(COMPARED_AT_ONCE - 1);
-        let [one, other] = [shorter, longer].map(|replica| entry_times(&replica.log, from, committed.index));
-        Ok(exclude_each_other(committed, own_end.max(other_end))
-            || committed.index > 0 && in_longer.is_some_and(|position| position != committed)
-            || first_difference(&one, &other).is_some())
+        longer.excludes(committed)
+    }
+
+    /// Compares the last entries, also those that were not known to be committed when the node stopped.
+    fn has_fork_with(&self, longer: &Self) -> Result<bool, StorageError> {
+        let last = self.log.bounds().last.map_or(0, |last| last.index);
+        for index in (1..=last).rev().take(COMPARED_AT_ONCE as usize) {
+            if let Some((one, other)) = self.log.get(index)?.zip(longer.log.get(index)?)
+                && is_fork(&one, &other)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns whether this log cannot have the entry at `position`, now or later.
+    pub fn excludes(&self, position: LogPosition) -> Result<bool, StorageError> {
+        let in_its_place = self.log.get(position.index)?.map(|record| record.position);
+        Ok([in_its_place, self.end()].into_iter().flatten().any(|own| exclude_each_other(position, own)))
     }
 
     /// The last entry that the replica has or had.
     pub fn end(&self) -> Option<LogPosition> {
-        let bounds = self.log.bounds();
-        bounds.last.max(bounds.purged)
+        self.log.bounds().last
     }
 
     fn committed(&self) -> Result<Option<LogPosition>, StorageError> {

@@ -123,6 +123,7 @@ impl Survey {
             Some(remedy) => remedy,
             None if shards.is_empty() => return None,
             None if stopped.is_empty() => self.rejoin(&shards)?,
+            None if down.is_empty() && self.catches_up() => return None,
             None if down.is_empty() => Remedy::Rescue,
             None => Remedy::Start { nodes: down },
         };
@@ -137,29 +138,29 @@ impl Survey {
         if let Some(nodes) = choices.find(|nodes| self.survives_reset(nodes)) {
             return Some(Remedy::Reset { nodes });
         }
-        let replicas = || self.nodes.values().flat_map(|node| node.replicas.values());
-        let voters = replicas().flat_map(|replica| replica.voters.iter().flatten());
+        let replicas = self.nodes.values().flat_map(|node| node.replicas.values());
+        let voters = replicas.flat_map(|replica| replica.voters.iter().flatten());
         let down: BTreeSet<NodeId> = voters.copied().filter(|node| !self.nodes.contains_key(node)).collect();
-        let catches_up = replicas().any(|replica| matches!(replica.standing, Standing::Following { .. }));
-        match down.is_empty() {
-            true => (!catches_up).then_some(Remedy::Rescue),
-            false => Some(Remedy::Start { nodes: down }),
-        }
+        let remedy = if down.is_empty() { Remedy::Rescue } else { Remedy::Start { nodes: down } };
+        (!self.catches_up()).then_some(remedy)
     }
 
-    /// Returns whether the shards that work now go on without an operator once these nodes are empty.
+    /// Returns whether a replica is catching up in a shard that has a majority.
+    fn catches_up(&self) -> bool {
+        (0..=self.shards)
+            .map(ShardId)
+            .any(|shard| !self.shard(shard).nodes_that(is_following).is_empty() && self.verdict(shard).goes_on())
+    }
+
+    /// Returns whether the shards that work now go on without an operator once these nodes are empty. A replica that is
+    /// catching up does not count: by then it may follow one of them, and it votes for no other node.
     fn survives_reset(&self, nodes: &BTreeSet<NodeId>) -> bool {
         let mut after = self.clone();
-        let emptied = after.nodes.iter_mut().filter(|(id, _)| nodes.contains(id));
-        emptied
-            .flat_map(|(_, node)| node.replicas.values_mut())
-            .for_each(|it| *it = ReplicaSurvey::empty(Standing::Lost));
-        let goes_on = |verdict: ShardVerdict| match verdict {
-            ShardVerdict::Works | ShardVerdict::Resumes { .. } => true,
-            ShardVerdict::Waits(waiting) => waiting.has_majority,
-            ShardVerdict::Unclear => false,
-        };
-        self.verdicts().zip(after.verdicts()).all(|(before, after)| !goes_on(before) || goes_on(after))
+        for (id, node) in &mut after.nodes {
+            let is_gone = |replica: &&mut ReplicaSurvey| nodes.contains(id) || is_following(replica);
+            node.replicas.values_mut().filter(is_gone).for_each(|it| *it = ReplicaSurvey::empty(Standing::Lost));
+        }
+        self.verdicts().zip(after.verdicts()).all(|(before, after)| !before.goes_on() || after.goes_on())
     }
 
     /// Prefers a history in which all running nodes are members, then one with a majority, then the latest one.
@@ -192,7 +193,9 @@ impl Survey {
         let theirs: BTreeSet<NodeId> = foundings().map(|(node, _)| *node).filter(|node| !ours.contains(node)).collect();
         let younger = if foundings().any(|(_, is_younger)| *is_younger) { &ours } else { &theirs };
         let history = |nodes: &BTreeSet<NodeId>| {
-            Some(History { head: *nodes.first()?, nodes: nodes.clone(), last_change_ms: None, can_continue: false })
+            let replicas = nodes.iter().filter_map(|node| self.nodes.get(node)).flat_map(|node| node.replicas.values());
+            let last_change_ms = replicas.filter_map(|replica| replica.last_change_ms).max();
+            Some(History { head: *nodes.first()?, nodes: nodes.clone(), last_change_ms, can_continue: false })
         };
         let waiting = WaitingShard {
             shard: ShardId::META,
@@ -200,9 +203,14 @@ impl Survey {
             voters: &ours | &theirs,
             down: BTreeSet::new(),
             lost: BTreeSet::new(),
+            empty: BTreeSet::new(),
             apart: younger.clone(),
             histories: vec![history(&ours)?, history(&theirs)?],
         };
         Some(Recovery { shards: vec![waiting], remedy: Remedy::Reset { nodes: younger.clone() } })
     }
+}
+
+fn is_following(replica: &ReplicaSurvey) -> bool {
+    matches!(replica.standing, Standing::Following { .. })
 }

@@ -33,6 +33,8 @@ pub struct WaitingShard {
     pub down: BTreeSet<NodeId>,
     /// The voters that have lost data.
     pub lost: BTreeSet<NodeId>,
+    /// The nodes without entries, which fit every history.
+    pub empty: BTreeSet<NodeId>,
     /// The nodes that keep entries which others lack.
     pub apart: BTreeSet<NodeId>,
     pub histories: Vec<History>,
@@ -49,6 +51,17 @@ pub(crate) enum ShardVerdict {
         head: NodeId,
     },
     Waits(WaitingShard),
+}
+
+impl ShardVerdict {
+    /// Returns whether the shard takes writes without an operator.
+    pub(super) fn goes_on(&self) -> bool {
+        match self {
+            Self::Works | Self::Resumes { .. } => true,
+            Self::Waits(waiting) => waiting.has_majority,
+            Self::Unclear => false,
+        }
+    }
 }
 
 /// The replicas of one shard.
@@ -108,7 +121,9 @@ impl ShardSurvey<'_> {
         }
         let lost = self.nodes_that(|replica| matches!(replica.standing, Standing::Lost | Standing::Following { .. }));
         let lost = &lost & &voters;
-        ShardVerdict::Waits(WaitingShard { shard: self.shard, has_majority, voters, down, lost, apart, histories })
+        let empty = self.nodes_that(|replica| !replica.has_entries());
+        let shard = self.shard;
+        ShardVerdict::Waits(WaitingShard { shard, has_majority, voters, down, lost, empty, apart, histories })
     }
 
     fn answers(&self, node: NodeId) -> bool {

@@ -102,3 +102,18 @@ fn no_reset_is_advised_while_another_shard_needs_the_node() {
     both.shards = 1;
     assert_eq!(remedy(&both), Some(Remedy::Start { nodes: [4].into() }));
 }
+
+#[test]
+fn no_reset_is_advised_while_a_needed_node_catches_up() {
+    let voters = &[1, 2, 3][..];
+    let with_second = |standing| {
+        let kept = at(2, 1, 20);
+        survey(&[
+            (1, Standing::Intact, kept, voters),
+            (2, standing, kept, voters),
+            (3, Standing::Apart, at(1, 1, 30), voters),
+        ])
+    };
+    assert_eq!(remedy(&with_second(Standing::Following { leader: 1, target: None })), None);
+    assert_eq!(remedy(&with_second(Standing::Intact)), Some(Remedy::Reset { nodes: [3].into() }));
+}

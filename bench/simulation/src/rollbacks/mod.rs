@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use chat::ids::NodeId;
 use cluster::{Cluster, ClusterStatus, LossRefusal, Remedy};
+use storage::Engine;
 use tokio::disk::Disk;
 use tokio::machine::Machine;
 use tokio::time::{Instant, sleep};
@@ -80,11 +81,48 @@ impl Change {
 
 /// Returns what went wrong.
 pub fn roll_back(seed: u64, scenario: &Scenario) -> Vec<String> {
+    let founders = scenario.change.founders(scenario.nodes).unwrap_or(1);
+    simulate(seed, founders, async |site| scenario.run(site, founders).await)
+}
+
+/// Two of three nodes return from snapshots, and the third has stored nothing that reveals it. The two elect leaders in
+/// terms that they have forgotten, so both histories can have entries at equal positions.
+pub fn roll_back_unnoticed(seed: u64) -> Vec<String> {
+    simulate(seed, 3, async |site| {
+        site.settle().await?;
+        [1, 2, 3].into_iter().for_each(|node| site.stop(node));
+        let snapshots = [1, 2].map(|node| (node, Disk::snapshot(Machine(node))));
+        let record = site.ground.with_engine(3, Engine::peer_record)?.unwrap_or_default();
+        [1, 2, 3].into_iter().for_each(|node| site.start(node));
+        let taken_at = Instant::now();
+        sleep(GAP).await;
+        [1, 2, 3].into_iter().for_each(|node| site.stop(node));
+        let lost_at = Instant::now();
+        site.ground.with_engine(3, |engine| engine.save_peer_record(&record))?.map_err(|error| error.to_string())?;
+        for (node, snapshot) in snapshots {
+            snapshot.put(Machine(node));
+            site.start(node);
+        }
+        sleep(GAP + tokio::chance::micros(0..4_000_000)).await;
+        site.start(3);
+        sleep(GAP).await;
+        // The reset that any other shard causes would hide a mixture.
+        let held: Vec<Ack> = site.acks().into_iter().filter(|ack| ack.at > taken_at && site.has(3, ack)).collect();
+        let is_mixed =
+            |new: &&Ack| new.at > lost_at && held.iter().any(|old| old.at <= lost_at && old.shard == new.shard);
+        if let Some(ack) = held.iter().find(is_mixed) {
+            return Err(format!("node 3 has both histories of shard {}", ack.shard));
+        }
+        follow_advice(site, 3).await?;
+        require_kept(site, |ack| ack.at > lost_at).await
+    })
+}
+
+fn simulate(seed: u64, founders: u64, run: impl AsyncFnOnce(&mut Site) -> Result<(), String>) -> Vec<String> {
     let ground = Ground::lay(MACHINES);
     let whole = async {
-        let founders = scenario.change.founders(scenario.nodes).unwrap_or(1);
         let mut site = Site::found(ground, founders);
-        let mut wrong: Vec<String> = scenario.run(&mut site, founders).await.err().into_iter().collect();
+        let mut wrong: Vec<String> = run(&mut site).await.err().into_iter().collect();
         if !wrong.is_empty() {
             wrong.push(format!("after {:?}", site.commands));
             wrong.extend(site.statuses().iter().map(describe));
@@ -121,7 +159,7 @@ impl Scenario {
                 return Err(format!("a loss beside a working majority: {accepted:?}"));
             }
         }
-        if !self.follow_advice(site).await? {
+        if !follow_advice(site, self.nodes).await? {
             return Ok(());
         }
         let is_automatic = has_intact_majority && self.order.is_none();
@@ -129,10 +167,7 @@ impl Scenario {
             return Err("a single loss has needed an operator".to_owned());
         }
         // Between the loss and the meeting, a node that no peer reaches cannot know better.
-        let must_stay = |ack: &Ack| is_automatic || ack.at > met_at || has_intact_majority && ack.at <= lost_at;
-        let acks: Vec<Ack> = site.acks().into_iter().filter(must_stay).collect();
-        let lost = site.lost(&acks).await?;
-        if lost.is_empty() { Ok(()) } else { Err(format!("{} acks are lost: {}", lost.len(), lost[0])) }
+        require_kept(site, |ack| is_automatic || ack.at > met_at || has_intact_majority && ack.at <= lost_at).await
     }
 
     async fn take_snapshots(&self, snapshots: &mut BTreeMap<NodeId, Disk>, nodes: impl IntoIterator<Item = NodeId>) {
@@ -179,29 +214,36 @@ impl Scenario {
             site.start(node);
         }
     }
-
-    /// Returns `false` if only a rescue is left, and rightly so.
-    async fn follow_advice(&self, site: &mut Site) -> Result<bool, String> {
-        while let Some(remedy) = next_advice(site).await? {
-            site.commands.push(remedy.clone());
-            match remedy {
-                _ if site.commands.len() > COMMANDS_MAX => return Err("the advice does not end".to_owned()),
-                Remedy::AcceptLoss { node } => accept_loss(site, node).await?,
-                Remedy::Reset { nodes } => {
-                    nodes.iter().for_each(|node| site.stop(*node));
-                    nodes.iter().for_each(|node| site.ground.reinstall(*node));
-                    nodes.iter().for_each(|node| site.start(*node));
-                }
-                // The old directory needs a node for its majority that was removed, and is gone.
-                Remedy::Start { nodes } if self.nodes == 1 && !nodes.contains(&1) => return Ok(false),
-                Remedy::Start { .. } | Remedy::Rescue => return Err("the advice ignores running nodes".to_owned()),
-            }
-        }
-        Ok(true)
-    }
 }
 
-/// Waits for advice that lasts. Returns `None` once the cluster has worked for as long.
+async fn require_kept(site: &mut Site, must_stay: impl Fn(&Ack) -> bool) -> Result<(), String> {
+    let acks: Vec<Ack> = site.acks().into_iter().filter(must_stay).collect();
+    let lost = site.lost(&acks).await?;
+    if lost.is_empty() { Ok(()) } else { Err(format!("{} acks are lost: {}", lost.len(), lost[0])) }
+}
+
+/// Returns `false` if only a rescue is left, and rightly so.
+async fn follow_advice(site: &mut Site, members: u64) -> Result<bool, String> {
+    while let Some(remedy) = next_advice(site).await? {
+        site.commands.push(remedy.clone());
+        match remedy {
+            _ if site.commands.len() > COMMANDS_MAX => return Err("the advice does not end".to_owned()),
+            Remedy::AcceptLoss { node } => accept_loss(site, node).await?,
+            Remedy::Reset { nodes } => {
+                nodes.iter().for_each(|node| site.stop(*node));
+                nodes.iter().for_each(|node| site.ground.reinstall(*node));
+                nodes.iter().for_each(|node| site.start(*node));
+            }
+            // The old directory needs a node for its majority that was removed, and is gone.
+            Remedy::Start { nodes } if members == 1 && !nodes.contains(&1) => return Ok(false),
+            Remedy::Start { .. } | Remedy::Rescue => return Err("the advice ignores running nodes".to_owned()),
+        }
+    }
+    Ok(true)
+}
+
+/// Waits for advice that lasts. Returns `None` once the cluster has worked for as long. After an accepted loss the operator
+/// expects a reset, and runs it at once.
 async fn next_advice(site: &mut Site) -> Result<Option<Remedy>, String> {
     let begun = Instant::now();
     let mut seen = None;
@@ -212,7 +254,11 @@ async fn next_advice(site: &mut Site) -> Result<Option<Remedy>, String> {
         if std::mem::replace(&mut seen, state.clone()) != state {
             since = Instant::now();
         }
-        state.filter(|_| since.elapsed() >= READING)
+        let is_expected = matches!(
+            (site.commands.last(), &state),
+            (Some(Remedy::AcceptLoss { .. }), Some(Some(Remedy::Reset { .. })))
+        );
+        state.filter(|_| is_expected || since.elapsed() >= READING)
     };
     site.until("writes work, or the status has advice", lasting).await
 }

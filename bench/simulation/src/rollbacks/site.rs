@@ -213,6 +213,11 @@ impl Site {
         self.settle().await
     }
 
+    pub(super) fn has(&mut self, node: NodeId, ack: &Ack) -> bool {
+        let account = |cluster: &Cluster| query::account(&cluster.view_here(ack.shard)?, &app(), &ack.user).ok()?;
+        self.inspect(node, account).is_ok_and(|account| account.is_some())
+    }
+
     /// Returns the acks that a voter of their shard lacks.
     pub(super) async fn lost(&mut self, acks: &[Ack]) -> Result<Vec<String>, String> {
         let mut lost = Vec::new();
@@ -221,9 +226,7 @@ impl Site {
                 let barrier = self.on(status.node, async move |cluster| cluster.read_barrier(shard).await.map(drop));
                 barrier.await?.map_err(|error| format!("node {} cannot read shard {shard}: {error}", status.node))?;
                 for ack in acks.iter().filter(|ack| ack.shard == shard) {
-                    let account =
-                        |cluster: &Cluster| query::account(&cluster.view_here(shard)?, &app(), &ack.user).ok()?;
-                    if self.inspect(status.node, account)?.is_none() {
+                    if !self.has(status.node, ack) {
                         lost.push(format!("node {} lacks {ack:?}", status.node));
                     }
                 }

@@ -39,6 +39,27 @@ fn history(history: &History) -> String {
     nodes(&history.nodes) + &end.unwrap_or_default()
 }
 
+/// The histories without the nodes that have nothing of them.
+fn held_histories(waiting: &WaitingShard) -> Vec<History> {
+    let held = waiting.histories.iter().map(|it| History { nodes: &it.nodes - &waiting.empty, ..it.clone() });
+    held.filter(|it| !it.nodes.is_empty()).collect()
+}
+
+/// Says which history the remedy keeps, if there are several.
+fn kept_history(recovery: &Recovery) -> Option<String> {
+    let is_kept = |history: &History| match &recovery.remedy {
+        Remedy::AcceptLoss { node } => history.can_continue && history.nodes.contains(node),
+        Remedy::Reset { nodes } => !nodes.contains(&history.head),
+        Remedy::Start { .. } | Remedy::Rescue => false,
+    };
+    let disputed = recovery.shards.iter().map(held_histories).filter(|histories| histories.len() > 1);
+    let kept = disputed.flatten().find(is_kept)?;
+    Some(format!(
+        ". This keeps the history of {}. To keep another one, see the manual's rollbacks.md",
+        nodes(&kept.nodes)
+    ))
+}
+
 /// A line for each group of shards, with its voters and what they have.
 pub(crate) fn describe(recovery: &Recovery) -> Vec<String> {
     let describe = |waiting: &WaitingShard| {
@@ -48,7 +69,7 @@ pub(crate) fn describe(recovery: &Recovery) -> Vec<String> {
         {
             facts.extend((!set.is_empty()).then(|| format!("{fact}: {}", nodes(set))));
         }
-        facts.push(match waiting.histories.as_slice() {
+        facts.push(match held_histories(waiting).as_slice() {
             [] => "no running node has its data".to_owned(),
             [only] => format!("one history, on {}", nodes(&only.nodes)),
             all => {
@@ -64,8 +85,7 @@ pub(crate) fn describe(recovery: &Recovery) -> Vec<String> {
 /// The node that `--config FILE` in the text stands for, if it is a single one, and the operator's next step.
 pub(crate) fn next_step(recovery: &Recovery) -> (Option<NodeId>, String) {
     const RESCUE: &str = "stop all nodes, and save their data: campanile backup rescue --fill-from-backup --help";
-    let is_disputed = recovery.shards.iter().any(|waiting| waiting.histories.len() > 1);
-    let choice = if is_disputed { ". To keep another history, see the manual's rollbacks.md" } else { "" };
+    let choice = kept_history(recovery).unwrap_or_default();
     match &recovery.remedy {
         Remedy::AcceptLoss { node } => {
             let down: BTreeSet<NodeId> = recovery.shards.iter().flat_map(|waiting| &waiting.down).copied().collect();
@@ -116,16 +136,19 @@ mod tests {
             voters: [1, 2, 3].into(),
             down: [].into(),
             lost: [2].into(),
+            empty: [4].into(),
             apart: [].into(),
             histories,
         };
         let one = vec![history(1, &[1, 2, 3])];
-        let two = vec![history(1, &[1, 2]), history(3, &[3])];
+        let two = vec![history(1, &[1, 2, 4]), history(3, &[3, 4])];
         let shards = vec![waiting(0, one.clone()), waiting(1, two), waiting(2, one)];
         let expected = [
             "shards meta and 2: the voters are nodes 1, 2 and 3; lost data: node 2; one history, on nodes 1, 2 and 3",
             "shard 1: the voters are nodes 1, 2 and 3; lost data: node 2; 2 histories: one on nodes 1 and 2, one on node 3",
         ];
-        assert_eq!(describe(&Recovery { shards, remedy: Remedy::Rescue }), expected);
+        let recovery = Recovery { shards, remedy: Remedy::Reset { nodes: [3].into() } };
+        assert_eq!(describe(&recovery), expected);
+        assert!(next_step(&recovery).1.contains("This keeps the history of nodes 1 and 2."));
     }
 }
