@@ -39,6 +39,7 @@ pub mod push;
 pub mod push_credentials;
 pub mod receipts;
 pub mod recipients;
+pub mod reconcile;
 pub mod register;
 pub mod renewal;
 pub mod restore;

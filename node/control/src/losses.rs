@@ -6,7 +6,6 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-use cluster::Cluster;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -62,13 +61,19 @@ impl AcceptedLosses {
     }
 }
 
-/// An empty file that exists from an accepted loss until the cluster has begun a new epoch.
+/// An empty file that exists until the node has done a step that must follow an accepted loss or a reset.
 #[derive(Debug, Clone)]
-pub struct DueEpoch(PathBuf);
+pub struct DueStep(PathBuf);
 
-impl DueEpoch {
-    pub fn of(data_dir: &Path) -> Self {
+impl DueStep {
+    /// The cluster needs a new epoch, and its shards must be reconciled.
+    pub fn epoch(data_dir: &Path) -> Self {
         Self(data_dir.join("epoch-due"))
+    }
+
+    /// The node's user keys may have generations of the history that was given up.
+    pub fn key_check(data_dir: &Path) -> Self {
+        Self(data_dir.join("key-check-due"))
     }
 
     pub fn is_set(&self) -> bool {
@@ -80,16 +85,8 @@ impl DueEpoch {
         storage::place::replace(&self.0, &[])
     }
 
-    /// A file that stays causes one more epoch, which does no harm.
+    /// A file that stays makes the node repeat the step, which does no harm.
     pub fn clear(&self) {
         let _ = fs::remove_file(&self.0);
-    }
-
-    /// Begins the epoch if it is due. That may wait for a majority, or for a feature level.
-    pub async fn begin(self, cluster: Cluster) {
-        if self.is_set() {
-            cluster.begin_epoch().await;
-            self.clear();
-        }
     }
 }

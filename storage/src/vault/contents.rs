@@ -105,6 +105,17 @@ impl VaultContents {
         !new.is_empty() || loses_keys
     }
 
+    /// As [`Self::merge`], but the other vault's generations replace those with equal numbers. Returns false for the vault
+    /// of another cluster.
+    pub(super) fn adopt(&mut self, other: &Self) -> bool {
+        if self.names != other.names {
+            return false;
+        }
+        let own = std::mem::replace(self, other.clone());
+        self.merge(&own);
+        true
+    }
+
     /// True if any of the subjects still has a key.
     pub fn has_any(&self, subjects: &[Subject]) -> bool {
         let mut trees = self.generations.values();

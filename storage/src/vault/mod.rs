@@ -203,6 +203,11 @@ impl Vault {
         Ok(self.update(|contents| contents.merge(other).then_some(()))?.is_some())
     }
 
+    /// As [`Vault::take`], but the other vault's generations replace those with equal numbers.
+    pub fn adopt(&self, other: &VaultContents) -> io::Result<()> {
+        self.update(|contents| contents.adopt(other).then_some(())).map(drop)
+    }
+
     /// Changes the contents and stores them, unless `change` returns none.
     fn update<T>(&self, change: impl FnOnce(&mut VaultContents) -> Option<T>) -> io::Result<Option<T>> {
         let mut store = self.0.store.lock();

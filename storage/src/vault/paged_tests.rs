@@ -206,3 +206,16 @@ fn a_mangled_head_leads_to_no_pages_but_those_that_were_written() {
         true
     });
 }
+
+#[test]
+fn adopt_replaces_generations_but_keeps_destructions() {
+    let dir = tempfile::tempdir().unwrap();
+    let vault = create(dir.path(), 0);
+    vault.use_pages().unwrap();
+    let mut other = vault.contents();
+    assert!(other.add_generation(2) && vault.add_generation(2).unwrap());
+    vault.destroy(&[user(1)]).unwrap();
+    vault.adopt(&other).unwrap();
+    other.destroy(user(1));
+    assert_eq!([held(&vault), stored(dir.path())], [blake3::hash(&other.to_bytes()); 2]);
+}

@@ -10,6 +10,7 @@ use anyhow::Context;
 use chat::ids::ShardId;
 use chat::state::undone::{ShardComparison, UndoneChange};
 use node_base::clock::unix_ms;
+use node_control::reconcile::is_erased;
 use storage::SnapshotChunk;
 use storage::audit::copies::{LogCopies, LogPiece, LogSource, LogVersion, read_piece};
 use storage::audit::{LogArchive, LogCopyHead, LogCopyState, LogDirectory, LogName, keys_of};
@@ -18,7 +19,6 @@ use storage::vault::VaultContents;
 use tempfile::TempDir;
 
 use super::catalog::{Catalog, FoundBackup};
-use super::erasures::is_erased;
 use super::later_acts::{LaterAct, read_acts};
 use super::layout::PEOPLE;
 

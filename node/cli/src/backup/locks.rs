@@ -8,10 +8,9 @@ use chat::state::memory::MemoryState;
 use chat::state::{containment, query};
 use chat::{level, limits};
 use cluster::RestoredView;
+use node_control::reconcile::is_erased;
 use storage::StorageError;
 use storage::vault::VaultContents;
-
-use super::erasures::is_erased;
 
 /// Returns why the cluster of a backup cannot have locks.
 pub(super) fn why_no_locks(meta: &MemoryState) -> Option<String> {

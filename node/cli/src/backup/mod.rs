@@ -11,9 +11,9 @@ pub(crate) mod commands;
 mod create;
 mod cut;
 mod drill;
-mod erasures;
 mod error;
 mod files;
+mod install;
 mod keep;
 mod later;
 mod later_acts;
@@ -31,7 +31,6 @@ mod restore;
 mod rotation;
 mod scratch;
 mod settings;
-mod shard_repairs;
 mod stored_files;
 #[cfg(test)]
 mod tests;

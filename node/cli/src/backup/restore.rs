@@ -11,7 +11,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use chat::app::AppCommand;
 use chat::command::{ClusterCommand, Command, EntryBatch};
 use chat::ids::{AppId, KeyId, NodeId, ShardId, UserId};
-use chat::limits::APPS;
+use chat::limits::{APPS, RESTORED_LIST_ENTRIES};
 use chat::state::memory::MemoryState;
 use chat::state::outside::{self, OutsideKind, OutsideLink};
 use chat::state::query;
@@ -21,19 +21,19 @@ use cluster::{LostEvents, RestoredShard, RestoredView};
 use storage::audit::copies::LogSource;
 use storage::backup::{Backup, BackupError, BackupGap, Staging};
 use storage::vault::{Vault, VaultContents};
-use storage::{Engine, OpenError, SnapshotChunk, StorageError, Texts, WordSealer, hex};
+use storage::{Engine, OpenError, SnapshotChunk, StorageError, Texts, WordSealer};
 use uuid::Uuid;
 
 use node_base::config::{ConfigError, NodeConfig, SecretError};
 use node_control::init::{self, AppOrigin, ClusterLayout, Created, InitError, InitOptions, Origin};
 use node_control::push_credentials::switched_off;
+use node_control::reconcile::{RepeatedErasures, ShardRepairs, repeat_erasures};
 use node_control::saved_settings::SavedSettings;
 
 use super::audit_logs::restore_logs;
-use super::erasures::{RepeatedErasures, repeat_erasures};
+use super::install::InstallTarget;
 use super::locks;
 use super::settings::{RestoredSettings, restore_settings};
-use super::shard_repairs::ShardRepairs;
 use super::stored_files::FileDirectory;
 
 #[derive(Debug, thiserror::Error)]
@@ -165,8 +165,8 @@ pub(crate) fn restore(
     let mut waiting_erasures = Vec::new();
     let follow_up = work.restore_first_node(|views| {
         waiting_erasures = locks::waiting_erasures(views, &origin.vault)?;
-        let repairs = ShardRepairs::find(views, &origin.vault, backup.manifest().one_moment)?;
-        follow_up(repairs, &settings, &created, commands, repeat_erasures(views, &meta, &origin.vault)?)
+        let repairs = ShardRepairs::find(views, &origin.vault, backup.manifest().one_moment, RESTORED_LIST_ENTRIES)?;
+        follow_up(repairs, &settings, &created, commands, repeat_erasures(views, &origin.vault)?)
     })?;
     on_node_done(1, options.init.nodes);
     for node in 2..=NodeId::from(options.init.nodes) {
@@ -400,32 +400,8 @@ impl RestoreWork<'_> {
         let engine = self.open(node)?;
         let mut shards = Vec::new();
         for shard in (0..=self.backup.manifest().shards).map(ShardId) {
-            let Some(mut reader) = self.backup.shard(shard) else { continue };
-            let position = reader.position();
-            let mut broken = None;
-            let next = || {
-                if self.interrupted.load(Ordering::Relaxed) {
-                    broken = Some(BackupRestoreError::Interrupted);
-                    return Err(StorageError::Source { reason: "interrupted".to_owned() });
-                }
-                reader.next_chunk().map_err(|error| {
-                    let reason = error.to_string();
-                    broken = Some(error.into());
-                    StorageError::Source { reason }
-                })
-            };
-            let installed = RestoredShard::install(&engine, shard, position, &self.members, next);
-            if let Some(why) = broken {
-                return Err(why);
-            }
-            let installed = installed?;
-            let digest = hex(&installed.digest()?.digest);
-            if digest != reader.digest() {
-                return Err(BackupRestoreError::Differs { node, shard, what: format!("its digest is {digest}") });
-            }
-            if let Some(gaps) = self.gaps.get(&shard) {
-                installed.fill(gaps)?;
-            }
+            let target = InstallTarget { engine: &engine, node, members: &self.members };
+            let Some(installed) = target.install(self.backup, self.gaps, shard, self.interrupted)? else { continue };
             if self.backup.lacks_history(shard) {
                 self.lost_events.insert(shard, installed.salvage(&self.texts)?);
             }

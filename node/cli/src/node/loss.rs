@@ -37,10 +37,7 @@ pub(crate) async fn accept(at: &AdminTarget, yes: bool) -> Result<(), CommandFai
     losses(&plan).into_iter().for_each(eprint);
     let question = "These messages and changes are permanently lost. First start every node that still has its data.\n\
                     Type yes to accept the loss: ";
-    if !yes && !confirm(question, "yes") {
-        let failure = CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed");
-        return Err(failure.next("--yes confirms without a question"));
-    }
+    require_yes(yes, question)?;
     admin.accept_loss().await.map_err(|error| refused(error, "the command was not completed"))?;
     if admin.status().await.is_ok_and(|status| (1..chat::level::LOSS_EPOCHS).contains(&status.cluster.level)) {
         eprint(BEFORE_EPOCHS);
@@ -48,4 +45,13 @@ pub(crate) async fn accept(at: &AdminTarget, yes: bool) -> Result<(), CommandFai
     at.print(&json!({ "node": node, "accepted": true, "shards": plan }), || {
         format!("the loss is accepted, and the nodes that have lost data catch up\nnext: {status_command} --wait")
     })
+}
+
+/// Asks the question, unless `--yes` was given.
+pub(super) fn require_yes(yes: bool, question: &str) -> Result<(), CommandFailure> {
+    if yes || confirm(question, "yes") {
+        return Ok(());
+    }
+    let failure = CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed");
+    Err(failure.next("--yes confirms without a question"))
 }

@@ -3,20 +3,22 @@
 //! The old data moves into a directory within, because the data directory may be a mount point. The identity moves first,
 //! so that a node does not start on a part of its data. An interrupted reset can be repeated.
 
-use std::fs::{self, File, TryLockError};
+use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use node_base::clock::unix_ms;
-use node_base::config::NodeConfig;
+use node_base::config::{NodeConfig, NodeKeys};
 use node_base::quoting::shell_quoted;
-use node_control::losses::{AcceptedLosses, DueEpoch};
+use node_control::losses::{AcceptedLosses, DueStep};
 use serde_json::json;
 use storage::{DirectoryFormat, Engine};
 
 use super::args::ResetArgs;
+use super::loss::require_yes;
 use crate::shared::files::{load_config, load_keys};
-use crate::shared::output::{confirm, print_result};
+use crate::shared::output::print_result;
+use crate::shared::stopped::StoppedLock;
 use crate::{Code, CommandFailure, Exit};
 
 /// Has a directory with the old data of each reset.
@@ -29,32 +31,24 @@ pub(crate) fn run(args: &ResetArgs) -> Result<(), CommandFailure> {
     let keys = load_keys(&config)?;
     let node = config.node.id;
     let data_dir = &config.node.data_dir;
-    let lock = File::open(data_dir.join("lock")).ok();
-    if lock.as_ref().is_some_and(|lock| matches!(lock.try_lock(), Err(TryLockError::WouldBlock))) {
+    let Some(lock) = StoppedLock::take(data_dir) else {
         let failure = CommandFailure::new(Code::Node, Exit::Failed, format!("node {node} is running"));
         return Err(failure.next("stop the node first"));
-    }
+    };
     let question = format!(
         "node {node} will begin without data, and fetch that of the other nodes. Messages that only it has are undone.\n\
-         It keeps its user keys. If it has erased users or rotated keys without the others, replace the node instead.\n\
          Type yes to reset it: "
     );
-    if !args.yes && !confirm(&question, "yes") {
-        let failure = CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed");
-        return Err(failure.next("--yes confirms without a question"));
-    }
-    let failed = |error: &(dyn std::error::Error + 'static)| {
+    require_yes(args.yes, &question)?;
+    let emptied = empty(&config, &keys, &args.config, lock);
+    // Also after a failure, because the node's user could not repeat the command on files that belong to root.
+    let handed_over = node_control::init::hand_over(data_dir);
+    let old_data = emptied.map_err(|error| {
         CommandFailure::new(Code::Node, Exit::Failed, format!("{} was not reset", data_dir.display()))
-            .because(error)
+            .because(&*error)
             .next("check the disk and the directory's owner, and run this command again")
-    };
-    let old_data = move_aside(&config, &args.config).map_err(|error| failed(&error))?;
-    DueEpoch::of(data_dir).set().map_err(|error| failed(&error))?;
-    AcceptedLosses::of(data_dir).add("the node's history, by node reset").map_err(|error| failed(&error))?;
-    drop(lock);
-    let format = DirectoryFormat::of_level(config.cluster.level);
-    Engine::create_as(&config.storage_options(&keys), format).map_err(|error| failed(&error))?;
-    node_control::init::hand_over(data_dir).map_err(|error| CommandFailure::of_file(&error))?;
+    })?;
+    handed_over.map_err(|error| CommandFailure::of_file(&error))?;
     print_result(args.json, &json!({ "node": node, "old_data": old_data }), || {
         format!(
             "node {node} is empty. Its old data is in {}: delete that when you no longer need it\n\
@@ -65,7 +59,18 @@ pub(crate) fn run(args: &ResetArgs) -> Result<(), CommandFailure> {
     })
 }
 
-/// Returns the directory that has the data now.
+/// Returns the directory that has the old data.
+fn empty(config: &NodeConfig, keys: &NodeKeys, config_file: &Path, lock: StoppedLock) -> anyhow::Result<PathBuf> {
+    let data_dir = &config.node.data_dir;
+    let old_data = move_aside(config, config_file)?;
+    DueStep::epoch(data_dir).set()?;
+    DueStep::key_check(data_dir).set()?;
+    AcceptedLosses::of(data_dir).add("the node's history, by node reset")?;
+    drop(lock);
+    Engine::create_as(&config.storage_options(keys), DirectoryFormat::of_level(config.cluster.level))?;
+    Ok(old_data)
+}
+
 fn move_aside(config: &NodeConfig, config_file: &Path) -> io::Result<PathBuf> {
     let data_dir = config.node.data_dir.canonicalize()?;
     // An operator may have put these into the data directory.

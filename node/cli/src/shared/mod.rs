@@ -22,4 +22,5 @@ pub(crate) mod retryable;
 pub(crate) mod runtime;
 pub(crate) mod set_aside;
 pub(crate) mod stop_signals;
+pub(crate) mod stopped;
 pub(crate) mod when;

@@ -1,45 +1,84 @@
 //! Nodes return from snapshots. The tests run the commands that `cluster status` recommends.
 
 use std::path::PathBuf;
-use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use chat::ids::NodeId;
+use campanile_client::{Client, ClientEvent, Events};
+use chat::ids::{ConversationId, DeviceId, NodeId, ShardId};
+use chat::wire::{Body, EventContent, Target};
+use node_control::keys::KeysStatus;
 use serde_json::{Value, json};
 use tests::attachments::ask;
 use tests::cli::{campanile, done, refused};
 use tests::raw::Raw;
-use tests::{DEADLINE, TestStage, sized, until};
+use tests::{DEADLINE, TestStage, app, sized, until, user};
 
 use super::returns::copy_dir;
 
-/// A copy of a node's data directory, made while its process was paused.
+/// A copy of a node's data and user keys, made while its process was paused.
 struct Snapshot {
     node: NodeId,
-    dir: PathBuf,
+    /// Each directory with its copy.
+    dirs: [(PathBuf, PathBuf); 2],
 }
 
 impl Snapshot {
     fn take(stage: &TestStage, node: NodeId) -> Result<Self> {
-        let dir = stage.cluster.dir().join(format!("snapshot-{node}"));
+        let config = stage.cluster.config(node)?;
+        let copy = |name| stage.cluster.dir().join(format!("snapshot-{node}-{name}"));
+        let dirs = [(config.node.data_dir.clone(), copy("data")), (config.keys.vault.clone(), copy("vault"))];
         stage.cluster.freeze(node)?;
-        copy_dir(&stage.cluster.config(node)?.node.data_dir, &dir)?;
+        dirs.iter().try_for_each(|(dir, copy)| copy_dir(dir, copy))?;
         stage.cluster.resume(node)?;
-        Ok(Self { node, dir })
+        Ok(Self { node, dirs })
     }
 
     /// Leaves the node stopped.
     fn put_back(&self, stage: &mut TestStage) -> Result<()> {
         stage.cluster.kill(self.node)?;
-        let data_dir = &stage.cluster.config(self.node)?.node.data_dir;
-        std::fs::remove_dir_all(data_dir)?;
-        copy_dir(&self.dir, data_dir)
+        for (dir, copy) in &self.dirs {
+            std::fs::remove_dir_all(dir)?;
+            copy_dir(copy, dir)?;
+        }
+        Ok(())
+    }
+}
+
+/// A client that knows one node, and misses everything while that node is away.
+struct Screen {
+    _client: Client,
+    events: Events,
+    texts: Vec<String>,
+}
+
+impl Screen {
+    async fn open(stage: &TestStage, node: NodeId) -> Result<Self> {
+        let mut options = stage.options("alice", &[node])?;
+        options.device.id = DeviceId::new(format!("screen-{node}"))?;
+        let (client, events) = Client::connect(options).await?;
+        Ok(Self { _client: client, events, texts: read(stage, node).await?.1 })
+    }
+
+    async fn until_it_shows(&mut self, texts: &[String]) -> Result<()> {
+        while self.texts != texts {
+            let event = tokio::time::timeout(DEADLINE, self.events.next()).await.ok().flatten();
+            match event.with_context(|| format!("the client shows {:?} instead of {texts:?}", self.texts))? {
+                ClientEvent::MustResync { .. } => self.texts.clear(),
+                ClientEvent::Event(event) => {
+                    if let EventContent::Message { body: Some(Body::Text { text }), .. } = event.content {
+                        self.texts.push(text);
+                    }
+                }
+                _ => {}
+            }
+        }
+        Ok(())
     }
 }
 
 async fn say(stage: &TestStage, node: NodeId, text: &str) -> Result<()> {
     let (alice, _events) = stage.connect("alice", &[node]).await?;
-    alice.send_text(chat::wire::Target::User(tests::user("alice")), text).await?;
+    alice.send_text(Target::User(user("alice")), text).await?;
     Ok(())
 }
 
@@ -122,6 +161,7 @@ async fn first_node_that_ran_alone_is_reset_instead_of_splitting_the_cluster() -
     [2, 3].into_iter().try_for_each(|node| stage.cluster.kill(node))?;
     stage.cluster.start(1)?;
     say(&stage, 1, "undone").await?;
+    let mut screen = Screen::open(&stage, 1).await?;
     [2, 3].into_iter().try_for_each(|node| stage.cluster.start(node))?;
 
     let histories = ["one on nodes 2 and 3", "one on node 1"];
@@ -131,14 +171,44 @@ async fn first_node_that_ran_alone_is_reset_instead_of_splitting_the_cluster() -
     let mut connected = stage.logged_in("alice", "desk", 2).await?;
     reset(&mut stage, 1).await?;
     while connected.frame().await.is_ok() {}
-    all_show(&mut stage, &epoch, &texts).await
+    all_show(&mut stage, &epoch, &texts).await?;
+    screen.until_it_shows(&texts).await
 }
 
-/// Nodes 1 and 2 return from earlier snapshots than node 3, and take a message before that one starts. Returns the epoch,
-/// and the texts of node 3.
-async fn two_histories() -> Result<(TestStage, Value, Vec<String>)> {
+/// Waits until these nodes have the new generation of keys.
+async fn rotate_keys(stage: &TestStage, nodes: &[NodeId]) -> Result<()> {
+    done(&["keys", "rotate", "--config", &stage.config_file(1)]).await?;
+    until("the nodes have the keys", async || {
+        let status = keys(stage).await?;
+        Ok(status.nodes.iter().all(|it| !nodes.contains(&it.node) || it.generation == Some(2)))
+    })
+    .await
+}
+
+async fn keys(stage: &TestStage) -> Result<KeysStatus> {
+    Ok(stage.cluster.admin(1)?.get("/v1/keys").await?)
+}
+
+async fn until_erased(stage: &TestStage, purged: u64) -> Result<()> {
+    until("all nodes have destroyed the key", async || {
+        Ok(keys(stage).await?.nodes.iter().all(|node| node.purged == Some(purged)))
+    })
+    .await
+}
+
+struct TwoHistories {
+    stage: TestStage,
+    epoch: Value,
+    of_majority: Screen,
+    of_third: Screen,
+}
+
+/// Nodes 1 and 2 return from earlier snapshots than node 3, and take a message before that one starts. Both histories
+/// rotate the keys, and that of node 3 destroys a user's key.
+async fn two_histories() -> Result<TwoHistories> {
     let mut stage = TestStage::start(3, 2).await?;
     say(&stage, 1, "shared").await?;
+    drop(stage.connect("eve", &[1]).await?);
     stage.equal_digests().await?;
     let snapshots = [Snapshot::take(&stage, 1)?, Snapshot::take(&stage, 2)?];
     // Each start counts, so node 3 hears of later states of both.
@@ -147,47 +217,102 @@ async fn two_histories() -> Result<(TestStage, Value, Vec<String>)> {
         stage.cluster.start(node)?;
         stage.cluster.wait_all_ready(DEADLINE).await?;
     }
+    rotate_keys(&stage, &[1, 2, 3]).await?;
+    done(&["keys", "destroy", "--config", &stage.config_file(3), "--app", "main", "--user", "eve", "--yes"]).await?;
+    until_erased(&stage, 1).await?;
     say(&stage, 3, "only on node 3").await?;
     stage.equal_digests().await?;
-    let (epoch, of_third) = read(&stage, 3).await?;
-    // It stores them once a second, which nothing shows. Before that it could not reveal the rollback.
-    let heard = Instant::now();
-    until("node 3 has stored them", async || Ok(heard.elapsed().as_secs() >= 5)).await?;
+    let (epoch, _) = read(&stage, 3).await?;
+    let of_third = Screen::open(&stage, 3).await?;
     ensure!(stage.cluster.stop(3, DEADLINE).await?);
     snapshots.iter().try_for_each(|snapshot| snapshot.put_back(&mut stage))?;
     [1, 2].into_iter().try_for_each(|node| stage.cluster.start(node))?;
     say(&stage, 1, "of the majority").await?;
+    rotate_keys(&stage, &[1, 2]).await?;
+    let of_majority = Screen::open(&stage, 2).await?;
     stage.cluster.start(3)?;
-    until_advised(&stage, &["one on nodes 1 and 2", "one on node 3"], "campanile node accept-loss").await?;
-    Ok((stage, epoch, of_third))
+    let advice = "accept-loss --config";
+    until_advised(&stage, &["one on nodes 1 and 2", "one on node 3", "keeps the history of nodes 1 and 2"], advice)
+        .await?;
+    Ok(TwoHistories { stage, epoch, of_majority, of_third })
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn accepted_loss_sets_the_history_of_the_minority_apart() -> Result<()> {
-    let (stage, ..) = two_histories().await?;
+async fn accepted_loss_keeps_the_history_of_the_majority() -> Result<()> {
+    let TwoHistories { mut stage, epoch, mut of_majority, mut of_third } = two_histories().await?;
     refused(&["node", "accept-loss", "--config", &stage.config_file(3), "--yes"], 5, "no majority").await?;
     let accepted = campanile(&["node", "accept-loss", "--config", &stage.config_file(1), "--yes"]).await?;
     ensure!(accepted.code == Some(0) && accepted.err.contains("gives up the history of node 3"), "{accepted:?}");
-    super::fitness::until_unfit(&stage, 3, "other_history").await
+    until_advised(&stage, &[], "next, for node 3: stop node 3, run campanile node reset").await?;
+    reset(&mut stage, 3).await?;
+    let mut texts = of_majority.texts.clone();
+    all_show(&mut stage, &epoch, &texts).await?;
+
+    until_erased(&stage, 1).await?;
+    let is_active =
+        || std::fs::read_to_string(stage.cluster.log(3)).is_ok_and(|log| log.matches("keys_active").count() > 1);
+    until("node 3 encrypts with the new keys", async || Ok(is_active())).await?;
+    say(&stage, 3, "after the reset").await?;
+    texts.push("after the reset".to_owned());
+    of_majority.until_it_shows(&texts).await?;
+    of_third.until_it_shows(&texts).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reset_of_the_majority_keeps_the_other_history() -> Result<()> {
-    let (mut stage, epoch, of_third) = two_histories().await?;
+    let TwoHistories { mut stage, epoch, mut of_majority, of_third } = two_histories().await?;
     for node in [1, 2] {
         reset(&mut stage, node).await?;
     }
     for node in [1, 2] {
         super::fitness::until_unfit(&stage, node, "lost_data").await?;
     }
-    until_advised(&stage, &[], "campanile node accept-loss").await?;
+    until_advised(&stage, &["one history, on node 3"], "campanile node accept-loss").await?;
     done(&["node", "accept-loss", "--config", &stage.config_file(3), "--yes"]).await?;
-    all_show(&mut stage, &epoch, &of_third).await
+    all_show(&mut stage, &epoch, &of_third.texts).await?;
+    of_majority.until_it_shows(&of_third.texts).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn accepted_loss_of_a_home_shard_repairs_its_lists() -> Result<()> {
+    const SHARDS: u16 = 2;
+    let mut stage = TestStage::start(5, SHARDS).await?;
+    let status = ["cluster", "status", "--config", &stage.config_file(1), "--wait"];
+    done(&status).await?;
+    let shards = stage.cluster.admin(1)?.status().await?.cluster.shards;
+    let home = ShardId::of_user(&app(), &user("alice"), SHARDS);
+    let rolled_back = shards[usize::from(home.0)].voters.clone();
+    let private = |name: &String| ConversationId::private(user("alice"), user(name));
+    let mut names = (0..).map(|number| format!("friend-{number}"));
+    let friend =
+        names.find(|name| ShardId::of_conversation(&app(), &private(name), SHARDS) != home).context("a name")?;
+    drop(stage.connect(&friend, &[1]).await?);
+    let (alice, _events) = stage.connect("alice", &[1]).await?;
+    let snapshots = rolled_back.iter().map(|node| Snapshot::take(&stage, *node)).collect::<Result<Vec<_>>>()?;
+    alice.send_text(Target::User(user(&friend)), "survives").await?;
+    let is_listed = async || Ok(alice.conversations(None).await.is_ok_and(|page| page.items.len() == 1));
+    until("the conversation is listed", is_listed).await?;
+    for node in &rolled_back {
+        ensure!(stage.cluster.stop(*node, DEADLINE).await?);
+        stage.cluster.start(*node)?;
+        stage.cluster.wait_all_ready(DEADLINE).await?;
+    }
+
+    snapshots.iter().try_for_each(|snapshot| snapshot.put_back(&mut stage))?;
+    for node in &rolled_back {
+        stage.cluster.start(*node)?;
+        super::fitness::until_unfit(&stage, *node, "lost_data").await?;
+    }
+    until_advised(&stage, &[], "campanile node accept-loss").await?;
+    done(&["node", "accept-loss", "--config", &stage.config_file(rolled_back[0]), "--yes"]).await?;
+    let (alice, _events) = stage.connect("alice", &[1]).await?;
+    let is_listed = async || Ok(alice.conversations(None).await.is_ok_and(|page| page.items.len() == 1));
+    until("the conversation is listed again", is_listed).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rescue_refuses_two_histories() -> Result<()> {
-    let (mut stage, ..) = two_histories().await?;
+    let TwoHistories { mut stage, .. } = two_histories().await?;
     ensure!(stage.cluster.stop_all(DEADLINE).await);
     let to = tempfile::tempdir()?;
     let key = stage.cluster.dir().join("backup.key").to_string_lossy().into_owned();

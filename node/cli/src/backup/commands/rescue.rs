@@ -121,6 +121,9 @@ pub(super) fn rescue_failure(error: &RescueError) -> CommandFailure {
         RescueError::Behind { .. } => failure.detail("they were cut off or stopped before that backup was made, or went on from older snapshots").next(
             "restore that backup, or name more nodes with --config. To keep their history, rescue into an empty directory",
         ),
+        RescueError::OtherHistory { .. } => failure
+            .detail("they went on without its last changes")
+            .next("restore that backup. To keep the nodes' history instead, rescue into an empty directory"),
         RescueError::OtherKey { .. } => CommandFailure::new(Code::BackupKey, Exit::Configuration, error.to_string())
             .detail("without that key, users who were erased while these nodes were down would come back")
             .next("name that key. If it is lost, rescue into an empty directory, and repeat the erasures by hand"),

@@ -9,21 +9,24 @@ mod survivor;
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 
 use chat::ids::{NodeId, ShardId};
 use chat::state::query;
-use cluster::{RestoredShard, ShardRestoreError, StoppedShard};
+use cluster::StoppedShard;
 use node_base::config::{NodeConfig, NodeKeys, SecretError};
 use serde::Serialize;
 use storage::backup::{Backup, BackupError, BackupKey, BackupReuse, BackupWriter, IncrementalWriter, LayerReceiver};
 use storage::files::FileStore;
 use storage::vault::VaultContents;
-use storage::{OpenError, StorageError};
+use storage::{LogPosition, OpenError, StorageError};
 
 use self::histories::SurvivingHistory;
 use self::survivor::Survivor;
 use super::catalog::{Catalog, FoundBackup};
 use super::create::{CreatedBackup, about};
+use super::install::InstallTarget;
+use super::restore::BackupRestoreError;
 use super::scratch::ScratchDirectory;
 use super::stored_files::FileDirectory;
 
@@ -36,7 +39,7 @@ pub(crate) enum RescueError {
     #[error("these nodes have {} histories, which cannot be merged", .0.len())]
     Histories(Vec<SurvivingHistory>),
     #[error("cannot take a shard from the backup {}", backup.display())]
-    Fill { backup: PathBuf, source: ShardRestoreError },
+    Fill { backup: PathBuf, source: Box<BackupRestoreError> },
     #[error("cannot copy {}", path.display())]
     Copy { path: PathBuf, source: io::Error },
     #[error("cannot open a copy of the data of node {node}")]
@@ -47,6 +50,8 @@ pub(crate) enum RescueError {
     NoReplica { shard: ShardId, holders: Vec<NodeId> },
     #[error("the backup {} has more of shard {shard} than these nodes", backup.display())]
     Behind { shard: ShardId, backup: PathBuf },
+    #[error("the backup {} has another history of shard {shard} than these nodes", backup.display())]
+    OtherHistory { shard: ShardId, backup: PathBuf },
     #[error("the backup {} was made with another backup key", backup.display())]
     OtherKey { backup: PathBuf },
     #[error(transparent)]
@@ -118,20 +123,27 @@ impl Survivors {
         Ok(survivors)
     }
 
-    /// Brings the best replica to its end. Fails if the `newest` backup has more.
+    /// Brings the best replica to its end. Fails if the `newest` backup has more, or another history.
     fn complete_replica(
         &self,
         shard: ShardId,
         newest: Option<&FoundBackup>,
     ) -> Result<(usize, StoppedShard), RescueError> {
         let (place, replica) = self.best_replica(shard)?;
-        replica.apply_log(shard)?;
-        let cut = newest.and_then(|newest| newest.manifest.cuts.get(usize::from(shard.0)));
-        let reached = replica.state.applied().position.map(|position| (position.term, position.index));
-        match newest.filter(|_| cut.map(|cut| (cut.term, cut.index)) > reached) {
-            Some(newest) => Err(RescueError::Behind { shard, backup: newest.dir.clone() }),
-            None => Ok((place, replica)),
+        if let Some(newest) = newest
+            && let Some(cut) = newest.manifest.cuts.get(usize::from(shard.0))
+        {
+            let cut = LogPosition { term: cut.term, node: cut.leader, index: cut.index };
+            let backup = newest.dir.clone();
+            if Some(cut) > replica.end() {
+                return Err(RescueError::Behind { shard, backup });
+            }
+            if replica.excludes(cut)? {
+                return Err(RescueError::OtherHistory { shard, backup });
+            }
         }
+        replica.apply_log(shard)?;
+        Ok((place, replica))
     }
 
     /// The one that Raft would elect: it has all committed entries that any of the others has.
@@ -148,11 +160,11 @@ impl Survivors {
     fn fill(&self, shard: ShardId, found: &FoundBackup, key: &BackupKey) -> Result<StoppedShard, RescueError> {
         let Survivor { engine, config, .. } = &self.nodes[0];
         let backup = Backup::open(&found.messages, key)?;
-        let mut reader = backup.shard(shard).ok_or(RescueError::NoReplica { shard, holders: Vec::new() })?;
-        let position = reader.position();
-        let next = || reader.next_chunk().map_err(|error| StorageError::Source { reason: error.to_string() });
-        RestoredShard::install(engine, shard, position, &[config.node.id].into(), next)
-            .map_err(|source| RescueError::Fill { backup: found.dir.clone(), source })?;
+        let target = InstallTarget { engine, node: config.node.id, members: &[config.node.id].into() };
+        let installed = target.install(&backup, &backup.verify()?.gaps, shard, &AtomicBool::new(false));
+        let installed =
+            installed.map_err(|error| RescueError::Fill { backup: found.dir.clone(), source: error.into() })?;
+        installed.ok_or(RescueError::NoReplica { shard, holders: Vec::new() })?;
         Ok(StoppedShard::open(engine, shard)?)
     }
 

@@ -1,6 +1,6 @@
 //! A stopped node, with its database open in a copy.
 
-use std::fs::{self, File, TryLockError};
+use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -8,6 +8,7 @@ use node_base::config::{NodeConfig, NodeKeys};
 use storage::{Engine, EngineOptions};
 
 use super::RescueError;
+use crate::shared::stopped::StoppedLock;
 
 /// Parts of a data directory that are read in place, or that no backup has.
 const NOT_COPIED: [&str; 7] = ["before-reset", "files", "audit-copies", "search", "spool", "usage", "lost+found"];
@@ -18,17 +19,13 @@ pub(super) struct Survivor {
     /// The copy of the data directory.
     pub(super) copy: PathBuf,
     pub(super) engine: Engine,
-    /// Keeps the node from starting. A directory that was copied may have none.
-    _lock: Option<File>,
+    _lock: StoppedLock,
 }
 
 impl Survivor {
     pub(super) fn open(config: NodeConfig, keys: NodeKeys, copy: PathBuf) -> Result<Self, RescueError> {
         let node = config.node.id;
-        let lock = File::open(config.node.data_dir.join("lock")).ok();
-        if lock.as_ref().is_some_and(|lock| matches!(lock.try_lock(), Err(TryLockError::WouldBlock))) {
-            return Err(RescueError::Running { node });
-        }
+        let lock = StoppedLock::take(&config.node.data_dir).ok_or(RescueError::Running { node })?;
         copy_directory(&config.node.data_dir, &copy, &NOT_COPIED, &copy)?;
         let options = EngineOptions { dir: copy.clone(), ..config.storage_options(&keys) };
         let engine = Engine::open(options).map_err(|source| RescueError::Open { node, source })?;

@@ -66,7 +66,7 @@ pub struct NodeParts {
     pub claims: ClaimsService,
     pub texts: Texts,
     pub proxies: Proxies,
-    pub(crate) due_epoch: node_control::losses::DueEpoch,
+    pub(crate) due_epoch: node_control::losses::DueStep,
     pub(crate) log_keeper: Arc<LogKeeper>,
     pub(crate) containments: Containments,
     /// The digests of the cluster's settings with which the node has started.

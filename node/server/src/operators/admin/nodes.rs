@@ -16,7 +16,9 @@ use zeroize::Zeroizing;
 
 use super::node_parts::NodeParts;
 use super::server::respond;
+use crate::operators::after_loss;
 use crate::operators::nodes::NodesService;
+use crate::people::vault::KeySync;
 
 type NodesData = web::Data<NodesService>;
 
@@ -83,7 +85,7 @@ pub(super) async fn preview_loss(parts: web::Data<NodeParts>) -> HttpResponse {
 }
 
 /// Needs neither the metadata nor a majority: the node has lost the one, and waits for the other.
-pub(super) async fn accept_loss(parts: web::Data<NodeParts>) -> HttpResponse {
+pub(super) async fn accept_loss(parts: web::Data<NodeParts>, keys: web::Data<KeySync>) -> HttpResponse {
     // It goes on if the operator hangs up, because the new epoch must follow.
     let accepted = actix::spawn(async move {
         let was_due = parts.due_epoch.is_set();
@@ -92,7 +94,7 @@ pub(super) async fn accept_loss(parts: web::Data<NodeParts>) -> HttpResponse {
             .map_err(|error| OperatorRefusal::new(ErrorCode::Internal, format!("cannot write to the disk: {error}")))?;
         let accepted = parts.cluster.accept_loss().await;
         if matches!(accepted, Ok(_) | Err(LossRefusal::Unanswered(_))) {
-            actix::spawn(parts.due_epoch.clone().begin(parts.cluster.clone()));
+            actix::spawn(after_loss::complete(parts.due_epoch.clone(), parts.cluster.clone(), KeySync::clone(&keys)));
         } else if !was_due {
             parts.due_epoch.clear();
         }

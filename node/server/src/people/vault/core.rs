@@ -46,13 +46,14 @@ impl LedgerView {
         if self.purged < length {
             return Some(KeyStep::Purge { after: self.purged });
         }
-        if self.newest < newest && maker == self.own {
-            return Some(KeyStep::Make { generation: newest });
-        }
         let is_newer = |(node, vault): &(NodeId, NodeVault)| *node != self.own && vault.generation > self.newest;
         let from: Vec<NodeId> = self.vaults.iter().filter(|known| is_newer(known)).map(|(node, _)| *node).collect();
         if !from.is_empty() {
             return Some(KeyStep::Fetch { from });
+        }
+        // Only after the fetch, because a maker whose keys went back in time would create other keys with the same number.
+        if self.newest < newest && maker == self.own {
+            return Some(KeyStep::Make { generation: newest });
         }
         if self.active != generation && self.newest >= generation {
             return Some(KeyStep::Activate { generation });
@@ -103,6 +104,14 @@ mod tests {
             let seen = LedgerView { own, ledger, vaults, purged: 0, newest: 1, active: 1 };
             assert_eq!(seen.resumed(stored).next(), Some(KeyStep::Purge { after }));
         }
+    }
+
+    #[test]
+    fn rolled_back_maker_fetches_its_generation() {
+        let ledger = LedgerHead { length: 0, generation: 2, newest: 2, maker: 1 };
+        let vaults = vec![(1, vault(0, 2)), (2, vault(0, 2))];
+        let seen = LedgerView { own: 1, ledger, vaults, purged: 0, newest: 1, active: 1 };
+        assert_eq!(seen.next(), Some(KeyStep::Fetch { from: vec![2] }));
     }
 
     #[test]

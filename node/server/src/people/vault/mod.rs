@@ -19,10 +19,12 @@ use cluster::Cluster;
 use cluster::jobs::Job;
 use cluster::outcome::code_of;
 use cluster::pending_calls::Questions;
+use futures_util::TryFutureExt;
 use node_base::started_cluster::StartedCluster;
+use node_control::losses::DueStep;
 use parking_lot::Mutex;
 use storage::StorageError;
-use storage::vault::Vault;
+use storage::vault::{Vault, VaultContents};
 
 use crate::keys_gone::{KeyDependent, KeysGone};
 use core::{KeyStep, LedgerView};
@@ -60,10 +62,12 @@ struct KeySyncInner {
     pending_calls: Questions<VaultPart>,
     /// Time for which backups, and copies of keys, are kept.
     backup_retention: Duration,
+    /// While it is due, this node gives its keys to no other.
+    key_check: DueStep,
 }
 
 impl KeySync {
-    pub(crate) fn new(vault: Vault, backup_retention: Duration, cluster: StartedCluster) -> Self {
+    pub(crate) fn new(vault: Vault, backup_retention: Duration, key_check: DueStep, cluster: StartedCluster) -> Self {
         let purged = AtomicU64::new(0);
         let purged_at_start = vault.purged();
         let has_tried_pages = AtomicBool::new(false);
@@ -78,12 +82,17 @@ impl KeySync {
             has_tried_pages,
             pending_calls,
             backup_retention,
+            key_check,
         }))
     }
 
     /// From now on `part` learns of every key that this node destroys.
     pub(crate) fn subscribe(&self, part: impl KeyDependent) {
         self.0.subscribers.lock().push(Arc::new(part));
+    }
+
+    pub(crate) fn contents(&self) -> VaultContents {
+        self.0.vault.contents()
     }
 
     fn read_ledger(&self, cluster: &Cluster) -> Result<Option<LedgerView>, StorageError> {
@@ -197,6 +206,33 @@ impl KeySync {
         Err(KeySyncError::NoSource)
     }
 
+    /// After a reset, takes the generations of a node that has kept its data. Both histories may have rotated the keys, and
+    /// their generations then have equal numbers.
+    async fn check_keys(&self, cluster: &Cluster) -> Result<(), KeySyncError> {
+        let Some(LedgerView { ledger, newest, .. }) = self.read_ledger(cluster)?.filter(|_| self.0.key_check.is_set())
+        else {
+            return Ok(());
+        };
+        if ledger.newest.min(newest) > 1 {
+            let contents = self.fetch_current(cluster, ledger.generation).await.ok_or(KeySyncError::NoSource)?;
+            self.write(move |vault| vault.adopt(&contents)).await?;
+        }
+        self.0.key_check.clear();
+        Ok(())
+    }
+
+    async fn fetch_current(&self, cluster: &Cluster, generation: u32) -> Option<VaultContents> {
+        let mut peers = cluster.status().peers;
+        peers.retain(|peer| peer.node != cluster.node() && peer.connected && peer.unfit.is_none());
+        for peer in peers {
+            if let Some(contents) = self.0.fetch_vault(cluster, peer.node).await.filter(|it| it.newest() >= generation)
+            {
+                return Some(contents);
+            }
+        }
+        None
+    }
+
     /// Writes the vault on the blocking pool.
     async fn write<T: Send + 'static>(
         &self,
@@ -213,7 +249,7 @@ impl KeySync {
         let mut is_logged = false;
         loop {
             let done = match cluster.read_barrier(ShardId::META).await {
-                Ok(_) => self.synchronize(cluster).await,
+                Ok(_) => self.check_keys(cluster).and_then(|()| self.synchronize(cluster)).await,
                 Err(error) => Err(KeySyncError::Refused(code_of(&error))),
             };
             match done {

@@ -73,6 +73,12 @@ impl KeySync {
     pub(crate) fn on_message(&self, from: NodeId, message: VaultMessage) {
         match message {
             VaultMessage::Answer { number, part } => self.0.pending_calls.answered(from, number, part),
+            // An empty part ends the other node's fetch.
+            VaultMessage::Ask { number, .. } if self.0.key_check.is_set() => {
+                let Some(cluster) = self.0.cluster.get() else { return };
+                let part = VaultPart { version: 0, length: 0, bytes: Bytes::new() };
+                let _ = cluster.send_message(from, Topic::Vault.encode(&VaultMessage::Answer { number, part }));
+            }
             VaultMessage::Ask { number, from: offset } => {
                 let Some((cluster, runtime)) = self.0.cluster.with_runtime().cloned() else { return };
                 let inner = self.0.clone();

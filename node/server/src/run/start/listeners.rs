@@ -49,7 +49,7 @@ impl NodeListeners {
         let node = Arc::new(NodeParts {
             cluster: cluster.clone(),
             engine: stored.engine.clone(),
-            due_epoch: node_control::losses::DueEpoch::of(&config.node.data_dir),
+            due_epoch: node_control::losses::DueStep::epoch(&config.node.data_dir),
             passwords: parts.logins.passwords.clone(),
             security: replicas.security.clone(),
             drain_control: parts.drain_control.clone(),

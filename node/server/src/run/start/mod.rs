@@ -133,7 +133,8 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     if let Some(acme) = &replicas.acme {
         tokio::spawn(acme.clone().run());
     }
-    tokio::spawn(node_control::losses::DueEpoch::of(&config.node.data_dir).begin(cluster.clone()));
+    let due_epoch = node_control::losses::DueStep::epoch(&config.node.data_dir);
+    tokio::spawn(crate::operators::after_loss::complete(due_epoch, cluster.clone(), replicas.key_sync.clone()));
     tokio::spawn(nodes::publish_build(cluster.clone(), node));
     tokio::spawn(nodes::publish_facts(cluster.clone(), node, nodes::node_facts(config)));
     tokio::spawn(shard_level::propose_upgrades(cluster.clone()));

@@ -196,7 +196,8 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let message_search =
         MessageSearch::new(started_cluster.clone(), vault.clone(), signatures, search_cache, threads());
     let keep_copies = config.retention.keep_copies;
-    let key_sync = KeySync::new(vault.clone(), keep_copies, started_cluster.clone());
+    let key_check = node_control::losses::DueStep::key_check(&config.node.data_dir);
+    let key_sync = KeySync::new(vault.clone(), keep_copies, key_check, started_cluster.clone());
     let metrics = Arc::<ClientMetrics>::default();
     let event_notifier = EventNotifier::new(started_cluster.clone());
     let connected_devices = ConnectedDevices::new(sessions.clone(), started_cluster.clone());

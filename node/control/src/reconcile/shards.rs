@@ -1,26 +1,29 @@
-//! The commands that make the shards of a restored cluster agree with each other.
+//! The commands that make shards agree with each other.
 
 use std::collections::BTreeMap;
 
 use chat::command::{Command, ConversationCommand, ListChange};
 use chat::ids::{AppId, ShardId, UserId};
-use chat::limits::RESTORED_LIST_ENTRIES;
-use chat::state::{pair_repairs, relist};
-use cluster::RestoredView;
+use chat::state::{View, pair_repairs, relist};
 use storage::StorageError;
 use storage::vault::VaultContents;
 
 use super::erasures::is_erased;
 
-pub(super) struct ShardRepairs {
-    pub(super) commands: Vec<(ShardId, Command)>,
+pub struct ShardRepairs {
+    pub commands: Vec<(ShardId, Command)>,
     /// The number of corrected entries of conversation lists.
-    pub(super) list_entries: usize,
+    pub list_entries: usize,
 }
 
 impl ShardRepairs {
     /// `views` are the metadata shard and all other shards, in order.
-    pub(super) fn find(views: &[RestoredView], vault: &VaultContents, one_moment: bool) -> Result<Self, StorageError> {
+    pub fn find(
+        views: &[impl View<Error = StorageError>],
+        vault: &VaultContents,
+        one_moment: bool,
+        entries_per_command: usize,
+    ) -> Result<Self, StorageError> {
         let is_erased = |app: &AppId, user: &UserId| is_erased(vault, app, user);
         // Between shards of one moment, the outboxes still have what was on its way.
         let mut commands = if one_moment { Vec::new() } else { pair_repairs::find_repairs(views, is_erased)? };
@@ -38,7 +41,7 @@ impl ShardRepairs {
             }
         }
         for (home, entries) in &homes {
-            let chunks = entries.chunks(RESTORED_LIST_ENTRIES);
+            let chunks = entries.chunks(entries_per_command);
             commands.extend(chunks.map(|entries| (*home, Command::ListsRestored { entries: entries.to_vec() })));
         }
         Ok(Self { commands, list_entries: homes.values().map(Vec::len).sum() })

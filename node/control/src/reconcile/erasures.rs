@@ -1,35 +1,32 @@
-//! Repeats the erasures and the withdrawals of consent that came after a backup. The copy of the user keys is newer
-//! than the backup, and shows them.
+//! Repeats the erasures and the withdrawals of consent that a restore or a loss has undone. The user keys are newer than
+//! the shards, and show them.
 
 use chat::command::{Command, UserCommand};
 use chat::erasure::ErasureStep;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::limits::APPS;
 use chat::privacy::{ConsentChange, FieldGroups};
-use chat::state::memory::MemoryState;
-use chat::state::{apps, query};
-use cluster::RestoredView;
+use chat::state::{View, apps, query};
 use storage::StorageError;
 use storage::vault::VaultContents;
 
 /// Number of accounts that are read at once.
 const ACCOUNTS_PER_READ: usize = 1_000;
 
-/// The commands that a restore repeats: one for each user, with its shard.
+/// The commands to repeat: one for each user, with its shard.
 #[derive(Debug, Default)]
-pub(super) struct RepeatedErasures {
-    pub(super) erasures: Vec<(ShardId, Command)>,
-    pub(super) withdrawals: Vec<(ShardId, Command)>,
+pub struct RepeatedErasures {
+    pub erasures: Vec<(ShardId, Command)>,
+    pub withdrawals: Vec<(ShardId, Command)>,
 }
 
-/// The commands are applied before a login is possible.
-pub(super) fn repeat_erasures(
-    views: &[RestoredView],
-    meta: &MemoryState,
+/// `views` are the metadata shard and all other shards, in order.
+pub fn repeat_erasures(
+    views: &[impl View<Error = StorageError>],
     vault: &VaultContents,
 ) -> Result<RepeatedErasures, StorageError> {
     let mut repeated = RepeatedErasures::default();
-    for (app, _) in query::apps(meta, APPS).unwrap_or_else(|never| match never {}) {
+    for (app, _) in query::apps(&views[0], APPS)? {
         for (home, view) in (0..).map(ShardId).zip(views) {
             let mut after: Option<UserId> = None;
             loop {
@@ -52,13 +49,13 @@ pub(super) fn repeat_erasures(
     Ok(repeated)
 }
 
-pub(super) fn is_erased(vault: &VaultContents, app: &AppId, user: &UserId) -> bool {
+pub fn is_erased(vault: &VaultContents, app: &AppId, user: &UserId) -> bool {
     !vault.has_any(&[vault.subject(app.as_str(), Some(user.as_str()))])
 }
 
-/// Returns the change that ends the consent that the backup has of a user although its keys are destroyed.
+/// Returns the change that ends the consent that the shard has of a user although its keys are destroyed.
 fn withdrawal_of(
-    home: &RestoredView,
+    home: &impl View<Error = StorageError>,
     vault: &VaultContents,
     app: &AppId,
     user: &UserId,
