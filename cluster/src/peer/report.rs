@@ -43,8 +43,8 @@ impl UnfitCause {
                 "delete nothing. campanile cluster status --config FILE lists the histories and the next step"
             }
             Self::LostData => {
-                "start all other nodes, and wait while it catches up. If it cannot, campanile cluster status --config FILE \
-                 names the next step"
+                "keep all other nodes running, and wait while it catches up. If it cannot, campanile cluster status --config \
+                 FILE soon names the next step"
             }
             Self::Disk => "check that node's disk: dmesg, campanile doctor --config FILE",
             Self::CutOff => "check the firewalls and routes between the nodes' peer ports, in both directions",

@@ -11,7 +11,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use chat::app::AppCommand;
 use chat::command::{ClusterCommand, Command, EntryBatch};
 use chat::ids::{AppId, KeyId, NodeId, ShardId, UserId};
-use chat::limits::{APPS, RESTORED_LIST_ENTRIES};
+use chat::limits::APPS;
 use chat::state::memory::MemoryState;
 use chat::state::outside::{self, OutsideKind, OutsideLink};
 use chat::state::query;
@@ -27,7 +27,7 @@ use uuid::Uuid;
 use node_base::config::{ConfigError, NodeConfig, SecretError};
 use node_control::init::{self, AppOrigin, ClusterLayout, Created, InitError, InitOptions, Origin};
 use node_control::push_credentials::switched_off;
-use node_control::reconcile::{RepeatedErasures, ShardRepairs, repeat_erasures};
+use node_control::reconcile::{RepairTarget, RepeatedErasures, ShardRepairs, is_erased, repeat_erasures};
 use node_control::saved_settings::SavedSettings;
 
 use super::audit_logs::restore_logs;
@@ -165,8 +165,10 @@ pub(crate) fn restore(
     let mut waiting_erasures = Vec::new();
     let follow_up = work.restore_first_node(|views| {
         waiting_erasures = locks::waiting_erasures(views, &origin.vault)?;
-        let repairs = ShardRepairs::find(views, &origin.vault, backup.manifest().one_moment, RESTORED_LIST_ENTRIES)?;
-        follow_up(repairs, &settings, &created, commands, repeat_erasures(views, &origin.vault)?)
+        let is_erased = |app: &AppId, user: &UserId| is_erased(&origin.vault, app, user);
+        let repairs =
+            ShardRepairs::find(views, is_erased, RepairTarget::Restore { one_moment: backup.manifest().one_moment })?;
+        follow_up(repairs, &settings, &created, commands, repeat_erasures(views, &origin.vault, is_erased)?)
     })?;
     on_node_done(1, options.init.nodes);
     for node in 2..=NodeId::from(options.init.nodes) {

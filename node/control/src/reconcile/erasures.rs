@@ -24,6 +24,7 @@ pub struct RepeatedErasures {
 pub fn repeat_erasures(
     views: &[impl View<Error = StorageError>],
     vault: &VaultContents,
+    is_erased: impl Fn(&AppId, &UserId) -> bool,
 ) -> Result<RepeatedErasures, StorageError> {
     let mut repeated = RepeatedErasures::default();
     for (app, _) in query::apps(&views[0], APPS)? {
@@ -34,7 +35,7 @@ pub fn repeat_erasures(
                 after = page.items.last().map(|(user, _)| user.clone());
                 for (user, _) in page.items {
                     let at_home = |command| (home, Command::User { app: app.clone(), user: user.clone(), command });
-                    if is_erased(vault, &app, &user) {
+                    if is_erased(&app, &user) {
                         repeated.erasures.push(at_home(UserCommand::Erase { step: ErasureStep::Again }));
                     } else if let Some(change) = withdrawal_of(view, vault, &app, &user)? {
                         repeated.withdrawals.push(at_home(UserCommand::Consent { change }));

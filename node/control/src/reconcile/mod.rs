@@ -5,4 +5,4 @@ mod erasures;
 mod shards;
 
 pub use self::erasures::{RepeatedErasures, is_erased, repeat_erasures};
-pub use self::shards::ShardRepairs;
+pub use self::shards::{RepairTarget, ShardRepairs};

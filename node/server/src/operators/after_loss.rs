@@ -7,10 +7,13 @@ use std::time::Duration;
 use anyhow::Context;
 use chat::codec::{self, Kind};
 use chat::command::Command;
-use chat::ids::ShardId;
-use cluster::Cluster;
+use chat::ids::{AppId, ShardId, UserId};
+use chat::ledger::Subject;
+use chat::state::query;
+use cluster::{Cluster, ShardView};
 use node_control::losses::DueStep;
-use node_control::reconcile::{ShardRepairs, repeat_erasures};
+use node_control::reconcile::{RepairTarget, ShardRepairs, is_erased, repeat_erasures};
+use storage::StorageError;
 use tokio::time::sleep;
 
 use crate::people::vault::KeySync;
@@ -65,9 +68,25 @@ async fn find_repairs(cluster: &Cluster, keys: &KeySync) -> anyhow::Result<Vec<(
     }
     let vault = keys.contents();
     let find = move || {
-        let repairs = ShardRepairs::find(&views, &vault, false, 1)?;
-        let repeated = repeat_erasures(&views, &vault)?;
+        let only_keys = destroyed_without_erasure(&views[0])?;
+        let is_erased = |app: &AppId, user: &UserId| {
+            let keeps_account = |user| only_keys.contains(&vault.subject(app.as_str(), user));
+            is_erased(&vault, app, user) && !keeps_account(Some(user.as_str())) && !keeps_account(None)
+        };
+        let repairs = ShardRepairs::find(&views, is_erased, RepairTarget::RunningCluster)?;
+        let repeated = repeat_erasures(&views, &vault, is_erased)?;
         Ok([repairs.commands, repeated.erasures, repeated.withdrawals].concat())
     };
     tokio::task::spawn_blocking(find).await?
+}
+
+/// The users and apps whose keys `keys destroy` has destroyed. Their accounts stay.
+fn destroyed_without_erasure(meta: &ShardView) -> Result<HashSet<Subject>, StorageError> {
+    let mut subjects = HashSet::new();
+    for subject in query::ledger(meta, 0, usize::MAX)?.erased {
+        if query::certificate(meta, subject)?.is_none() {
+            subjects.insert(subject);
+        }
+    }
+    Ok(subjects)
 }

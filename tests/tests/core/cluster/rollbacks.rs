@@ -7,6 +7,7 @@ use campanile_client::{Client, ClientEvent, Events};
 use chat::ids::{ConversationId, DeviceId, NodeId, ShardId};
 use chat::wire::{Body, EventContent, Target};
 use node_control::keys::KeysStatus;
+use node_control::reconcile::is_erased;
 use serde_json::{Value, json};
 use tests::attachments::ask;
 use tests::cli::{campanile, done, refused};
@@ -189,7 +190,12 @@ async fn keys(stage: &TestStage) -> Result<KeysStatus> {
     Ok(stage.cluster.admin(1)?.get("/v1/keys").await?)
 }
 
-async fn until_erased(stage: &TestStage, purged: u64) -> Result<()> {
+async fn destroy_key(stage: &TestStage, name: &str, purged: u64) -> Result<()> {
+    done(&["keys", "destroy", "--config", &stage.config_file(1), "--app", "main", "--user", name, "--yes"]).await?;
+    until_purged(stage, purged).await
+}
+
+async fn until_purged(stage: &TestStage, purged: u64) -> Result<()> {
     until("all nodes have destroyed the key", async || {
         Ok(keys(stage).await?.nodes.iter().all(|node| node.purged == Some(purged)))
     })
@@ -204,11 +210,14 @@ struct TwoHistories {
 }
 
 /// Nodes 1 and 2 return from earlier snapshots than node 3, and take a message before that one starts. Both histories
-/// rotate the keys, and that of node 3 destroys a user's key.
+/// rotate the keys, and that of node 3 destroys those of two users.
 async fn two_histories() -> Result<TwoHistories> {
     let mut stage = TestStage::start(3, 2).await?;
     say(&stage, 1, "shared").await?;
-    drop(stage.connect("eve", &[1]).await?);
+    for name in ["dave", "eve"] {
+        drop(stage.connect(name, &[1]).await?);
+    }
+    destroy_key(&stage, "dave", 1).await?;
     stage.equal_digests().await?;
     let snapshots = [Snapshot::take(&stage, 1)?, Snapshot::take(&stage, 2)?];
     // Each start counts, so node 3 hears of later states of both.
@@ -218,8 +227,9 @@ async fn two_histories() -> Result<TwoHistories> {
         stage.cluster.wait_all_ready(DEADLINE).await?;
     }
     rotate_keys(&stage, &[1, 2, 3]).await?;
-    done(&["keys", "destroy", "--config", &stage.config_file(3), "--app", "main", "--user", "eve", "--yes"]).await?;
-    until_erased(&stage, 1).await?;
+    destroy_key(&stage, "eve", 2).await?;
+    drop(stage.connect("zed", &[1]).await?);
+    destroy_key(&stage, "zed", 3).await?;
     say(&stage, 3, "only on node 3").await?;
     stage.equal_digests().await?;
     let (epoch, _) = read(&stage, 3).await?;
@@ -248,7 +258,12 @@ async fn accepted_loss_keeps_the_history_of_the_majority() -> Result<()> {
     let mut texts = of_majority.texts.clone();
     all_show(&mut stage, &epoch, &texts).await?;
 
-    until_erased(&stage, 1).await?;
+    // Eve is erased. Dave's account stays, because this history knows that only his key was destroyed.
+    until_purged(&stage, 2).await?;
+    done(&["user", "show", "--config", &stage.config_file(1), "dave"]).await?;
+    let config = stage.cluster.config(1)?;
+    let has_key = || anyhow::Ok(!is_erased(&config.vault_contents(&config.load_keys()?)?, &app(), &user("zed")));
+    until("node 1 has destroyed a key that only node 3 knew of", async || Ok(!has_key()?)).await?;
     let is_active =
         || std::fs::read_to_string(stage.cluster.log(3)).is_ok_and(|log| log.matches("keys_active").count() > 1);
     until("node 3 encrypts with the new keys", async || Ok(is_active())).await?;

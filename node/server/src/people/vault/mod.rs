@@ -1,9 +1,10 @@
 //! Synchronizes the users' keys on this node: destroys those in the cluster's ledger, fetches new ones from other
 //! nodes, and reports the state. [`core`]: decides on the next step. [`parts`]: transfers vaults between nodes.
-//! [`api`]: administration.
+//! [`histories`]: compares them after an accepted loss. [`api`]: administration.
 
 pub mod api;
 mod core;
+mod histories;
 pub(crate) mod parts;
 
 use std::sync::Arc;
@@ -43,6 +44,11 @@ pub(crate) enum KeySyncError {
     Refused(ErrorCode),
     #[error("cannot fetch the newest keys from any node")]
     NoSource,
+    #[error(
+        "after its reset, this node needs the keys of a node that was not reset: start one. If all of them are lost, delete \
+         data/key-check-due"
+    )]
+    Unchecked,
 }
 
 /// Synchronizes the node's vault. Clones share their state.
@@ -206,33 +212,6 @@ impl KeySync {
         Err(KeySyncError::NoSource)
     }
 
-    /// After a reset, takes the generations of a node that has kept its data. Both histories may have rotated the keys, and
-    /// their generations then have equal numbers.
-    async fn check_keys(&self, cluster: &Cluster) -> Result<(), KeySyncError> {
-        let Some(LedgerView { ledger, newest, .. }) = self.read_ledger(cluster)?.filter(|_| self.0.key_check.is_set())
-        else {
-            return Ok(());
-        };
-        if ledger.newest.min(newest) > 1 {
-            let contents = self.fetch_current(cluster, ledger.generation).await.ok_or(KeySyncError::NoSource)?;
-            self.write(move |vault| vault.adopt(&contents)).await?;
-        }
-        self.0.key_check.clear();
-        Ok(())
-    }
-
-    async fn fetch_current(&self, cluster: &Cluster, generation: u32) -> Option<VaultContents> {
-        let mut peers = cluster.status().peers;
-        peers.retain(|peer| peer.node != cluster.node() && peer.connected && peer.unfit.is_none());
-        for peer in peers {
-            if let Some(contents) = self.0.fetch_vault(cluster, peer.node).await.filter(|it| it.newest() >= generation)
-            {
-                return Some(contents);
-            }
-        }
-        None
-    }
-
     /// Writes the vault on the blocking pool.
     async fn write<T: Send + 'static>(
         &self,
@@ -268,11 +247,13 @@ impl KeySync {
     /// notifications.
     pub async fn run(self, cluster: Cluster) {
         let mut failing = false;
+        let mut merged = histories::MergedPeers::default();
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
             let mut round = cluster.jobs().round(Job::UserKeys);
-            match self.synchronize(&cluster).await.inspect_err(|error| round.fail(error)) {
-                Ok(_) => failing = false,
+            let synchronized = self.synchronize(&cluster).and_then(|_| self.merge_peers(&cluster, &mut merged)).await;
+            match synchronized.inspect_err(|error| round.fail(error)) {
+                Ok(()) => failing = false,
                 Err(error) if !std::mem::replace(&mut failing, true) => {
                     tracing::warn!(event = "keys_behind", %error, "users' keys are not up to date");
                 }
