@@ -185,6 +185,8 @@ impl<T> Core<T> {
             to_log_out: false,
             #[cfg(feature = "latest")]
             skip_group_receipts: false,
+            #[cfg(feature = "latest")]
+            skip_repeats: false,
         };
         self.transmit(&ClientFrame { id, request });
     }
@@ -264,7 +266,7 @@ impl<T> Core<T> {
                 self.delivery.add_notice(ClientEvent::Goaway { reconnect_after_ms });
             }
             ServerFrame::Presence { re: None, users } => self.delivery.add_notice(ClientEvent::Presence { users }),
-            ServerFrame::Typing { conversation, user } => {
+            ServerFrame::Typing { conversation, user, .. } => {
                 self.delivery.add_notice(ClientEvent::Typing { conversation, user });
             }
             ServerFrame::Signal { conversation, from, body } => {

@@ -427,7 +427,14 @@ server_frames! {
         partial: bool,
     },
     /// A member is typing.
-    Typing { conversation: ConversationId, user: UserId },
+    Typing {
+        conversation: ConversationId,
+        user: UserId,
+        /// Only after a login with `skip_repeats`: show it for this long, or until the member's next message. 0 ends it.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        for_ms: Option<u64>,
+    },
     /// Data that another member sent with `signal`.
     Signal { conversation: ConversationId, from: UserId, body: SignalBody },
     /// The response to `calls`: the messages of these calls.

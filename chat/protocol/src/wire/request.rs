@@ -53,6 +53,9 @@ requests! {
         /// The client gets no `read_moved` and `delivered_moved` of other members of groups. `readers` still has them.
         #[serde(default, skip_serializing_if = "is_default")]
         skip_group_receipts if "latest": bool,
+        /// The client gets `typing` once, with its duration, and no `read_moved` for a `read` of this connection.
+        #[serde(default, skip_serializing_if = "is_default")]
+        skip_repeats if "latest": bool,
     },
     /// Starts live delivery, once per connection after the login. `have` lists the events that the client has.
     Resume = "resume" -> "resumed", Session {
@@ -215,6 +218,8 @@ requests! {
     UnsubscribePresence = "unsubscribe_presence" -> "done", Presence { users: Vec<UserId> },
     /// Sets the presence that other users see for this session.
     SetPresence = "set_presence" -> "done", Presence { state: Appearance },
+    /// Says whether the user can see the chat. A connection is visible at first. A hidden one gets no `typing`.
+    SetVisible if "latest" = "set_visible" -> "done", Presence { visible: bool },
     /// Sets who can see whether the user is online, and when the user was last online.
     SetPrivacy = "set_privacy" -> "privacy", Account {
         last_seen: Audience,

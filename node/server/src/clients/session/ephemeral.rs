@@ -26,7 +26,7 @@ pub(super) async fn send(reader: SessionReader, message: EphemeralMessage) -> Re
             if members > limits::TYPING_GROUP_MEMBERS {
                 return Err(ErrorCode::LimitReached);
             }
-            let frame = ServerFrame::Typing { conversation: conversation.clone(), user: user.clone() };
+            let frame = ServerFrame::Typing { conversation: conversation.clone(), user: user.clone(), for_ms: None };
             reader.services.router.broadcast_ephemeral(app, conversation, Some(user), encode(&frame));
             Ok(())
         }

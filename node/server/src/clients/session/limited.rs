@@ -102,7 +102,7 @@ pub(super) fn declare(caller: &UserId, request: &Request) -> LimitedAccess {
         R::FindPeople { .. } => Free,
         R::Login { .. } | R::Resume { .. } | R::Ping | R::Logout | R::Refresh { .. } => Free,
         R::Conversations { .. } | R::RecentConversations { .. } | R::Sync { .. } | R::Calls => Free,
-        R::UnreadTotal | R::UnreadCounts => Free,
+        R::UnreadTotal | R::UnreadCounts | R::SetVisible { .. } => Free,
         R::Mark { .. } | R::Arrange { .. } | R::SetFolder { .. } | R::RemoveFolder { .. } => Free,
         R::Later { .. } | R::WithdrawLater { .. } | R::Saved { .. } | R::Upload { .. } | R::LinkPreview { .. } => Free,
         R::UnsubscribePresence { .. } | R::SetPresence { .. } | R::UnwatchRoom { .. } | R::LikeRoom { .. } => Free,

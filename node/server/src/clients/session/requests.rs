@@ -40,6 +40,7 @@ pub(super) enum Route {
     Subscribe(Vec<UserId>),
     Unsubscribe(Vec<UserId>),
     Appear(Appearance),
+    Visible(bool),
     /// The site at this address.
     LinkPreview(String),
     Ping,
@@ -234,6 +235,7 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
         R::SubscribePresence { users } => Route::Subscribe(users),
         R::UnsubscribePresence { users } => Route::Unsubscribe(users),
         R::SetPresence { state } => Route::Appear(state),
+        R::SetVisible { visible } => Route::Visible(visible),
         R::Typing { conversation } => Ephemeral(EphemeralMessage::Typing(conversation)),
         R::Signal { to, body } => Ephemeral(EphemeralMessage::Signal(to.conversation(caller), body)),
         R::Stream { to, client_msg_id, offset, text } => {

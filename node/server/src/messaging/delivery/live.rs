@@ -49,10 +49,14 @@ impl LiveEvent {
         Self { seq: event.seq, frame, removed, sent, edited, audience }
     }
 
+    pub(crate) fn is_shown_to(&self, user: Option<&UserId>) -> bool {
+        self.audience.as_ref().is_none_or(|only| user.is_some_and(|user| only.users.contains(user)))
+    }
+
     /// The frame as `user` sees it.
     pub(crate) fn frame_for(&self, user: Option<&UserId>) -> &ByteString {
         match &self.audience {
-            Some(only) if !user.is_some_and(|user| only.users.contains(user)) => &only.hidden_frame,
+            Some(only) if !self.is_shown_to(user) => &only.hidden_frame,
             _ => &self.frame,
         }
     }

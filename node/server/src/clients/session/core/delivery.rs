@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytestring::ByteString;
 use chat::errors::{CloseCode, ErrorCode};
+use chat::event::Receipt;
 use chat::ids::{ConversationId, UserId};
 use chat::limits;
 use chat::wire::{Resumption, ResyncReason, ServerFrame};
@@ -150,7 +151,7 @@ impl SessionCore {
             LiveDelivery::JoinAsked { conversation, user, text } => self.on_join_asked(conversation, user, text),
             LiveDelivery::PresenceChanged { user, frame } => self.presence_changed(user, frame),
             LiveDelivery::PresenceAnswer { re, frame } => self.presence_answer(re, frame),
-            LiveDelivery::Ephemeral { conversation, frame } => self.on_ephemeral(conversation, frame),
+            LiveDelivery::Ephemeral { conversation, frame } => self.on_ephemeral(now_ms, conversation, frame),
             LiveDelivery::Reconnect => self.reconnect(now_ms),
         }
     }
@@ -242,6 +243,10 @@ impl SessionCore {
         {
             self.pending.mark_stored(*id);
         }
+        // A client cannot tell whose message is hidden from it, so it needs the usual end of that member's typing.
+        if let Some((author, _)) = event.sent.as_ref().filter(|_| event.is_shown_to(self.user.as_ref())) {
+            self.ephemeral.typists.on_message(conversation, author);
+        }
         self.write_encoded(event.frame_for(self.user.as_ref()).clone());
         let removed = event.removed.is_some() && event.removed == self.user;
         if !removed || !self.cursors.ends_at(conversation, event.seq) {
@@ -261,7 +266,10 @@ impl SessionCore {
         let is_skipped = self.skips_group_receipts
             && matches!(conversation, ConversationId::Group(_))
             && self.user.as_ref() != Some(user);
-        if is_skipped || self.phase != SessionPhase::Live {
+        let is_own = receipt == Receipt::Read && self.user.as_ref() == Some(user);
+        let is_echo =
+            is_own && self.own_read.take_if(|(read_in, read)| read_in == conversation && *read == seq).is_some();
+        if is_skipped || is_echo || self.phase != SessionPhase::Live {
             return;
         }
         if self.pending_receipts.is_empty() && self.has_space() && self.cursors.has(conversation) {

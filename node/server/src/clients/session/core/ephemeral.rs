@@ -1,9 +1,11 @@
 //! What no log stores: presence, typing, signals and streamed text.
 //!
 //! - `streams`: the messages that this session writes in parts. `stream_links`: those that it reads.
+//! - `typists`: the members whom the client shows as typing.
 
 mod stream_links;
 mod streams;
+mod typists;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,6 +19,7 @@ use self::stream_links::IncomingStreams;
 pub(in crate::clients::session) use self::stream_links::StreamLink;
 use self::streams::OutgoingStreams;
 pub(in crate::clients::session) use self::streams::StreamedText;
+use self::typists::{TypingNotice, Typists, is_typing};
 use super::tasks::QueuedTask;
 use super::{SessionCore, SessionEffect, SessionPhase};
 use crate::clients::session::calls::OutgoingSignal;
@@ -72,6 +75,9 @@ pub(super) struct EphemeralState {
     signals: (u64, u32),
     outgoing_streams: OutgoingStreams,
     incoming_streams: IncomingStreams,
+    pub(super) typists: Typists,
+    /// The user cannot see the chat.
+    is_hidden: bool,
 }
 
 impl EphemeralState {
@@ -240,15 +246,41 @@ impl SessionCore {
     }
 
     /// Dropped if the client is slow.
-    pub(super) fn on_ephemeral(&mut self, conversation: &ConversationId, frame: &ByteString) {
-        if self.phase == SessionPhase::Live
-            && self.cursors.has(conversation)
-            && self.has_space()
-            && let Some(frame) = self.ephemeral.incoming_streams.admit(frame)
+    pub(super) fn on_ephemeral(&mut self, now_ms: u64, conversation: &ConversationId, frame: &ByteString) {
+        if self.phase != SessionPhase::Live || !self.cursors.has(conversation) || !self.has_space() {
+            return;
+        }
+        if is_typing(frame) {
+            self.on_typing(now_ms, frame);
+        } else if let Some(frame) = self.ephemeral.incoming_streams.admit(frame)
             && let Some(frame) = self.seats.admit(frame)
         {
             self.write_encoded(frame);
         }
+    }
+
+    fn on_typing(&mut self, now_ms: u64, notice: &ByteString) {
+        if self.ephemeral.is_hidden {
+            return;
+        }
+        match self.skips_repeats.then(|| self.ephemeral.typists.on_notice(now_ms, notice)) {
+            Some(TypingNotice::Repeated) => {}
+            Some(TypingNotice::Tell(frame)) => self.write(&frame),
+            Some(TypingNotice::Untracked) | None => self.write_encoded(notice.clone()),
+        }
+    }
+
+    pub(super) fn end_typing(&mut self, now_ms: u64) {
+        for frame in self.ephemeral.typists.expire(now_ms) {
+            if self.has_space() {
+                self.write(&frame);
+            }
+        }
+    }
+
+    pub(super) fn set_visible(&mut self, re: u64, visible: bool) {
+        self.ephemeral.is_hidden = !visible;
+        self.write(&ServerFrame::Done { re });
     }
 
     pub(super) fn flush_presence(&mut self) {

@@ -259,6 +259,9 @@ pub(super) struct SessionCore {
     pub(super) only_logs_out: bool,
     /// The client shows no positions of other members of groups.
     skips_group_receipts: bool,
+    skips_repeats: bool,
+    /// The last read of a client that skips repeats. Its ack says all that `read_moved` would.
+    own_read: Option<(ConversationId, u64)>,
     cursors: Cursors,
     adding: BTreeMap<ConversationId, AddingConversation>,
     /// The newest seqs of conversations whose events arrived before the answer to `resume`.
@@ -332,6 +335,8 @@ impl SessionCore {
             knows_threads: false,
             only_logs_out: false,
             skips_group_receipts: false,
+            skips_repeats: false,
+            own_read: None,
             cursors: Cursors::default(),
             adding: BTreeMap::new(),
             early_heads: BTreeMap::new(),
@@ -424,9 +429,20 @@ impl SessionCore {
         match (&self.phase, request) {
             (
                 SessionPhase::Connected,
-                Request::Login { auth, device, proof, stay, threads, factor, to_log_out, skip_group_receipts },
+                Request::Login {
+                    auth,
+                    device,
+                    proof,
+                    stay,
+                    threads,
+                    factor,
+                    to_log_out,
+                    skip_group_receipts,
+                    skip_repeats,
+                },
             ) => {
                 self.skips_group_receipts = skip_group_receipts;
+                self.skips_repeats = skip_repeats;
                 self.only_logs_out = to_log_out;
                 self.knows_threads = threads;
                 self.phase = SessionPhase::LoggingIn;
@@ -480,6 +496,7 @@ impl SessionCore {
             Err(refusal) => self.refuse(re, refusal),
             Ok(Route::OutOfOrder) => self.out_of_order(re, "log in once per connection"),
             Ok(Route::Ping) => self.write(&ServerFrame::Pong { re }),
+            Ok(Route::Visible(visible)) => self.set_visible(re, visible),
             Ok(Route::Logout) => self.log_out(now_ms),
             Ok(Route::Refresh(token)) => self.request_login_change(re, SessionEffect::Refresh { re, token }),
             Ok(Route::Account(command)) => self.request_login_change(re, SessionEffect::Account { re, command }),
@@ -525,6 +542,11 @@ impl SessionCore {
         if let ConversationAction::Send { client_msg_id, .. } = &action {
             self.counters.sends += 1;
             self.ephemeral.end_stream(*client_msg_id);
+        }
+        if let ConversationAction::MarkRead { seq } = action
+            && self.skips_repeats
+        {
+            self.own_read = Some((conversation.clone(), seq));
         }
         self.effects.extend(self.pending.add(now_ms, re, conversation, action, predecessor));
     }
@@ -583,6 +605,7 @@ impl SessionCore {
             self.next_ping_ms = now_ms + limits::HEARTBEAT_MS;
             self.effects.push(SessionEffect::Ping);
         }
+        self.end_typing(now_ms);
         let overdue = self.pending.overdue(now_ms, &mut self.effects);
         self.settle(overdue);
         for (conversation, adding) in &mut self.adding {

@@ -186,3 +186,46 @@ fn what_is_said_in_a_conversation_is_heard_while_it_is_followed() {
     core.on_delivery(0, LiveDelivery::Ephemeral { conversation: &group(2), frame: &frame });
     assert_eq!(take_requests(&mut core).0, ["typing"]);
 }
+
+/// Delivers a notice of Bob at each of these seconds, and returns the seconds and durations of the frames.
+fn typing_frames(core: &mut SessionCore, notices: &[u64]) -> Vec<(u64, Option<u64>)> {
+    let typing = ServerFrame::Typing { conversation: group(1), user: UserId::new("bob").unwrap(), for_ms: None };
+    let frame = node_base::net::frames::encode(&typing);
+    let mut frames = Vec::new();
+    for second in 0..19 {
+        let now_ms = second * 1_000;
+        if notices.contains(&second) {
+            core.on_delivery(now_ms, LiveDelivery::Ephemeral { conversation: &group(1), frame: &frame });
+        }
+        core.tick(now_ms, now_ms, 0);
+        for effect in core.effects() {
+            if let SessionEffect::Write(frame) = effect
+                && let Ok(ServerFrame::Typing { for_ms, .. }) = ServerFrame::from_json(&frame)
+            {
+                frames.push((second, for_ms));
+            }
+        }
+    }
+    frames
+}
+
+#[test]
+fn typing_is_repeated_without_skip_repeats() {
+    assert_eq!(typing_frames(&mut live(1), &[0, 3]), [(0, None), (3, None)]);
+}
+
+#[test]
+fn skip_repeats_renews_typing_until_the_notices_stop() {
+    let mut core = live(1);
+    core.skips_repeats = true;
+    assert_eq!(typing_frames(&mut core, &[0, 3, 6, 9, 12]), [(0, Some(15_000)), (9, Some(15_000)), (17, Some(0))]);
+}
+
+#[test]
+fn hidden_session_gets_no_typing() {
+    let mut core = live(1);
+    for (visible, frames) in [(false, 0), (true, 1)] {
+        core.on_text(0, &json!({"id": 3, "type": "set_visible", "visible": visible}).to_string());
+        assert_eq!(typing_frames(&mut core, &[0]).len(), frames);
+    }
+}
