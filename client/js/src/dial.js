@@ -8,6 +8,7 @@ import { Login } from "./credentials.js";
 import { Line } from "./line.js";
 import { Tabs } from "./tabs.js";
 
+const DRAFT_PAUSE_MS = 4_000;
 const DEVICE = "campanile/device";
 /** Logouts that the service has not heard of, by account. */
 const LOGOUTS = "campanile/logouts/";
@@ -77,6 +78,7 @@ export function finderOf(engine) {
 export function dial(engine, tell) {
   const finder = finderOf(engine);
   addConnectionCode(engine.store);
+  if (globalThis.document) engine.store.drafts.pauseMs = DRAFT_PAUSE_MS;
   const { options, kept, login, account } = engine;
   const isKnown = () => !options.getToken || finder.isConfirmed || Boolean(locks && options.app && engine.account);
   const { shareTabs = true } = options;
@@ -128,6 +130,7 @@ export function dial(engine, tell) {
       catchUp: (wasAway) => tabs.catchUp(wasAway),
       tick: () => engine.act(() => engine.store.tick()),
       leave: () => engine.act(() => engine.store.tellCalls()),
+      hide: () => engine.act(() => engine.store.drafts.up()),
       loggedOut: async () => (await logouts)?.complete(engine),
     },
     tell,

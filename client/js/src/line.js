@@ -12,7 +12,7 @@ const LAST_WORD_MS = 1_000;
 
 /**
  * What tabs tell each other. The tab with the connection leads. Tabs of older releases read `sendsActs`, and lack `sendsQueue`.
- * @typedef {{ lead: string } | { join: string } | { leave: string } | { check: true } | { wake: true } | { end: Refused }
+ * @typedef {{ lead: string } | { join: string } | { leave: string } | { check: true, isHidden?: boolean } | { wake: true } | { end: Refused }
  *   | { ask: AskFrame, tab: string } | { news: News, to?: string, leader?: string, sendsActs?: true, sendsQueue?: true }
  *   | QueueNote} Note
  */
@@ -29,6 +29,7 @@ const LAST_WORD_MS = 1_000;
  * @property {(wasAway?: boolean) => void} catchUp The storage, this tab and the others may differ in their queues.
  * @property {() => void} tick Timers may be overdue.
  * @property {() => void} loggedOut Another tab has logged out, perhaps without a token to tell the service with.
+ * @property {() => void} hide The user turns to something else, and may not come back.
  * @property {() => void} leave The page is being left: the last moment to send something.
  */
 
@@ -63,6 +64,8 @@ export class Line {
   #up = false;
   #heardAt = 0;
   #isSeizing = false;
+  /** When another tab last showed that it is visible. Tabs of older releases always count. */
+  #seenAt = 0;
 
   /** @param {LineOptions} options @param {(news: News) => void} tell */
   constructor(options, tell) {
@@ -99,6 +102,8 @@ export class Line {
   #followPage() {
     /** @param {string} name @param {(event: any) => void} act */
     const on = (name, act) => globalThis.addEventListener?.(name, act, { capture: true, signal: this.#end.signal });
+    for (const name of ["visibilitychange", "pagehide"]) on(name, this.#options.hide);
+    on("blur", ({ target }) => target === globalThis && this.#options.hide());
     on("freeze", this.#sleep);
     on("resume", this.#rise);
     on("pageshow", this.#rise);
@@ -227,7 +232,8 @@ export class Line {
     // The login reads the storage after this, so the whole queue is here before any of it leaves.
     this.#options.catchUp();
     this.#post({ lead: tab });
-    this.#connector = new Connector(link, (news) => this.#spread(news));
+    const isHidden = () => globalThis.document?.hidden && Date.now() - this.#seenAt > 2 * CHECK_MS;
+    this.#connector = new Connector({ ...link, isHidden }, (news) => this.#spread(news));
     this.#connector.start();
   }
 
@@ -277,6 +283,7 @@ export class Line {
   /** @param {Connector} connector @param {Note} note */
   #serve(connector, note) {
     const { tab: leader } = this.#options;
+    if ("wake" in note || ("check" in note && !note.isHidden)) this.#seenAt = Date.now();
     if ("ask" in note) connector.ask(note.tab, note.ask);
     else if ("wake" in note) connector.wake();
     else if ("leave" in note) this.#followers.delete(note.leave);
@@ -350,7 +357,7 @@ export class Line {
   async #check() {
     if (this.#connector) return;
     const askedAt = Date.now();
-    this.#post({ check: true });
+    this.#post({ check: true, isHidden: globalThis.document?.hidden });
     await new Promise((resolve) => setTimeout(resolve, ANSWER_MS));
     if (this.#heardAt < askedAt) this.seize();
   }

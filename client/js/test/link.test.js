@@ -513,3 +513,48 @@ test("each newer type of request is tried alone, until the node has answered it"
     [[3, "malformed_frame"]],
   );
 });
+
+/** Runs an idle connection for a minute, and returns the types of its requests. */
+function idleMinute({ link, does }, from) {
+  const types = [];
+  for (let now = link.wakeAt(); now <= from + MINUTE_MS; now = link.wakeAt()) {
+    link.tick(now);
+    for (let frames = does(); frames.length; frames = does()) {
+      for (const { type, id } of frames.filter((frame) => frame.type)) {
+        types.push(type);
+        link.received({ type: type === "ping" ? "pong" : "done", re: id }, now);
+      }
+    }
+  }
+  return types;
+}
+
+test("a hidden connection pings three times a minute, and at once when it is shown", () => {
+  let isHidden = false;
+  const script = scripted({ urls: urlsOf(3), isHidden: () => isHidden });
+  script.logIn(0);
+  assert.deepEqual(idleMinute(script, 0), Array(15).fill("ping"));
+  isHidden = true;
+  assert.ok(idleMinute(script, MINUTE_MS).includes("set_visible"));
+  assert.deepEqual(idleMinute(script, 2 * MINUTE_MS), Array(3).fill("ping"));
+  isHidden = false;
+  script.link.wake(3 * MINUTE_MS);
+  const effects = script.does();
+  assert.ok(sent(effects, "ping") && sent(effects, "set_visible").visible);
+});
+
+test("a hidden connection with a call pings as a visible one does", () => {
+  const script = scripted({ urls: urlsOf(3), isHidden: () => true });
+  script.link.received({ type: "done", re: sent(script.logIn(0), "set_visible").id }, 0);
+  script.link.ask("tab", { type: "renew_call", id: 1 }, 0);
+  script.link.received({ type: "done", re: sent(script.does(), "renew_call").id }, 0);
+  assert.equal(idleMinute(script, 0).length, 15);
+});
+
+test("the ack of a read tells all tabs the position", () => {
+  const { link, does, logIn } = scripted();
+  logIn(0);
+  link.ask("tab", { type: "read", id: 1, conversation: "p:alice:bob", seq: 7 }, 0);
+  link.received({ type: "ack", re: sent(does(), "read").id, conversation: "p:alice:bob", seq: 7 }, 0);
+  assert.deepEqual(does()[0], { frame: { type: "read_moved", conversation: "p:alice:bob", user: "alice", seq: 7 } });
+});

@@ -11,7 +11,7 @@ import { build } from "esbuild";
 const package_ = fileURLToPath(new URL("../", import.meta.url));
 const typescript = fileURLToPath(new URL("../../node_modules/.bin/tsc", import.meta.url));
 
-test("a page needs at most 21.6 kB of it to draw, 11.9 kB more to connect, and the rest on demand", async () => {
+test("a page needs at most 21.6 kB of it to draw, 12.3 kB more to connect, and the rest on demand", async () => {
   const { outputFiles } = await build({
     stdin: { contents: 'export { createClient } from "./src/index.js";', resolveDir: package_ },
     bundle: true,
@@ -29,7 +29,7 @@ test("a page needs at most 21.6 kB of it to draw, 11.9 kB more to connect, and t
   assert.ok(bytes <= 21_600, `${bytes} bytes`);
   const dial = outputFiles.find(({ path }) => basename(path).startsWith("dial-"));
   const connecting = brotliCompressSync(dial.contents).length;
-  assert.ok(connecting <= 11_900, `${connecting} bytes`);
+  assert.ok(connecting <= 12_300, `${connecting} bytes`);
   assert.ok(!start.text.includes("AES-GCM"));
   assert.ok(!start.text.includes("image/webp"));
 });

@@ -8,6 +8,9 @@ export class Drafts {
   /** Those whose draft here is newer than any that the service was told. @type {Set<Conversation>} */
   #unsaved = new Set();
 
+  /** Where the end of the page is noticed, a draft is saved only after a pause of this length. */
+  pauseMs = 0;
+
   /** @param {import("./store.js").Store} store */
   constructor(store) {
     this.#store = store;
@@ -19,8 +22,10 @@ export class Drafts {
     this.#store.list.update(conversation, { draft });
     this.#unsaved.add(conversation);
     this.#note(conversation);
+    const key = `draft ${conversation.id}`;
+    if (this.pauseMs) this.#store.timers.delete(key);
     // An empty field follows a send, and the page may be closed right after it.
-    if (draft) this.#store.after(`draft ${conversation.id}`, SAVE_MS, () => this.#save(conversation));
+    if (draft) this.#store.after(key, this.pauseMs || SAVE_MS, () => this.#save(conversation));
     else this.#save(conversation);
   }
 
@@ -65,6 +70,7 @@ export class Drafts {
     }
   }
 
+  /** Saves all drafts now. */
   up() {
     for (const conversation of [...this.#unsaved]) this.#save(conversation);
   }

@@ -2,7 +2,7 @@
 
 /** Requests that an older node does not have, and about which `hello` says nothing. */
 const NEWER =
-  /^(link_preview|search|find_groups|schedule|remind|(withdraw_)?later|saved?|vote|arrange|\w+_(poll|picture|folder|factors?|room|live))$/;
+  /^(link_preview|search|find_groups|schedule|remind|(withdraw_)?later|saved?|vote|arrange|\w+_(poll|visible|picture|folder|factors?|room|live))$/;
 /** Requests whose answers can have hundreds of kilobytes. */
 const PAGES = /history|conversations|search|pins/;
 /** A slow mobile link, of 128 kbit/s, and the longest time that a frame is granted on it. */

@@ -21,6 +21,10 @@ const READ_MS = 1_000;
 /** A token is renewed so long before it ends, but not before four fifths of its life are over, and not all the time. */
 const RENEW_MS = 60_000;
 const RENEW_AGAIN_MS = 10_000;
+/** A call that has had no request for so long is over. */
+const CALL_MS = 60_000;
+/** Stands for a tab in the requests of the connection itself. */
+const OWN = "link";
 /** With these answers the secret of a login that lasts is good for nothing any more. */
 const SECRET_ENDS = ["bad_credentials", "device_logged_out"];
 /** Fresh tokens refused in a row. The first may be as old as the logins that were just revoked: a token's time has seconds. */
@@ -45,6 +49,7 @@ const REFUSED_TOKENS = 3;
  * @property {{ spreadMs: () => number }} [guest] The login is without an account. The wait keeps a crowd from acting at once.
  * @property {boolean} [hasOneToken] If it is refused, there is no use in asking for another.
  * @property {true} [toLogOut] The session ends no other one, and may only send `logout`.
+ * @property {() => boolean | undefined} [isHidden] The user can see no tab of this connection.
  * @property {() => number} random From 0 to below 1.
  * @property {(epoch: number, now: number) => Positions} positions What the client holds, the most recently active first.
  * @property {() => number | undefined} since When the client last resumed, by the service's clock.
@@ -74,6 +79,9 @@ export class Link {
   /** The deadline was put off for a late timer. That is done once, because all timers of a hidden page are late. */
   #isPutOff = false;
   #onlineAt = 0;
+  /** What the node was told last. */
+  #isHidden = false;
+  #callEndsAt = 0;
   /** @type {Refusal | undefined} */
   #refusal;
   /** @type {Hello | undefined} */
@@ -114,6 +122,7 @@ export class Link {
 
   /** @param {string} tab @param {AskFrame} frame @param {number} now */
   ask(tab, frame, now) {
+    if (/^call_|_call$/.test(frame.type)) this.#callEndsAt = now + CALL_MS;
     this.#requests.push(tab, frame);
     this.#pump(now);
   }
@@ -168,6 +177,7 @@ export class Link {
     if (this.#phase === "waiting") this.#attempt(now);
     else if (this.#phase === "online") this.#ping(now);
     else if (this.#phase !== "idle") this.#deadline = Math.min(this.#deadline, now + WOKEN_MS);
+    this.#pump(now);
   }
 
   wakeAt() {
@@ -197,7 +207,7 @@ export class Link {
     if (this.#phase === "online") {
       this.#patience.heard(now, this.#asked.ping && now - this.#pingedAt);
       this.#asked.ping = 0;
-      this.#enter("online", now + this.#idleMs());
+      this.#enter("online", now + this.#idleMs(now));
     }
     if ("re" in frame && frame.re) this.#answered(frame, frame.re, now);
     else if (frame.type === "goaway") {
@@ -231,7 +241,10 @@ export class Link {
       else this.#renewAt = now + RENEW_AGAIN_MS;
     } else {
       const request = this.#requests.answered(re, frame);
-      if (!request) return;
+      if (!request || request.tab === OWN) return;
+      // The node leaves this out, but the other tabs need it.
+      if (frame.type === "ack" && request.frame.type === "read")
+        this.#push({ type: "read_moved", conversation: frame.conversation, user: this.options.user, seq: frame.seq });
       this.#effects.push({ answer: /** @type {TellFrame} */ ({ ...frame, re: request.frame.id }), tab: request.tab });
     }
   }
@@ -255,6 +268,7 @@ export class Link {
   #open(now) {
     this.#enter("opening", now + this.#patience.stepMs(2, OPEN_MS));
     this.#refusal = undefined;
+    this.#isHidden = false;
     this.#early = [];
     this.#asked = { phase: 0, ping: 0, refresh: 0 };
     this.#effects.push({ open: this.#url() });
@@ -285,6 +299,7 @@ export class Link {
       threads: threads || undefined,
       to_log_out: toLogOut,
       skip_group_receipts: true,
+      skip_repeats: true,
     });
   }
 
@@ -350,7 +365,7 @@ export class Link {
   /** @param {Resumed} resumed @param {number} now */
   #online(resumed, now) {
     if (!this.#session) return;
-    this.#enter("online", now + this.#idleMs());
+    this.#enter("online", now + this.#idleMs(now));
     this.#onlineAt = now;
     this.#patience.connected(now);
     this.#live.follow(resumed);
@@ -360,8 +375,10 @@ export class Link {
     for (const frame of this.#early.splice(0)) this.#push(frame);
   }
 
-  #idleMs() {
-    return this.#patience.stepMs(2, this.#session?.limits.heartbeat_ms ?? 20_000);
+  /** Only a user who looks or talks needs to leave a frozen node quickly. @param {number} now */
+  #idleMs(now) {
+    const longestMs = this.#session?.limits.heartbeat_ms ?? 20_000;
+    return this.#isHidden && now > this.#callEndsAt ? longestMs : this.#patience.stepMs(2, longestMs);
   }
 
   /** @param {number} now */
@@ -405,6 +422,10 @@ export class Link {
   /** Sends the requests that may be sent now. If the node is silent while one waits, it is pinged. @param {number} now */
   #pump(now) {
     if (this.#phase !== "online") return;
+    if (this.#isHidden !== Boolean(this.options.isHidden?.())) {
+      this.#isHidden = !this.#isHidden;
+      this.#requests.push(OWN, { id: 0, type: "set_visible", visible: !this.#isHidden });
+    }
     for (let frame = this.#requests.next(); frame; frame = this.#requests.next()) {
       const text = JSON.stringify(frame);
       const isTooLarge = byteLength(text) > (this.#session?.limits.frame_bytes ?? 65_536);

@@ -10,8 +10,6 @@ const BATCH = 100;
 const PRESENCE_MOST = 500;
 const PROFILES_MOST = 5_000;
 const TOGETHER_MS = 20;
-/** The service tells of typing once in 3 s. */
-const TYPING_MS = 5_000;
 
 /** Names, pictures, who is there and who is writing. */
 export class People {
@@ -163,18 +161,6 @@ export class People {
       this.presence.set(user, stable(this.presence.get(user), { state, lastSeen: last_seen_ms }));
     }
     this.#store.version += 1;
-  }
-
-  /** @param {Conversation} conversation @param {string} user */
-  types(conversation, user) {
-    const { typing } = conversation.view;
-    if (!typing.includes(user)) this.#store.list.update(conversation, { typing: [...typing, user] });
-    this.want([user]);
-    const key = `typing ${conversation.id} ${user}`;
-    this.#store.timers.delete(key);
-    this.#store.after(key, TYPING_MS, () => {
-      this.#store.list.update(conversation, { typing: conversation.view.typing.filter((name) => name !== user) });
-    });
   }
 
   /** A new connection knows nothing of what the last one was asked. */

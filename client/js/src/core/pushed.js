@@ -5,6 +5,9 @@ import { DELETED_USER, messageId } from "./message.js";
 /** @import { Store } from "./store.js" */
 /** @typedef {import("./list.js").Entry} Conversation */
 
+/** For a notice without a duration, which is repeated every 3 s. */
+const TYPING_MS = 5_000;
+
 /** By their type. @type {Record<string, (store: Store, frame: any, conversation: Conversation) => void>} */
 export const PUSHED = {
   event(store, event, conversation) {
@@ -61,8 +64,15 @@ export const PUSHED = {
   presence(store, { users }) {
     store.people.seen(users);
   },
-  typing(store, { user }, conversation) {
-    store.people.types(conversation, user);
+  typing(store, { user, for_ms = TYPING_MS }, conversation) {
+    const { typing } = conversation.view;
+    if (for_ms && !typing.includes(user)) store.list.update(conversation, { typing: [...typing, user] });
+    store.people.want([user]);
+    const key = `typing ${conversation.id} ${user}`;
+    store.timers.delete(key);
+    store.after(key, for_ms, () => {
+      store.list.update(conversation, { typing: conversation.view.typing.filter((name) => name !== user) });
+    });
   },
   signal(store, { type, ...value }, conversation) {
     if (value.from === DELETED_USER && value.body.erased) {

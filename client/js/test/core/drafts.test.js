@@ -86,3 +86,16 @@ test("a draft that the service refuses is not replaced by its older one", () => 
   talk.say(marks("A very"));
   assert.equal(talk.store.getConversation(BOB).draft, "A very long offer");
 });
+
+test("in a page, a draft is saved only after a pause", () => {
+  const talk = new Talk();
+  talk.up([line(BOB, 0)]);
+  talk.store.drafts.pauseMs = 4_000;
+  for (const text of ["A", "An", "An offer"]) {
+    talk.store.setDraft(BOB, text);
+    talk.later(3_000);
+  }
+  assert.deepEqual(saved(talk), []);
+  talk.later(1_000);
+  assert.deepEqual(saved(talk), ["An offer"]);
+});

@@ -187,6 +187,12 @@ test("who is writing is shown until the message comes, or for some seconds", () 
   talk.say({ type: "typing", conversation: BOB, user: "bob" });
   talk.later(10_000);
   assert.deepEqual(typing(), []);
+  talk.say({ type: "typing", conversation: BOB, user: "bob", for_ms: 15_000 });
+  talk.later(14_000);
+  assert.deepEqual(typing(), ["bob"]);
+  talk.say({ type: "typing", conversation: BOB, user: "bob", for_ms: 0 });
+  talk.later(0);
+  assert.deepEqual(typing(), []);
   for (let n = 0; n < 10; n++) writing.typing(talk.store, BOB);
   assert.equal(talk.asked("typing").length, 1);
 });

@@ -1,5 +1,5 @@
-import "./page/kit-4GCGMSC6.js";
-import "./page/chunk-4HWSE7HU.js";
-import "./page/chunk-7OS637AG.js";
+import "./page/kit-G3COQPZ5.js";
+import "./page/chunk-JHN4MOHZ.js";
+import "./page/chunk-MERGN33P.js";
 import "./page/chunk-OO5KWIBK.js";
 import "./page/chunk-WOT6VMZA.js";
