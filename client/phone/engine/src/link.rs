@@ -311,6 +311,7 @@ impl Link {
             "stay": self.login.is_entered(),
             "threads": threads,
             "skip_group_receipts": true,
+            "skip_repeats": true,
         })
     }
 

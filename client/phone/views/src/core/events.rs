@@ -73,7 +73,7 @@ impl Views {
                 self.thread_moved(thread, frame.flag("following"), frame.number("read"));
             }
             "deleted_for_me" => self.delete_for_user(slot, frame.number("first")..=frame.number("last")),
-            "typing" => self.show_typing(slot, frame.text("user").to_owned()),
+            "typing" => self.show_typing(slot, frame.text("user").to_owned(), frame["for_ms"].as_u64()),
             "signal" => {
                 if let Some(user) = frame["body"]["erased"].as_str().filter(|_| frame["from"] == DELETED_USER) {
                     self.user_erased(slot, user);

@@ -193,14 +193,16 @@ impl Views {
         }
     }
 
-    pub(super) fn show_typing(&mut self, slot: Slot, user: String) {
-        if !self.places[slot].typing.contains(&user) {
+    pub(super) fn show_typing(&mut self, slot: Slot, user: String, for_ms: Option<u64>) {
+        if for_ms != Some(0) && !self.places[slot].typing.contains(&user) {
             self.update(slot).typing.push(user.clone());
         }
         self.want_profiles(vec![user.clone()], false);
         let timer = Timer::Typing(slot, user.clone());
         self.cancel(&timer);
-        self.after(timer, TYPING_SHOWN_MS, move |views| views.update(slot).typing.retain(|name| *name != user));
+        self.after(timer, for_ms.unwrap_or(TYPING_SHOWN_MS), move |views| {
+            views.update(slot).typing.retain(|name| *name != user)
+        });
     }
 
     pub(super) fn tell_typing(&mut self, slot: Slot) {

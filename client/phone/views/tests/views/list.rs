@@ -3,7 +3,7 @@
 use campanile_views::ViewEffect;
 use serde_json::{Value, json};
 
-use crate::phone::{Disk, Phone, START_MS, message, resumption, with};
+use crate::phone::{CHAT, Disk, Phone, START_MS, message, resumption, with};
 
 fn customer(number: usize) -> String {
     format!("p:alice:customer{number}")
@@ -99,4 +99,22 @@ fn a_reconnect_finds_what_was_read_far_down_a_wholly_loaded_list() {
     phone.answer("unread_counts", json!({"counts": []}));
     let asked = Vec::from_iter(phone.asked("recent_conversations").into_iter().map(|(_, frame)| frame["only"].clone()));
     assert_eq!(asked, [json!(["p:alice:user501"])]);
+}
+
+#[test]
+fn typing_lasts_as_long_as_its_notice_says() {
+    let mut phone = Phone::with_chat(&[message(1, "hello")]);
+    let notice = |for_ms: Option<u64>| json!({"type": "typing", "conversation": CHAT, "user": "bob", "for_ms": for_ms});
+    let mut typing_after = |frame: Value, pause_ms| {
+        phone.hear(frame);
+        phone.wait(pause_ms);
+        phone.list()["items"][0]["typing"] == json!(["bob"])
+    };
+    assert!(typing_after(notice(None), 4_900));
+    assert!(!typing_after(notice(None), 5_100));
+    assert!(!typing_after(notice(Some(15_000)), 15_100));
+    assert!(typing_after(notice(Some(15_000)), 14_000));
+    assert!(!typing_after(notice(Some(0)), 1));
+    assert!(typing_after(notice(Some(15_000)), 1));
+    assert!(!typing_after(message(2, "done"), 1));
 }
