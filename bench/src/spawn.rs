@@ -1,7 +1,7 @@
 //! Starts a cluster for a run: real node processes in a temporary directory.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -40,6 +40,8 @@ pub enum SpawnError {
     Local(#[from] LocalError),
     #[error(transparent)]
     Id(#[from] chat::ids::IdError),
+    #[error("cannot create a cluster with {}: {reason}", program.display())]
+    Init { program: PathBuf, reason: String },
     #[error("campanile cluster upgrade: {0}")]
     Upgrade(String),
     #[error("{panic}; the nodes' data and output are kept in {}", kept.display())]
@@ -86,6 +88,27 @@ impl Spawned {
         })?;
         cluster.use_binary(networks.launcher(dir.path()).map_err(SpawnError::Outside)?);
         Self { cluster, networks: Some(networks), port: PORT, dir }.started().await
+    }
+
+    /// Like [`Spawned::start`] with TLS, for another build of the server. That one also writes the nodes' directories, because
+    /// it may not read those of this build.
+    pub async fn start_with_program(program: &Path, nodes: u16, shards: u16) -> Result<Self, SpawnError> {
+        let dir = tempfile::Builder::new().prefix("campanile-bench-").tempdir()?;
+        let home = dir.path().join("cluster");
+        let port = LocalCluster::free_port(nodes)?;
+        let mut init = Command::new(program);
+        init.args(["cluster", "init", "--dir"]).arg(&home).stdin(Stdio::null());
+        for (flag, value) in [("--nodes", nodes), ("--shards", shards), ("--port", port)] {
+            init.arg(flag).arg(value.to_string());
+        }
+        let failed = |reason| SpawnError::Init { program: program.to_owned(), reason };
+        let ended = init.output().map_err(|error| failed(error.to_string()))?;
+        if !ended.status.success() {
+            return Err(failed(String::from_utf8_lossy(&ended.stderr).trim().to_owned()));
+        }
+        let mut cluster = LocalCluster::open(&home)?;
+        cluster.use_binary(program.to_owned());
+        Self { cluster, networks: None, port, dir }.started().await
     }
 
     async fn started(mut self) -> Result<Self, SpawnError> {

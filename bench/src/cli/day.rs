@@ -1,15 +1,20 @@
 //! `campanile-bench day`.
 
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::anyhow;
+use anyhow::{Context, anyhow};
 use clap::Args;
+use tokio::runtime::Runtime;
 
 use super::args;
 use super::outcome::{BenchFailure, ShownFigures, conclude};
-use crate::day::{self, DayClient, DayOptions};
+use crate::day::{self, DayClient, DayComparison, DayFigures, DayOptions};
 use crate::spawn::{SpawnOptions, Spawned};
 use crate::unfinished::with_stop;
+
+/// Runs of each build in a comparison.
+const RUNS: usize = 3;
 
 /// Starts its own cluster.
 #[derive(Args)]
@@ -44,13 +49,19 @@ pub(super) struct DayArgs {
     /// Measured time.
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = args::duration)]
     duration: Duration,
+    /// Alternate with another build of `campanile`, three runs each, and print the medians and their ratios.
+    #[arg(long, value_name = "PROGRAM")]
+    against: Option<PathBuf>,
+    /// The client for that build [default: that of --client]. Releases up to feature level 9 need `released-page` for `page`.
+    #[arg(long, value_enum, value_name = "CLIENT", requires = "against")]
+    against_client: Option<DayClient>,
     #[arg(long)]
     json: bool,
 }
 
 impl DayArgs {
     pub(super) fn run(&self) -> Result<u8, BenchFailure> {
-        let &Self { spawn: nodes, shards, people, rate, group_receipts, client, logins, duration, .. } = self;
+        let &Self { people, rate, group_receipts, client, logins, duration, .. } = self;
         let members = usize::from(self.members);
         let looking = f64::from(self.looking) / 100.0;
         if people == 0 || people % members != 0 {
@@ -60,13 +71,44 @@ impl DayArgs {
             return Err(BenchFailure { code: 2, error: anyhow!("--logins must be between 0 and --people") });
         }
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
-        let cluster = runtime.block_on(Spawned::start(SpawnOptions { nodes, shards, tls: true }));
-        let cluster = cluster.map_err(|error| BenchFailure { code: 3, error: error.into() })?;
         let options = DayOptions { people, members, rate, looking, group_receipts, client, logins, duration };
-        let figures = day::run(&cluster, options);
-        conclude(with_stop(figures, runtime.block_on(cluster.stop(false))), self.json, |figures, is_checked| {
+        if let Some(program) = &self.against {
+            return self.compare(&runtime, program, options);
+        }
+        conclude(self.run_day(&runtime, None, options)?, self.json, |figures, is_checked| {
             let checks = if is_checked { "\nchecks    each member received each message once" } else { "" };
             ShownFigures { json: serde_json::json!(figures), text: format!("{figures}{checks}"), code: 0 }
+        })
+    }
+
+    /// The outer error says that the cluster did not start.
+    fn run_day(
+        &self,
+        runtime: &Runtime,
+        program: Option<&Path>,
+        options: DayOptions,
+    ) -> Result<anyhow::Result<DayFigures>, BenchFailure> {
+        let &Self { spawn: nodes, shards, .. } = self;
+        let cluster = match program {
+            Some(program) => runtime.block_on(Spawned::start_with_program(program, nodes, shards)),
+            None => runtime.block_on(Spawned::start(SpawnOptions { nodes, shards, tls: true })),
+        };
+        let cluster = cluster.map_err(|error| BenchFailure { code: 3, error: error.into() })?;
+        let figures = day::run(&cluster, options, runtime.handle());
+        Ok(with_stop(figures, runtime.block_on(cluster.stop(false))))
+    }
+
+    fn compare(&self, runtime: &Runtime, program: &Path, options: DayOptions) -> Result<u8, BenchFailure> {
+        let of_other = DayOptions { client: self.against_client.unwrap_or(self.client), ..options };
+        let mut comparison = DayComparison::default();
+        for _ in 0..RUNS {
+            comparison.other.push(self.run_day(runtime, Some(program), of_other)?.context("the other build")?);
+            comparison.this.push(self.run_day(runtime, None, options)?.context("this build")?);
+        }
+        conclude(Ok(comparison), self.json, |comparison, _| ShownFigures {
+            json: serde_json::json!(comparison),
+            text: comparison.to_string(),
+            code: 0,
         })
     }
 }

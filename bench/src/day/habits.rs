@@ -8,16 +8,15 @@ use serde_json::{Value, json};
 
 use crate::random::random_below;
 
-/// A client pings after this long without a frame.
-pub(super) const PING_AFTER: Duration = Duration::from_secs(20);
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, clap::ValueEnum)]
-#[serde(rename_all = "lowercase")]
+#[serde(rename_all = "kebab-case")]
 pub enum DayClient {
     /// One notice of typing for a message, and a read within two seconds.
     Plain,
-    /// As the chat page: it also saves the draft, follows presence, and loads much at a login.
+    /// As the chat page: it follows presence, and loads much at a login. Those who are not looking have a hidden tab.
     Page,
+    /// As the page of feature level 9, which also saves the draft while one types, and gets every notice of typing.
+    ReleasedPage,
     /// As the phone core: its drafts stay on the device.
     Phone,
 }
@@ -32,6 +31,16 @@ pub(super) enum WritingStep {
 }
 
 impl DayClient {
+    pub(super) fn is_page(self) -> bool {
+        matches!(self, Self::Page | Self::ReleasedPage)
+    }
+
+    /// A client pings after this long without a frame. With several nodes, it leaves a frozen one soon.
+    pub(super) fn ping_after(self, is_looking: bool, has_choice: bool) -> Duration {
+        let is_patient = self == Self::Plain || !has_choice || self == Self::Page && !is_looking;
+        Duration::from_secs(if is_patient { 20 } else { 4 })
+    }
+
     /// From the first key to the send.
     pub(super) fn typing_time(self) -> Duration {
         Duration::from_secs(if self == Self::Plain { 1 } else { 8 })
@@ -42,7 +51,7 @@ impl DayClient {
         let end = self.typing_time();
         let every = |ms: u64| (0..).map(move |step| Duration::from_millis(step * ms)).take_while(move |at| *at < end);
         let mut steps: Vec<_> = every(3_200).map(|at| (at, WritingStep::Typing)).collect();
-        if self == Self::Page {
+        if self == Self::ReleasedPage {
             steps.extend(every(1_550).skip(1).map(|at| (at, WritingStep::Draft)));
             steps.push((end, WritingStep::EmptyDraft));
         }
@@ -54,16 +63,16 @@ impl DayClient {
     pub(super) fn read_delay(self, since_last: Duration) -> Duration {
         match self {
             Self::Plain => Duration::from_millis(random_below(2_000)),
-            Self::Page | Self::Phone => {
+            Self::Page | Self::ReleasedPage | Self::Phone => {
                 Duration::from_secs(1).saturating_sub(since_last).max(Duration::from_millis(25 + random_below(45)))
             }
         }
     }
 
     /// The requests after a login, up to the open group. `others` are some of its members.
-    pub(super) fn arrival(self, group: GroupId, others: &[String]) -> Vec<Value> {
+    pub(super) fn arrival(self, group: GroupId, others: &[String], is_looking: bool) -> Vec<Value> {
         let conversation = ConversationId::Group(group);
-        let history = if self == Self::Page { "main_history" } else { "history" };
+        let history = if self.is_page() { "main_history" } else { "history" };
         let mut requests = vec![json!({"type": "resume", "have": [], "items": self != Self::Plain})];
         if self != Self::Plain {
             requests.extend([
@@ -75,7 +84,7 @@ impl DayClient {
                 json!({"type": history, "conversation": conversation, "before": 9_007_199_254_740_991_u64, "limit": 50}),
             ]);
         }
-        if self == Self::Page {
+        if self.is_page() {
             requests.extend([
                 json!({"type": "threads", "limit": 30}),
                 json!({"type": "later"}),
@@ -84,6 +93,7 @@ impl DayClient {
                 json!({"type": "members", "group": group, "limit": 500}),
             ]);
         }
+        requests.extend((self == Self::Page && !is_looking).then(|| json!({"type": "set_visible", "visible": false})));
         requests
     }
 }
@@ -94,7 +104,23 @@ mod tests {
 
     #[test]
     fn a_message_takes_as_many_requests_as_were_recorded() {
-        let clients = [DayClient::Plain, DayClient::Page, DayClient::Phone];
+        let clients = [DayClient::Plain, DayClient::ReleasedPage, DayClient::Phone];
         assert_eq!(clients.map(|client| client.writing().len()), [2, 10, 4]);
+    }
+
+    #[test]
+    fn page_writes_as_the_browser_test_counts() {
+        let habits: Value = serde_json::from_str(include_str!("../../../client/js/test/habits.json")).unwrap();
+        let mut sent = json!({});
+        for (_, step) in DayClient::Page.writing() {
+            let kind = match step {
+                WritingStep::Typing => "typing",
+                WritingStep::Draft | WritingStep::EmptyDraft => "mark",
+                WritingStep::Send => "send",
+            };
+            sent[kind] = json!(sent[kind].as_u64().unwrap_or(0) + 1);
+        }
+        assert_eq!(sent, habits["author_sends"]);
+        assert_eq!(json!(DayClient::Page.typing_time().as_millis()), habits["typing_ms"]);
     }
 }

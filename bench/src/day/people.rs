@@ -1,7 +1,7 @@
 //! The clients of a day, in one event loop.
 
 use std::cmp::Reverse;
-use std::collections::{BinaryHeap, HashMap};
+use std::collections::{BTreeMap, BinaryHeap, HashMap};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::DayOptions;
-use super::habits::{DayClient, PING_AFTER, WritingStep};
+use super::habits::{DayClient, WritingStep};
 use crate::engine::LoadConnector;
 use crate::engine::connection::{Buffers, ConnectionStep, LoadConnection, wait_for_events};
 use crate::protocol::Handshake;
@@ -31,7 +31,8 @@ const TEXT: &str = "Shall we have lunch at the usual place?";
 #[derive(Default)]
 pub(super) struct DayTally {
     pub(super) messages: u64,
-    pub(super) frames: u64,
+    /// By their type.
+    pub(super) frames: BTreeMap<String, u64>,
     pub(super) acks: LatencyTimes,
     pub(super) read_acks: LatencyTimes,
 }
@@ -188,7 +189,8 @@ impl<'a> DayPeople<'a> {
             "type": "login",
             "auth": self.access.credentials(&UserId::new(name(person))?)?,
             "device": {"id": if device == person { "desk" } else { "laptop" }, "platform": "web"},
-            "threads": self.options.client == DayClient::Page,
+            "threads": self.options.client.is_page(),
+            "skip_repeats": self.options.client == DayClient::Page,
             "skip_group_receipts": !self.options.group_receipts,
         });
         let now = Instant::now();
@@ -211,7 +213,7 @@ impl<'a> DayPeople<'a> {
         let members = self.options.members;
         let first = person - person % members;
         let others: Vec<_> = (1..members).take(CONTACTS).map(|next| name(first + (person + next) % members)).collect();
-        let requests = self.options.client.arrival(self.group(person).0, &others);
+        let requests = self.options.client.arrival(self.group(person).0, &others, self.options.is_looking(person));
         requests.into_iter().try_for_each(|request| self.ask(device, request, DayAct::Other, Instant::now()))
     }
 
@@ -257,7 +259,11 @@ impl<'a> DayPeople<'a> {
         let now = Instant::now();
         if now >= self.next_pings {
             self.next_pings = now + Duration::from_secs(1);
-            let is_silent = |device: &DayDevice| device.unanswered == 0 && now - device.heard >= PING_AFTER;
+            let options = self.options;
+            let has_choice = self.connector.host(0) != self.connector.host(1);
+            let ping_after = |person| options.client.ping_after(options.is_looking(person), has_choice);
+            let is_silent =
+                |device: &DayDevice| device.unanswered == 0 && now - device.heard >= ping_after(device.person);
             let silent = self.devices.values().filter(|device| is_silent(device));
             let within_a_second = || now + Duration::from_millis(random_below(900));
             self.planned.extend(silent.map(|device| Reverse((within_a_second(), device.person, DayAct::Other))));
@@ -293,8 +299,8 @@ impl<'a> DayPeople<'a> {
     }
 
     fn receive(&mut self, device: usize, bytes: &[u8]) -> Result<()> {
-        self.tally.frames += 1;
         let DayFrame { kind, re, seq } = serde_json::from_slice(bytes)?;
+        *self.tally.frames.entry(kind.to_owned()).or_default() += 1;
         let text = || String::from_utf8_lossy(bytes);
         ensure!(kind != "error", "a request was refused; try a lower --rate, or more --people: {}", text());
         let answered = re.and_then(|re| self.asked.remove(&re));
@@ -306,7 +312,7 @@ impl<'a> DayPeople<'a> {
             Some((DayAct::Read, due)) => self.tally.read_acks.record(due.elapsed()),
             _ => {}
         }
-        let DayOptions { people, members, looking, client, .. } = self.options;
+        let options @ DayOptions { people, client, .. } = self.options;
         let now = Instant::now();
         let state = self.device(device)?;
         state.unanswered -= usize::from(answered.is_some());
@@ -322,8 +328,7 @@ impl<'a> DayPeople<'a> {
         ensure!(state.last_seq.is_none_or(|last| seq == last + 1), "event {seq} came after {:?}", state.last_seq);
         state.last_seq = Some(seq);
         state.received += 1;
-        let is_looking = ((person % members) as f64) < looking * members as f64;
-        if is_looking && state.read_at <= now {
+        if options.is_looking(person) && state.read_at <= now {
             state.read_at = now + client.read_delay(now - state.read_at);
             let due = state.read_at;
             self.planned.push(Reverse((due, person, DayAct::Read)));

@@ -20,9 +20,11 @@ async fn each_member_gets_each_message_and_each_read_is_answered() -> Result<()>
         logins: 1.0,
         duration,
     };
-    let figures = tokio::task::block_in_place(|| day::run(&cluster, options));
+    let figures = tokio::task::block_in_place(|| day::run(&cluster, options, &tokio::runtime::Handle::current()));
     cluster.stop(false).await?;
     let figures = figures?;
     ensure!(figures.frames_per_message > 0.0 && figures.cpu_ms_per_message > 0.0, "{figures}");
+    let counts = [figures.log_entries_per_message, figures.write_calls_per_message, figures.wake_ups_per_message];
+    ensure!(counts.iter().all(|count| *count >= 1.0) && figures.frames_by_type["event"] > 5.0, "{figures}");
     Ok(())
 }
