@@ -11,8 +11,8 @@ use openraft::OptionalSend;
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use storage::{LogRecord, SnapshotChunk, StorageError};
 
@@ -71,8 +71,7 @@ type RpcError = RPCError<Types>;
 
 /// Longest wait for a repair before a copy that has met damage begins again.
 const REPAIR_WAIT: Duration = Duration::from_secs(600);
-/// A peer answers within [`PEER_TIMEOUT`], if only that it cannot say more. openraft's own deadlines for votes and
-/// heartbeats are shorter.
+/// A peer answers within [`PEER_TIMEOUT`], if only that it cannot say more. openraft has no deadline of its own.
 const ANSWER_TIMEOUT: Duration = PEER_TIMEOUT.saturating_add(Duration::from_secs(1));
 /// More bytes are sent only behind an entry that the peer is known to have.
 const PROBE_BYTES: usize = 32 * 1024;
@@ -129,7 +128,7 @@ impl PeerClient {
             shard: self.shard,
             vote: VoteRecord::from(&rpc.vote),
             last: rpc.last_log_id.as_ref().map(position_of),
-            transfer: rpc.leadership_transfer,
+            transfer: rpc.leadership_transfer_from.is_some(),
             pre,
         };
         match self.call(request).await? {
@@ -263,25 +262,26 @@ impl RaftNetworkV2<Types> for PeerClient {
         &mut self,
         rpc: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RpcError> {
+    ) -> Result<AppendResult<Types>, RpcError> {
         // openraft searches for the end of the peer's log with full requests, most of which the peer throws away.
-        let is_guess = rpc.prev_log_id.is_some() && rpc.prev_log_id != self.matched;
+        let previous = rpc.prev_log_id;
+        let is_guess = previous.is_some() && previous != self.matched;
         let mut append = append_of(rpc).map_err(RPCError::Network)?;
-        let is_probe = is_guess && append.records.iter().skip(1).map(LogRecord::size_hint).sum::<usize>() > PROBE_BYTES;
-        if is_probe {
+        if is_guess && append.records.iter().skip(1).map(LogRecord::size_hint).sum::<usize>() > PROBE_BYTES {
             append.records.truncate(1);
         }
         let last = append.records.last().map(|record| record.position).or(append.previous).map(log_id_of);
         match self.call(PeerRequest::Append { shard: self.shard, append }).await? {
             Response::Append(AppendOutcome::Success) => {
                 self.matched = last;
-                Ok(if is_probe { AppendEntriesResponse::PartialSuccess(last) } else { AppendEntriesResponse::Success })
+                Ok(Ok(last))
             }
-            Response::Append(AppendOutcome::Partial(position)) => {
-                Ok(AppendEntriesResponse::PartialSuccess(position.map(log_id_of)))
-            }
-            Response::Append(AppendOutcome::Conflict) => Ok(AppendEntriesResponse::Conflict),
-            Response::Append(AppendOutcome::HigherVote(vote)) => Ok(AppendEntriesResponse::HigherVote(vote.into())),
+            Response::Append(AppendOutcome::Partial(position)) => Ok(Ok(position.map(log_id_of))),
+            Response::Append(AppendOutcome::Conflict) => match previous {
+                Some(log_id) => Ok(Err(AppendError::Conflict { log_id, hint: None })),
+                None => Err(unexpected("conflict at the start of the log")),
+            },
+            Response::Append(AppendOutcome::HigherVote(vote)) => Ok(Err(AppendError::HigherVote(vote.into()))),
             _ => Err(unexpected("unexpected response to an append request")),
         }
     }
@@ -293,7 +293,7 @@ impl RaftNetworkV2<Types> for PeerClient {
         &'s mut self,
         input: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<Types>, RpcError>>, RpcError>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<AppendResult<Types>, RpcError>>, RpcError>>
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
     {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use chat::ids::NodeId;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
+use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest};
 use parking_lot::Mutex;
 use storage::{
     AppliedPosition, LogPosition, RecordReceiver, SnapshotChunk, SnapshotMeta, SnapshotSource, SpoolReader,
@@ -37,10 +37,10 @@ pub(crate) async fn append(raft: &Raft, append: Append) -> Response {
         leader_commit: append.committed.map(log_id_of),
     };
     Response::Append(match raft.append_entries(request).await {
-        Ok(AppendEntriesResponse::Success) => AppendOutcome::Success,
-        Ok(AppendEntriesResponse::PartialSuccess(id)) => AppendOutcome::Partial(id.as_ref().map(position_of)),
-        Ok(AppendEntriesResponse::Conflict) => AppendOutcome::Conflict,
-        Ok(AppendEntriesResponse::HigherVote(vote)) => AppendOutcome::HigherVote(VoteRecord::from(&vote)),
+        // openraft takes all entries of a request, or none.
+        Ok(Ok(_)) => AppendOutcome::Success,
+        Ok(Err(AppendError::Conflict { .. })) => AppendOutcome::Conflict,
+        Ok(Err(AppendError::HigherVote(vote))) => AppendOutcome::HigherVote(VoteRecord::from(&vote)),
         Err(error) => return fault(error),
     })
 }
@@ -53,7 +53,13 @@ pub(crate) async fn vote(
     pre: bool,
 ) -> Response {
     let mut request = VoteRequest::new(Vote::from(vote), last.map(log_id_of));
-    request.leadership_transfer = transfer;
+    if transfer {
+        // The peer protocol does not name the leader that has handed over, so it counts as the one that this replica knows.
+        match raft.with_raft_state(|state| *state.vote_ref()).await {
+            Ok(own) => request.leadership_transfer_from = Some(own),
+            Err(error) => return fault(error),
+        }
+    }
     let answer = if pre { raft.pre_vote(request).await } else { raft.vote(request).await };
     match answer {
         Ok(answer) => Response::Vote {

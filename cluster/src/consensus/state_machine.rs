@@ -29,8 +29,7 @@ use crate::integrity::{Digests, Health, StateSource};
 
 /// A snapshot that is read from the local store or received from a peer.
 pub(crate) type SnapshotData = Box<dyn SnapshotSource + Send>;
-pub(crate) type RaftSnapshot =
-    openraft::Snapshot<openraft::impls::leader_id_adv::LeaderId<u64, u64>, u64, openraft::EmptyNode, SnapshotData>;
+pub(crate) type RaftSnapshot = openraft::alias::SnapshotOf<Types, SnapshotData>;
 
 /// The state that entries are applied to. It stays readable here while a quarantine hides it from others.
 struct ApplyView<'a>(&'a StateStore);

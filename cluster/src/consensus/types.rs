@@ -63,11 +63,10 @@ declare_types!(AsyncRuntime = tokio::runtime::Openraft);
 
 pub(crate) type LogId = openraft::LogId<LeaderId<u64, NodeId>>;
 pub(crate) type Vote = openraft::Vote<LeaderId<u64, NodeId>>;
-pub(crate) type RaftEntry =
-    openraft::Entry<LeaderId<u64, NodeId>, EntryPayload<EncodedProposal, NodeId, openraft::EmptyNode>>;
+pub(crate) type RaftEntry = openraft::Entry<LeaderId<u64, NodeId>, EntryPayload<EncodedProposal, RaftMembers>>;
 pub(crate) type RaftMembers = Membership<NodeId, openraft::EmptyNode>;
-pub(crate) type StoredMembers = StoredMembership<LeaderId<u64, NodeId>, NodeId, openraft::EmptyNode>;
-pub(crate) type RaftSnapshotMeta = openraft::SnapshotMeta<LeaderId<u64, NodeId>, NodeId, openraft::EmptyNode>;
+pub(crate) type StoredMembers = StoredMembership<LeaderId<u64, NodeId>, RaftMembers>;
+pub(crate) type RaftSnapshotMeta = openraft::SnapshotMeta<LeaderId<u64, NodeId>, RaftMembers>;
 
 pub(crate) fn position_of(id: &LogId) -> LogPosition {
     LogPosition { term: id.leader_id.term, node: id.leader_id.node_id, index: id.index }

@@ -135,10 +135,14 @@ pub(crate) struct ReplicaOptions<'a> {
 fn config(cluster: &str, timing: Timing) -> Result<Config, StartError> {
     let config = Config {
         cluster_name: cluster.to_owned(),
-        // openraft's own timer would wake each replica separately. `crate::leadership` has one for all.
+        // openraft's own timers would wake each replica separately. `crate::leadership` has them once for all, and
+        // knows when a replica must not stand for election.
         enable_tick: false,
-        // Deadline of a heartbeat.
-        heartbeat_interval: timing.election_min.as_millis() as u64 * 9 / 10,
+        enable_elect: false,
+        // A heartbeat without a response after this time is logged as late.
+        heartbeat_interval: timing.election_min.as_millis() as u64 * 7 / 10,
+        // A follower that has just acknowledged an entry needs no heartbeat.
+        heartbeat_min_interval: Some((timing.heartbeat * 3).min(timing.election_min).as_millis() as u64 / 4),
         election_timeout_min: timing.election_min.as_millis() as u64,
         election_timeout_max: timing.election_max.as_millis() as u64,
         enable_pre_vote: Some(true),
@@ -150,7 +154,7 @@ fn config(cluster: &str, timing: Timing) -> Result<Config, StartError> {
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         replication_lag_threshold: u64::MAX,
-        backoff: "50ms 100ms 200ms ..500ms".to_owned(),
+        backoff: Some("50ms 100ms 200ms ..500ms".to_owned()),
         // A follower whose disk went back in time receives the missing entries again. Entries that it has acknowledged
         // still count, and it does not vote until it has them: [`Promises`].
         allow_log_reversion: Some(true),
@@ -231,7 +235,7 @@ impl Replica {
             started => started,
         };
         let raft = raft.map_err(|error| match health.integrity().pending {
-            0 => consensus(error),
+            0 => StartError::Consensus { shard, what: error.to_string() },
             _ => StartError::Damaged { what: format!("shard {shard}: {error}") },
         })?;
         let is_alone = options.founders.is_some_and(|founders| founders.len() == 1);

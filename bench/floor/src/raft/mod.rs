@@ -37,6 +37,7 @@ async fn start_shard() -> anyhow::Result<Raft> {
     let timeout_ms = TIMEOUT.as_millis() as u64;
     let config = Config {
         enable_tick: false,
+        enable_elect: false,
         heartbeat_interval: timeout_ms / 2,
         election_timeout_min: timeout_ms,
         election_timeout_max: timeout_ms + 1,

@@ -8,6 +8,7 @@
 pub mod bug;
 pub mod chance;
 pub mod disk;
+mod executor;
 pub mod machine;
 pub mod net;
 pub mod runtime;

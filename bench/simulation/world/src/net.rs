@@ -12,14 +12,13 @@ use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use openraft_rt_sim::SimSleep;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::mpsc;
 
 use crate::chance;
 use crate::machine::{Machine, Process};
-use crate::time::{Instant, sleep, sleep_until};
+use crate::time::{Instant, Sleep, sleep, sleep_until};
 
 /// Maximum number of connections that wait to be accepted.
 const BACKLOG: usize = 64;
@@ -234,7 +233,7 @@ pub struct TcpStream {
     reading: Arc<OneWay>,
     writing: Arc<OneWay>,
     /// Set until the next chunk arrives.
-    alarm: Option<SimSleep>,
+    alarm: Option<Sleep>,
 }
 
 impl TcpStream {

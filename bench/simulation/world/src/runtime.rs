@@ -5,28 +5,29 @@ use std::io;
 use std::time::Duration;
 
 use openraft_rt::{AsyncRuntime, OptionalSend};
-use openraft_rt_sim::{SimInstant, SimRuntime, SimSleep};
+use openraft_rt_tokio::{TokioMpsc, TokioMutex, TokioOneshot};
+use rand::SeedableRng;
+use rand::rngs::SmallRng;
 
 use crate::task::{self, JoinError, JoinHandle};
+use crate::{chance, executor, sync, time};
 
-/// The runtime of openraft: its own simulated one, except that tasks belong to the process that started them.
+/// The simulated world as a runtime for openraft.
 #[derive(Debug)]
 pub struct Openraft;
-
-type Sim = SimRuntime;
 
 impl AsyncRuntime for Openraft {
     type JoinError = JoinError;
     type JoinHandle<T: OptionalSend + 'static> = JoinHandle<T>;
-    type Sleep = SimSleep;
-    type Instant = SimInstant;
-    type TimeoutError = <Sim as AsyncRuntime>::TimeoutError;
-    type Timeout<R, T: Future<Output = R> + OptionalSend> = <Sim as AsyncRuntime>::Timeout<R, T>;
-    type ThreadLocalRng = <Sim as AsyncRuntime>::ThreadLocalRng;
-    type Mpsc = <Sim as AsyncRuntime>::Mpsc;
-    type Watch = <Sim as AsyncRuntime>::Watch;
-    type Oneshot = <Sim as AsyncRuntime>::Oneshot;
-    type Mutex<T: OptionalSend + 'static> = <Sim as AsyncRuntime>::Mutex<T>;
+    type Sleep = time::Sleep;
+    type Instant = time::Instant;
+    type TimeoutError = time::Elapsed;
+    type Timeout<R, T: Future<Output = R> + OptionalSend> = time::Timeout<T>;
+    type ThreadLocalRng = SmallRng;
+    type Mpsc = TokioMpsc;
+    type Watch = sync::watch::OrderedWatch;
+    type Oneshot = TokioOneshot;
+    type Mutex<T: OptionalSend + 'static> = TokioMutex<T>;
 
     fn spawn<T>(future: T) -> Self::JoinHandle<T::Output>
     where
@@ -37,19 +38,19 @@ impl AsyncRuntime for Openraft {
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {
-        Sim::sleep(duration)
+        time::sleep(duration)
     }
 
     fn sleep_until(deadline: Self::Instant) -> Self::Sleep {
-        Sim::sleep_until(deadline)
+        time::sleep_until(deadline)
     }
 
     fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
-        Sim::timeout(duration, future)
+        time::timeout(duration, future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: Self::Instant, future: F) -> Self::Timeout<R, F> {
-        Sim::timeout_at(deadline, future)
+        time::timeout_at(deadline, future)
     }
 
     fn is_panic(_: &Self::JoinError) -> bool {
@@ -57,7 +58,7 @@ impl AsyncRuntime for Openraft {
     }
 
     fn thread_rng() -> Self::ThreadLocalRng {
-        Sim::thread_rng()
+        SmallRng::seed_from_u64(chance::next())
     }
 
     fn new(_threads: usize) -> Self {
@@ -65,19 +66,15 @@ impl AsyncRuntime for Openraft {
     }
 
     fn block_on<F: Future<Output = T>, T>(&mut self, future: F) -> T {
-        Sim::with_seed(0).block_on(future)
+        run(0, false, future).0
     }
 }
 
 /// Runs `future` in a new world, in which `seed` determines all randomness. With `traced`, also returns every step.
 pub fn run<T>(seed: u64, traced: bool, future: impl Future<Output = T>) -> (T, Vec<String>) {
-    crate::chance::seed(seed);
+    chance::seed(seed);
     crate::net::reset();
-    let mut runtime = SimRuntime::with_seed(seed);
-    runtime.record_trace(traced);
-    let output = runtime.block_on(future);
-    let trace = runtime.take_trace();
-    (output, trace)
+    executor::block_on(traced, future)
 }
 
 /// Creates the runtime of a process.

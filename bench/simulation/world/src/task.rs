@@ -6,13 +6,11 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use openraft_rt::AsyncRuntime;
-use openraft_rt_sim::SimRuntime;
 use tokio::sync::oneshot;
 
 use crate::machine::Process;
 use crate::slot::{TaskSlot, TaskWork};
-use crate::{chance, time};
+use crate::{chance, executor, time};
 
 /// A task and the process that it belongs to.
 struct Task {
@@ -81,7 +79,7 @@ where
     let slot = Arc::new(TaskSlot::new(work));
     let key = process.adopt(slot.clone());
     let task = Arc::new(Task { process, key, slot });
-    drop(SimRuntime::spawn(PolledTask(task.clone())));
+    executor::spawn(PolledTask(task.clone()));
     JoinHandle { result, task }
 }
 

@@ -2,21 +2,24 @@
 
 use std::fmt;
 use std::future::Future;
-use std::ops::{Add, AddAssign, Sub};
-use std::pin::{Pin, pin};
-use std::task::Poll;
+use std::ops::{Add, AddAssign, Sub, SubAssign};
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
-use openraft_rt::AsyncRuntime;
-use openraft_rt_sim::{SimInstant, SimRuntime, SimSleep};
+use crate::executor;
+pub use crate::executor::Sleep;
+
+/// A run starts this long after the earliest instant, so that code can subtract a timeout from the present.
+const START: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A point in time. All machines share the same clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Instant(SimInstant);
+pub struct Instant(Duration);
 
 impl Instant {
     pub fn now() -> Self {
-        Self(<SimInstant as openraft_rt::Instant>::now())
+        Self(START + executor::now().expect("the clock is only read during a simulation"))
     }
 
     pub fn elapsed(&self) -> Duration {
@@ -33,17 +36,31 @@ impl Instant {
     }
 }
 
+impl openraft_rt::Instant for Instant {
+    fn now() -> Self {
+        Self::now()
+    }
+
+    fn checked_add(&self, duration: Duration) -> Option<Self> {
+        self.0.checked_add(duration).map(Self)
+    }
+
+    fn checked_sub(&self, duration: Duration) -> Option<Self> {
+        self.0.checked_sub(duration).map(Self)
+    }
+}
+
 impl Add<Duration> for Instant {
     type Output = Self;
 
     fn add(self, duration: Duration) -> Self {
-        Self(self.0 + duration)
+        Self(self.0.saturating_add(duration))
     }
 }
 
 impl AddAssign<Duration> for Instant {
     fn add_assign(&mut self, duration: Duration) {
-        self.0 += duration;
+        *self = *self + duration;
     }
 }
 
@@ -55,27 +72,33 @@ impl Sub<Duration> for Instant {
     }
 }
 
+impl SubAssign<Duration> for Instant {
+    fn sub_assign(&mut self, duration: Duration) {
+        self.0 -= duration;
+    }
+}
+
 /// Zero if the other one is later.
 impl Sub for Instant {
     type Output = Duration;
 
     fn sub(self, earlier: Self) -> Duration {
-        self.0 - earlier.0
+        self.0.saturating_sub(earlier.0)
     }
 }
 
 /// `None` outside of a simulation.
 pub(crate) fn since_the_beginning() -> Option<Duration> {
-    SimInstant::try_now().map(SimInstant::elapsed_since_start)
+    executor::now()
 }
 
 /// Some time always passes, as on a real machine. Otherwise a loop that sleeps until a time is exceeded would never end.
-pub fn sleep(duration: Duration) -> SimSleep {
-    SimRuntime::sleep(duration.max(Duration::from_nanos(1)))
+pub fn sleep(duration: Duration) -> Sleep {
+    sleep_until(Instant::now() + duration.max(Duration::from_nanos(1)))
 }
 
-pub fn sleep_until(deadline: Instant) -> SimSleep {
-    SimRuntime::sleep_until(deadline.0)
+pub fn sleep_until(deadline: Instant) -> Sleep {
+    Sleep::until(deadline.0.saturating_sub(START))
 }
 
 /// The deadline has passed.
@@ -90,17 +113,27 @@ impl fmt::Display for Elapsed {
 
 impl std::error::Error for Elapsed {}
 
-pub fn timeout<F: Future>(duration: Duration, future: F) -> impl Future<Output = Result<F::Output, Elapsed>> {
-    let mut deadline = sleep(duration);
-    async move {
-        let mut future = pin!(future);
-        std::future::poll_fn(|context| {
-            if let Poll::Ready(output) = future.as_mut().poll(context) {
-                return Poll::Ready(Ok(output));
-            }
-            Pin::new(&mut deadline).poll(context).map(|()| Err(Elapsed))
-        })
-        .await
+pub fn timeout<F: Future>(duration: Duration, future: F) -> Timeout<F> {
+    Timeout { future: Box::pin(future), deadline: sleep(duration) }
+}
+
+pub fn timeout_at<F: Future>(deadline: Instant, future: F) -> Timeout<F> {
+    Timeout { future: Box::pin(future), deadline: sleep_until(deadline) }
+}
+
+pub struct Timeout<F> {
+    future: Pin<Box<F>>,
+    deadline: Sleep,
+}
+
+impl<F: Future> Future for Timeout<F> {
+    type Output = Result<F::Output, Elapsed>;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        if let Poll::Ready(output) = self.future.as_mut().poll(context) {
+            return Poll::Ready(Ok(output));
+        }
+        Pin::new(&mut self.deadline).poll(context).map(|()| Err(Elapsed))
     }
 }
 
