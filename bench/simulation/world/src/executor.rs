@@ -28,14 +28,14 @@ struct Executor {
     polls_at_this_instant: u64,
     last_task: u64,
     /// A task is taken out while it is polled.
-    tasks: BTreeMap<u64, Task>,
+    tasks: BTreeMap<u64, SpawnedTask>,
     ready: VecDeque<Arc<TaskWaker>>,
     /// By deadline, then in the order of their creation.
     timers: BTreeMap<(Duration, u64), Waker>,
     trace: Option<Vec<String>>,
 }
 
-struct Task {
+struct SpawnedTask {
     future: Pin<Box<dyn Future<Output = ()>>>,
     waker: Arc<TaskWaker>,
 }
@@ -85,7 +85,7 @@ pub(crate) fn spawn(future: impl Future<Output = ()> + 'static) {
         executor.last_task += 1;
         executor.last_task
     });
-    let task = Task { future: Box::pin(future), waker: TaskWaker::queued(id) };
+    let task = SpawnedTask { future: Box::pin(future), waker: TaskWaker::queued(id) };
     running(|executor| executor.tasks.insert(id, task));
 }
 

@@ -15,7 +15,8 @@ use super::catalog::FoundBackup;
 use super::layout::{DAMAGED, FILES, PEOPLE, SETTINGS, WHOLE_MANIFEST};
 use super::manifest::{ManifestContents, WholeManifest};
 use super::needed::NeededFiles;
-use super::restore::{BackupRestoreError, current_keys};
+use super::restore::current_keys;
+use super::restore_error::BackupRestoreError;
 use super::stored_files::{FileDirectory, PathDamage, compare};
 use super::user_keys;
 

@@ -10,7 +10,7 @@ use storage::backup::BackupError;
 use super::create::CreateError;
 use super::files::MirrorError;
 use super::rescue::RescueError;
-use super::restore::BackupRestoreError;
+use super::restore_error::BackupRestoreError;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NightlyError {

@@ -1,14 +1,17 @@
 //! Installs one shard of a backup, for a restore or a rescue.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use chat::ids::{NodeId, ShardId};
 use cluster::RestoredShard;
-use storage::backup::Backup;
+use storage::backup::{Backup, BackupGap};
 use storage::{Engine, StorageError, hex};
 
-use super::restore::{BackupRestoreError, Gaps};
+use super::restore_error::BackupRestoreError;
+
+/// Messages that a backup lacks, by shard. [`Backup::verify`] finds them.
+pub(crate) type Gaps = BTreeMap<ShardId, Vec<BackupGap>>;
 
 /// The data directory of a node that is not running.
 pub(super) struct InstallTarget<'a> {

@@ -19,58 +19,23 @@ use chat::state::record::ClusterSettings;
 use chat::webhook::WebhookCommand;
 use cluster::{LostEvents, RestoredShard, RestoredView};
 use storage::audit::copies::LogSource;
-use storage::backup::{Backup, BackupError, BackupGap, Staging};
+use storage::backup::{Backup, Staging};
 use storage::vault::{Vault, VaultContents};
-use storage::{Engine, OpenError, SnapshotChunk, StorageError, Texts, WordSealer};
+use storage::{Engine, SnapshotChunk, Texts, WordSealer};
 use uuid::Uuid;
 
-use node_base::config::{ConfigError, NodeConfig, SecretError};
+use node_base::config::NodeConfig;
 use node_control::init::{self, AppOrigin, ClusterLayout, Created, InitError, InitOptions, Origin};
 use node_control::push_credentials::switched_off;
 use node_control::reconcile::{RepairTarget, RepeatedErasures, ShardRepairs, is_erased, repeat_erasures};
 use node_control::saved_settings::SavedSettings;
 
 use super::audit_logs::restore_logs;
-use super::install::InstallTarget;
+use super::install::{Gaps, InstallTarget};
 use super::locks;
+use super::restore_error::BackupRestoreError;
 use super::settings::{RestoredSettings, restore_settings};
 use super::stored_files::FileDirectory;
-
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum BackupRestoreError {
-    #[error("the backup has {found} shards; a cluster made from it must have as many, not {asked}")]
-    Shards { found: u16, asked: u16 },
-    #[error(transparent)]
-    Backup(#[from] BackupError),
-    #[error(transparent)]
-    Init(#[from] InitError),
-    #[error("cannot use the new node's directory")]
-    Config(#[from] ConfigError),
-    #[error("cannot use the new node's keys")]
-    Keys(#[from] SecretError),
-    #[error("cannot open the data directory of node {node}")]
-    Open { node: NodeId, source: OpenError },
-    #[error("node {node}: shard {shard} differs from the backup: {what}")]
-    Differs { node: NodeId, shard: ShardId, what: String },
-    #[error("the backup is empty: its metadata shard has no settings")]
-    NoSettings,
-    #[error("the copy of user keys has generation {found}, but the backup needs {needed}")]
-    OldKeys { found: u32, needed: u32 },
-    #[error("the cluster of this backup cannot be closed, because {0}")]
-    NotClosable(String),
-    #[error("cannot store a shard")]
-    Shard(#[from] cluster::ShardRestoreError),
-    #[error("cannot read a restored shard")]
-    Read(#[from] StorageError),
-    #[error("cannot write the settings")]
-    Settings(#[source] std::io::Error),
-    #[error("cannot copy the files of messages")]
-    Files(#[source] std::io::Error),
-    #[error("the system gives no random bytes")]
-    Random(#[from] getrandom::Error),
-    #[error("interrupted")]
-    Interrupted,
-}
 
 /// Options of a restore.
 #[derive(Clone)]
@@ -123,9 +88,6 @@ pub(crate) struct RestoredCluster {
     /// `None` if the backup has no settings.
     pub(crate) settings: Option<RestoredSettings>,
 }
-
-/// Messages that a backup lacks, by shard. [`Backup::verify`] finds them.
-pub(crate) type Gaps = BTreeMap<ShardId, Vec<BackupGap>>;
 
 /// Creates the cluster. The directory is complete on return, and absent after an error. `on_node_done` is called after
 /// each node.

@@ -26,7 +26,7 @@ use self::survivor::Survivor;
 use super::catalog::{Catalog, FoundBackup};
 use super::create::{CreatedBackup, about};
 use super::install::InstallTarget;
-use super::restore::BackupRestoreError;
+use super::restore_error::BackupRestoreError;
 use super::scratch::ScratchDirectory;
 use super::stored_files::FileDirectory;
 
