@@ -134,8 +134,11 @@ pub(crate) const BUCKET_WRITES: u32 = BUCKET_RECORDS as u32 / 2;
 /// Records whose keys are encrypted in one batch, and the pause between two batches in milliseconds.
 pub(crate) const KEY_ENCRYPTION_BATCH: usize = 256;
 pub(crate) const KEY_ENCRYPTION_PAUSE_MS: u64 = 20;
-/// Longest time that applied state waits for its checkpoint, in milliseconds.
+/// Interval of a busy state's checkpoints, in milliseconds.
 pub(crate) const CHECKPOINT_MS: u64 = if SIMULATED { 300 } else { 3_000 };
+/// A state skips its turn while a restart would repeat fewer entries and writes than this, for at most so many turns.
+pub(crate) const CHECKPOINT_MIN_WORK: usize = if SIMULATED { 16 } else { 1_024 };
+pub(crate) const CHECKPOINT_SKIPPED_TURNS: u32 = 9;
 /// One in this many of the states that wait for a checkpoint is written between two commits, and one more.
 pub(crate) const CHECKPOINT_ROUNDS: usize = 64;
 /// Bytes of applied state that are checkpointed without waiting for [`CHECKPOINT_MS`].

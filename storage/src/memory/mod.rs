@@ -3,6 +3,8 @@
 //! it.
 
 mod cache;
+#[cfg(test)]
+mod checkpoint_tests;
 mod layout;
 mod log;
 mod merge;

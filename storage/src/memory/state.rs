@@ -22,7 +22,9 @@ use crate::disk::{RecordDatabase, Write};
 use crate::error::{StorageError, WriterError};
 use crate::history::{Change, existing};
 use crate::key::{self, meta};
-use crate::limits::{CHECKPOINT_BYTES, CHECKPOINT_MS, KEPT_CHANGES_BYTES, MEMTABLE_BYTES, STATE_CACHE_BYTES};
+use crate::limits::{
+    CHECKPOINT_BYTES, CHECKPOINT_MIN_WORK, CHECKPOINT_MS, KEPT_CHANGES_BYTES, MEMTABLE_BYTES, STATE_CACHE_BYTES,
+};
 use crate::record::{self, AppliedPosition, StateMarker};
 
 /// The state that readers and the storage thread share.
@@ -50,6 +52,8 @@ struct StateContents {
     /// The active memtable: applied and not yet frozen.
     active: Memtable,
     active_bytes: usize,
+    /// Entries and writes since the last freeze, which a restart would repeat.
+    active_work: usize,
     /// True if anything was applied since the last freeze, even without writes.
     changed: bool,
     /// Frozen memtables that are not yet in sled, oldest first.
@@ -125,6 +129,12 @@ impl StateMemory {
 
     pub(crate) fn is_urgent(&self) -> bool {
         self.contents.lock().urgent
+    }
+
+    /// True if a checkpoint would save a restart little work, and nothing else waits for it.
+    pub(crate) fn can_skip_checkpoint(&self) -> bool {
+        let contents = self.contents.lock();
+        contents.active_work < CHECKPOINT_MIN_WORK && contents.frozen.is_empty() && !contents.urgent
     }
 
     /// Freezes the active memtable for the next checkpoint.
@@ -343,6 +353,7 @@ impl StateMemory {
         is_open: impl Fn() -> Result<(), StorageError>,
     ) -> Result<bool, StorageError> {
         let mut contents = self.lock_with_room(is_open)?;
+        contents.active_work += 1 + writes.len();
         for (key, value) in writes {
             contents.insert(key, value);
         }
@@ -406,6 +417,7 @@ impl StagedSnapshot {
         disk.write_atomically(writes)?;
         contents.active.clear();
         contents.active_bytes = 0;
+        contents.active_work = 0;
         contents.changed = false;
         contents.frozen.clear();
         contents.ready = 0;
@@ -462,6 +474,7 @@ impl StateContents {
     fn freeze(&mut self) {
         self.announced = false;
         self.urgent = false;
+        self.active_work = 0;
         if !std::mem::take(&mut self.changed) {
             return;
         }

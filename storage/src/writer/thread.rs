@@ -20,8 +20,8 @@ use crate::disk::Write;
 use crate::error::{DiskFault, StorageError, WriterError};
 use crate::format::DirectoryFormat;
 use crate::limits::{
-    CHECKPOINT_MS, CHECKPOINT_ROUNDS, GROUP_COMMIT_JOBS, GROUP_COMMIT_MAX_WAIT, GROUP_COMMIT_MIN_RECORDS,
-    GROUP_COMMIT_WAIT_COMMITS, KEY_ENCRYPTION_PAUSE_MS, WAL_PENDING_BYTES,
+    CHECKPOINT_MS, CHECKPOINT_ROUNDS, CHECKPOINT_SKIPPED_TURNS, GROUP_COMMIT_JOBS, GROUP_COMMIT_MAX_WAIT,
+    GROUP_COMMIT_MIN_RECORDS, GROUP_COMMIT_WAIT_COMMITS, KEY_ENCRYPTION_PAUSE_MS, WAL_PENDING_BYTES,
 };
 use crate::medium::Instant;
 use crate::memory::{AppendedEntries, StagedSnapshot, StateMemory};
@@ -30,6 +30,7 @@ use crate::wal::Wal;
 /// A state with changes that are to be checkpointed at `due`.
 struct Dirty {
     due: Instant,
+    skipped_turns: u32,
     state: Arc<StateMemory>,
 }
 
@@ -181,9 +182,13 @@ impl StorageWriter {
             // A state over its byte limit is announced a second time and comes before all others.
             let due =
                 if state.is_urgent() { self.started } else { now + until_checkpoint(state.shard, now - self.started) };
-            let position = self.dirty.partition_point(|dirty| dirty.due < due);
-            self.dirty.insert(position, Dirty { due, state });
+            self.schedule(Dirty { due, skipped_turns: 0, state });
         }
+    }
+
+    fn schedule(&mut self, dirty: Dirty) {
+        let position = self.dirty.partition_point(|other| other.due < dirty.due);
+        self.dirty.insert(position, dirty);
     }
 
     /// Freezes the memtables that are due, a few at a time, because commits wait for every checkpoint.
@@ -193,7 +198,12 @@ impl StorageWriter {
         let limit = if all { usize::MAX } else { 1 + self.dirty.len() / CHECKPOINT_ROUNDS };
         for _ in 0..limit {
             let Some(dirty) = self.dirty.pop_front_if(|dirty| all || dirty.due <= now) else { break };
-            checkpoints.push((dirty.state, None));
+            if !all && dirty.skipped_turns < CHECKPOINT_SKIPPED_TURNS && dirty.state.can_skip_checkpoint() {
+                let due = now + until_checkpoint(dirty.state.shard, now - self.started);
+                self.schedule(Dirty { due, skipped_turns: dirty.skipped_turns + 1, ..dirty });
+            } else {
+                checkpoints.push((dirty.state, None));
+            }
         }
         for (state, _) in &checkpoints {
             state.freeze();
