@@ -11,7 +11,7 @@ use super::args;
 use super::outcome::{BenchFailure, ShownFigures, conclude};
 use crate::day::{self, DayClient, DayComparison, DayFigures, DayOptions};
 use crate::spawn::{SpawnOptions, Spawned};
-use crate::unfinished::with_stop;
+use crate::unfinished::{Figures, with_stop};
 
 /// Runs of each build in a comparison.
 const RUNS: usize = 3;
@@ -49,6 +49,9 @@ pub(super) struct DayArgs {
     /// Measured time.
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = args::duration)]
     duration: Duration,
+    /// Nobody writes: measure the CPU, memory and pings of each idle connection. Takes four times --duration.
+    #[arg(long, conflicts_with_all = ["rate", "logins", "against"])]
+    idle: bool,
     /// Alternate with another build of `campanile`, three runs each, and print the medians and their ratios.
     #[arg(long, value_name = "PROGRAM")]
     against: Option<PathBuf>,
@@ -72,6 +75,15 @@ impl DayArgs {
         }
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
         let options = DayOptions { people, members, rate, looking, group_receipts, client, logins, duration };
+        if self.idle {
+            let idle = self
+                .with_cluster(&runtime, None, |cluster| day::run_idle(cluster, DayOptions { rate: 0.0, ..options }))?;
+            return conclude(idle, self.json, |idle, _| ShownFigures {
+                json: serde_json::json!(idle),
+                text: idle.to_string(),
+                code: 0,
+            });
+        }
         if let Some(program) = &self.against {
             return self.compare(&runtime, program, options);
         }
@@ -81,20 +93,29 @@ impl DayArgs {
         })
     }
 
-    /// The outer error says that the cluster did not start.
     fn run_day(
         &self,
         runtime: &Runtime,
         program: Option<&Path>,
         options: DayOptions,
     ) -> Result<anyhow::Result<DayFigures>, BenchFailure> {
+        self.with_cluster(runtime, program, |cluster| day::run(cluster, options, runtime.handle()))
+    }
+
+    /// The outer error says that the cluster did not start.
+    fn with_cluster<T: Figures>(
+        &self,
+        runtime: &Runtime,
+        program: Option<&Path>,
+        measure: impl FnOnce(&Spawned) -> anyhow::Result<T>,
+    ) -> Result<anyhow::Result<T>, BenchFailure> {
         let &Self { spawn: nodes, shards, .. } = self;
         let cluster = match program {
             Some(program) => runtime.block_on(Spawned::start_with_program(program, nodes, shards)),
             None => runtime.block_on(Spawned::start(SpawnOptions { nodes, shards, tls: true })),
         };
         let cluster = cluster.map_err(|error| BenchFailure { code: 3, error: error.into() })?;
-        let figures = day::run(&cluster, options, runtime.handle());
+        let figures = measure(&cluster);
         Ok(with_stop(figures, runtime.block_on(cluster.stop(false))))
     }
 

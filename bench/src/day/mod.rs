@@ -3,6 +3,7 @@
 mod comparison;
 mod costs;
 mod habits;
+mod idle;
 mod people;
 
 use std::collections::BTreeMap;
@@ -17,6 +18,7 @@ use tokio::runtime::Handle;
 pub use self::comparison::DayComparison;
 use self::costs::NodeCounters;
 pub use self::habits::DayClient;
+pub use self::idle::{IdleConnections, run_idle};
 use self::people::DayPeople;
 use crate::engine::LoadConnector;
 use crate::run::machine::bytes_below;

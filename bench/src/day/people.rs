@@ -190,7 +190,7 @@ impl<'a> DayPeople<'a> {
             "auth": self.access.credentials(&UserId::new(name(person))?)?,
             "device": {"id": if device == person { "desk" } else { "laptop" }, "platform": "web"},
             "threads": self.options.client.is_page(),
-            "skip_repeats": self.options.client == DayClient::Page,
+            "skip_repeats": matches!(self.options.client, DayClient::Page | DayClient::Phone),
             "skip_group_receipts": !self.options.group_receipts,
         });
         let now = Instant::now();
