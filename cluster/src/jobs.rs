@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
 
 use crate::outside::now_ms;
-use crate::{Cluster, ShardView};
+use crate::{Cluster, ShardView, Ticks};
 
 /// Failures that end sooner are no trouble: a change of leader causes them.
 const LASTING: Duration = Duration::from_secs(30);
@@ -23,6 +23,8 @@ const FAILING_PARTS: usize = 1_000;
 /// A job may have overlooked something in a quiet shard, such as an app that this node did not know yet.
 const QUIET_AT_MOST: Duration = Duration::from_secs(3_600);
 const WATCH_INTERVAL: Duration = Duration::from_secs(5);
+/// The longest period of jobs that share their wake-ups.
+const FREQUENT: Duration = Duration::from_secs(1);
 
 macro_rules! jobs {
     ($($variant:ident = $name:literal, $hangs_after_min:literal;)*) => {
@@ -158,11 +160,19 @@ impl JobState {
 
 /// The jobs of a node. Clones share their state.
 #[derive(Clone, Default)]
-pub struct Jobs(Arc<Mutex<BTreeMap<Job, JobState>>>);
+pub struct Jobs {
+    states: Arc<Mutex<BTreeMap<Job, JobState>>>,
+    /// For all frequent timers of the node.
+    pub ticks: Ticks,
+}
 
 impl Jobs {
-    /// The first round begins at once, and no later one sooner than `period` after the one before.
+    /// The first round begins at once. Frequent jobs then run together. Other rounds begin no sooner than `period` after
+    /// the one before, so that long ones are spread out.
     pub fn every(&self, job: Job, period: Duration) -> JobTimer {
+        if period <= FREQUENT {
+            return JobTimer { jobs: self.clone(), job, clock: self.ticks.every(period) };
+        }
         let mut clock = interval(period);
         clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
         JobTimer { jobs: self.clone(), job, clock }
@@ -180,7 +190,7 @@ impl Jobs {
     }
 
     fn begin(&self, job: Job, part: Option<u64>) -> JobRound {
-        let mut all = self.0.lock();
+        let mut all = self.states.lock();
         let state = all.entry(job).or_default();
         state.rounds += 1;
         state.running.insert(state.rounds, Instant::now());
@@ -189,7 +199,7 @@ impl Jobs {
 
     /// Has every job, also one that has not run yet.
     pub fn status(&self) -> Vec<JobStatus> {
-        let mut all = self.0.lock();
+        let mut all = self.states.lock();
         Job::ALL.iter().map(|job| all.entry(*job).or_default().status(*job, Instant::now())).collect()
     }
 
@@ -212,7 +222,7 @@ impl Jobs {
             let was_reported = std::mem::replace(&mut state.is_reported, trouble.is_some());
             (was_reported != trouble.is_some()).then_some((job.name(), trouble))
         };
-        self.0.lock().iter_mut().filter_map(news).collect()
+        self.states.lock().iter_mut().filter_map(news).collect()
     }
 }
 
@@ -248,7 +258,7 @@ impl JobRound {
 
 impl Drop for JobRound {
     fn drop(&mut self) {
-        let mut all = self.jobs.0.lock();
+        let mut all = self.jobs.states.lock();
         let state = all.entry(self.job).or_default();
         state.running.remove(&self.number);
         state.end_round(self.part, self.error.take(), Instant::now());
@@ -326,7 +336,7 @@ mod tests {
     use super::*;
 
     fn end(jobs: &Jobs, job: Job, part: Option<u64>, error: Option<&str>, at: Instant) {
-        jobs.0.lock().entry(job).or_default().end_round(part, error.map(str::to_owned), at);
+        jobs.states.lock().entry(job).or_default().end_round(part, error.map(str::to_owned), at);
     }
 
     #[test]

@@ -57,6 +57,7 @@ mod start_error;
 mod storage_work;
 mod stream;
 mod survey;
+mod ticks;
 mod write_pause;
 
 pub use callbacks::{AppliedEvents, ApplyListener, PeerService};
@@ -87,3 +88,4 @@ pub use restore::{LostEvents, RestoredShard, RestoredView, ShardRestoreError, St
 pub use roster::Peer;
 pub use start_error::StartError;
 pub use survey::{ContinuedShard, History, LossRefusal, Recovery, Remedy, WaitingShard};
+pub use ticks::Ticks;

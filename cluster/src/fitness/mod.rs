@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::{NodeId, ShardId};
-use tokio::time::sleep;
 
 use self::lag::Lag;
 use self::verdict::{Others, PATIENCE, Verdict};
@@ -53,7 +52,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
         if news(&before) != news(&condition) {
             inner.peer_reach.announce();
         }
-        sleep(CHECK_INTERVAL).await;
+        inner.jobs.ticks.next(CHECK_INTERVAL).await;
     }
 }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::ShardId;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::Instant;
 
 use crate::consensus::timing::Timing;
 use crate::context::ClusterInner;
@@ -34,8 +34,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, timing: Timing) {
         ElectionTimer::new(from, spread.mul_f64(chance()), random_timeout(), replica.term())
     };
     let mut timers: BTreeMap<ShardId, ElectionTimer> = BTreeMap::new();
-    let mut ticker = interval(CHECK_INTERVAL);
-    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticker = inner.jobs.ticks.every(CHECK_INTERVAL);
     loop {
         let now = ticker.tick().await;
         for replica in &inner.replicas() {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use chat::ids::{NodeId, ShardId};
 use openraft::async_runtime::watch::WatchReceiver;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::Instant;
 
 use crate::context::ClusterInner;
 use crate::replica::Replica;
@@ -18,8 +18,7 @@ const QUIET_AFTER: Duration = Duration::from_secs(3);
 const QUIET_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(crate) async fn run(inner: Arc<ClusterInner>, every: Duration) {
-    let mut ticker = interval(every);
-    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticker = inner.jobs.ticks.every(every);
     let begun = Instant::now();
     let mut quiet_shards: BTreeMap<ShardId, QuietShard> = BTreeMap::new();
     let mut connected = BTreeSet::new();

@@ -13,7 +13,7 @@ use chat::state::query;
 use chat::state::record::CallDue;
 use futures_util::future::join_all;
 use storage::StorageError;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::context::ClusterInner;
 use crate::jobs::Job;
@@ -31,7 +31,7 @@ const ENDED_AT_ONCE: usize = 256;
 pub(crate) async fn run(inner: Arc<ClusterInner>) {
     let mut paused_until = BTreeMap::<ShardId, Instant>::new();
     loop {
-        sleep(TICK).await;
+        inner.jobs.ticks.next(TICK).await;
         let now = Instant::now();
         paused_until.retain(|_, until| *until > now);
         let mut replicas = inner.replicas();

@@ -9,7 +9,7 @@ use chat::ids::{NodeId, ShardId};
 use chat::limits::CLOCK_ASK_MS;
 use chat::state::query;
 use storage::StorageError;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::Instant;
 
 use crate::clock::status::{ClockState, ClockStatus};
 use crate::clock::{Clock, stamps};
@@ -37,8 +37,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
         Ok((founded_ms, newest_ms)) => clock.set_history(founded_ms, newest_ms),
         Err(error) => tracing::warn!(%error, "cannot read the time of the newest log entry"),
     }
-    let mut ticks = interval(EVALUATION_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticks = inner.jobs.ticks.every(EVALUATION_INTERVAL);
     let mut asked = BTreeMap::new();
     let mut written = None;
     let mut last_state = ClockState::Right;

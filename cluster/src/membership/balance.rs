@@ -24,7 +24,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
     // The better leader of each shard, with the number of checks since it was found.
     let mut waiting: BTreeMap<ShardId, (NodeId, u32)> = BTreeMap::new();
     loop {
-        tokio::time::sleep(INTERVAL).await;
+        inner.jobs.ticks.next(INTERVAL).await;
         if !inner.may_lead(inner.node) {
             // This node may have been elected because there was no other.
             transfer::transfer_all(&inner, INTERVAL).await;

@@ -48,7 +48,7 @@ async fn notify_peers(inner: &ClusterInner, leaving: bool) {
 
 /// Returns once this node is marked as leaving in the member table.
 pub(crate) async fn wait_leaving(inner: &ClusterInner) {
-    let mut ticker = tokio::time::interval(CHECK_INTERVAL);
+    let mut ticker = inner.jobs.ticks.every(CHECK_INTERVAL);
     while inner.own_state() != Some(NodeState::Leaving) {
         ticker.tick().await;
     }

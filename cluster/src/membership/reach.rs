@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::NodeId;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep_until};
 
 use crate::context::ClusterInner;
 use crate::peer::connection::{CallError, PeerConnection};
@@ -42,8 +42,12 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, peer: NodeId, connection: Peer
             };
             inner.peer_reach.set_slow(peer, late_answers == LATE_ANSWERS);
         }
-        sleep(PAUSE).await;
-        let _ = timeout(INTERVAL - PAUSE, news.changed()).await;
+        let earliest = Instant::now() + PAUSE;
+        tokio::select! {
+            () = inner.jobs.ticks.next(INTERVAL) => {}
+            _ = news.changed() => {}
+        }
+        sleep_until(earliest).await;
     }
 }
 

@@ -13,7 +13,6 @@ use std::time::Duration;
 
 use chat::ids::{NodeId, ShardId};
 use futures_util::future::join_all;
-use tokio::time::sleep;
 
 use crate::context::ClusterInner;
 use crate::identity::{CommitPoint, Standing, StandingEvent};
@@ -34,7 +33,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
     let mut had_trouble = false;
     let mut trusts_members = true;
     for round in 0u64.. {
-        sleep(INTERVAL).await;
+        inner.jobs.ticks.next(INTERVAL).await;
         if std::mem::replace(&mut trusts_members, identity.counts_in(ShardId::META)) != trusts_members {
             inner.reload_member_table();
         }

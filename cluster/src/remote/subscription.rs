@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::{NodeId, ShardId};
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::Instant;
 
 use crate::context::subscriptions::{SubscribedShard, SubscriptionUpdate};
 use crate::context::{ClusterInner, check_response};
@@ -232,8 +232,7 @@ impl ClusterInner {
 
 /// Maintains this node's subscriptions, and serves those of other nodes, until the node stops.
 pub(crate) async fn run(inner: Arc<ClusterInner>) {
-    let mut ticker = interval(CHECK_INTERVAL);
-    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticker = inner.jobs.ticks.every(CHECK_INTERVAL);
     let mut checks = 0u32;
     let mut announced = Vec::new();
     loop {

@@ -141,6 +141,7 @@ impl<F: Future> Future for Timeout<F> {
 pub enum MissedTickBehavior {
     Burst,
     Delay,
+    Skip,
 }
 
 pub struct Interval {
@@ -151,7 +152,11 @@ pub struct Interval {
 
 /// The first tick comes at once.
 pub fn interval(period: Duration) -> Interval {
-    Interval { next: Instant::now(), period, behavior: MissedTickBehavior::Burst }
+    interval_at(Instant::now(), period)
+}
+
+pub fn interval_at(start: Instant, period: Duration) -> Interval {
+    Interval { next: start, period, behavior: MissedTickBehavior::Burst }
 }
 
 impl Interval {
@@ -163,8 +168,13 @@ impl Interval {
         sleep_until(self.next).await;
         let due = self.next;
         let now = Instant::now();
-        let late = now > due && self.behavior == MissedTickBehavior::Delay;
-        self.next = if late { now } else { due } + self.period;
+        self.next = match self.behavior {
+            MissedTickBehavior::Burst => due,
+            MissedTickBehavior::Delay => now,
+            MissedTickBehavior::Skip => {
+                now - Duration::from_nanos(((now - due).as_nanos() % self.period.as_nanos()) as u64)
+            }
+        } + self.period;
         due
     }
 }

@@ -107,8 +107,7 @@ struct ReceivedDeltas {
 impl SignalExchange {
     /// Runs until the node stops.
     pub(super) async fn run(mut self) {
-        let mut clock = tokio::time::interval(TICK);
-        clock.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut clock = self.cluster.jobs().ticks.every(TICK);
         let mut log_check = tokio::time::interval(LOG_CHECK_INTERVAL);
         let mut received = ReceivedDeltas::default();
         let mut signed = self.security.signed();

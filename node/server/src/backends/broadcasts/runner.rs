@@ -55,7 +55,7 @@ impl Broadcasts {
             let now = Instant::now();
             let next = turns.iter_mut().min_by_key(|(_, turn)| turn.at);
             let Some((open, turn)) = next.filter(|(_, turn)| turn.at <= now + CHECK_INTERVAL) else {
-                sleep(CHECK_INTERVAL).await;
+                self.cluster.jobs().ticks.next(CHECK_INTERVAL).await;
                 continue;
             };
             sleep_until(turn.at).await;

@@ -13,7 +13,7 @@ use futures_util::StreamExt;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
 use node_base::clock::unix_ms;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::follow;
 use super::plan::{Job, JobFailure, JobResult, Plan};
@@ -91,8 +91,7 @@ impl Consumer {
         let listener = self.event_notifier.listen(&self.app);
         let mut jobs = FuturesUnordered::new();
         let mut saves = FuturesUnordered::new();
-        let mut clock = interval(CHECK_INTERVAL);
-        clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut clock = self.cluster.jobs().ticks.every(CHECK_INTERVAL);
         let mut changed_shards = BTreeSet::new();
         let mut shards = self.event_notifier.watch_shards();
         let mut was_check = false;

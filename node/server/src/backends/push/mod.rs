@@ -55,7 +55,7 @@ use storage::{Texts, WordSealer};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::backends::app_events::{AppEvents, EventNotifier};
 use crate::keys_gone::{KeyDependent, KeysGone};
@@ -183,8 +183,7 @@ impl PushNotifier {
 
     /// Runs as long as the node, on a thread that may block on disks.
     pub(crate) async fn run(self, mut reads: Receiver<NotifiedKey>) {
-        let mut clock = interval(CHECK_INTERVAL);
-        clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut clock = self.0.audience.cluster.jobs().ticks.every(CHECK_INTERVAL);
         actix::spawn(self.clone().index_old_registrations());
         let mut running: HashMap<AppId, JoinHandle<()>> = HashMap::new();
         let mut quiet = QuietShards::default();

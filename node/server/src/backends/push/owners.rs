@@ -13,7 +13,6 @@ use cluster::outcome::propose_for;
 use node_base::fresh_read::read_fresh;
 use serde_json::Value;
 use storage::TextKind;
-use tokio::time::sleep;
 
 use super::{CHECK_INTERVAL, PushNotifier};
 
@@ -49,7 +48,7 @@ impl PushNotifier {
         let cluster = &self.0.audience.cluster;
         let mut done = HashSet::new();
         loop {
-            sleep(CHECK_INTERVAL).await;
+            cluster.jobs().ticks.next(CHECK_INTERVAL).await;
             let mut round = cluster.jobs().round(Job::PushIndex);
             let apps: Vec<AppId> = self.0.apps.lock().keys().cloned().collect();
             for shard in (1..=cluster.shards()).map(ShardId) {

@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use node_control::volume::{FILES_NEEDED, FreeSpace, fullest_volume};
 use parking_lot::Mutex;
-use tokio::time::{MissedTickBehavior, interval};
 
 use self::core::SpaceCore;
 use crate::messaging::drain::DrainControl;
@@ -74,8 +73,7 @@ impl DiskSpaceWatch {
         if core.space() != DiskSpace::Ample {
             self.apply_change(&drain_control, core.space());
         }
-        let mut clock = interval(CHECK_INTERVAL);
-        clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut clock = drain_control.cluster.jobs().ticks.every(CHECK_INTERVAL);
         loop {
             clock.tick().await;
             let dir = self.dir.clone();

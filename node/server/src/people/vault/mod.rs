@@ -249,7 +249,7 @@ impl KeySync {
         let mut failing = false;
         let mut merged = histories::MergedPeers::default();
         loop {
-            tokio::time::sleep(CHECK_INTERVAL).await;
+            cluster.jobs().ticks.next(CHECK_INTERVAL).await;
             let mut round = cluster.jobs().round(Job::UserKeys);
             let synchronized = self.synchronize(&cluster).and_then(|_| self.merge_peers(&cluster, &mut merged)).await;
             match synchronized.inspect_err(|error| round.fail(error)) {

@@ -37,7 +37,7 @@ pub(super) async fn watch_replicas(
     let mut peer_gate = PeerGate::default();
     let mut checks_alone = 0;
     loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
+        cluster.jobs().ticks.next(CHECK_INTERVAL).await;
         let status = cluster.status();
         for (node, state) in member_states.update(&status.peers) {
             security.membership(node, state);
