@@ -104,7 +104,7 @@ impl Spawned {
         let failed = |reason| SpawnError::Init { program: program.to_owned(), reason };
         let ended = init.output().map_err(|error| failed(error.to_string()))?;
         if !ended.status.success() {
-            return Err(failed(String::from_utf8_lossy(&ended.stderr).trim().to_owned()));
+            return Err(failed(format!("{} ({})", String::from_utf8_lossy(&ended.stderr).trim(), ended.status)));
         }
         let mut cluster = LocalCluster::open(&home)?;
         cluster.use_binary(program.to_owned());

@@ -15,6 +15,7 @@ use crate::unfinished::{Figures, with_stop};
 
 /// Runs of each build in a comparison.
 const RUNS: usize = 3;
+const IDLE_DURATION_MIN: Duration = Duration::from_secs(20);
 
 /// Starts its own cluster.
 #[derive(Args)]
@@ -49,7 +50,7 @@ pub(super) struct DayArgs {
     /// Measured time.
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = args::duration)]
     duration: Duration,
-    /// Nobody writes: measure the CPU, memory and pings of each idle connection. Takes four times --duration.
+    /// Nobody writes: measure the CPU, memory and pings of each idle connection. Takes four times --duration, which is best a multiple of 20s.
     #[arg(long, conflicts_with_all = ["rate", "logins", "against"])]
     idle: bool,
     /// Alternate with another build of `campanile`, three runs each, and print the medians and their ratios.
@@ -72,6 +73,10 @@ impl DayArgs {
         }
         if !(0.0..=people as f64).contains(&logins) {
             return Err(BenchFailure { code: 2, error: anyhow!("--logins must be between 0 and --people") });
+        }
+        if self.idle && duration < IDLE_DURATION_MIN {
+            let error = anyhow!("--idle needs a --duration of at least 20s, in which every client pings");
+            return Err(BenchFailure { code: 2, error });
         }
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;
         let options = DayOptions { people, members, rate, looking, group_receipts, client, logins, duration };
