@@ -283,7 +283,7 @@ export class Line {
   /** @param {Connector} connector @param {Note} note */
   #serve(connector, note) {
     const { tab: leader } = this.#options;
-    if ("wake" in note || ("check" in note && !note.isHidden)) this.#seenAt = Date.now();
+    if ("wake" in note || "join" in note || ("check" in note && !note.isHidden)) this.#seenAt = Date.now();
     if ("ask" in note) connector.ask(note.tab, note.ask);
     else if ("wake" in note) connector.wake();
     else if ("leave" in note) this.#followers.delete(note.leave);
@@ -296,6 +296,7 @@ export class Line {
       const to = note.join;
       this.#followers.add(to);
       this.#watch(to);
+      connector.tick();
       this.#options.catchUp();
       this.#post({ news: { state: connector.state }, to, leader, sendsActs: true, sendsQueue: true });
       const present = connector.link.present();

@@ -1,7 +1,7 @@
 // @ts-check
 // The parts of the store that only a connection needs. They are loaded with its code, beside the first paint.
 import { Delivery } from "./delivery.js";
-import { PUSHED } from "./pushed.js";
+import { endTyping, PUSHED } from "./pushed.js";
 import { Uploads } from "./uploads.js";
 
 /** @import { Profile } from "../types.js" */
@@ -25,6 +25,8 @@ export function up(store, session, resumed) {
   store.list.connected();
   for (const { conversation: id, live_after, head, gone, item } of conversations) {
     const conversation = store.conversation(id);
+    // The new session would not end what the last one has told.
+    for (const user of conversation.view.typing) endTyping(store, conversation, user);
     if (gone) store.removed(conversation);
     else {
       here.add(conversation);

@@ -186,6 +186,7 @@ export class Link {
 
   /** @param {number} now */
   tick(now) {
+    this.#pump(now);
     if (this.#phase === "online" && now >= this.#renewAt) {
       this.#renewAt = Infinity;
       this.#effects.push({ credentials: true });

@@ -370,14 +370,14 @@ export class List {
   #message(conversation, event) {
     const { user } = this.#store;
     const { seq, from, body } = event;
-    const { read, role, mentions, typing } = conversation.view;
+    const { read, role, mentions } = conversation.view;
     conversation.last = /** @type {Message} */ (shown(event, user));
     // One's own message, or an imported one, is read if everything before it was.
     if (from === user || event.imported) return read >= seq - 1 ? { read: seq } : {};
     if (body) conversation.unread += 1;
     const { all, users = [], roles = [] } = event.mentions ?? {};
     const isMeant = body && (all || users.includes(user) || (role !== "member" && roles.includes("admin")));
-    return { mentions: mentions + Number(Boolean(isMeant)), typing: typing.filter((name) => name !== from) };
+    return { mentions: mentions + Number(Boolean(isMeant)) };
   }
 
   /** @param {Conversation} view @param {any} event @returns {Partial<Conversation>} */

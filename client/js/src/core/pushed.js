@@ -8,9 +8,16 @@ import { DELETED_USER, messageId } from "./message.js";
 /** For a notice without a duration, which is repeated every 3 s. */
 const TYPING_MS = 5_000;
 
+/** @param {Store} store @param {Conversation} conversation @param {string} user */
+export function endTyping(store, conversation, user) {
+  const { typing } = conversation.view;
+  if (typing.includes(user)) store.list.update(conversation, { typing: typing.filter((name) => name !== user) });
+}
+
 /** By their type. @type {Record<string, (store: Store, frame: any, conversation: Conversation) => void>} */
 export const PUSHED = {
   event(store, event, conversation) {
+    if (event.event === "message") endTyping(store, conversation, event.from);
     store.delivery.live(conversation, { ...event, as_of: conversation.asOf });
   },
   conversation_added(store, { live_after, item }, conversation) {
@@ -70,9 +77,7 @@ export const PUSHED = {
     store.people.want([user]);
     const key = `typing ${conversation.id} ${user}`;
     store.timers.delete(key);
-    store.after(key, for_ms, () => {
-      store.list.update(conversation, { typing: conversation.view.typing.filter((name) => name !== user) });
-    });
+    store.after(key, for_ms, () => endTyping(store, conversation, user));
   },
   signal(store, { type, ...value }, conversation) {
     if (value.from === DELETED_USER && value.body.erased) {

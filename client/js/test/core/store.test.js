@@ -193,6 +193,11 @@ test("who is writing is shown until the message comes, or for some seconds", () 
   talk.say({ type: "typing", conversation: BOB, user: "bob", for_ms: 0 });
   talk.later(0);
   assert.deepEqual(typing(), []);
+  for (const end of [() => talk.say(message(2, "hi", { thread: 1 })), () => talk.up([line(BOB, 2)])]) {
+    talk.say({ type: "typing", conversation: BOB, user: "bob", for_ms: 15_000 });
+    end();
+    assert.deepEqual(typing(), []);
+  }
   for (let n = 0; n < 10; n++) writing.typing(talk.store, BOB);
   assert.equal(talk.asked("typing").length, 1);
 });

@@ -32,9 +32,9 @@ async function group(name, users) {
   await backend.createGroup({ group: crypto.randomUUID(), name, owner: users[0], members: users.slice(1) });
 }
 
-/** Opens the group in a browser of its own, and records the frames. */
-async function open(t, user, name) {
-  const page = await newPage(browser);
+/** Opens the group, by default in a browser of its own, and records the frames. */
+async function open(t, user, name, context) {
+  const page = await (context?.newPage() ?? newPage(browser));
   t.after(() => page.context().close());
   const sent = [];
   const got = [];
@@ -128,4 +128,31 @@ test("a draft is saved when its tab is hidden or closed", async (t) => {
 
   const next = await open(t, "dan", "Drafts");
   await until(async () => (await next.page.locator("textarea").inputValue()) === "Shall we", "the draft is there");
+});
+
+test("a draft that never left its tab is in the next one", async (t) => {
+  await group("Crash", ["fay", "gus"]);
+  const { page, stopClock } = await open(t, "fay", "Crash");
+  await page.locator("textarea").focus();
+  await stopClock();
+  await page.evaluate(() => {
+    WebSocket.prototype.send = () => {};
+  });
+  await page.keyboard.insertText("Shall we");
+  await page.close({ runBeforeUnload: true });
+  await page.context().clock.resume();
+
+  const next = await open(t, "fay", "Crash", page.context());
+  await until(async () => (await next.page.locator("textarea").inputValue()) === "Shall we", "the draft is there");
+});
+
+test("a new tab makes the connection of a hidden one visible", async (t) => {
+  await group("Tabs", ["hal", "ida"]);
+  const { page, sent, asked, stopClock, setHidden } = await open(t, "hal", "Tabs");
+  await setHidden(true);
+  await page.clock.runFor(20_000);
+  await asked("set_visible");
+  await stopClock();
+  await (await page.context().newPage()).goto(page.url());
+  await until(() => sent.findLast(({ type }) => type === "set_visible").visible, "the connection is visible");
 });

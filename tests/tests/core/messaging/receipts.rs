@@ -77,6 +77,12 @@ async fn skip_repeats_leaves_out_only_what_the_client_knows() -> Result<()> {
     ask(&mut phone, 2, json!({"type": "read", "conversation": "p:ann:bob", "seq": 2})).await?;
     assert_eq!(tab.frame().await?, json!({"type": "read_moved", "conversation": "p:ann:bob", "user": "ann", "seq": 2}));
 
+    tab.text(json!({"id": 4, "type": "read", "conversation": "p:ann:bob", "seq": 3}).to_string()).await?;
+    types_until(&mut tab, "error").await?;
+    ask(&mut bob, 4, send()).await?;
+    ask(&mut phone, 3, json!({"type": "read", "conversation": "p:ann:bob", "seq": 3})).await?;
+    types_until(&mut tab, "read_moved").await?;
+
     // The message ends the typing, so the next notice is no repeat. A node takes one in 3 s from a connection.
     for device in ["one", "two"] {
         let mut bob = stage.logged_in("bob", device, 1).await?;

@@ -102,6 +102,10 @@ impl Views {
                 continue;
             }
             here.insert(slot);
+            // The new session would not end what the last one has told.
+            if !self.places[slot].typing.is_empty() {
+                self.update(slot).typing.clear();
+            }
             if let Some(item) = one.present("item") {
                 self.take_row(item);
             }

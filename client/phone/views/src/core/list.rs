@@ -109,7 +109,6 @@ impl Place {
             }
             return;
         }
-        self.typing.retain(|name| event["from"] != *name);
         if event.has("body") {
             let mentions = &event["mentions"];
             let names = |list: &str, name: &str| mentions.list(list).iter().any(|one| one == name);
@@ -438,6 +437,9 @@ impl Views {
     pub(super) fn list_event(&mut self, slot: Slot, event: &Value) {
         let seq = event.number("seq");
         let kind = event.text("event");
+        if kind == "message" && self.places[slot].typing.iter().any(|name| event["from"] == *name) {
+            self.update(slot).typing.retain(|name| event["from"] != *name);
+        }
         if seq <= self.places[slot].row.head {
             return;
         }

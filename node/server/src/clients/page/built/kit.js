@@ -1,5 +1,5 @@
-import "./page/kit-G3COQPZ5.js";
-import "./page/chunk-JHN4MOHZ.js";
-import "./page/chunk-MERGN33P.js";
+import "./page/kit-UPIB7CSF.js";
+import "./page/chunk-2TGYW2KN.js";
+import "./page/chunk-ZJ6UJBPD.js";
 import "./page/chunk-OO5KWIBK.js";
 import "./page/chunk-WOT6VMZA.js";

@@ -446,6 +446,8 @@ impl SessionCore {
     /// Sends the results of requests to the client.
     pub(super) fn settle(&mut self, settled: Vec<SettledRequest>) {
         for SettledRequest { re, conversation, answer, took_ms, new_members } in settled {
+            // Another device may yet move to the position of a refused read.
+            self.own_read.take_if(|(read_in, _)| answer.is_err() && *read_in == conversation);
             match answer {
                 Ok(done) => {
                     self.ack_times_ms.push(took_ms);

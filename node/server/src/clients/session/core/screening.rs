@@ -17,7 +17,7 @@ pub(super) struct ScreenedRequest {
 
 impl SessionCore {
     pub(super) fn admit(&mut self, now_ms: u64, re: u64, request: Request, edited_mentions: Option<Mentions>) {
-        if !self.is_limited || matches!(request, Request::Ping | Request::Refresh { .. }) {
+        if !self.is_limited || matches!(request, Request::Ping | Request::Refresh { .. } | Request::SetVisible { .. }) {
             return self.dispatch(now_ms, re, request, edited_mentions);
         }
         if self.in_flight() >= limits::SESSION_IN_FLIGHT {
