@@ -14,6 +14,7 @@ pub mod directory;
 pub mod drain;
 pub mod files;
 pub mod filters;
+mod held_typing;
 pub mod history;
 pub(crate) mod lists;
 pub mod presence;

@@ -15,7 +15,7 @@ use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, NodeId, UserId};
 use chat::{level, limits};
-use cluster::{CallError, Cluster};
+use cluster::{CallError, Cluster, Ticks};
 use node_auth::{Caller, Identity};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -27,6 +27,7 @@ use crate::messaging::conversation::{
 };
 use crate::messaging::delivery::{DeliveryHandle, Ephemeral};
 use crate::messaging::directory::ConversationRegistry;
+use crate::messaging::held_typing::{Departure, HeldTyping, TYPING_TICK};
 use crate::peers::{PeerMessages, Topic};
 
 /// Pause before the leader is looked up again.
@@ -102,16 +103,24 @@ pub struct RequestForwarding {
 pub struct Router {
     cluster: Cluster,
     forwarding: Arc<RequestForwarding>,
+    typing: Arc<Mutex<HeldTyping<EphemeralFrame>>>,
 }
 
 impl Router {
     pub fn new(cluster: Cluster, forwarding: Arc<RequestForwarding>) -> Self {
-        Self { cluster, forwarding }
+        Self { cluster, forwarding, typing: Arc::new(Mutex::new(HeldTyping::new())) }
+    }
+
+    /// What waits for company leaves at the node's common ticks.
+    pub(crate) fn ticks(&self) -> Ticks {
+        self.cluster.jobs().ticks
     }
 
     /// Sends a request to the conversation's actor once, wherever that is. This does not wait: `reply` receives the
     /// answer. If the other node hangs, no answer comes, so the caller needs a timeout.
     pub(crate) fn post_to_leader(&self, mut request: ConversationRequest, reply: AnswerSender) {
+        // A notice that came after its message would show the author as typing again.
+        self.release_typing(Some(&request.conversation));
         let current_level = self.cluster.level().max(level::OLDEST);
         if current_level < level::ADDRESSEES {
             // Nodes of earlier releases accept such an edit, and ignore its mentions.
@@ -159,15 +168,37 @@ impl Router {
         except: Option<UserId>,
         frame: ByteString,
     ) {
-        let text = frame.to_string();
-        let message = EphemeralFrame {
-            app: app.clone(),
-            conversation: conversation.clone(),
-            except: except.clone(),
-            frame: text,
-        };
-        self.cluster.send_to_listeners(&app, &conversation, Topic::Ephemeral.encode(&message));
-        self.forwarding.deliver_ephemeral(Ephemeral::Frame { app, conversation, except, frame });
+        self.release_typing(Some(&conversation));
+        self.broadcast(EphemeralFrame { app, conversation, except, frame: frame.to_string() });
+    }
+
+    /// The same for a notice that `user` is typing, which may wait for those of other users.
+    pub(crate) fn broadcast_typing(&self, app: AppId, conversation: ConversationId, user: UserId, frame: &str) {
+        let notice =
+            EphemeralFrame { app, conversation: conversation.clone(), except: Some(user), frame: frame.to_owned() };
+        let departure = self.typing.lock().add(conversation, notice, Instant::now().into_std());
+        match departure {
+            Departure::Now(notice) => self.broadcast(notice),
+            Departure::FirstOfTick => {
+                let router = self.clone();
+                tokio::spawn(async move {
+                    router.ticks().next(TYPING_TICK).await;
+                    router.release_typing(None);
+                });
+            }
+            Departure::WithOthers => {}
+        }
+    }
+
+    fn release_typing(&self, only: Option<&ConversationId>) {
+        let notices = self.typing.lock().take(only);
+        notices.into_iter().for_each(|notice| self.broadcast(notice));
+    }
+
+    fn broadcast(&self, message: EphemeralFrame) {
+        self.cluster.send_to_listeners(&message.app, &message.conversation, Topic::Ephemeral.encode(&message));
+        let EphemeralFrame { app, conversation, except, frame } = message;
+        self.forwarding.deliver_ephemeral(Ephemeral::Frame { app, conversation, except, frame: frame.into() });
     }
 
     /// Sends a request, and repeats it until `deadline` as long as that is safe.

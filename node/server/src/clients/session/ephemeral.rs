@@ -27,7 +27,7 @@ pub(super) async fn send(reader: SessionReader, message: EphemeralMessage) -> Re
                 return Err(ErrorCode::LimitReached);
             }
             let frame = ServerFrame::Typing { conversation: conversation.clone(), user: user.clone(), for_ms: None };
-            reader.services.router.broadcast_ephemeral(app, conversation, Some(user), encode(&frame));
+            reader.services.router.broadcast_typing(app, conversation, user, &encode(&frame));
             Ok(())
         }
         EphemeralMessage::Signal(conversation, body) => {

@@ -58,7 +58,7 @@ impl HeldReads {
             let holder = self.0.clone();
             let router = router.clone();
             actix::spawn(async move {
-                tokio::time::sleep(HELD_FOR).await;
+                router.ticks().next(HELD_FOR).await;
                 let held = std::mem::take(&mut holder.borrow_mut().held);
                 held.into_iter().for_each(|(_, (request, reply))| router.post_to_leader(request, reply));
             });
