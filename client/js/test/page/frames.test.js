@@ -42,7 +42,7 @@ async function open(t, user, name, context) {
     socket.on("framesent", ({ payload }) => sent.push(JSON.parse(payload)));
     socket.on("framereceived", ({ payload }) => got.push(JSON.parse(payload)));
   });
-  await page.clock.install();
+  if (!context) await page.clock.install();
   const token = signToken({ key: readFileSync(dev.token_key_file, "utf8"), app: "main", user });
   await page.goto(`${dev.page.replace(/\/$/, "")}/#${new URLSearchParams({ user, token })}`);
   await row(page, name).click();
@@ -132,27 +132,27 @@ test("a draft is saved when its tab is hidden or closed", async (t) => {
 
 test("a draft that never left its tab is in the next one", async (t) => {
   await group("Crash", ["fay", "gus"]);
-  const { page, stopClock } = await open(t, "fay", "Crash");
+  const { page } = await open(t, "fay", "Crash");
   await page.locator("textarea").focus();
-  await stopClock();
   await page.evaluate(() => {
     WebSocket.prototype.send = () => {};
   });
   await page.keyboard.insertText("Shall we");
   await page.close({ runBeforeUnload: true });
-  await page.context().clock.resume();
 
   const next = await open(t, "fay", "Crash", page.context());
+  await next.page.clock.runFor(10_000);
   await until(async () => (await next.page.locator("textarea").inputValue()) === "Shall we", "the draft is there");
 });
 
 test("a new tab makes the connection of a hidden one visible", async (t) => {
   await group("Tabs", ["hal", "ida"]);
-  const { page, sent, asked, stopClock, setHidden } = await open(t, "hal", "Tabs");
+  const { page, sent, asked, setHidden } = await open(t, "hal", "Tabs");
   await setHidden(true);
   await page.clock.runFor(20_000);
   await asked("set_visible");
-  await stopClock();
-  await (await page.context().newPage()).goto(page.url());
-  await until(() => sent.findLast(({ type }) => type === "set_visible").visible, "the connection is visible");
+  const before = sent.length;
+  await open(t, "hal", "Tabs", page.context());
+  const [first] = sent.slice(before).filter(({ type }) => type !== "ping");
+  assert.deepEqual([first.type, first.visible], ["set_visible", true]);
 });

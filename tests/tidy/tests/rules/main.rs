@@ -150,6 +150,7 @@ const OWN_TIMERS: &[&str] = &[
     "cluster/src/maintenance/clock_watch.rs",
     "cluster/src/membership/drain.rs",
     "cluster/src/remote/subscription.rs",
+    "cluster/src/ticks.rs",
     "node/security/src/response/signal_exchange.rs",
     "node/server/src/backends/consumers/runner.rs",
     "node/server/src/backends/push/mod.rs",
@@ -167,7 +168,7 @@ fn background_jobs_have_one_runner() {
     let is_in = |source: &Source, folders: &[&str]| folders.iter().any(|folder| source.path.starts_with(folder));
     let of_node = |source: &&Source| is_in(source, &["cluster/", "node/server/", "node/security/"]);
     let others = sources().iter().filter(of_node).filter(|source| !is_in(source, OWN_TIMERS));
-    let timers = [" interval(", "::interval(", "interval_at("];
+    let timers = [" interval(", "::interval(", "interval_at(", "ticks.every("];
     let has_timer = |line: &str, test: bool| !test && timers.iter().any(|timer| line.contains(timer));
     report("no job fails unseen (ADR 188)", find(others, has_timer, "`Jobs::every` in cluster/src/jobs.rs"));
 }
@@ -212,6 +213,7 @@ const FORBIDDEN: &[(&str, &str)] = &[
 const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("bench/floor/src/actors.rs", ".do_send(", "the client's window bounds all mailboxes"),
     ("node/security/src/message.rs", ".do_send(", "only while the node stops: its sessions bound their last records"),
+    ("bench/src/day/idle.rs", "thread::sleep", "the time itself is what it measures"),
     ("bench/src/replay/drive.rs", "unbounded_channel(", "a window of permits bounds all its queues together"),
     (
         "bench/src/usage.rs",
