@@ -15,9 +15,7 @@ const GROUPS: u32 = 2_000;
 const COPIES: f64 = REPLICAS_DEFAULT as f64;
 /// A day is assumed to have this many times the load of its busiest hour.
 const BUSY_HOURS: f64 = 8.0;
-/// The chat page saves and clears a draft this often for one message.
-const DRAFTS_PER_MESSAGE: f64 = 6.0;
-/// Reads and drafts wait for each other, so a shard has at most this many entries a second for them.
+/// Reads wait for each other, so a shard has at most this many entries a second for them.
 const SHARED_ENTRIES_PER_SECOND: f64 = 2.5;
 
 /// The expected load.
@@ -48,7 +46,7 @@ pub struct MeasuredCosts {
     pub listener_us: f64,
     /// Microseconds of a core for each member that receives the message.
     pub delivery_us: f64,
-    /// The same for a read or a draft, and for each replica of an entry that several of them share.
+    /// The same for a read, and for each replica of an entry that several of them share.
     pub read_us: f64,
     pub shared_entry_us: f64,
     /// The same for a login with the requests that follow it.
@@ -101,24 +99,23 @@ impl Crowd {
     }
 
     /// In each window of time, a session has one usage record for each kind of request that it has made: always for
-    /// its pings, for reads if it has looked at a message, and for typing, drafts and messages if it has sent one.
+    /// its pings, for reads if it has looked at a message, and for typing and messages if it has sent one.
     fn audit_bytes_per_day(&self, costs: &MeasuredCosts) -> f64 {
         let windows_per_hour = 3_600_000.0 / USAGE_WINDOW_MS as f64;
         let has_message = |authors: u32| 1.0 - (-self.messages_per_hour * f64::from(authors) / windows_per_hour).exp();
-        let kinds = 1.0 + self.looking * has_message(self.members) + 3.0 * has_message(1);
+        let kinds = 1.0 + self.looking * has_message(self.members) + 2.0 * has_message(1);
         let records = windows_per_hour * BUSY_HOURS * kinds;
         self.online * (self.logins_per_day * costs.login_audit_bytes + records * costs.usage_audit_bytes)
     }
 
     /// Microseconds of a core in a second, on all nodes together.
-    fn reads_and_drafts_us(&self, nodes: u32, costs: &MeasuredCosts) -> f64 {
+    fn reads_us(&self, nodes: u32, costs: &MeasuredCosts) -> f64 {
         // A client sends at most one read a second.
         let arriving = self.messages_per_hour * f64::from(self.members) / 3_600.0;
         let reads = self.online * self.looking * arriving / (1.0 + arriving);
-        let commands = reads + self.messages_per_second() * DRAFTS_PER_MESSAGE;
         let shards = f64::from((4 * nodes).max(16));
-        let entries = commands / (1.0 + commands / (shards * SHARED_ENTRIES_PER_SECOND));
-        commands * costs.read_us + entries * COPIES.min(f64::from(nodes)) * costs.shared_entry_us
+        let entries = reads / (1.0 + reads / (shards * SHARED_ENTRIES_PER_SECOND));
+        reads * costs.read_us + entries * COPIES.min(f64::from(nodes)) * costs.shared_entry_us
     }
 
     pub fn share(&self, nodes: u32, costs: &MeasuredCosts) -> NodeShare {
@@ -134,7 +131,7 @@ impl Crowd {
         let audit = own_logs * each.min(LOG_KEEPERS as f64) * self.audit_days;
         let logins = self.logins_per_day / BUSY_HOURS / 3_600.0;
         let people_us = self.online * (costs.connection_us + logins * costs.login_us);
-        let all_us = rate * message_us + self.reads_and_drafts_us(nodes, costs) + people_us;
+        let all_us = rate * message_us + self.reads_us(nodes, costs) + people_us;
         NodeShare {
             nodes,
             audit,
@@ -244,8 +241,8 @@ mod tests {
     #[test]
     fn three_nodes_have_each_audit_log() {
         let [three, nine] = [3, 9].map(|nodes| Crowd { audit_days: 180.0, ..crowd(1e4) }.share(nodes, &COSTS));
-        // Ten logins for each user, and 4.43 records in each of 96 windows.
-        assert!((three.audit / 180.0 / (1e4 * 222_800.0 + 15e6) - 1.0).abs() < 0.01, "{three:?}");
+        // Ten logins for each user, and 3.62 records in each of 96 windows.
+        assert!((three.audit / 180.0 / (1e4 * 183_900.0 + 15e6) - 1.0).abs() < 0.01, "{three:?}");
         let signatures = 15e6 * 180.0;
         assert!(((nine.audit - signatures) * 3.0 / (three.audit - signatures) - 1.0).abs() < 1e-9, "{nine:?}");
     }

@@ -54,22 +54,22 @@ pub(super) struct SizingArgs {
     #[arg(long, value_name = "SHARE", default_value_t = 0.5)]
     used: f64,
     /// Microseconds of a core for each replica of a message.
-    #[arg(long, value_name = "US", default_value_t = 1860.0)]
+    #[arg(long, value_name = "US", default_value_t = 830.0)]
     replica_us: f64,
     /// The same for each other node that receives a message. The default is an estimate: half of a replica.
-    #[arg(long, value_name = "US", default_value_t = 930.0)]
+    #[arg(long, value_name = "US", default_value_t = 415.0)]
     listener_us: f64,
     /// The same for each delivery.
-    #[arg(long, value_name = "US", default_value_t = 47.0)]
+    #[arg(long, value_name = "US", default_value_t = 11.0)]
     delivery_us: f64,
-    /// The same for each read and draft.
-    #[arg(long, value_name = "US", default_value_t = 70.0)]
+    /// The same for each read, with the typing that its reader sees.
+    #[arg(long, value_name = "US", default_value_t = 120.0)]
     read_us: f64,
-    /// The same for each replica of a log entry that reads and drafts share.
-    #[arg(long, value_name = "US", default_value_t = 1500.0)]
+    /// The same for each replica of a log entry that reads share.
+    #[arg(long, value_name = "US", default_value_t = 240.0)]
     shared_entry_us: f64,
     /// The same for a login, with all that the chat page loads after it.
-    #[arg(long, value_name = "US", default_value_t = 12_700.0)]
+    #[arg(long, value_name = "US", default_value_t = 9_100.0)]
     login_us: f64,
     #[arg(long)]
     json: bool,
@@ -98,8 +98,8 @@ impl SizingArgs {
             read_us: self.read_us,
             shared_entry_us: self.shared_entry_us,
             login_us: self.login_us,
-            node_us: 12_900.0,
-            connection_us: 20.0,
+            node_us: 6_700.0,
+            connection_us: 7.0,
             connection_bytes: IDLE_CONNECTION_BYTES as f64,
             node_bytes: own_memory_bytes(&config) as f64,
             disk_bytes: 600.0,
