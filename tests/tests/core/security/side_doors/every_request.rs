@@ -187,7 +187,11 @@ async fn guard_against(
     let against_sender = |request: &str| json!({"type": request, "group": group, "user": sender});
     match guard {
         Guard::Nothing => {}
-        Guard::Blocked => drop(ann.does(json!({"type": "block", "user": sender})).await?),
+        Guard::Blocked => {
+            ann.does(json!({"type": "block", "user": sender})).await?;
+            // The outbox copies the block to her own list after the answer.
+            ann.hears(r#""item":"blocked""#).await?;
+        }
         Guard::Stranger => drop(ann.does(json!({"type": "set_settings", "settings": {"strangers": "refused"}})).await?),
         Guard::Removed => drop(ann.does(against_sender("kick")).await?),
         Guard::Banned => drop(ann.does(against_sender("ban")).await?),
