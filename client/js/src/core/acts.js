@@ -9,9 +9,8 @@ import { stable } from "./stable.js";
 /**
  * A whole request, as it is stored and told to other tabs. `epoch` is that of its seq. A `quiet` one is never shown. One that was `tried`
  * may have reached the service, and one that is `over` is no longer kept. `tab` is of an older release, and has earlier messages of its own.
- * One is not sent before it is `due`: until then its own page is expected to do that.
  * @typedef {{ id: string, time: number, frame: any, epoch?: number, quiet?: boolean, late?: boolean, refusal?: Refused,
- *   tried?: boolean, over?: boolean, tab?: string, due?: number }} Act
+ *   tried?: boolean, over?: boolean, tab?: string }} Act
  */
 
 /** A change that is answered within this time is not shown as waiting. */
@@ -68,25 +67,22 @@ export class Acts {
     return this.ask({ type, conversation: this.#store.find(target).id, ...details });
   }
 
-  /**
-   * Keeps a quiet request for a later page, in place of the one before. This page sends it by its usual way.
-   * @param {any} frame @param {number} [due]
-   */
-  note(frame, isNeeded = !this.#store.online, due) {
+  /** Keeps a quiet request for a later page, in place of the one before. This page sends it by its usual way. @param {any} frame */
+  note(frame, isNeeded = !this.#store.online) {
     const subject = subjectOf({ frame, quiet: true });
     const before = this.all.filter((act) => subjectOf(act) === subject);
-    if (isNeeded) this.add(frame, undefined, due);
+    if (isNeeded) this.add(frame);
     for (const act of before) this.#put({ ...act, over: true });
   }
 
-  /** One that nobody waits for is quiet. @param {any} frame @param {(error?: ServiceError) => void} [done] @param {number} [due] */
-  add(frame, done, due) {
+  /** One that nobody waits for is quiet. @param {any} frame @param {(error?: ServiceError) => void} [done] */
+  add(frame, done) {
     const { makeId, now, epoch, online, outbox } = this.#store;
     const id = makeId();
     const time = Math.max(now, (this.all[this.all.length - 1]?.time ?? 0) + 1);
     if (done) this.#promised.set(id, done);
     /** @type {Act} */
-    const act = { id, time, frame, epoch, quiet: !done, late: !online, due };
+    const act = { id, time, frame, epoch, quiet: !done, late: !online };
     if (followsMessages(act)) act.time = Math.max(time, outbox.lastTime + 1);
     this.#put(act);
   }
@@ -180,9 +176,7 @@ export class Acts {
       // A refusal may come at once, and end this one meanwhile.
       if (act.refusal || !this.all.includes(act)) continue;
       const subject = subjectOf(act);
-      const waitMs = (act.due ?? 0) - this.#store.now;
-      if (waitMs > 0) this.#store.after(`due ${subject}`, waitMs, () => this.next());
-      if (waitMs > 0 || act.tab || this.#isBehindMessage(act)) held.add(subject);
+      if (act.tab || this.#isBehindMessage(act)) held.add(subject);
       if (!online || !isSender || held.has(subject) || this.#busy.has(subject)) continue;
       const { epoch, tried: again } = act;
       this.#busy.add(subject);

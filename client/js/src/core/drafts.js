@@ -47,10 +47,8 @@ export class Drafts {
       if (drafts.unanswered || !answer) return;
       drafts.saved = [draft];
       drafts.sent = [];
-      if (this.#unsaved.has(conversation)) return;
-      if (draft === conversation.view.draft) this.#note(conversation, true);
       // It was repeated after a refusal, and so has replaced a newer one.
-      else this.#saveNow(conversation);
+      if (draft !== conversation.view.draft && !this.#unsaved.has(conversation)) this.#saveNow(conversation);
     });
   }
 
@@ -60,11 +58,10 @@ export class Drafts {
     this.#save(conversation);
   }
 
-  /** The device keeps it without a connection, and during the pause, in which a page may crash. @param {Conversation} conversation */
+  /** Without a connection the device keeps it. @param {Conversation} conversation */
   #note({ id, view: { draft }, drafts }, isSent = false) {
-    const { acts, online, now } = this.#store;
-    const isKept = !isSent && [draft, ...drafts.saved].some(Boolean) && (!online || this.pauseMs > 0);
-    acts.note({ type: "mark", conversation: id, draft }, isKept, online ? now + this.pauseMs + SAVE_MS : 0);
+    const isNews = !isSent && [draft, ...drafts.saved].some(Boolean);
+    this.#store.acts.note({ type: "mark", conversation: id, draft }, isNews && !this.#store.online);
   }
 
   down() {

@@ -99,26 +99,3 @@ test("in a page, a draft is saved only after a pause", () => {
   talk.later(1_000);
   assert.deepEqual(saved(talk), ["An offer"]);
 });
-
-test("in a page, the device keeps a draft until the service has it", () => {
-  const talk = new Talk();
-  talk.up([line(BOB, 0)]);
-  talk.store.drafts.pauseMs = 4_000;
-  const kept = () => talk.store.acts.all.map(({ frame }) => frame.draft);
-  for (const text of ["An", "An offer"]) talk.store.setDraft(BOB, text);
-  assert.deepEqual(kept(), ["An offer"]);
-
-  const next = new Talk();
-  next.up([line(BOB, 0)]);
-  next.store.acts.take(structuredClone(talk.store.acts.all));
-  next.later(5_000);
-  assert.deepEqual(saved(next), [], "its own page may still be open");
-  next.later(1_000);
-  assert.deepEqual(saved(next), ["An offer"]);
-
-  talk.later(4_000);
-  assert.deepEqual(kept(), ["An offer"]);
-  talk.answer(talk.asked("mark")[0], { type: "done" });
-  talk.later(10_000);
-  assert.deepEqual([kept(), saved(talk)], [[], []]);
-});

@@ -10,6 +10,7 @@ pub(super) const TYPING_TICK: Duration = Duration::from_millis(100);
 pub(super) struct HeldTyping<T> {
     held: Vec<(ConversationId, T)>,
     last_notice: Option<Instant>,
+    last_message: Option<Instant>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -22,13 +23,17 @@ pub(super) enum Departure<T> {
 
 impl<T> HeldTyping<T> {
     pub(super) fn new() -> Self {
-        Self { held: Vec::new(), last_notice: None }
+        Self { held: Vec::new(), last_notice: None, last_message: None }
     }
 
-    /// A notice waits only if others are likely to follow.
-    pub(super) fn add(&mut self, conversation: ConversationId, notice: T, now: Instant) -> Departure<T> {
-        let is_among_others = self.last_notice.replace(now).is_some_and(|then| now - then < TYPING_TICK);
-        if !is_among_others {
+    pub(super) fn on_message(&mut self, now: Instant) {
+        self.last_message = Some(now);
+    }
+
+    /// A notice waits only if others are likely to follow, and no message has passed it since the client sent it.
+    pub(super) fn add(&mut self, conversation: ConversationId, notice: T, arrived: Instant) -> Departure<T> {
+        let is_among_others = self.last_notice.replace(arrived).is_some_and(|then| arrived - then < TYPING_TICK);
+        if !is_among_others || self.last_message >= Some(arrived) {
             return Departure::Now(notice);
         }
         self.held.push((conversation, notice));
@@ -57,5 +62,7 @@ mod tests {
         assert_eq!([add(&one, 0), add(&one, 100)], [Departure::Now(0), Departure::Now(100)]);
         assert_eq!([add(&one, 110), add(&other, 120)], [Departure::FirstOfTick, Departure::WithOthers]);
         assert_eq!([typing.take(Some(&other)), typing.take(None), typing.take(None)], [vec![120], vec![110], vec![]]);
+        typing.on_message(begun + Duration::from_millis(131));
+        assert_eq!(typing.add(one, 130, begun + Duration::from_millis(130)), Departure::Now(130));
     }
 }

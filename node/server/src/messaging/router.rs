@@ -120,6 +120,9 @@ impl Router {
     /// answer. If the other node hangs, no answer comes, so the caller needs a timeout.
     pub(crate) fn post_to_leader(&self, mut request: ConversationRequest, reply: AnswerSender) {
         // A notice that came after its message would show the author as typing again.
+        if matches!(request.action, ConversationAction::Send { .. }) {
+            self.typing.lock().on_message(Instant::now().into_std());
+        }
         self.release_typing(Some(&request.conversation));
         let current_level = self.cluster.level().max(level::OLDEST);
         if current_level < level::ADDRESSEES {
@@ -173,10 +176,17 @@ impl Router {
     }
 
     /// The same for a notice that `user` is typing, which may wait for those of other users.
-    pub(crate) fn broadcast_typing(&self, app: AppId, conversation: ConversationId, user: UserId, frame: &str) {
+    pub(crate) fn broadcast_typing(
+        &self,
+        app: AppId,
+        conversation: ConversationId,
+        user: UserId,
+        frame: &str,
+        arrived: Instant,
+    ) {
         let notice =
             EphemeralFrame { app, conversation: conversation.clone(), except: Some(user), frame: frame.to_owned() };
-        let departure = self.typing.lock().add(conversation, notice, Instant::now().into_std());
+        let departure = self.typing.lock().add(conversation, notice, arrived.into_std());
         match departure {
             Departure::Now(notice) => self.broadcast(notice),
             Departure::FirstOfTick => {

@@ -12,6 +12,7 @@ use cluster::ShardView;
 use node_auth::Identity;
 use node_base::clock::unix_ms;
 use node_base::net::frames::encode;
+use tokio::time::Instant;
 
 use super::calls;
 use super::core::ephemeral::{EphemeralMessage, StreamLink, StreamedText};
@@ -22,12 +23,13 @@ pub(super) async fn send(reader: SessionReader, message: EphemeralMessage) -> Re
     let Identity { app, user } = reader.caller.clone().into();
     match message {
         EphemeralMessage::Typing(conversation) => {
+            let arrived = Instant::now();
             let members = check_recipients(&reader, &conversation, None).await?;
             if members > limits::TYPING_GROUP_MEMBERS {
                 return Err(ErrorCode::LimitReached);
             }
             let frame = ServerFrame::Typing { conversation: conversation.clone(), user: user.clone(), for_ms: None };
-            reader.services.router.broadcast_typing(app, conversation, user, &encode(&frame));
+            reader.services.router.broadcast_typing(app, conversation, user, &encode(&frame), arrived);
             Ok(())
         }
         EphemeralMessage::Signal(conversation, body) => {
