@@ -314,7 +314,7 @@ export class Engine {
     const isForgotten = name === LOGGED_OUT.name || (offline && DISOWNED.test(name));
     const wiped = isForgotten ? this.#forget() : this.kept.dropCopy(app);
     if (this.finder?.isConfirmed) this.finder.places.release();
-    if (offline) this.#wiping = wiped;
+    if (offline || isForgotten) this.#wiping = wiped;
   }
 
   /** Nothing more comes from outside. */

@@ -1,6 +1,8 @@
 /** @typedef {import("./list.js").Entry} Conversation */
 
 const SAVE_MS = 1_500;
+/** A crash loses no more typing than this, also of a user who never pauses. */
+const UNSAVED_MS = 10_000;
 
 /** What the user has begun to write, kept the same on all devices. A text that was sent is no draft. */
 export class Drafts {
@@ -24,13 +26,16 @@ export class Drafts {
     this.#note(conversation);
     const key = `draft ${conversation.id}`;
     if (this.pauseMs) this.#store.timers.delete(key);
+    const save = () => this.#save(conversation);
     // An empty field follows a send, and the page may be closed right after it.
-    if (draft) this.#store.after(key, this.pauseMs || SAVE_MS, () => this.#save(conversation));
-    else this.#save(conversation);
+    if (!draft) return save();
+    this.#store.after(key, this.pauseMs || SAVE_MS, save);
+    this.#store.after(`unsaved ${conversation.id}`, UNSAVED_MS, save);
   }
 
   /** @param {Conversation} conversation */
   #save(conversation) {
+    this.#store.timers.delete(`unsaved ${conversation.id}`);
     if (!this.#store.online || !this.#unsaved.delete(conversation)) return;
     this.#note(conversation);
     const { id, view, drafts } = conversation;

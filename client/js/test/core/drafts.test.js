@@ -99,3 +99,19 @@ test("in a page, a draft is saved only after a pause", () => {
   talk.later(1_000);
   assert.deepEqual(saved(talk), ["An offer"]);
 });
+
+test("in a page, typing without a pause is saved every ten seconds", () => {
+  const talk = new Talk();
+  talk.up([line(BOB, 0)]);
+  talk.store.drafts.pauseMs = 4_000;
+  const type = (letters) => {
+    for (let length = 1; length <= letters; length++) {
+      talk.store.setDraft(BOB, "a".repeat(length));
+      talk.later(1_000);
+    }
+  };
+  type(8);
+  writing.send(talk.store, BOB, "a".repeat(8));
+  type(21);
+  assert.deepEqual(saved(talk), ["a".repeat(10), "a".repeat(20)]);
+});

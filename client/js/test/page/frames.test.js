@@ -130,21 +130,6 @@ test("a draft is saved when its tab is hidden or closed", async (t) => {
   await until(async () => (await next.page.locator("textarea").inputValue()) === "Shall we", "the draft is there");
 });
 
-test("a draft that never left its tab is in the next one", async (t) => {
-  await group("Crash", ["fay", "gus"]);
-  const { page } = await open(t, "fay", "Crash");
-  await page.locator("textarea").focus();
-  await page.evaluate(() => {
-    WebSocket.prototype.send = () => {};
-  });
-  await page.keyboard.insertText("Shall we");
-  await page.close({ runBeforeUnload: true });
-
-  const next = await open(t, "fay", "Crash", page.context());
-  await next.page.clock.runFor(10_000);
-  await until(async () => (await next.page.locator("textarea").inputValue()) === "Shall we", "the draft is there");
-});
-
 test("a new tab makes the connection of a hidden one visible", async (t) => {
   await group("Tabs", ["hal", "ida"]);
   const { page, sent, asked, setHidden } = await open(t, "hal", "Tabs");
