@@ -5,6 +5,7 @@ import { writeFileSync } from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { launch } from "../chromium.js";
+import { until } from "../node.js";
 import { enter, inspect, newPage, PHONE, problemsOf, row } from "./browser.js";
 import { managesWhatIsPutOff } from "./later-stories.js";
 import { looksAtPollsAndFolders } from "./look-polls.js";
@@ -422,7 +423,11 @@ test("a site arranges two chats as it likes, and takes them out again", async ()
   await page.getByText("Willkommen").waitFor();
   const style = (locator, name) => locator.evaluate((node, property) => getComputedStyle(node)[property], name);
   const bubble = page.locator("#one .own .bubble").first();
-  const looks = await Promise.all(["backgroundColor", "fontSize", "textTransform"].map((name) => style(bubble, name)));
+  // A bubble that was drawn anew meanwhile has no style.
+  const looks = await until(async () => {
+    const all = await Promise.all(["backgroundColor", "fontSize", "textTransform"].map((name) => style(bubble, name)));
+    return all.every(Boolean) && all;
+  }, "the bubble stays");
   assert.deepEqual(looks, ["rgb(1, 2, 3)", "15px", "none"]);
 
   await page.evaluate(() =>

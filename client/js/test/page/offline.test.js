@@ -209,8 +209,9 @@ test("a draft that is changed and sent on another device leaves the field", asyn
   await page.locator("#about-message").waitFor({ state: "hidden" });
 
   await field(page).fill("Or at two");
-  // Late enough for the draft to be saved, and so soon after the key that both devices are typing.
+  // Leaving the window saves the draft, so soon after the key that both devices are typing.
   await page.clock.setFixedTime(later + 1_600);
+  await page.evaluate(() => dispatchEvent(new Event("blur")));
   await until(() => phone.getConversation(bob).draft === "Or at two", "the phone has the second draft");
   await phone.request({ type: "mark", conversation: phone.conversationId(bob), draft: "" });
   await phone.send(bob, "See you");
