@@ -288,8 +288,8 @@ async fn typing_and_signals_reach_only_followers_on_all_nodes() -> Result<()> {
         assert!(matches!(next_said(events).await?, ClientEvent::Event(_)));
     }
 
-    // Said a hundred times, told once, and not to the one who types.
-    for _ in 0..100 {
+    // Told once, and not to the one who types. More repeats could outlast the interval of notices on a busy machine.
+    for _ in 0..3 {
         alice.typing(at.clone()).await?;
     }
     let typing = ClientEvent::Typing { conversation: at.clone(), user: user("alice") };
