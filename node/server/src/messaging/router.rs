@@ -111,7 +111,7 @@ impl Router {
         Self { cluster, forwarding, typing: Arc::new(Mutex::new(HeldTyping::new())) }
     }
 
-    /// What waits for company leaves at the node's common ticks.
+    /// The node's shared timer. Batches of typing notices and reads are sent at its ticks.
     pub(crate) fn ticks(&self) -> Ticks {
         self.cluster.jobs().ticks
     }

@@ -61,14 +61,16 @@ async fn types_until(raw: &mut Raw, last: &str) -> Result<Vec<String>> {
 #[tokio::test]
 async fn skip_repeats_leaves_out_only_what_the_client_knows() -> Result<()> {
     let stage = TestStage::configured(1, 1, "").await?;
-    let (mut phone, mut bob) = (stage.logged_in("ann", "phone", 1).await?, stage.logged_in("bob", "desk", 1).await?);
+    let mut phone = stage.logged_in("ann", "phone", 1).await?;
+    let mut bob = stage.logged_in("bob", "desk", 1).await?;
     let body = json!({"kind": "text", "text": "Lunch?"});
     let send = || json!({"type": "send", "to": {"user": "ann"}, "client_msg_id": Uuid::now_v7(), "body": body});
     for id in [2, 3] {
         ask(&mut bob, id, send()).await?;
     }
     let mut tab = Raw::connect(&stage.cluster.client_url(1)?, stage.cluster.ca_pem()).await?;
-    let (auth, device) = (json!({"token": stage.token("ann")?}), json!({"id": "tab", "platform": "web"}));
+    let auth = json!({"token": stage.token("ann")?});
+    let device = json!({"id": "tab", "platform": "web"});
     ask(&mut tab, 1, json!({"type": "login", "auth": auth, "device": device, "skip_repeats": true})).await?;
     ask(&mut tab, 2, json!({"type": "resume", "have": [{"conversation": "p:ann:bob", "seq": 2}]})).await?;
 
