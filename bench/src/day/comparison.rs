@@ -5,6 +5,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::DayFigures;
+use crate::summary::median::median;
 
 /// The label of a row, and its figure.
 type Row = (&'static str, fn(&DayFigures) -> f64);
@@ -25,10 +26,8 @@ pub struct DayComparison {
     pub other: Vec<DayFigures>,
 }
 
-fn median(runs: &[DayFigures], figure: fn(&DayFigures) -> f64) -> f64 {
-    let mut values: Vec<f64> = runs.iter().map(figure).collect();
-    values.sort_by(f64::total_cmp);
-    values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
+fn median_of(runs: &[DayFigures], figure: fn(&DayFigures) -> f64) -> f64 {
+    median(runs.iter().map(figure).collect()).unwrap_or(f64::NAN)
 }
 
 impl fmt::Display for DayComparison {
@@ -36,8 +35,8 @@ impl fmt::Display for DayComparison {
         let title = format!("medians of {} runs", self.this.len());
         write!(f, "{title:<22}{:>12}{:>12}{:>8}", "this build", "the other", "ratio")?;
         for (label, figure) in ROWS {
-            let this = median(&self.this, figure);
-            let other = median(&self.other, figure);
+            let this = median_of(&self.this, figure);
+            let other = median_of(&self.other, figure);
             write!(f, "\n{label:<22}{this:>12.1}{other:>12.1}{:>8.2}", this / other)?;
         }
         Ok(())
