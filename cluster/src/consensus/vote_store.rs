@@ -1,6 +1,6 @@
 //! Stores a replica's vote, so that elections also end on slow disks (ADR 179).
 //!
-//! openraft waits for a vote for `election_min`, and the voter must store it in that time. A vote promises to refuse lower
+//! A candidate starts another election if the voters take too long to store their votes. A vote promises to refuse lower
 //! ones, so it is safe to store a higher one. On a slow disk a replica stores a term that lies ahead. The next elections
 //! then need no write, and the winner's vote replaces it.
 

@@ -47,7 +47,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, timing: Timing) {
             {
                 replica.step_down().await;
             }
-            if leads || !timer.is_due(now, replica.leader_liveness.trusted_until(), random_timeout) {
+            if leads || !timer.is_due(now, replica.leader_liveness.trusted_until(now), random_timeout) {
                 continue;
             }
             // The replica may have stopped, because the process ends or the shard has left this node.

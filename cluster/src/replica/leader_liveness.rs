@@ -7,7 +7,7 @@
 //! a majority first (`Replica::renew_lease`), and [`LeaderLiveness::refuses_vote`] protects the leader from other
 //! candidates.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -22,6 +22,16 @@ pub(crate) struct LeaderLiveness {
     quiet_heartbeat_ms: AtomicU64,
     /// On the leader: true while the shard is quiet.
     is_quiet: AtomicBool,
+    open_requests: AtomicUsize,
+}
+
+/// A request of the leader that this replica has not answered yet.
+pub(crate) struct OpenRequest<'a>(&'a LeaderLiveness);
+
+impl Drop for OpenRequest<'_> {
+    fn drop(&mut self) {
+        self.0.open_requests.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 impl Default for LeaderLiveness {
@@ -31,6 +41,7 @@ impl Default for LeaderLiveness {
             trusted_until_ms: AtomicU64::new(0),
             quiet_heartbeat_ms: AtomicU64::new(0),
             is_quiet: AtomicBool::new(false),
+            open_requests: AtomicUsize::new(0),
         }
     }
 }
@@ -56,9 +67,17 @@ impl LeaderLiveness {
         self.on_leader_alive(now, Duration::ZERO);
     }
 
+    /// A leader sends no further heartbeat before it has an answer. While this replica's disk delays that answer, the
+    /// silence says nothing about the leader.
+    pub(crate) fn on_request(&self) -> OpenRequest<'_> {
+        self.open_requests.fetch_add(1, Ordering::Relaxed);
+        OpenRequest(self)
+    }
+
     /// Silence is accepted until this time.
-    pub(crate) fn trusted_until(&self) -> Instant {
-        self.started + Duration::from_millis(self.trusted_until_ms.load(Ordering::Relaxed))
+    pub(crate) fn trusted_until(&self, now: Instant) -> Instant {
+        let until = self.started + Duration::from_millis(self.trusted_until_ms.load(Ordering::Relaxed));
+        if self.open_requests.load(Ordering::Relaxed) > 0 { until.max(now) } else { until }
     }
 
     pub(crate) fn set_quiet(&self, quiet: bool) {
@@ -100,7 +119,7 @@ mod tests {
         let signs = LeaderLiveness::default();
         let begun = Instant::now() + Duration::from_secs(5);
         assert!(!signs.refuses_vote(begun, LEASE, KnownLeader::Connected), "no message for the quiet shard yet");
-        let excused = |signs: &LeaderLiveness| signs.trusted_until().saturating_duration_since(begun).as_millis();
+        let excused = |signs: &LeaderLiveness| signs.trusted_until(begun).saturating_duration_since(begun).as_millis();
         signs.on_quiet_heartbeat(begun, LEASE);
         assert!((749..=750).contains(&excused(&signs)), "whole milliseconds are kept");
         assert!(signs.refuses_vote(begun, LEASE, KnownLeader::Connected));
@@ -111,6 +130,16 @@ mod tests {
         assert!(!signs.refuses_vote(later, LEASE, KnownLeader::Connected));
         signs.on_vote_granted(later);
         assert!((751..=752).contains(&excused(&signs)));
+    }
+
+    #[test]
+    fn leader_is_trusted_while_its_request_is_unanswered() {
+        let signs = LeaderLiveness::default();
+        let later = Instant::now() + Duration::from_secs(5);
+        let request = signs.on_request();
+        assert_eq!(signs.trusted_until(later), later);
+        drop(request);
+        assert!(signs.trusted_until(later) < later);
     }
 
     #[test]

@@ -187,6 +187,7 @@ impl ClusterInner {
             return Response::Failed(PeerFailure::Unavailable);
         }
         let is_empty = append.records.is_empty();
+        let _open = replica.leader_liveness.on_request();
         let response = serve::append(&replica.raft, append).await;
         match (&response, previous) {
             (Response::Append(AppendOutcome::Success), Some(_)) => replica.promises.confirm_log(),

@@ -72,10 +72,11 @@ pub fn catch_up(seed: u64, way: CatchUp) -> Vec<String> {
     })
 }
 
-/// Each sync takes half a second on all nodes, and the leader is killed.
+/// Each sync takes half a second on all nodes, and the leader is killed. With odd seeds it also waits for another sync.
 pub fn elect_on_slow_disks(seed: u64) -> Vec<String> {
     tell(seed, async |scene| {
-        (0..NODES.len()).for_each(|place| scene.nodes.process(place).slow_disk(Duration::from_millis(500)));
+        let sync = Duration::from_millis(500 * (1 + seed % 2));
+        (0..NODES.len()).for_each(|place| scene.nodes.process(place).slow_disk(sync));
         scene.nodes.run_for(seconds(3)).await;
         scene.all_are_served(seconds(10)).await?;
         let leader = scene.leader(SHARD)?;
@@ -86,7 +87,12 @@ pub fn elect_on_slow_disks(seed: u64) -> Vec<String> {
                 && begun.elapsed() > seconds(1)
         };
         scene.until(seconds(8), "all shards have a leader", is_led).await?;
+        let terms = |scene: &mut Scene| Some(scene.status(others(leader)[0])?.shards[SHARD.0 as usize].term);
+        let elected = terms(scene);
         scene.all_are_served(seconds(10)).await?;
+        if terms(scene) != elected {
+            return Err("the new leader was deposed while its followers wrote to their disks".to_owned());
+        }
         scene.nodes.restart(leader);
         scene.judge().await
     })
