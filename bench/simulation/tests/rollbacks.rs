@@ -66,3 +66,10 @@ fn histories_with_equal_terms_are_not_mixed() {
     let failed: Vec<_> = seeds.map(|seed| (seed, roll_back_unnoticed(seed))).filter(|it| !it.1.is_empty()).collect();
     assert!(failed.is_empty(), "{failed:#?}");
 }
+
+/// The reset of nodes 1 and 2 would leave only a learner of the data shards.
+#[test]
+fn cluster_recovers_when_the_newest_node_is_not_yet_a_voter() {
+    let scenario = Scenario { loss: Loss::AllRolledBack, change: Change::Grown, nodes: 3, order: Some(vec![0, 1, 2]) };
+    assert_eq!(roll_back(315, &scenario), Vec::<String>::new());
+}

@@ -164,7 +164,7 @@ fn refusal(inner: &ClusterInner) -> Option<String> {
         HandshakeRefusal::Replaced => Some(format!("its peers refuse it, because {REPLACED}")),
         HandshakeRefusal::Second(_) => Some("its peers refuse it while a copy of it runs".to_owned()),
         HandshakeRefusal::OtherHistory => Some("it refuses its peers, which have another history".to_owned()),
-        HandshakeRefusal::Other(_) => None,
+        HandshakeRefusal::NotAMember(_) | HandshakeRefusal::Other(_) => None,
     };
     inner.peers.all().iter().filter(|peer| !peer.connected()).find_map(|peer| why(peer.hello().refused?))
 }

@@ -21,7 +21,7 @@ use tokio::time::{Instant, timeout};
 
 use super::heard::HeardReader;
 use super::hello::{
-    GREETING_BYTES, Hello, OTHER_HISTORY, PROTOCOL_8, REMOVED, REPLACED, Versions, Welcome, running_at,
+    GREETING_BYTES, Hello, OTHER_HISTORY, PROTOCOL_8, REMOVED, REPLACED, Versions, Welcome, not_a_member, running_at,
 };
 use super::message::{ConnectionMessage, MessageBundle, PeerRequest, Response, StreamMessage, UNANSWERED};
 use super::window::{Waiting, Window};
@@ -120,6 +120,8 @@ pub(crate) enum HandshakeRefusal {
     /// The peer is connected to another process of this node.
     #[error("the peer refused the connection: {0}")]
     Second(String),
+    #[error("the peer refused the connection: {0}")]
+    NotAMember(String),
     #[error("{0}")]
     Other(String),
 }
@@ -407,6 +409,7 @@ fn on_refused(options: &ConnectionOptions, reason: String) -> HandshakeRefusal {
     match reason.as_str() {
         REPLACED => HandshakeRefusal::Replaced,
         OTHER_HISTORY => HandshakeRefusal::OtherHistory,
+        _ if reason == not_a_member(options.node) => HandshakeRefusal::NotAMember(reason),
         _ => HandshakeRefusal::Other(format!("the peer refused the connection: {reason}")),
     }
 }

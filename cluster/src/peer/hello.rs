@@ -38,6 +38,11 @@ pub(crate) fn running_at(node: NodeId) -> String {
     format!("node {node} is running at ")
 }
 
+/// Sent to a node that the member table does not list. The receiver compares the text, so it must not change.
+pub(crate) fn not_a_member(node: NodeId) -> String {
+    format!("node {node} is not a peer in this cluster's membership")
+}
+
 /// The range of peer protocol versions that a node supports, both ends included.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Versions {

@@ -220,7 +220,7 @@ fn check_hello(
         return Err(REMOVED.to_owned());
     }
     if non_member.is_some() || hello.node == options.node {
-        return Err(format!("node {} is not a peer in this cluster's membership", hello.node));
+        return Err(super::hello::not_a_member(hello.node));
     }
     if !certificate_matches {
         return Err(format!("the certificate does not name node {}", hello.node));

@@ -10,6 +10,7 @@ use crate::context::ClusterInner;
 use crate::context::recovery::LogComparison;
 use crate::identity::Standing;
 use crate::peer::PEER_TIMEOUT;
+use crate::peer::connection::HandshakeRefusal;
 use crate::peer::hello::PROTOCOL_9;
 use crate::peer::message::{PeerRequest, Response};
 use crate::peer::report::UnfitCause;
@@ -26,7 +27,11 @@ pub(super) async fn survey(inner: &ClusterInner) -> Survey {
     replicas.retain(|replica| inner.peers.identity.standing(replica.shard).is_undecided());
     join_all(replicas.iter().map(|replica| compare_logs(inner, replica, &nodes))).await;
     nodes.insert(inner.node, own_survey(inner));
-    Survey { own: inner.node, shards: inner.shards, nodes }
+    let refuses = |node: &NodeId| {
+        let refusal = inner.peer_connection(*node).and_then(|connection| connection.hello().refused);
+        matches!(refusal, Some(HandshakeRefusal::NotAMember(_)))
+    };
+    Survey { own: inner.node, shards: inner.shards, nodes, refused_by: table.ids().filter(refuses).collect() }
 }
 
 async fn ask(inner: &ClusterInner, node: NodeId) -> Option<NodeSurvey> {

@@ -26,6 +26,8 @@ pub enum Remedy {
     Reset { nodes: BTreeSet<NodeId> },
     /// Start these nodes. If they are destroyed, only a rescue is left.
     Start { nodes: BTreeSet<NodeId> },
+    /// The cluster continues a history from before this node joined, so its machine must join again.
+    Join { node: NodeId },
     /// All voters run, but none has a log that can be continued.
     Rescue,
 }
@@ -125,6 +127,8 @@ impl Survey {
             None if stopped.is_empty() => self.rejoin(&shards)?,
             None if down.is_empty() && self.catches_up() => return None,
             None if down.is_empty() => Remedy::Rescue,
+            // Only a node with a leader of the metadata refuses later members.
+            None if !self.refused_by.is_empty() => Remedy::Join { node: self.own },
             None => Remedy::Start { nodes: down },
         };
         Some(Recovery { shards, remedy })
@@ -152,15 +156,18 @@ impl Survey {
             .any(|shard| !self.shard(shard).nodes_that(is_following).is_empty() && self.verdict(shard).goes_on())
     }
 
-    /// Returns whether the shards that work now go on without an operator once these nodes are empty. A replica that is
-    /// catching up does not count: by then it may follow one of them, and it votes for no other node.
+    /// Returns whether no shard is worse off once these nodes are empty: one that works goes on without an operator, and
+    /// one that can be continued needs no rescue. A replica that is catching up does not count: by then it may follow one
+    /// of these nodes, and it votes for no other.
     fn survives_reset(&self, nodes: &BTreeSet<NodeId>) -> bool {
         let mut after = self.clone();
         for (id, node) in &mut after.nodes {
             let is_gone = |replica: &&mut ReplicaSurvey| nodes.contains(id) || is_following(replica);
             node.replicas.values_mut().filter(is_gone).for_each(|it| *it = ReplicaSurvey::empty(Standing::Lost));
         }
-        self.verdicts().zip(after.verdicts()).all(|(before, after)| !before.goes_on() || after.goes_on())
+        self.verdicts().zip(after.verdicts()).all(|(before, after)| {
+            after.goes_on() || !before.goes_on() && (after.can_continue() || !before.can_continue())
+        })
     }
 
     /// Prefers a history in which all running nodes are members, then one with a majority, then the latest one.

@@ -62,6 +62,11 @@ impl ShardVerdict {
             Self::Unclear => false,
         }
     }
+
+    /// Returns whether an accepted loss would end the shard's wait.
+    pub(super) fn can_continue(&self) -> bool {
+        matches!(self, Self::Waits(waiting) if waiting.histories.iter().any(|history| history.can_continue))
+    }
 }
 
 /// The replicas of one shard.

@@ -26,6 +26,8 @@ pub(crate) struct Survey {
     /// Without the metadata shard.
     pub(crate) shards: u16,
     pub(crate) nodes: BTreeMap<NodeId, NodeSurvey>,
+    /// The nodes that refuse this one, because it is not among their members.
+    pub(crate) refused_by: BTreeSet<NodeId>,
 }
 
 /// The order of the fields is the format.

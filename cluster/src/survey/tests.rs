@@ -20,7 +20,7 @@ fn survey(nodes: &[(NodeId, Standing, LogPosition, &[NodeId])]) -> Survey {
         };
         (*id, NodeSurvey { members: voters, replicas: [(SHARD, replica)].into(), ..NodeSurvey::default() })
     };
-    Survey { own: nodes[0].0, shards: 0, nodes: nodes.iter().map(node).collect() }
+    Survey { own: nodes[0].0, shards: 0, nodes: nodes.iter().map(node).collect(), refused_by: [].into() }
 }
 
 fn remedy(survey: &Survey) -> Option<Remedy> {

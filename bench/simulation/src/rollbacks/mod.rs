@@ -234,6 +234,11 @@ async fn follow_advice(site: &mut Site, members: u64) -> Result<bool, String> {
                 nodes.iter().for_each(|node| site.ground.reinstall(*node));
                 nodes.iter().for_each(|node| site.start(*node));
             }
+            Remedy::Join { node } => {
+                site.retire(node);
+                site.ground.reinstall(node);
+                site.join(node).await?;
+            }
             // The old directory needs a node for its majority that was removed, and is gone.
             Remedy::Start { nodes } if members == 1 && !nodes.contains(&1) => return Ok(false),
             Remedy::Start { .. } | Remedy::Rescue => return Err("the advice ignores running nodes".to_owned()),

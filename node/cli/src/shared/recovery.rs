@@ -50,7 +50,7 @@ fn kept_history(recovery: &Recovery) -> Option<String> {
     let is_kept = |history: &History| match &recovery.remedy {
         Remedy::AcceptLoss { node } => history.can_continue && history.nodes.contains(node),
         Remedy::Reset { nodes } => !nodes.contains(&history.head),
-        Remedy::Start { .. } | Remedy::Rescue => false,
+        Remedy::Start { .. } | Remedy::Join { .. } | Remedy::Rescue => false,
     };
     let disputed = recovery.shards.iter().map(held_histories).filter(|histories| histories.len() > 1);
     let kept = disputed.flatten().find(is_kept)?;
@@ -99,6 +99,10 @@ pub(crate) fn next_step(recovery: &Recovery) -> (Option<NodeId>, String) {
             (node, format!("stop {reset}, run campanile node reset --config FILE for {each}, and start again{choice}"))
         }
         Remedy::Start { nodes: down } => (None, format!("start {}. If that is impossible, {RESCUE}", nodes(down))),
+        Remedy::Join { node } => {
+            let cause = format!("the other nodes continue a history from before node {node} joined");
+            (None, format!("{cause}. Stop it, move its directory away, and add a new node: campanile node join --help"))
+        }
         Remedy::Rescue => (None, RESCUE.to_owned()),
     }
 }
