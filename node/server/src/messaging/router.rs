@@ -120,10 +120,14 @@ impl Router {
     /// answer. If the other node hangs, no answer comes, so the caller needs a timeout.
     pub(crate) fn post_to_leader(&self, mut request: ConversationRequest, reply: AnswerSender) {
         // A notice that came after its message would show the author as typing again.
-        if matches!(request.action, ConversationAction::Send { .. }) {
-            self.typing.lock().on_message(Instant::now().into_std());
-        }
-        self.release_typing(Some(&request.conversation));
+        let notices = {
+            let mut typing = self.typing.lock();
+            if matches!(request.action, ConversationAction::Send { .. }) {
+                typing.on_message(Instant::now().into_std());
+            }
+            typing.take(Some(&request.conversation))
+        };
+        notices.into_iter().for_each(|notice| self.broadcast(notice));
         let current_level = self.cluster.level().max(level::OLDEST);
         if current_level < level::ADDRESSEES {
             // Nodes of earlier releases accept such an edit, and ignore its mentions.
