@@ -13,6 +13,7 @@ use crate::wire::{ClientFrame, Credentials, FieldReader, Mentions, Request, Sign
 
 mod arrangement;
 mod checks;
+mod error_path;
 mod fields;
 mod group;
 mod logins;
@@ -159,5 +160,7 @@ fn check_call_push_token(token: &str) -> Result<(), Problem> {
 
 #[cfg(test)]
 mod mangled_tests;
+#[cfg(test)]
+mod schema_tests;
 #[cfg(test)]
 mod tests;

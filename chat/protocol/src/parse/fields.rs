@@ -5,7 +5,8 @@ use std::any::TypeId;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
-use super::mend;
+use super::error_path;
+use super::mend::{self, Mismatch};
 use super::plain_words::{example, plain_error};
 use super::problem::Problem;
 use crate::wire::{Credentials, FactorChange, FactorProof, FieldReader, MessageQuery, Password, Token};
@@ -24,8 +25,7 @@ impl FieldReader for Fields {
     /// Treats `null` as a missing field.
     fn optional<T: DeserializeOwned + 'static>(&mut self, field: &'static str) -> Result<Option<T>, Problem> {
         let Some(value) = self.0.remove(field).filter(|value| !value.is_null()) else { return Ok(None) };
-        let is_list = value.is_array();
-        mend::deserialize(value).map(Some).map_err(|error| invalid_field(field, TypeId::of::<T>(), is_list, &error))
+        mend::deserialize(value).map(Some).map_err(|mismatch| invalid_field::<T>(field, mismatch))
     }
 
     fn message_query(&mut self) -> Result<MessageQuery, Problem> {
@@ -42,15 +42,24 @@ impl FieldReader for Fields {
     }
 }
 
-fn invalid_field(field: &'static str, field_type: TypeId, is_list: bool, error: &serde_json::Error) -> Problem {
-    let message = match (form_of_secret(field_type), example(field_type)) {
+fn invalid_field<T: DeserializeOwned + 'static>(field: &'static str, Mismatch { value, error }: Mismatch) -> Problem {
+    let describe = |value| {
+        let path = error_path::find(value, |value| T::deserialize(value).err().map(|error| error.to_string()));
+        let error = error.to_string();
+        match error.strip_prefix("missing field `") {
+            Some(name) => format!("`{field}{path}.{name} is missing"),
+            None if path.is_empty() => plain_error(&error),
+            None => format!("at `{field}{path}`: {}", plain_error(&error)),
+        }
+    };
+    let message = match (form_of_secret(TypeId::of::<T>()), example(TypeId::of::<T>())) {
         (Some(form), _) => form.to_owned(),
         // serde takes the entries of a list for an object's fields, and names the first of them.
-        (None, Some(example)) if is_list && example.starts_with('{') => {
+        (None, Some(example)) if value.is_array() && example.starts_with('{') => {
             format!("expected an object, not a list; for example {example}")
         }
-        (None, Some(example)) => format!("{}; for example {example}", plain_error(&error.to_string())),
-        (None, None) => plain_error(&error.to_string()),
+        (None, Some(example)) => format!("{}; for example {example}", describe(value)),
+        (None, None) => describe(value),
     };
     Problem::Field { field, message }
 }

@@ -1,35 +1,75 @@
-//! Accepts frames that other languages write differently: integers with a fraction, and text that was cut in the middle
-//! of a surrogate pair.
+//! Accepts frames that other languages write differently: `null` for unset fields, one form for empty lists and objects,
+//! integers with a fraction, and text that was cut in the middle of a surrogate pair.
 
 use serde::de::DeserializeOwned;
-use serde_json::{Number, Value};
+use serde_json::{Map, Number, Value};
 
 /// All integers up to this one have an exact `f64`.
 const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
 
-/// Deserializes a value. Integers may be written as `1.0` or `1e3`, because many languages write all numbers so.
-pub(super) fn deserialize<T: DeserializeOwned>(value: Value) -> Result<T, serde_json::Error> {
-    if !has_float(&value) {
-        return serde_json::from_value(value);
-    }
-    T::deserialize(&value).or_else(|error| serde_json::from_value(with_integers(value)).map_err(|_| error))
+/// A value that has not the form of its type.
+pub(super) struct Mismatch {
+    /// The value after those repairs that are never wrong.
+    pub(super) value: Value,
+    pub(super) error: serde_json::Error,
 }
 
-fn has_float(value: &Value) -> bool {
-    match value {
-        Value::Number(number) => number.is_f64(),
-        Value::Array(items) => items.iter().any(has_float),
-        Value::Object(fields) => fields.values().any(has_float),
-        _ => false,
+/// Deserializes a value. It is only changed if that fails, so a valid one keeps its meaning.
+pub(super) fn deserialize<T: DeserializeOwned>(mut value: Value) -> Result<T, Mismatch> {
+    if let Ok(valid) = T::deserialize(&value) {
+        return Ok(valid);
     }
+    for_each_part(&mut value, &|part| match part {
+        Value::Object(fields) => remove_nulls(fields),
+        // Many languages write all numbers as `1.0` or `1e3`.
+        Value::Number(number) if number.is_f64() => {
+            *number = number.as_f64().and_then(as_integer).unwrap_or_else(|| number.clone());
+        }
+        _ => {}
+    });
+    let error = match T::deserialize(&value) {
+        Ok(valid) => return Ok(valid),
+        Err(error) => error,
+    };
+    // Lua writes an empty list as `{}`, and PHP an empty object as `[]`.
+    let with_empty = |empty: Value| {
+        let mut value = value.clone();
+        for_each_part(&mut value, &|part| {
+            if is_empty(part) {
+                part.clone_from(&empty);
+            }
+        });
+        T::deserialize(value).ok()
+    };
+    let mended = with_empty(Value::Array(Vec::new())).or_else(|| with_empty(Value::Object(Map::new())));
+    mended.ok_or(Mismatch { value, error })
 }
 
-fn with_integers(value: Value) -> Value {
+/// Returns whether the value is `[]` or `{}`.
+pub(super) fn is_empty(value: &Value) -> bool {
+    value.as_array().is_some_and(Vec::is_empty) || value.as_object().is_some_and(Map::is_empty)
+}
+
+/// The field of this object that holds an app's own data, which stays as it is.
+fn own_data(fields: &Map<String, Value>) -> Option<&'static str> {
+    (fields.get("kind")? == "custom").then_some("data")
+}
+
+fn remove_nulls(fields: &mut Map<String, Value>) {
+    let kept = own_data(fields);
+    fields.retain(|name, value| !value.is_null() || Some(name.as_str()) == kept);
+}
+
+fn for_each_part(value: &mut Value, change: &impl Fn(&mut Value)) {
+    change(value);
     match value {
-        Value::Number(number) => Value::Number(number.as_f64().and_then(as_integer).unwrap_or(number)),
-        Value::Array(items) => items.into_iter().map(with_integers).collect(),
-        Value::Object(fields) => fields.into_iter().map(|(key, value)| (key, with_integers(value))).collect(),
-        other => other,
+        Value::Array(items) => items.iter_mut().for_each(|item| for_each_part(item, change)),
+        Value::Object(fields) => {
+            let kept = own_data(fields);
+            let parts = fields.iter_mut().filter(|(name, _)| Some(name.as_str()) != kept);
+            parts.for_each(|(_, part)| for_each_part(part, change));
+        }
+        _ => {}
     }
 }
 

@@ -1,4 +1,5 @@
-//! Finds slips in `only_to`. Unknown fields are ignored, so each of them would show a message to the whole group.
+//! Finds mistakes in `only_to`, and in the fields that limit a message's lifetime. Unknown fields are ignored, so each
+//! mistake would show a message to the whole group, or keep it.
 
 use serde_json::{Map, Value};
 
@@ -7,6 +8,7 @@ use super::{mend, strict};
 use crate::wire::{Request, Target};
 
 const FIELD: &str = "only_to";
+const MISSPELLED: &str = "the field must be spelled exactly so";
 
 /// The message of the error for [`is_empty_list`].
 pub const EMPTY_LIST: &str = "only_to: the list is empty: name a user, or leave the field out to reach all members";
@@ -35,19 +37,27 @@ pub fn check_json(json: &[u8]) -> Result<(), Problem> {
         .map_or(Ok(()), |message| check_message(&message))
 }
 
-/// Looks for a key with the word, because many texts have it too.
+/// Looks for a key with one of the words, because many texts have them too.
 fn may_have_field(json: &[u8]) -> bool {
     let parts = || json.split(|byte| *byte == b'"');
-    let has_word = |part: &[u8]| part.windows(4).any(|word| word.eq_ignore_ascii_case(b"only"));
+    let has_word = |part: &[u8]| {
+        part.windows(4).any(|word| [b"only", b"expi", b"burn"].iter().any(|start| word.eq_ignore_ascii_case(*start)))
+    };
     parts().zip(parts().skip(1)).any(|(part, next)| next.trim_ascii_start().starts_with(b":") && has_word(part))
 }
 
 fn check_message(message: &Map<String, Value>) -> Result<(), Problem> {
+    for (field, letters) in [("expires_in_ms", "expiresinms"), ("burn", "burn")] {
+        let is_set = |value: &Value| !value.is_null() && value != false && value != 0;
+        if !message.get(field).is_some_and(is_set) && spelled(message, letters).any(|(_, value)| is_set(value)) {
+            return Err(Problem::Field { field, message: MISSPELLED.to_owned() });
+        }
+    }
     // Beside the real list, a copy does no harm.
     if message.get(FIELD).is_some_and(names_somebody) {
         return Ok(());
     }
-    refuse_in(message, Some(FIELD), "the field must be spelled exactly so").and_then(|()| check_body(message))
+    refuse_in(message, Some(FIELD), MISSPELLED).and_then(|()| check_body(message))
 }
 
 fn check_body(request: &Map<String, Value>) -> Result<(), Problem> {
@@ -62,8 +72,12 @@ fn inner_objects(message: &Map<String, Value>) -> impl Iterator<Item = &Map<Stri
 
 /// The values of all fields that are `only_to` in some spelling.
 fn spellings(fields: &Map<String, Value>) -> impl Iterator<Item = (&String, &Value)> {
+    spelled(fields, "onlyto")
+}
+
+fn spelled<'a>(fields: &'a Map<String, Value>, letters: &'a str) -> impl Iterator<Item = (&'a String, &'a Value)> {
     fields.iter().filter(|(name, _)| {
-        name.bytes().filter(u8::is_ascii_alphanumeric).map(|letter| letter.to_ascii_lowercase()).eq(*b"onlyto")
+        name.bytes().filter(u8::is_ascii_alphanumeric).map(|letter| letter.to_ascii_lowercase()).eq(letters.bytes())
     })
 }
 
@@ -75,7 +89,7 @@ fn refuse_in(fields: &Map<String, Value>, except: Option<&str>, message: &str) -
 }
 
 fn names_somebody(value: &Value) -> bool {
-    !value.is_null() && value.as_array().is_none_or(|users| !users.is_empty())
+    !value.is_null() && !mend::is_empty(value)
 }
 
 /// Returns true if the frame `text` has a group message with an empty list of recipients. Its parsed `request` does not show
@@ -93,7 +107,7 @@ pub fn is_empty_list(request: &Request, text: &str) -> bool {
 pub fn has_empty_list(json: &[u8]) -> bool {
     let is_in = |message: &Map<String, Value>| {
         let mut lists = inner_objects(message).chain([message]).flat_map(spellings);
-        lists.any(|(_, value)| value.as_array().is_some_and(Vec::is_empty))
+        lists.any(|(_, value)| mend::is_empty(value))
     };
     may_have_field(json)
         && mend::read_mended(&String::from_utf8_lossy(json), strict::parse_object)

@@ -95,7 +95,8 @@ fn a_wrong_value_is_named_with_what_was_expected() {
     let error = parse_frame(&SEND.replace("\"text\":\"hi\"", "")).unwrap_err();
     assert!(matches!(error.problem, Problem::NotJson { .. }), "{error}");
     let error = parse_frame(&SEND.replace("\"text\":\"hi\"", "\"txt\":1")).unwrap_err();
-    let expected = r#"the field `body` is not valid: `text` is missing; for example {"kind":"text","text":"Hello"}"#;
+    let expected =
+        r#"the field `body` is not valid: `body.text` is missing; for example {"kind":"text","text":"Hello"}"#;
     assert_eq!(error.to_string(), expected);
     let error = parse_frame(&SEND.replace("\"body\":", "\"mentions\":[\"bob\"],\"body\":")).unwrap_err();
     assert!(error.to_string().ends_with(r#"expected an object, not a list; for example {"users":["bob"]}"#), "{error}");
