@@ -15,7 +15,7 @@ pub fn lowered() -> String {
         Some(("below", _)) => "below = 0.5\n".to_owned(),
         // The silence of a node.
         Some(("window", "\"120s\"")) => "window = \"20s\"\n".to_owned(),
-        _ => ["2000", "200", "10"]
+        _ => ["2000", "200", "16"]
             .iter()
             .fold(format!("{line}\n"), |line, count| line.replace(&format!("amount > {count}\""), "amount > 2\"")),
     };

@@ -94,7 +94,14 @@ pub(super) async fn login(
     joined.map_err(|_| (ErrorCode::Unavailable, "the groups of a newcomer cannot be joined now"))?;
     let max_sessions = if kind.works_for_app() { limits::STAFF_SESSIONS } else { limits::USER_SESSIONS };
     let result = match services.sessions.acquire_session(identity, info, max_sessions) {
-        None => Err((ErrorCode::TooManySessions, "too many sessions of this user on this node")),
+        None => {
+            if !kind.works_for_app() {
+                let mut signal = signals::of_user(Kind::SessionOpened, identity, visitor.ip);
+                signal.facts.amount = max_sessions as u64 + 1;
+                services.detector.observe(signal);
+            }
+            Err((ErrorCode::TooManySessions, "too many sessions of this user on this node"))
+        }
         Some(mut slot) => match admitted_settings(&services, &login, &device, &visitor, &mut slot).await {
             Err(error) => Err((error.code(), refusal_message(error))),
             // Such a session never begins in the order of the log, so it neither replaces another nor is replaced.
