@@ -37,8 +37,8 @@ pub fn listen() -> io::Result<()> {
             }
             // Whatever sends SIGTERM may kill the program soon.
             let is_waiting = is_terminated || !IS_LOADING.load(Ordering::Relaxed);
-            let urgent = HAS_COME.swap(true, Ordering::Relaxed) || is_waiting;
-            IS_URGENT.store(urgent, Ordering::Relaxed);
+            let urgent = has_come() || is_waiting;
+            raise(urgent);
             Progress::Lines.print_line(match urgent {
                 false => "interrupted: the report follows the last messages and the checks; Ctrl-C again skips them",
                 true => "interrupted: the report follows without further checks; Ctrl-C again ends at once",
@@ -46,6 +46,11 @@ pub fn listen() -> io::Result<()> {
         }
     })?;
     Ok(())
+}
+
+pub(crate) fn raise(is_urgent: bool) {
+    HAS_COME.store(true, Ordering::Relaxed);
+    IS_URGENT.store(is_urgent, Ordering::Relaxed);
 }
 
 /// No more messages shall be sent.

@@ -69,6 +69,8 @@ fn advice(url: &str, failure: &str) -> Option<&'static str> {
         Some("Is a node running at this address?")
     } else if has("invalid peer certificate") {
         Some("Is --ca the CA of this cluster, and is the host in the node's certificate?")
+    } else if has("ProtocolVersion") {
+        Some("The server or its proxy does not offer TLS 1.3. In nginx, set ssl_protocols TLSv1.3")
     } else if has("TLS handshake failed") {
         Some("Is this the port for clients? A node without TLS needs ws://")
     } else if has("WebSocket handshake failed") && url.starts_with("ws:") {

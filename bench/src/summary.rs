@@ -5,6 +5,7 @@
 //! `serde(default)`), but never change their meaning. `docs/bench-summary.schema.json` describes the format for other
 //! programs.
 
+pub mod errors;
 pub mod figures;
 pub mod latency;
 pub mod median;
@@ -50,6 +51,9 @@ pub struct Summary {
     pub timeline: Vec<SummarySecond>,
     pub servers: Vec<ServerUsage>,
     pub cost: Cost,
+    /// Only in the load `day`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub day: Option<DayCounts>,
     pub generator: Generator,
     pub checks: Checks,
     #[serde(default)]
@@ -125,6 +129,42 @@ pub struct WindowCounts {
     pub backlog_peak: u64,
     /// By error code, or by the kind of failure (`disconnected`, `timeout`).
     pub errors: BTreeMap<String, u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outcomes: Option<MessageOutcomes>,
+}
+
+/// The messages of the whole run, with its warm-up. Each one counts once.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MessageOutcomes {
+    pub acked: u64,
+    pub refused: u64,
+    /// These may exist.
+    pub unanswered: u64,
+    /// They were due, but still waited for earlier ones when the sending ended.
+    pub not_sent: u64,
+}
+
+/// Counts of the measured window. Unlike times, they repeat from run to run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DayCounts {
+    /// The frames that clients have received, by type.
+    pub frames: BTreeMap<String, u64>,
+    /// Only with a spawned cluster and a single generator process.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nodes: Option<NodeCounters>,
+}
+
+/// Of all nodes together.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeCounters {
+    /// Each entry counts once, not once for each replica.
+    pub log_entries: u64,
+    /// With TLS, each write to a socket is one of these system calls. So is each write to a file.
+    pub write_calls: u64,
+    /// The times that a thread has gone to sleep. Threads that have ended are missing.
+    pub wake_ups: u64,
+    /// The growth of audit logs and their copies.
+    pub audit_bytes: u64,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
@@ -188,7 +228,7 @@ pub struct ServerUsage {
     pub rss_peak_bytes: u64,
 }
 
-/// Fields are `None` where they are unknown: servers on other machines, scenarios without sends.
+/// Fields are `None` where they are unknown: running servers without `--admin`, scenarios without sends.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct Cost {
     /// All servers together.
@@ -322,6 +362,12 @@ impl Summary {
             return Err(SummaryReadError::Version { path: path.to_owned(), found });
         }
         serde_json::from_str(text).map_err(format)
+    }
+
+    /// Divides a count of the measured window by the messages that were acked in it.
+    pub fn per_message(&self, count: u64) -> Option<f64> {
+        let acked = self.rates.acked_per_s * self.window.measured_s;
+        (acked > 0.0).then(|| count as f64 / acked)
     }
 
     /// Records a failure that the load itself could not see.

@@ -1,7 +1,10 @@
-//! CPU time and memory of processes, from /proc (proc(5)).
+//! CPU time and memory of servers, from /proc (proc(5)) or from their metrics.
 
 use std::io;
 use std::time::{Duration, Instant};
+
+use node_control::client::AdminClient;
+use tokio::runtime::Handle;
 
 /// Length of a clock tick in /proc/PID/stat: there are 100 a second on every Linux that we run on.
 const TICK_US: u64 = 10_000;
@@ -9,6 +12,8 @@ const TICK_US: u64 = 10_000;
 /// Attempts to read a process, and the pause between them.
 const ATTEMPTS: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(2);
+/// A node whose metrics take longer has no sample in that second.
+const METRICS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Resources used so far.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -66,6 +71,42 @@ impl WatchedProcess {
     }
 }
 
+/// A server whose usage can be read.
+#[derive(Clone)]
+pub enum Server {
+    Local(WatchedProcess),
+    /// Reading it blocks the thread.
+    Remote {
+        admin: AdminClient,
+        runtime: Handle,
+    },
+}
+
+impl Server {
+    pub(crate) fn name(&self) -> &str {
+        match self {
+            Self::Local(process) => &process.name,
+            Self::Remote { admin, .. } => admin.address(),
+        }
+    }
+
+    pub(crate) fn usage(&self) -> io::Result<ProcessUsage> {
+        let (admin, runtime) = match self {
+            Self::Local(process) => return process.usage(),
+            Self::Remote { admin, runtime } => (admin, runtime),
+        };
+        let page = runtime.block_on(async { tokio::time::timeout(METRICS_TIMEOUT, admin.metrics()).await })?;
+        let page = page.map_err(io::Error::other)?;
+        let value = |name: &str| {
+            let value = page.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse::<f64>().ok());
+            value.ok_or_else(|| io::Error::other(format!("the metrics lack {name}")))
+        };
+        let resident_bytes = value("process_resident_memory_bytes")? as u64;
+        let cpu_us = (value("process_cpu_seconds_total")? * 1e6) as u64;
+        Ok(ProcessUsage { cpu_us, resident_bytes, peak_bytes: resident_bytes, ..ProcessUsage::default() })
+    }
+}
+
 /// Reads the file `io` of a process or a thread.
 pub(crate) fn parse_written_bytes(counters: &str) -> Option<u64> {
     counters.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.trim().parse().ok())
@@ -88,7 +129,7 @@ fn kib(status: &str, name: &str) -> Option<u64> {
 /// Usage of a process over a period.
 #[derive(Debug, Clone, PartialEq)]
 pub struct UsageSpan {
-    pub process: WatchedProcess,
+    pub name: String,
     pub first: ProcessUsage,
     pub last: ProcessUsage,
     pub peak_resident_bytes: u64,
@@ -109,83 +150,80 @@ impl UsageSpan {
 }
 
 /// Samples processes while a load runs. A process that cannot be read (it was killed) keeps its last figures.
-#[derive(Debug)]
 pub struct ProcessWatch {
+    servers: Vec<Server>,
     spans: Vec<UsageSpan>,
-    before: Vec<ProcessUsage>,
-    looked: Instant,
+    /// The last sample of each server, with its time.
+    before: Vec<(ProcessUsage, Instant)>,
 }
 
 impl ProcessWatch {
-    pub fn new(processes: &[WatchedProcess], now: Instant) -> Self {
-        let span = |process: &WatchedProcess| {
-            let first = process.usage().unwrap_or_default();
-            let process = process.clone();
-            UsageSpan {
-                process,
+    /// Watches no server if the metrics of one cannot be read, because the sums would be wrong.
+    pub fn new(servers: &[Server], now: Instant) -> Self {
+        let mut watch = Self { servers: Vec::new(), spans: Vec::new(), before: Vec::new() };
+        for server in servers {
+            let first = server.usage().ok().or(matches!(server, Server::Local(_)).then(ProcessUsage::default));
+            let Some(first) = first else { return Self { servers: Vec::new(), spans: Vec::new(), ..watch } };
+            watch.servers.push(server.clone());
+            watch.before.push((first, now));
+            watch.spans.push(UsageSpan {
+                name: server.name().to_owned(),
                 first,
                 last: first,
                 peak_resident_bytes: first.resident_bytes,
                 seconds: Vec::new(),
                 stopped: 0,
-            }
-        };
-        let spans: Vec<UsageSpan> = processes.iter().map(span).collect();
-        Self { before: spans.iter().map(|span| span.first).collect(), spans, looked: now }
+            });
+        }
+        watch
+    }
+
+    /// Reads all servers at once, so that a slow one does not delay the samples of the others.
+    fn sample(&self) -> Vec<Option<ProcessUsage>> {
+        std::thread::scope(|scope| {
+            let reads: Vec<_> = self.servers.iter().map(|server| scope.spawn(|| server.usage().ok())).collect();
+            reads.into_iter().map(|read| read.join().ok().flatten()).collect()
+        })
     }
 
     /// Starts the measured window.
     pub fn begin(&mut self) {
-        for span in &mut self.spans {
-            if let Ok(usage) = span.process.usage() {
-                span.first = usage;
-                span.last = usage;
-            }
+        for (usage, span) in self.sample().into_iter().zip(&mut self.spans) {
+            span.first = usage.unwrap_or(span.last);
+            span.last = span.first;
         }
     }
 
     /// Samples all processes. Called once per second.
     pub fn second(&mut self, now: Instant) {
-        let elapsed_us = now.saturating_duration_since(self.looked).as_micros().max(1) as f64;
-        self.looked = now;
-        for (span, before) in self.spans.iter_mut().zip(&mut self.before) {
-            let Ok(usage) = span.process.usage() else {
+        for ((usage, span), before) in self.sample().into_iter().zip(&mut self.spans).zip(&mut self.before) {
+            let Some(usage) = usage else {
                 span.seconds.push(None);
                 continue;
             };
-            let cpu_us = usage.cpu_us.saturating_sub(before.cpu_us) as f64;
+            let (earlier, looked) = std::mem::replace(before, (usage, now));
+            let elapsed_us = now.saturating_duration_since(looked).as_micros().max(1) as f64;
+            let cpu_us = usage.cpu_us.saturating_sub(earlier.cpu_us) as f64;
             span.seconds.push(Some((cpu_us / elapsed_us, usage.resident_bytes)));
             span.last = usage;
+            span.stopped += u32::from(usage.stopped);
             span.peak_resident_bytes = span.peak_resident_bytes.max(usage.resident_bytes);
-            *before = usage;
-        }
-    }
-
-    /// Ends the measured window.
-    pub fn end(&mut self) {
-        for span in &mut self.spans {
-            if let Ok(usage) = span.process.usage() {
-                span.last = usage;
-                span.peak_resident_bytes = span.peak_resident_bytes.max(usage.resident_bytes);
-            }
         }
     }
 
     /// Continues with the new process after a restart.
     pub fn replace(&mut self, process: &WatchedProcess) {
-        for (span, before) in self.spans.iter_mut().zip(&mut self.before) {
-            if span.process.name == process.name {
-                // The usage of the old process stays counted.
-                let used_us = span.cpu_us();
-                let written = span.written_bytes();
-                span.process = process.clone();
-                let usage = process.usage().unwrap_or_default();
-                span.first.cpu_us = usage.cpu_us.saturating_sub(used_us);
-                span.first.written_bytes =
-                    usage.written_bytes.zip(written).map(|(now, before)| now.saturating_sub(before));
-                (span.last, *before) = (usage, usage);
-            }
-        }
+        let Some(at) = self.spans.iter().position(|span| span.name == process.name) else { return };
+        let span = &mut self.spans[at];
+        // The usage of the old process stays counted.
+        let used_us = span.cpu_us();
+        let written = span.written_bytes();
+        let usage = process.usage().unwrap_or_default();
+        span.first.cpu_us = usage.cpu_us.saturating_sub(used_us);
+        span.first.written_bytes = usage.written_bytes.zip(written).map(|(now, before)| now.saturating_sub(before));
+        span.last = usage;
+        self.before[at] = (usage, Instant::now());
+        self.servers[at] = Server::Local(process.clone());
     }
 
     pub fn spans(self) -> Vec<UsageSpan> {

@@ -47,6 +47,11 @@ impl SeenMarks {
         MessageArrival::OutOfOrder
     }
 
+    /// The first message that has not arrived.
+    pub fn awaited(&self) -> u32 {
+        self.upto + 1
+    }
+
     /// Messages up to `sent` that have not arrived.
     pub fn missing(&self, sent: u32) -> u32 {
         sent.saturating_sub(self.upto).saturating_sub(self.beyond.count_ones())

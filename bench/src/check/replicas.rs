@@ -1,6 +1,6 @@
 //! Checks that all replicas of every shard have the same state, and that there are enough of them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chat::ids::ShardId;
@@ -50,11 +50,13 @@ pub(crate) async fn differ(target: &ClusterAccess, not_run: &[String]) -> Result
 async fn converge(target: &ClusterAccess) -> Result<Option<String>, String> {
     let deadline = Instant::now() + EQUAL_WITHIN;
     let mut refused = 0;
+    // Other clients may write meanwhile, so each shard only has to be equal at some moment.
+    let mut equal = BTreeSet::new();
     loop {
-        let difference = digests(target).await.map(|replicas| first_difference(&replicas));
+        let difference = digests(target).await.map(|replicas| first_difference(&replicas, &mut equal));
         refused = if matches!(difference, Err(AdminError::Connect { .. })) { refused + 1 } else { 0 };
         if matches!(difference, Ok(None)) || refused >= CONNECT_ATTEMPTS || Instant::now() >= deadline {
-            return difference.map_err(|error| error.to_string());
+            return difference.map_err(|error| error.to_string())?.transpose();
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
@@ -72,26 +74,41 @@ async fn digests(target: &ClusterAccess) -> Result<Vec<Vec<ReplicaHash>>, AdminE
 /// Minimum replicas of each shard, if there are as many nodes.
 const COPIES: usize = REPLICAS_DEFAULT as usize;
 
-/// `nodes`: the replicas of each node.
-fn first_difference(nodes: &[Vec<ReplicaHash>]) -> Option<String> {
+/// `nodes` has the replicas of each node. Adds the shards whose replicas agree to `equal`. A difference needs two digests
+/// of one entry. Without one, the error names a shard that cannot be compared yet.
+fn first_difference(nodes: &[Vec<ReplicaHash>], equal: &mut BTreeSet<ShardId>) -> Option<Result<String, String>> {
     let mut shards: BTreeMap<ShardId, Vec<(usize, &ReplicaHash)>> = BTreeMap::new();
     for (node, replicas) in (1..).zip(nodes) {
         for replica in replicas {
             shards.entry(replica.0).or_default().push((node, replica));
         }
     }
-    for (shard, replicas) in &shards {
-        if replicas.len() < COPIES.min(nodes.len()) {
-            return Some(format!("shard {shard} is on {} of {} nodes", replicas.len(), nodes.len()));
-        }
-        let describe = |(node, (_, applied, digest)): &(usize, &ReplicaHash)| {
-            format!("node {node} has shard {shard} at entry {applied} with {digest}")
+    let mut open = None;
+    for (shard, mut replicas) in shards {
+        replicas.sort_by_key(|(_, replica)| replica.1);
+        let describe = |pair: &[(usize, &ReplicaHash)]| {
+            let each = |(node, (_, applied, digest)): &(usize, &ReplicaHash)| {
+                format!("node {node} has shard {shard} at entry {applied} with {digest}")
+            };
+            format!("{}, {}", each(&pair[0]), each(&pair[1]))
         };
-        if let Some(pair) = replicas.windows(2).find(|pair| pair[0].1 != pair[1].1) {
-            return Some(format!("{}, {}", describe(&pair[0]), describe(&pair[1])));
+        let mut unequal = replicas.windows(2).filter(|pair| pair[0].1 != pair[1].1);
+        if let Some(pair) = unequal.clone().find(|pair| pair[0].1.1 == pair[1].1.1) {
+            return Some(Ok(describe(pair)));
         }
+        let why = match unequal.next() {
+            Some(pair) => format!("a replica lags, or other clients write: {}", describe(pair)),
+            None if replicas.len() < COPIES.min(nodes.len()) => {
+                format!("shard {shard} is on {} of {} nodes: give every node with --admin", replicas.len(), nodes.len())
+            }
+            None => {
+                equal.insert(shard);
+                continue;
+            }
+        };
+        open = open.or((!equal.contains(&shard)).then_some(why));
     }
-    None
+    open.map(Err)
 }
 
 #[cfg(test)]
@@ -99,13 +116,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn digests_differ_by_content_and_by_position_and_a_shard_has_its_copies() {
-        let node = |digest: &str| vec![(ShardId(1), 7, "aa".to_owned()), (ShardId(2), 9, digest.to_owned())];
-        assert_eq!(first_difference(&[node("bb"), node("bb"), node("bb")]), None);
-        let difference = first_difference(&[node("bb"), node("bb"), node("cc")]).unwrap();
-        assert_eq!(difference, "node 2 has shard 2 at entry 9 with bb, node 3 has shard 2 at entry 9 with cc");
-        let first = || node("bb")[..1].to_vec();
-        assert_eq!(first_difference(&[node("bb"), node("bb"), first()]).unwrap(), "shard 2 is on 2 of 3 nodes");
-        assert_eq!(first_difference(&[node("bb"), node("bb"), first(), node("bb")]), None);
+    fn replicas_differ_only_with_two_digests_of_one_entry() {
+        let node = |at, digest: &str| vec![(ShardId(1), 7, "aa".to_owned()), (ShardId(2), at, digest.to_owned())];
+        let compare = |last| first_difference(&[node(9, "bb"), node(9, "bb"), last], &mut BTreeSet::new());
+        assert_eq!(compare(node(9, "bb")), None);
+        let difference = "node 2 has shard 2 at entry 9 with bb, node 3 has shard 2 at entry 9 with cc";
+        assert_eq!(compare(node(9, "cc")), Some(Ok(difference.to_owned())));
+        assert!(compare(node(8, "cc")).unwrap().unwrap_err().starts_with("a replica lags"));
+        assert!(compare(node(9, "bb")[..1].to_vec()).unwrap().unwrap_err().starts_with("shard 2 is on 2 of 3 nodes"));
+        assert_eq!(first_difference(&[node(9, "bb"), node(8, "cc")], &mut [ShardId(2)].into()), None);
     }
 }

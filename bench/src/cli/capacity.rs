@@ -14,7 +14,6 @@ use crate::engine::{Load, Loop};
 use crate::interrupt;
 use crate::progress::Progress;
 use crate::run::subject::SystemUnderTest;
-use crate::run::summarize::summarize;
 use crate::slo;
 use crate::summary::Summary;
 
@@ -53,7 +52,7 @@ pub(super) struct CapacityArgs {
 
 impl CapacityArgs {
     pub(super) fn run(self) -> Result<u8, BenchFailure> {
-        if self.common.slo.is_empty() {
+        if self.common.load.slo.is_empty() {
             return Err(anyhow::anyhow!("capacity: name the objectives, such as --slo 'ack_p99<50ms'").into());
         }
         if !self.common.beside.is_empty() {
@@ -102,7 +101,7 @@ impl CapacityArgs {
             }
         });
         let code = match shown {
-            Some(summary) => self.common.output(Some(summary), ended, &self.common.slo),
+            Some(summary) => self.common.output(Some(summary), ended, &self.common.load.slo),
             None => {
                 ended?;
                 Ok(1)
@@ -123,11 +122,8 @@ impl CapacityArgs {
         let pace = Loop::Open { per_second: rate };
         let load = Load::steady(Some(pace), self.warmup, self.duration, Duration::from_secs(30));
         let plan = self.common.plan_of("capacity", parameters, self.groups.shape()?, load, self.payload);
-        let mut summary = match self.common.processes {
-            1 => summarize(&plan, subject.described(), 1, subject.run(&plan, None, progress)?),
-            processes => subject.run_in_processes(&plan, processes, progress)?,
-        };
-        slo::judge_all(&self.common.slo, &mut summary);
+        let mut summary = self.common.run_once(subject, &plan, None, progress)?;
+        slo::judge_all(&self.common.load.slo, &mut summary);
         Ok(summary)
     }
 

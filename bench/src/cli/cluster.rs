@@ -32,7 +32,7 @@ pub(super) struct ClusterArgs {
     /// The app whose users chat.
     #[arg(long, default_value = "main")]
     pub(super) app: AppId,
-    /// A node's admin listener, https://host:port; give every node to compare their replicas.
+    /// A node's admin listener, https://host:port; give every node, to measure their CPU and compare their replicas.
     #[arg(long, value_name = "URL", requires = "admin_token")]
     pub(super) admin: Vec<String>,
     /// The file that holds the admin token.
@@ -44,6 +44,9 @@ pub(super) struct ClusterArgs {
     /// Each spawned node gets a network of its own, so that it can be cut off.
     #[arg(skip)]
     pub(super) apart: bool,
+    /// Another build of the server for the spawned nodes.
+    #[arg(skip)]
+    pub(super) program: Option<PathBuf>,
 }
 
 impl ClusterArgs {

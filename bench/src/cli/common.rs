@@ -1,6 +1,7 @@
 //! Options that all loads have in common (system, generator, output), and the run itself.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::path::PathBuf;
 
 use anyhow::Context;
@@ -15,6 +16,7 @@ use crate::engine::{Load, Loop};
 use crate::progress::Progress;
 use crate::report::{self, ReportWriteError, terminal};
 use crate::run::failover::Kills;
+use crate::run::processes::Generators;
 use crate::run::subject::SystemUnderTest;
 use crate::run::summarize::summarize;
 use crate::run::{RunError, RunPlan};
@@ -24,14 +26,52 @@ use crate::systems::{Clients, RivalSystem};
 use crate::workload::Shape;
 use crate::{beside, budget, files, interrupt};
 
+const LOGINS: usize = 64;
+
+/// The options of every load on Campanile.
 #[derive(Args)]
-#[command(group = ArgGroup::new("others").args(["system", "beside"]).multiple(true))]
-pub(super) struct CommonArgs {
+pub(super) struct LoadArgs {
     #[command(flatten)]
     pub(super) cluster: ClusterArgs,
     /// Clients of the spawned cluster connect without TLS.
     #[arg(long, requires = "spawn")]
     pub(super) no_tls: bool,
+    /// Threads of the generator [default: half the cores].
+    #[arg(long, value_name = "COUNT", value_parser = args::workers)]
+    pub(super) workers: Option<usize>,
+    /// Processes of the generator, each with a share of the groups.
+    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = args::workers)]
+    pub(super) processes: usize,
+    /// A shell command that starts this program on another machine, such as 'ssh load2 campanile-bench'; may be given more
+    /// than once. These machines then generate all of the load, each with --processes processes.
+    #[arg(long, value_name = "COMMAND")]
+    pub(super) generator: Vec<String>,
+    /// An address to connect from; may be given more than once. Each one allows about 28,000 connections to a node. Each
+    /// generator uses those that its machine has.
+    #[arg(long, value_name = "ADDRESS")]
+    pub(super) source: Vec<IpAddr>,
+    /// Number of newest events of each group to read back from every node at the end.
+    #[arg(long, value_name = "EVENTS", default_value_t = 400)]
+    pub(super) read_back: usize,
+    /// An objective such as 'ack_p99<50ms' or 'acked_rate>=10000'; may be given more than once.
+    #[arg(long, value_name = "OBJECTIVE")]
+    pub(super) slo: Vec<Slo>,
+    /// Repeat this many times on the same system, with new users and groups, and report medians.
+    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
+    pub(super) runs: u32,
+    /// Write summary.json, timeline.csv, histograms and report.html to this directory.
+    #[arg(long, value_name = "DIR")]
+    pub(super) out: Option<PathBuf>,
+    /// Keep the data and output of the started servers.
+    #[arg(long, conflicts_with = "target")]
+    pub(super) keep: bool,
+}
+
+#[derive(Args)]
+#[command(group = ArgGroup::new("others").args(["system", "beside"]).multiple(true))]
+pub(super) struct CommonArgs {
+    #[command(flatten)]
+    pub(super) load: LoadArgs,
     /// Load another system instead, started on this machine (its packages: bench/systems/install.sh).
     #[arg(long, value_enum, conflicts_with_all = ["spawn", "target"])]
     pub(super) system: Option<RivalSystem>,
@@ -45,36 +85,39 @@ pub(super) struct CommonArgs {
     /// NATS: number of streams to distribute the groups over [default: its best setting].
     #[arg(long, value_name = "COUNT", requires = "others")]
     pub(super) streams: Option<u32>,
-    /// Threads of the generator [default: half the cores].
-    #[arg(long, value_name = "COUNT", value_parser = args::workers)]
-    pub(super) workers: Option<usize>,
-    /// Processes of the generator, each with a share of the groups.
-    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = args::workers)]
-    pub(super) processes: usize,
     /// Concurrent logins.
-    #[arg(long, value_name = "COUNT", default_value_t = 64)]
+    #[arg(long, value_name = "COUNT", default_value_t = LOGINS)]
     pub(super) logins: usize,
-    /// Number of newest events of each group to read back from every node at the end.
-    #[arg(long, value_name = "EVENTS", default_value_t = 400)]
-    pub(super) read_back: usize,
-    /// An objective such as 'ack_p99<50ms' or 'acked_rate>=10000'; may be given more than once.
-    #[arg(long, value_name = "OBJECTIVE")]
-    pub(super) slo: Vec<Slo>,
-    /// Repeat this many times on the same system, with new users and groups, and report medians.
-    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
-    pub(super) runs: u32,
     /// Also show the budget of a message: the CPU time of each of its steps, and the bytes written. Needs `perf`.
-    #[arg(long, requires = "spawn", conflicts_with_all = ["beside", "processes", "runs"])]
+    #[arg(long, requires = "spawn", conflicts_with_all = ["beside", "processes", "generator", "runs"])]
     budget: bool,
-    /// Write summary.json, timeline.csv, histograms and report.html to this directory.
-    #[arg(long, value_name = "DIR")]
-    pub(super) out: Option<PathBuf>,
-    /// Keep the data and output of the started servers.
-    #[arg(long, conflicts_with = "target")]
-    pub(super) keep: bool,
 }
 
 impl CommonArgs {
+    pub(super) fn of(load: LoadArgs) -> Self {
+        Self { load, system: None, beside: Vec::new(), tls: false, streams: None, logins: LOGINS, budget: false }
+    }
+
+    /// `None` if this process generates the load.
+    pub(super) fn generators(&self) -> Option<Generators> {
+        let LoadArgs { generator, processes, .. } = &self.load;
+        (*processes > 1 || !generator.is_empty())
+            .then(|| Generators { commands: generator.clone(), processes: *processes })
+    }
+
+    pub(super) fn run_once(
+        &self,
+        subject: &mut SystemUnderTest,
+        plan: &RunPlan,
+        kills: Option<&Kills>,
+        progress: Progress,
+    ) -> Result<Summary, RunError> {
+        match self.generators() {
+            None => Ok(summarize(plan, subject.described(), 1, subject.run(plan, kills, progress)?)),
+            Some(generators) => subject.run_in_processes(plan, &generators, progress),
+        }
+    }
+
     /// Makes a plan of this scenario. `parameters` are those of the scenario alone.
     pub(super) fn plan(&self, scenario: &str, parameters: &[(&str, Value)], shape: Shape, pace: &PaceArgs) -> RunPlan {
         let mut all: BTreeMap<String, Value> =
@@ -100,9 +143,10 @@ impl CommonArgs {
         RunPlan {
             parameters: all,
             payload,
-            workers: self.workers.unwrap_or(cores / 2).max(1),
+            workers: self.load.workers.unwrap_or(cores / 2).max(1),
             logins: self.logins,
-            read_back: self.read_back,
+            read_back: self.load.read_back,
+            sources: self.load.source.clone(),
             ..RunPlan::new(scenario, shape, load)
         }
     }
@@ -112,21 +156,24 @@ impl CommonArgs {
             let clients = if self.tls { Clients::Tls } else { Clients::Plain };
             return Ok(SystemUnderTest::rival(system, clients, self.streams, progress)?);
         }
-        match self.cluster.spawn(!self.no_tls) {
-            Some(spawn) if self.cluster.apart => Ok(SystemUnderTest::spawn_apart(spawn, progress)?),
-            Some(spawn) => Ok(SystemUnderTest::spawn(spawn, progress)?),
-            None => Ok(SystemUnderTest::target(self.cluster.target()?, self.cluster.server_pid.clone())?),
+        match self.load.cluster.spawn(!self.load.no_tls) {
+            Some(spawn) if self.load.cluster.apart => Ok(SystemUnderTest::spawn_apart(spawn, progress)?),
+            Some(spawn) => Ok(match &self.load.cluster.program {
+                Some(program) => SystemUnderTest::spawn_program(spawn, program, progress)?,
+                None => SystemUnderTest::spawn(spawn, progress)?,
+            }),
+            None => Ok(SystemUnderTest::target(self.load.cluster.target()?, self.load.cluster.server_pid.clone())?),
         }
     }
 
     /// Starts the system, runs the plan as often as requested, and prints and writes the result.
     pub(super) fn run(&self, plan: &RunPlan, kills: Option<&Kills>) -> Result<u8, BenchFailure> {
-        self.run_judged(plan, kills, &self.slo)
+        self.run_judged(plan, kills, &self.load.slo)
     }
 
     pub(super) fn run_judged(&self, plan: &RunPlan, kills: Option<&Kills>, slos: &[Slo]) -> Result<u8, BenchFailure> {
-        if self.processes > 1 && kills.is_some() {
-            return Err(anyhow::anyhow!("kills need a single load process: remove --processes").into());
+        if self.generators().is_some() && kills.is_some() {
+            return Err(anyhow::anyhow!("kills need a single load process: remove --processes and --generator").into());
         }
         if !self.beside.is_empty() {
             return self.run_beside(plan, kills, slos);
@@ -135,20 +182,23 @@ impl CommonArgs {
             return self.run_with_budget(plan, kills, slos);
         }
         self.listen_for_interrupt()?;
+        let (summary, ended) = self.measure(plan, kills);
+        self.output(summary, ended, slos)
+    }
+
+    /// Starts the system, and runs the plan as often as requested. A failure leaves the runs before it.
+    pub(super) fn measure(&self, plan: &RunPlan, kills: Option<&Kills>) -> (Option<Summary>, Result<(), BenchFailure>) {
         let mut summaries: Vec<Summary> = Vec::new();
         let ended = self.with_subject(plan.shape.users, |subject, progress| {
-            for number in (1..=self.runs).take_while(|_| !interrupt::has_come()) {
-                if self.runs > 1 {
-                    progress.print_line(&format!("run {number} of {}", self.runs));
+            for number in (1..=self.load.runs).take_while(|_| !interrupt::has_come()) {
+                if self.load.runs > 1 {
+                    progress.print_line(&format!("run {number} of {}", self.load.runs));
                 }
-                let mut summary = match self.processes {
-                    1 => summarize(plan, subject.described(), 1, subject.run(plan, kills, progress)?),
-                    processes => subject.run_in_processes(plan, processes, progress)?,
-                };
+                let mut summary = self.run_once(subject, plan, kills, progress)?;
                 let is_cut = interrupt::has_come() && summary.window.measured_s < 1.0 && summary.checks.broken() == 0;
                 let has_lost_node = !summary.checks.not_run.is_empty();
-                if has_lost_node && number < self.runs {
-                    summary.checks.not_run.push(format!("the runs after run {number} of {}", self.runs));
+                if has_lost_node && number < self.load.runs {
+                    summary.checks.not_run.push(format!("the runs after run {number} of {}", self.load.runs));
                 }
                 // A run that has hardly begun would spoil the medians of the earlier ones.
                 if !is_cut || summaries.is_empty() {
@@ -160,7 +210,7 @@ impl CommonArgs {
             }
             Ok(())
         });
-        self.output(Summary::of_runs(summaries), ended, slos)
+        (Summary::of_runs(summaries), ended)
     }
 
     fn run_with_budget(&self, plan: &RunPlan, kills: Option<&Kills>, slos: &[Slo]) -> Result<u8, BenchFailure> {
@@ -195,18 +245,18 @@ impl CommonArgs {
         users: u32,
         work: impl FnOnce(&mut SystemUnderTest, Progress) -> Result<(), BenchFailure>,
     ) -> Result<(), BenchFailure> {
-        files::raise_limit(users).map_err(RunError::Usage)?;
+        files::raise_limit(if self.generators().is_some() { 0 } else { users }).map_err(RunError::Usage)?;
         let progress = Progress::of_terminal();
         let mut subject = self.subject(system, progress)?;
         let done = work(&mut subject, progress);
         // If a node has panicked, that is the likely cause of other failures.
-        subject.stop(self.keep, progress)?;
+        subject.stop(self.load.keep, progress)?;
         done
     }
 
-    /// Lets Ctrl-C leave a report, unless it also reaches other systems or further generators, and ends them.
+    /// Lets Ctrl-C leave a report, unless it also reaches another system, and ends that.
     pub(super) fn listen_for_interrupt(&self) -> anyhow::Result<()> {
-        if self.system.is_none() && self.processes == 1 {
+        if self.system.is_none() {
             interrupt::listen().context("cannot listen for Ctrl-C")?;
         }
         Ok(())
@@ -214,16 +264,18 @@ impl CommonArgs {
 
     /// Restarts each system for each run, in turn, so that other load on the machine affects all of them alike.
     fn run_beside(&self, plan: &RunPlan, kills: Option<&Kills>, slos: &[Slo]) -> Result<u8, BenchFailure> {
-        if self.processes > 1 {
-            return Err(anyhow::anyhow!("--beside needs a single load process: remove --processes").into());
+        if self.generators().is_some() {
+            return Err(
+                anyhow::anyhow!("--beside needs a single load process: remove --processes and --generator").into()
+            );
         }
         let systems = std::iter::once(self.system).chain(self.beside.iter().copied().map(Some));
         let mut all: Vec<_> = systems.map(|system| (system, Vec::new())).collect();
-        let ended = (1..=self.runs).try_for_each(|number| {
+        let ended = (1..=self.load.runs).try_for_each(|number| {
             all.iter_mut().try_for_each(|(system, summaries)| {
                 let plan = self.plan_for(*system, plan);
                 let ended = self.with_system(*system, plan.shape.users, |subject, progress| {
-                    progress.print_line(&format!("run {number} of {}: {}", self.runs, name(*system)));
+                    progress.print_line(&format!("run {number} of {}: {}", self.load.runs, name(*system)));
                     summaries.push(summarize(&plan, subject.described(), 1, subject.run(&plan, kills, progress)?));
                     Ok(())
                 });
@@ -240,7 +292,7 @@ impl CommonArgs {
             let Some(mut summary) = Summary::of_runs(summaries) else { continue };
             slo::judge_all(if number == 0 { slos } else { &[] }, &mut summary);
             code = code.max(summary.exit_code);
-            if let Some(dir) = &self.out {
+            if let Some(dir) = &self.load.out {
                 written = written.and(report::write_all(&dir.join(name(system)), &summary));
             }
             shown.push((name(system), summary));
@@ -268,7 +320,7 @@ impl CommonArgs {
                 let streams = system.streams(self.streams, shape.groups.len() as u32)?;
                 Some(("streams".to_owned(), json!(streams)))
             }
-            None => self.cluster.spawn.map(|_| ("shards".to_owned(), json!(self.cluster.shards))),
+            None => self.load.cluster.spawn.map(|_| ("shards".to_owned(), json!(self.load.cluster.shards))),
         }
     }
 
@@ -279,6 +331,16 @@ impl CommonArgs {
         ended: Result<(), BenchFailure>,
         slos: &[Slo],
     ) -> Result<u8, BenchFailure> {
+        self.output_as(summary, ended, slos, terminal::text)
+    }
+
+    pub(super) fn output_as(
+        &self,
+        summary: Option<Summary>,
+        ended: Result<(), BenchFailure>,
+        slos: &[Slo],
+        show: impl FnOnce(&Summary) -> String,
+    ) -> Result<u8, BenchFailure> {
         let Some(mut summary) = summary else { return ended.and(Err(anyhow::anyhow!("there was no run").into())) };
         if let Err(failure) = &ended {
             summary.fail(&format!("{:#}", failure.error));
@@ -288,8 +350,8 @@ impl CommonArgs {
             summary.exit_code = interrupt::EXIT_CODE;
         }
         // The files come first, because the reader of standard output may keep this program waiting.
-        let written = self.out.as_ref().map_or(Ok(()), |dir| report::write_all(dir, &summary));
-        print(&terminal::text(&summary));
+        let written = self.load.out.as_ref().map_or(Ok(()), |dir| report::write_all(dir, &summary));
+        print(&show(&summary));
         finish(summary.exit_code, written, ended)
     }
 }
@@ -313,10 +375,6 @@ fn name(system: Option<RivalSystem>) -> String {
 
 impl From<RunError> for BenchFailure {
     fn from(error: RunError) -> Self {
-        let code = match &error {
-            RunError::Usage(_) | RunError::Target(_) | RunError::Connector(_) => 2,
-            RunError::Spawn(_) | RunError::System(_) | RunError::Unhealthy(_) | RunError::Engine(_) => 3,
-        };
-        Self { code, error: error.into() }
+        Self { code: if error.is_usage() { 2 } else { 3 }, error: error.into() }
     }
 }

@@ -47,7 +47,7 @@ pub(super) struct FailoverArgs {
 
 impl FailoverArgs {
     pub(super) fn run(mut self) -> Result<u8, BenchFailure> {
-        if self.common.system.is_none() && self.common.cluster.spawn.is_none_or(|nodes| nodes < 3) {
+        if self.common.system.is_none() && self.common.load.cluster.spawn.is_none_or(|nodes| nodes < 3) {
             return Err(anyhow::anyhow!("failover kills nodes: it needs --spawn with at least 3 of them").into());
         }
         let how = match (self.freeze, self.cut) {
@@ -58,7 +58,7 @@ impl FailoverArgs {
         if self.common.system.is_some() && how != FailureKind::Kill {
             return Err(anyhow::anyhow!("nodes of other systems can only be killed").into());
         }
-        self.common.cluster.apart = self.cut;
+        self.common.load.cluster.apart = self.cut;
         let parameters = [
             ("rate", json!(self.rate)),
             ("kills", json!(self.kills)),
@@ -77,7 +77,7 @@ impl FailoverArgs {
         let mut plan = self.common.plan_of("failover", parameters, self.groups.shape()?, load, self.payload);
         // Clients that lost their connection reconnect at once, without a queue.
         plan.logins = plan.shape.users as usize;
-        let kills = match self.common.cluster.spawn {
+        let kills = match self.common.load.cluster.spawn {
             Some(nodes) if self.rolling => rolling(u64::from(nodes), self.kills, self.every, self.restart_after),
             _ => leaders(how, self.kills, self.every, self.restart_after),
         };

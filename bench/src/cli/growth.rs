@@ -47,7 +47,10 @@ pub(super) struct GrowthArgs {
 
 impl GrowthArgs {
     pub(super) fn run(self) -> Result<u8, BenchFailure> {
-        let Some(nodes) = self.common.cluster.spawn else {
+        if !self.common.load.generator.is_empty() {
+            return Err(anyhow::anyhow!("growth needs a single load process: remove --generator").into());
+        }
+        let Some(nodes) = self.common.load.cluster.spawn else {
             return Err(anyhow::anyhow!("growth starts its own cluster: add --spawn 1").into());
         };
         if nodes > self.most || self.last > self.most {
@@ -68,12 +71,12 @@ impl GrowthArgs {
         // Clients that lost their connection reconnect at once, without a queue.
         plan.logins = plan.shape.users as usize;
         files::raise_limit(plan.shape.users).map_err(RunError::Usage)?;
-        let options = SpawnOptions { nodes, shards: self.common.cluster.shards, tls: !self.common.no_tls };
+        let options = SpawnOptions { nodes, shards: self.common.load.cluster.shards, tls: !self.common.load.no_tls };
         let progress = Progress::of_terminal();
         self.common.listen_for_interrupt()?;
         let (subject, measured) = SystemUnderTest::grow(options, &plan, &changes, self.pause, progress)?;
         let described = subject.described();
-        let stopped = subject.stop(self.common.keep, progress).map_err(BenchFailure::from);
-        self.common.output(Some(summarize(&plan, described, 1, measured)), stopped, &self.common.slo)
+        let stopped = subject.stop(self.common.load.keep, progress).map_err(BenchFailure::from);
+        self.common.output(Some(summarize(&plan, described, 1, measured)), stopped, &self.common.load.slo)
     }
 }

@@ -81,7 +81,7 @@ enum BenchCommand {
     Mixed(Box<connections::Mixed>),
     /// People who type and read in groups: measures CPU and frames for each message.
     #[command(after_help = EXIT_CODES)]
-    Day(day::DayArgs),
+    Day(Box<day::DayArgs>),
     /// A support desk: customers write to one account, and its agents answer and archive.
     #[command(after_help = EXIT_CODES)]
     Desk(desk::DeskArgs),
@@ -138,9 +138,9 @@ enum BenchCommand {
     /// Measures idle clusters with different numbers of shards.
     #[command(after_help = EXIT_CODES)]
     Idle(idle::IdleArgs),
-    /// Runs a share of a load. Started by `--processes`.
+    /// Runs a share of a load. Started by `--processes` and `--generator`.
     #[command(hide = true)]
-    LoadShare,
+    Generator,
     /// The broadcast server without storage. Started by `--system bare`.
     #[command(hide = true)]
     BareServer { address: std::net::SocketAddr },
@@ -220,7 +220,10 @@ fn run(simulator: Simulator) -> Result<u8, BenchFailure> {
         BenchCommand::Idle(idle) => idle.run(),
         BenchCommand::Logins(logins) => logins.run(),
         BenchCommand::People(people) => people.run(),
-        BenchCommand::LoadShare => crate::run::processes::serve().map(|()| 0).map_err(BenchFailure::from),
+        BenchCommand::Generator => {
+            crate::run::generator::serve();
+            Ok(0)
+        }
         BenchCommand::BareServer { address } => bare_server(address),
         BenchCommand::Replay(replay) => replay.run(),
         BenchCommand::Compare(compare) => compare.run(),

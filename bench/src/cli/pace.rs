@@ -26,7 +26,8 @@ pub(super) struct PaceArgs {
     /// Time that the load runs before it is measured.
     #[arg(long, value_name = "TIME", default_value = "2s", value_parser = args::duration)]
     pub(super) warmup: Duration,
-    /// Time limit after the last send for messages in flight.
+    /// Time after the measurement in which waiting messages are still sent. The run ends when all have arrived, or when
+    /// nothing has arrived for this long.
     #[arg(long, value_name = "TIME", default_value = "15s", value_parser = args::duration)]
     pub(super) drain: Duration,
 }

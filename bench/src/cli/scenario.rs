@@ -42,7 +42,7 @@ impl ScenarioArgs {
             plan.logins = plan.shape.users as usize;
         }
         let mut slos: Vec<Slo> = scenario.slos.clone();
-        slos.extend(self.common.slo.iter().cloned());
+        slos.extend(self.common.load.slo.iter().cloned());
         self.common.run_judged(&plan, kills.as_ref(), &slos)
     }
 }

@@ -8,7 +8,7 @@ use super::DayFigures;
 use crate::summary::median::median;
 
 /// The label of a row, and its figure.
-type Row = (&'static str, fn(&DayFigures) -> f64);
+type Row = (&'static str, fn(&DayFigures) -> Option<f64>);
 
 const ROWS: [Row; 7] = [
     ("CPU ms a message", |day| day.cpu_ms_per_message),
@@ -16,8 +16,8 @@ const ROWS: [Row; 7] = [
     ("log entries a message", |day| day.log_entries_per_message),
     ("write calls a message", |day| day.write_calls_per_message),
     ("wake-ups a message", |day| day.wake_ups_per_message),
-    ("ack p50 ms", |day| day.ack_p50_ms),
-    ("ack p99 ms", |day| day.ack_p99_ms),
+    ("ack p50 ms", |day| Some(day.ack_p50_ms)),
+    ("ack p99 ms", |day| Some(day.ack_p99_ms)),
 ];
 
 #[derive(Debug, Default, Serialize)]
@@ -26,8 +26,8 @@ pub struct DayComparison {
     pub other: Vec<DayFigures>,
 }
 
-fn median_of(runs: &[DayFigures], figure: fn(&DayFigures) -> f64) -> f64 {
-    median(runs.iter().map(figure).collect()).unwrap_or(f64::NAN)
+fn median_of(runs: &[DayFigures], figure: fn(&DayFigures) -> Option<f64>) -> f64 {
+    median(runs.iter().filter_map(figure).collect()).unwrap_or(f64::NAN)
 }
 
 impl fmt::Display for DayComparison {

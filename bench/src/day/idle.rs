@@ -7,10 +7,8 @@ use anyhow::Result;
 use serde::Serialize;
 
 use super::DayOptions;
-use super::people::DayPeople;
-use crate::engine::LoadConnector;
 use crate::spawn::Spawned;
-use crate::target::ClusterAccess;
+use crate::summary::Summary;
 
 /// The costs of all nodes together.
 #[derive(Debug, Clone, Serialize)]
@@ -26,44 +24,46 @@ pub struct IdleConnections {
     pub pings_per_minute: f64,
 }
 
-/// Blocks its thread. The cluster gets as long to settle as it is measured, before and after the people arrive.
-pub fn run_idle(cluster: &Spawned, options: DayOptions) -> Result<IdleConnections> {
-    let sleep = || {
-        std::thread::sleep(options.duration);
-        Ok(())
-    };
-    sleep()?;
-    let empty_cpu_share = cpu_share(cluster, sleep)?;
-    let empty_bytes = cluster.usage()?.resident_bytes;
-    let target = cluster.target()?;
-    let connector = LoadConnector::new(&target.urls, &target.ca_pem)?;
-    let access = ClusterAccess::new(target)?;
-    let mut people = DayPeople::gather(&connector, &access, options)?;
-    people.chat(options.duration)?;
-    people.take_tally();
-    let cpu_share = cpu_share(cluster, || people.chat(options.duration))?;
-    let pongs = people.take_tally().frames.get("pong").copied().unwrap_or(0);
-    let count = options.people as f64;
-    Ok(IdleConnections {
-        options,
-        empty_cpu_share,
-        cpu_us_per_second: 1e6 * (cpu_share - empty_cpu_share).max(0.0) / count,
-        resident_bytes: cluster.usage()?.resident_bytes.saturating_sub(empty_bytes) / options.people as u64,
-        pings_per_minute: pongs as f64 / count / options.duration.div_duration_f64(Duration::from_secs(60)),
-    })
+/// The usage of a cluster without connections.
+#[derive(Debug, Clone, Copy)]
+pub struct EmptyCluster {
+    cpu_share: f64,
+    resident_bytes: u64,
 }
 
-fn cpu_share(cluster: &Spawned, wait: impl FnOnce() -> Result<()>) -> Result<f64> {
-    let before = cluster.usage()?.cpu_us;
-    let begun = Instant::now();
-    wait()?;
-    Ok(cluster.usage()?.cpu_us.saturating_sub(before) as f64 / begun.elapsed().as_micros() as f64)
+impl EmptyCluster {
+    /// Blocks its thread. The cluster gets as long to settle as it is measured.
+    pub fn measure(cluster: &Spawned, duration: Duration) -> Result<Self> {
+        std::thread::sleep(duration);
+        let before = cluster.usage()?.cpu_us;
+        let begun = Instant::now();
+        std::thread::sleep(duration);
+        let usage = cluster.usage()?;
+        let cpu_share = usage.cpu_us.saturating_sub(before) as f64 / begun.elapsed().as_micros() as f64;
+        Ok(Self { cpu_share, resident_bytes: usage.resident_bytes })
+    }
+}
+
+impl IdleConnections {
+    pub fn of(options: DayOptions, empty: EmptyCluster, summary: &Summary) -> Self {
+        let count = f64::from(options.people);
+        let cpu_share = summary.figure("server_cpu").unwrap_or(f64::NAN);
+        let resident_bytes: u64 = summary.servers.iter().map(|server| server.rss_end_bytes).sum();
+        let pongs = summary.day.as_ref().and_then(|day| day.frames.get("pong")).copied().unwrap_or(0);
+        Self {
+            options,
+            empty_cpu_share: empty.cpu_share,
+            cpu_us_per_second: 1e6 * (cpu_share - empty.cpu_share).max(0.0) / count,
+            resident_bytes: resident_bytes.saturating_sub(empty.resident_bytes) / u64::from(options.people),
+            pings_per_minute: pongs as f64 / count / (summary.window.measured_s / 60.0),
+        }
+    }
 }
 
 impl fmt::Display for IdleConnections {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let DayOptions { people, looking, .. } = self.options;
-        writeln!(f, "{people} idle people, {:.0} % looking", 100.0 * looking)?;
+        let DayOptions { people, habits, .. } = self.options;
+        writeln!(f, "{people} idle people, {:.0} % looking", 100.0 * habits.looking)?;
         writeln!(f, "nodes       {:.1} % of a core without connections", 100.0 * self.empty_cpu_share)?;
         write!(
             f,

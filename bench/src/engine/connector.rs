@@ -1,7 +1,7 @@
 //! Connects to the nodes: their addresses and the TLS configuration.
 
 use std::io;
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 
 use mio::net::TcpStream;
@@ -10,6 +10,7 @@ use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject;
 
 use super::connection::LoadConnection;
+use super::sources;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectorError {
@@ -21,6 +22,8 @@ pub enum ConnectorError {
     NoCa,
     #[error("the CA: {0}")]
     Ca(String),
+    #[error("{0}")]
+    Sources(String),
 }
 
 #[derive(Debug, Clone)]
@@ -35,6 +38,8 @@ struct NodeEndpoint {
 pub struct LoadConnector {
     endpoints: Vec<NodeEndpoint>,
     tls: Option<Arc<rustls::ClientConfig>>,
+    /// Empty if the system chooses the address.
+    sources: Vec<IpAddr>,
 }
 
 impl LoadConnector {
@@ -42,7 +47,14 @@ impl LoadConnector {
     pub fn new(urls: &[String], ca_pem: &[u8]) -> Result<Self, ConnectorError> {
         let endpoints = urls.iter().map(|url| parse_endpoint(url)).collect::<Result<Vec<_>, _>>()?;
         let tls = endpoints.iter().any(|place| place.name.is_some()).then(|| config(ca_pem)).transpose()?;
-        Ok(Self { endpoints, tls })
+        Ok(Self { endpoints, tls, sources: Vec::new() })
+    }
+
+    /// Connects from these addresses in turn. Fails if they have too few ports for so many connections.
+    pub(crate) fn with_sources(self, sources: &[IpAddr], connections: usize) -> Result<Self, ConnectorError> {
+        let targets: Vec<SocketAddr> = self.endpoints.iter().map(|endpoint| endpoint.address).collect();
+        sources::check(sources, &targets, connections).map_err(ConnectorError::Sources)?;
+        Ok(Self { sources: sources.to_vec(), ..self })
     }
 
     /// Gives each connection a full TLS handshake, as clients have that do not share their session tickets.
@@ -67,7 +79,10 @@ impl LoadConnector {
 
     pub(crate) fn connect(&self, node: usize) -> io::Result<LoadConnection> {
         let endpoint = &self.endpoints[node % self.endpoints.len()];
-        let socket = TcpStream::connect(endpoint.address)?;
+        let socket = match self.sources.get(node / self.endpoints.len() % self.sources.len().max(1)) {
+            Some(source) => sources::connect(*source, endpoint.address)?,
+            None => TcpStream::connect(endpoint.address)?,
+        };
         let tls = match (&endpoint.name, &self.tls) {
             (Some(name), Some(config)) => {
                 Some(rustls::ClientConnection::new(config.clone(), name.clone()).map_err(io::Error::other)?)

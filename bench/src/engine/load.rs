@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::connector::LoadConnector;
+use crate::workload::habits::Habits;
 use crate::workload::{Loop, Shape};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -49,7 +50,8 @@ pub struct Load {
     /// Not measured.
     pub warmup: Duration,
     pub measured: Duration,
-    /// Time limit after the last send for messages in flight.
+    /// Time after the window in which waiting and refused messages are still sent. The load ends once nothing has arrived
+    /// for as long.
     pub drain: Duration,
     /// The rate at which the remaining users log in, from the beginning of the measured window.
     pub logins_per_s: Option<f64>,
@@ -93,4 +95,5 @@ pub struct Setup {
     pub logins: usize,
     /// Users below this number log in before the load begins.
     pub first: u32,
+    pub habits: Option<Habits>,
 }

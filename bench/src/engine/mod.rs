@@ -9,6 +9,7 @@ mod load;
 mod outcome;
 mod pacing;
 pub mod record;
+pub(crate) mod sources;
 mod timer;
 mod traffic;
 mod websocket;

@@ -44,8 +44,16 @@ pub struct LoadOutcome {
     pub errors: BTreeMap<String, u64>,
     /// Sends without an answer.
     pub unanswered: Vec<MessageNumber>,
-    /// Number of messages sent in each lane.
+    /// Sends that were refused and not repeated.
+    pub refused: u64,
+    /// Number of messages sent in each lane, without those.
     pub lanes: Vec<u32>,
+    /// Received events that the run has not caused.
+    pub foreign: u64,
+    /// The group and order number of each event that is none of the run's messages.
+    pub passed: Vec<(u32, u64)>,
+    /// With habits: the frames of the measured window, by type.
+    pub frames: BTreeMap<String, u64>,
     pub backlog_peak: u64,
     pub generator: Vec<WorkerLoad>,
     /// If requested, the time (of the engine's clock) and group of every ack.
@@ -80,6 +88,12 @@ impl LoadOutcome {
         for (error, count) in more.errors {
             *self.errors.entry(error).or_default() += count;
         }
+        for (kind, count) in more.frames {
+            *self.frames.entry(kind).or_default() += count;
+        }
+        self.refused += more.refused;
+        self.foreign += more.foreign;
+        self.passed.extend(more.passed);
         self.unanswered.extend(more.unanswered);
         if self.lanes.len() < more.lanes.len() {
             self.lanes.resize(more.lanes.len(), 0);

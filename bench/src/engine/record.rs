@@ -149,17 +149,19 @@ impl LatencyRecord {
         self.window.login.saturating_record(now_us.saturating_sub(began_us));
     }
 
-    /// Records the response to a request other than a send.
-    pub(crate) fn answer(&mut self, what: DriverRequest, asked_us: u64, now_us: u64) {
-        if self.counts(asked_us) {
-            let histogram = match what {
-                DriverRequest::History { .. } => &mut self.window.history,
-                DriverRequest::Read { .. } | DriverRequest::Conversations | DriverRequest::Ping => {
-                    &mut self.window.read
-                }
-            };
+    /// Records the response to a request other than a send. Returns whether that is a read.
+    pub(crate) fn answer(&mut self, what: DriverRequest, asked_us: u64, now_us: u64) -> bool {
+        use DriverRequest::{Conversations, Draft, History, Opening, Ping, Read, Typing};
+        let counts = self.counts(asked_us);
+        let histogram = match what {
+            History { .. } => &mut self.window.history,
+            Read { .. } | Conversations => &mut self.window.read,
+            Ping | Typing { .. } | Draft { .. } | Opening { .. } => return false,
+        };
+        if counts {
             histogram.saturating_record(now_us.saturating_sub(asked_us));
         }
+        true
     }
 
     pub(crate) fn reconnect(&mut self, lost_us: u64, now_us: u64) {

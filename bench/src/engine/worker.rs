@@ -3,6 +3,7 @@
 mod link;
 mod links;
 mod load;
+mod people;
 mod running;
 
 use std::cmp::Reverse;
@@ -24,6 +25,7 @@ use super::timer::TimerAlarm;
 use super::traffic::Traffic;
 use crate::protocol::{DriverRequest, MessageNumber, Protocol};
 use link::UserLink;
+use people::People;
 use running::RunningLoad;
 
 const WAKER: Token = Token(usize::MAX - 1);
@@ -62,6 +64,8 @@ pub(super) struct LoadWorker<P: Protocol> {
     dirty: Vec<u32>,
     text: Vec<u8>,
     traffic: Traffic,
+    /// `None` in a load of bare messages.
+    people: Option<People>,
     running: Option<RunningLoad>,
     next_tick_us: u64,
     lag: Histogram<u64>,
@@ -109,6 +113,7 @@ impl<P: Protocol> LoadWorker<P> {
             dirty: Vec::new(),
             text: Vec::new(),
             traffic,
+            people: setup.habits.map(People::new),
             running: None,
             next_tick_us: 0,
             lag: histogram(),
@@ -148,7 +153,10 @@ impl<P: Protocol> LoadWorker<P> {
         let retry = self.retries.peek().map(|Reverse((at_us, _))| *at_us);
         let reconnect = self.reconnects.peek().map(|Reverse((at_us, _))| *at_us);
         let pace = self.running.as_ref().and_then(RunningLoad::next_us);
-        [retry, reconnect, pace].into_iter().flatten().fold(self.next_tick_us, u64::min)
+        [retry, reconnect, pace, self.people.as_ref().and_then(People::next_us)]
+            .into_iter()
+            .flatten()
+            .fold(self.next_tick_us, u64::min)
     }
 
     fn process_commands(&mut self) {
@@ -170,6 +178,7 @@ impl<P: Protocol> LoadWorker<P> {
         let now_us = self.clock.now_us();
         self.process_effects(now_us);
         self.pace(now_us);
+        self.act_as_people(now_us);
         self.log_in(now_us);
         while let Some(Reverse((at_us, number))) = self.retries.peek().copied().filter(|r| r.0.0 <= now_us) {
             let _ = at_us;

@@ -31,9 +31,11 @@ pub fn parse_line(line: &str) -> Option<ChatLogLine<'_>> {
     (!nick.is_empty() && !text.trim().is_empty()).then_some(ChatLogLine::Said { minute, nick, action, text })
 }
 
-/// Minutes since midnight of `HH:MM`.
+/// Minutes since midnight of `HH:MM` or `HH:MM:SS`.
 fn parse_clock(clock: &str) -> Option<u32> {
-    let (hour, minute) = clock.split_once(':')?;
+    let (hour, rest) = clock.split_once(':')?;
+    let (minute, second) = rest.split_once(':').unwrap_or((rest, "0"));
+    second.parse::<u8>().ok().filter(|second| *second <= 60)?;
     let (hour, minute): (u32, u32) = (hour.parse().ok()?, minute.parse().ok()?);
     (hour < 24 && minute < 60).then_some(hour * 60 + minute)
 }
@@ -54,23 +56,23 @@ pub struct ChannelLog {
     pub messages: Vec<ChatLogMessage>,
     /// All users who joined, including those who wrote nothing.
     pub joined: Vec<String>,
+    /// The numbers of the lines that are not blank, and neither a message with a text nor a join.
+    pub skipped: Vec<usize>,
 }
 
 /// Reads a whole log. Bytes that are not UTF-8 become U+FFFD.
 pub fn parse_log(name: &str, bytes: &[u8]) -> ChannelLog {
-    let text = String::from_utf8_lossy(bytes);
+    let text = String::from_utf8_lossy(bytes).replace("\r\n", "\n");
     let mut log = ChannelLog { name: name.to_owned(), ..ChannelLog::default() };
     let mut minutes = Vec::new();
-    for line in text.lines().filter_map(parse_line) {
-        match line {
-            ChatLogLine::Said { minute, nick, action, text } => {
-                let text = plain(text);
-                if !text.trim().is_empty() {
-                    minutes.push(minute);
-                    log.messages.push(ChatLogMessage { offset_ms: 0, nick: nick.to_owned(), action, text });
-                }
+    for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').split(['\r', '\n'])) {
+        match parse_line(line) {
+            Some(ChatLogLine::Said { minute, nick, action, text }) if !plain(text).trim().is_empty() => {
+                minutes.push(minute);
+                log.messages.push(ChatLogMessage { offset_ms: 0, nick: nick.to_owned(), action, text: plain(text) });
             }
-            ChatLogLine::Joined { nick } => log.joined.push(nick.to_owned()),
+            Some(ChatLogLine::Joined { nick }) => log.joined.push(nick.to_owned()),
+            Some(ChatLogLine::Said { .. }) | None => log.skipped.extend((!line.trim().is_empty()).then_some(number)),
         }
     }
     for (message, offset_ms) in log.messages.iter_mut().zip(offsets(&minutes)) {

@@ -54,3 +54,13 @@ fn every_line_of_a_real_log_is_understood() {
     let users: BTreeSet<_> = nicks.iter().map(|nick| user_id(nick)).collect();
     assert_eq!((nicks.len(), users.len()), (12, 12));
 }
+
+#[test]
+fn line_ends_and_seconds_do_not_change_a_log_and_skipped_lines_are_listed() {
+    for (start, end) in [("", "\n"), ("", "\r"), ("\u{feff}", "\r\n")] {
+        let lines = ["[12:00:01] <anna> hello", "", "anna has left", "[12:01] <bob> bye"];
+        let log = parse_log("x", format!("{start}{}{end}", lines.join(end)).as_bytes());
+        let texts: Vec<&str> = log.messages.iter().map(|m| m.text.as_str()).collect();
+        assert_eq!((texts, log.skipped), (vec!["hello", "bye"], vec![3]), "{end:?}");
+    }
+}

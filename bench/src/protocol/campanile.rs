@@ -8,11 +8,13 @@ mod fast;
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use chat::ids::GroupId;
+use chat::ids::{ConversationId, GroupId};
 use chat::wire::{Body, EventContent, PATH, SUBPROTOCOL, ServerFrame, WireError, WireEvent};
+use serde_json::json;
 
 use crate::check::marks::AHEAD;
 use crate::target::unix_ms;
+use crate::workload::habits::{DayClient, Habits};
 
 use super::{DriverEvent, DriverRequest, Handshake, MemberOrder, MessageNumber, Outbox, Protocol};
 
@@ -47,6 +49,7 @@ pub struct RunParticipants {
     /// The sender of each lane.
     pub lane_users: Vec<u32>,
     pub device: String,
+    pub habits: Option<Habits>,
 }
 
 pub struct Campanile {
@@ -139,13 +142,25 @@ impl Campanile {
         (name.as_bytes() == conversation).then_some(number)
     }
 
+    fn delivered<'a>(&self, message: fast::FastMessage<'a>) -> DriverEvent<'a> {
+        let fast::FastMessage { conversation, seq, from, .. } = message;
+        self.check(message).unwrap_or_else(|what| self.unexpected(conversation, seq, from, what))
+    }
+
+    /// Only a message from one of the run's users can be a violation.
+    fn unexpected(&self, conversation: &[u8], seq: u64, from: &[u8], what: String) -> DriverEvent<'static> {
+        if self.participants.users.iter().any(|user| user.as_bytes() == from) {
+            return DriverEvent::Broken(what);
+        }
+        DriverEvent::Foreign { place: self.conversation_index(conversation).map(|group| (group, seq)) }
+    }
+
     /// Checks that a received message is exactly as it was sent.
-    fn delivered<'a>(&self, message: fast::FastMessage<'a>) -> Result<DriverEvent<'a>, String> {
+    fn check<'a>(&self, message: fast::FastMessage<'a>) -> Result<DriverEvent<'a>, String> {
         let fast::FastMessage { conversation, seq, from, id, text } = message;
         let violation = |what: &str| format!("{what}: {} in {}", lossy(id), lossy(conversation));
-        let group = self
-            .conversation_index(conversation)
-            .ok_or_else(|| violation("a message of a conversation of another run"))?;
+        let group =
+            self.conversation_index(conversation).ok_or_else(|| violation("a message in the wrong conversation"))?;
         let number = MessageNumber::of_text(text).ok_or_else(|| violation("a message that was never sent"))?;
         if self.message_id(number, 0)[TIME_DIGITS..] != id[TIME_DIGITS.min(id.len())..] {
             return Err(violation("a message whose id does not match its text"));
@@ -166,14 +181,13 @@ impl Campanile {
         let EventContent::Message { from, client_msg_id, body, .. } = &event.content else {
             match self.conversation_index(conversation.as_bytes()) {
                 Some(group) => events(DriverEvent::Passed { group, seq: event.seq }),
-                None => {
-                    events(DriverEvent::Broken(format!("an event of {conversation}, which is not part of the run")))
-                }
+                None => events(DriverEvent::Foreign { place: None }),
             }
             return;
         };
         let Some(Body::Text { text } | Body::Action { text }) = body else {
-            return events(DriverEvent::Broken("a message of a kind that the run does not send".to_owned()));
+            let what = "a message of a kind that the run does not send".to_owned();
+            return events(self.unexpected(conversation.as_bytes(), event.seq, from.as_str().as_bytes(), what));
         };
         let id = client_msg_id.0.to_string();
         let message = fast::FastMessage {
@@ -183,7 +197,7 @@ impl Campanile {
             id: id.as_bytes(),
             text: text.as_bytes(),
         };
-        events(self.delivered(message).unwrap_or_else(DriverEvent::Broken));
+        events(self.delivered(message));
     }
 
     fn frame(
@@ -213,12 +227,8 @@ impl Campanile {
             ServerFrame::Event { event } => self.event(&event, events),
             ServerFrame::Ack { re, seq, duplicate, .. } => ack(re, seq, duplicate, events),
             ServerFrame::Error { re, error } => refused(re, &error, events),
-            ServerFrame::MustResync { conversation, .. } => {
-                events(DriverEvent::Broken(format!("{conversation} required a resync")));
-            }
-            ServerFrame::ConversationRemoved { conversation } => {
-                events(DriverEvent::Broken(format!("a member of {conversation} was removed")));
-            }
+            ServerFrame::MustResync { conversation, .. } => self.left(&conversation, "must_resync", events),
+            ServerFrame::ConversationRemoved { conversation } => self.left(&conversation, "member removed", events),
             // Other pushed frames do not matter. The close that follows a goaway counts as a lost connection.
             other => {
                 if let Some(re) = other.re() {
@@ -228,8 +238,28 @@ impl Campanile {
         }
     }
 
+    fn left(&self, conversation: &ConversationId, why: &str, events: &mut impl FnMut(DriverEvent<'_>)) {
+        if let Some(group) = self.conversation_index(conversation.to_string().as_bytes()) {
+            events(DriverEvent::Left { group, why });
+        }
+    }
+
+    fn opening(&self, user: u32, group: u32, step: usize) -> Option<serde_json::Value> {
+        let RunParticipants { habits, users, conversations, .. } = &self.participants;
+        let (Some(habits), RunConversation::Group(group)) = (habits, conversations[group as usize]) else {
+            return None;
+        };
+        let contacts: Vec<String> = habits.contacts(user).map(|other| users[other as usize].clone()).collect();
+        habits.client.arrival(group, &contacts, habits.is_looking(user)).into_iter().nth(step)
+    }
+
     fn log_in(&self, session: &DriverSession, out: &mut Outbox<'_>) {
         let token = &self.participants.tokens[session.user as usize];
+        if let Some(habits) = self.participants.habits {
+            let mut login = habits.login();
+            login["auth"] = json!({"token": token});
+            return write_request(LOGIN, login, out);
+        }
         let device = &self.participants.device;
         out.text(|frame| {
             push(frame, "{\"id\":");
@@ -254,7 +284,8 @@ impl Campanile {
                 push_number(frame, *seq);
                 push(frame, "}");
             }
-            push(frame, "]}");
+            let has_items = self.participants.habits.is_some_and(|habits| habits.client != DayClient::Plain);
+            push(frame, if has_items { "],\"items\":true}" } else { "]}" });
         });
     }
 }
@@ -304,24 +335,27 @@ impl Protocol for Campanile {
         });
     }
 
-    fn ask(&self, _session: &mut DriverSession, ask: u32, what: DriverRequest, out: &mut Outbox<'_>) -> bool {
-        out.text(|frame| {
-            push(frame, "{\"id\":");
-            push_number(frame, ASK | u64::from(ask));
-            let rest = match what {
-                DriverRequest::Read { group, seq } => {
-                    let name = &self.conversations[group as usize];
-                    format!(",\"type\":\"read\",\"conversation\":\"{name}\",\"seq\":{seq}}}")
-                }
-                DriverRequest::History { group } => {
-                    let name = &self.conversations[group as usize];
-                    format!(",\"type\":\"history\",\"conversation\":\"{name}\",\"before\":{},\"limit\":50}}", u32::MAX)
-                }
-                DriverRequest::Conversations => ",\"type\":\"conversations\",\"limit\":50}".to_owned(),
-                DriverRequest::Ping => ",\"type\":\"ping\"}".to_owned(),
-            };
-            push(frame, &rest);
-        });
+    fn ask(&self, session: &mut DriverSession, ask: u32, what: DriverRequest, out: &mut Outbox<'_>) -> bool {
+        let name = |group: u32| self.conversation(group);
+        let request = match what {
+            DriverRequest::Read { group, seq } => json!({"type": "read", "conversation": name(group), "seq": seq}),
+            DriverRequest::History { group } => {
+                json!({"type": "history", "conversation": name(group), "before": u32::MAX, "limit": 50})
+            }
+            DriverRequest::Conversations => json!({"type": "conversations", "limit": 50}),
+            DriverRequest::Ping => json!({"type": "ping"}),
+            DriverRequest::Typing { group } => json!({"type": "typing", "conversation": name(group)}),
+            DriverRequest::Draft { group, is_empty } => {
+                // Each draft differs from the one before.
+                let draft = if is_empty { String::new() } else { format!("Shall we {ask}") };
+                json!({"type": "mark", "conversation": name(group), "draft": draft})
+            }
+            DriverRequest::Opening { group, step } => {
+                let Some(request) = self.opening(session.user, group, step) else { return false };
+                request
+            }
+        };
+        write_request(ASK | u64::from(ask), request, out);
         true
     }
 
@@ -333,9 +367,7 @@ impl Protocol for Campanile {
         events: &mut impl FnMut(DriverEvent<'_>),
     ) {
         match fast::read(message) {
-            Some(fast::FastFrame::Message(message)) => {
-                events(self.delivered(message).unwrap_or_else(DriverEvent::Broken))
-            }
+            Some(fast::FastFrame::Message(message)) => events(self.delivered(message)),
             Some(fast::FastFrame::Ack { re, seq, duplicate }) => ack(re, seq, duplicate, events),
             None => match str::from_utf8(message).map_err(serde::de::Error::custom).and_then(ServerFrame::from_json) {
                 Ok(frame) => self.frame(session, frame, out, events),
@@ -366,6 +398,11 @@ fn refused(re: Option<u64>, error: &WireError, events: &mut impl FnMut(DriverEve
         Some(re) if re & ASK == ASK => events(DriverEvent::Declined { ask: re as u32, why: &why }),
         _ => events(DriverEvent::Failed(why)),
     }
+}
+
+fn write_request(id: u64, mut request: serde_json::Value, out: &mut Outbox<'_>) {
+    request["id"] = id.into();
+    out.text(|frame| push(frame, &request.to_string()));
 }
 
 fn push(frame: &mut Vec<u8>, text: &str) {

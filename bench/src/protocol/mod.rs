@@ -96,6 +96,10 @@ pub enum DriverEvent<'a> {
     Delivered { group: u32, seq: Option<u64>, number: MessageNumber, text: &'a [u8] },
     /// An event of the group that is not a message but has a number in its order.
     Passed { group: u32, seq: u64 },
+    /// An event that the run has not caused, such as a notice of the system. It may have a number in a group's order.
+    Foreign { place: Option<(u32, u64)> },
+    /// The system has announced that this member's deliveries have a gap or have ended. That is no violation.
+    Left { group: u32, why: &'a str },
     /// The response to [`Protocol::ask`].
     Answered { ask: u32 },
     /// A request by [`Protocol::ask`] was refused: an error, not a violation.
@@ -121,6 +125,19 @@ pub enum DriverRequest {
     /// Reads the first page of the user's conversations.
     Conversations,
     Ping,
+    Typing {
+        group: u32,
+    },
+    /// Saves or clears a draft.
+    Draft {
+        group: u32,
+        is_empty: bool,
+    },
+    /// One of the requests with which a person's client opens the group. It is unsupported after the last one.
+    Opening {
+        group: u32,
+        step: usize,
+    },
 }
 
 /// A driver. All connections of the run share it. Their differences are in the session.

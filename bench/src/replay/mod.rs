@@ -32,8 +32,19 @@ pub async fn run(options: ReplayOptions) -> Result<ReplayReport, ReplayError> {
     if options.kill_leader_at.is_some() && !matches!(options.target, ReplayTarget::Spawn(_)) {
         return Err(ReplayError::Usage("only a spawned cluster can be killed: add --spawn".to_owned()));
     }
-    let logs = read_logs(&options.logs, options.files)?;
-    let plan = ReplayPlan::of(&logs, options.pace, options.lurkers);
+    let mut logs = read_logs(&options.logs, options.files)?;
+    let skipped_lines = logs.iter().map(|log| log.skipped.len()).sum();
+    if let Some((name, line)) = logs.iter().find_map(|log| Some((&log.name, log.skipped.first()?))) {
+        options.progress.print_line(&format!(
+            "skipped {skipped_lines} lines, first line {line} of {name}. Messages look like: [12:00] <nick> text"
+        ));
+    }
+    logs.retain(|log| !log.messages.is_empty());
+    replay_logs(options, &logs).await.map(|report| ReplayReport { skipped_lines, ..report })
+}
+
+async fn replay_logs(options: ReplayOptions, logs: &[ChannelLog]) -> Result<ReplayReport, ReplayError> {
+    let plan = ReplayPlan::of(logs, options.pace, options.lurkers);
     if plan.messages.is_empty() {
         return Err(ReplayError::Usage(format!("{} contains no messages", options.logs.display())));
     }
@@ -146,9 +157,7 @@ fn read_logs(path: &Path, most: usize) -> Result<Vec<ChannelLog>, ReplayError> {
     for file in files {
         let name = file.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
         let log = parse_log(&name, &std::fs::read(&file).map_err(failed(&file))?);
-        if !log.messages.is_empty() {
-            logs.push(log);
-        }
+        logs.push(log);
     }
     Ok(logs)
 }

@@ -63,6 +63,8 @@ pub struct ReplayReport {
     pub groups: usize,
     pub memberships: usize,
     pub messages: usize,
+    /// Lines of the logs that are neither a message nor a join.
+    pub skipped_lines: usize,
     pub acked: u64,
     /// Acks of an attempt that found an earlier one applied. The earlier one may have been the client's or the node's
     /// own.
@@ -113,6 +115,7 @@ impl ReplayReport {
             groups: run.plan.groups.len(),
             memberships: run.plan.memberships(),
             messages: run.plan.messages.len(),
+            skipped_lines: 0,
             acked,
             duplicate_acks: run.tallies.duplicate_acks.load(Ordering::Relaxed),
             unknown,
@@ -161,6 +164,9 @@ impl fmt::Display for ReplayReport {
             f,
             "replayed      {messages} messages of {users} users in {groups} groups ({memberships} memberships)"
         )?;
+        if self.skipped_lines > 0 {
+            writeln!(f, "skipped       {} lines that are neither a message nor a join", self.skipped_lines)?;
+        }
         writeln!(f, "took          {:.1} s", self.duration_s)?;
         writeln!(
             f,
@@ -170,6 +176,9 @@ impl fmt::Display for ReplayReport {
         writeln!(f, "not acked     {} unknown, {} not sent", self.unknown, self.not_sent)?;
         for (why, count) in &self.failures {
             writeln!(f, "              {count} x {why}")?;
+        }
+        for remedy in crate::summary::errors::remedies(self.failures.keys()) {
+            writeln!(f, "advice        {remedy}")?;
         }
         writeln!(f, "delivered     {} ({:.0} deliveries/s)", self.deliveries, self.deliveries_per_s)?;
         writeln!(f, "latency ms         p50       p99     p99.9       max")?;

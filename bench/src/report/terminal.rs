@@ -5,8 +5,9 @@ use serde_json::Value;
 use super::numbers::{bytes, count, duration_ms, percent, significant, with_unit};
 use super::table::{TextTable, WIDTH, paragraph};
 use crate::slo;
+use crate::summary::errors::{TIMEOUT, remedies};
 use crate::summary::figures::Figure;
-use crate::summary::{Checks, LatencySummary, PhaseFigures, Summary, SystemInfo};
+use crate::summary::{Checks, LatencySummary, MessageOutcomes, PhaseFigures, Summary, SystemInfo};
 
 /// Maximum number of marks to print. The report has all of them.
 const MARKS: usize = 12;
@@ -18,6 +19,7 @@ pub fn text(summary: &Summary) -> String {
         latencies(summary),
         phases(summary),
         servers(summary),
+        day(summary).into_iter().map(|(label, text)| paragraph(label, &text)).collect(),
         promises(summary),
         runs(summary),
     ];
@@ -85,7 +87,8 @@ fn head(summary: &Summary) -> String {
     let warmup = duration_ms(warmup);
     let measured = duration_ms(measured);
     let drain = duration_ms(drain);
-    let has_all = summary.checks.not_run.is_empty() && !summary.counts.errors.contains_key("timeout");
+    let has_all =
+        summary.checks.not_run.is_empty() && !summary.counts.errors.keys().any(|error| error.ends_with(TIMEOUT));
     let end = if has_all && summary.checks.lost == 0 { "all had arrived" } else { "the wait for the rest ended" };
     text += &paragraph(
         "window",
@@ -196,6 +199,30 @@ fn servers(summary: &Summary) -> String {
     text + &paragraph(if summary.generator.bottleneck { "BOTTLENECK" } else { "generator" }, &generator(summary))
 }
 
+/// The costs of one message in the load `day`, each line with its label.
+pub fn day(summary: &Summary) -> Vec<(&'static str, String)> {
+    let Some(day) = summary.day.as_ref().filter(|_| summary.rates.acked_per_s > 0.0) else { return Vec::new() };
+    let each = |count: u64| significant(summary.per_message(count).unwrap_or_default());
+    let types: Vec<String> = day.frames.iter().map(|(kind, count)| format!("{kind} {}", each(*count))).collect();
+    let mut lines = vec![("frames", format!("{} a message: {}", each(day.frames.values().sum()), types.join(", ")))];
+    if let Some(nodes) = day.nodes {
+        let [entries, writes, wake_ups] = [nodes.log_entries, nodes.write_calls, nodes.wake_ups].map(each);
+        lines.push(("nodes", format!("{entries} log entries, {writes} write calls and {wake_ups} wake-ups a message")));
+        let grown = bytes(nodes.audit_bytes as f64 / f64::from(summary.system.nodes));
+        lines.push(("audit", format!("the logs grew by {grown} on each node")));
+    }
+    lines
+}
+
+/// `None` if every message was acked.
+pub fn outcomes(summary: &Summary) -> Option<String> {
+    let MessageOutcomes { acked, refused, unanswered, not_sent } = summary.counts.outcomes?;
+    (refused + unanswered + not_sent > 0).then(|| {
+        let [acked, refused, unanswered, not_sent] = [acked, refused, unanswered, not_sent].map(count);
+        format!("{acked} acked, {refused} refused, {unanswered} unanswered and {not_sent} not sent, with the warm-up")
+    })
+}
+
 /// Describes whether the figures are the system's, or limited by the generator.
 pub fn generator(summary: &Summary) -> String {
     let verdict = &summary.generator.verdict;
@@ -216,6 +243,8 @@ fn promises(summary: &Summary) -> String {
     let errors: Vec<_> =
         summary.counts.errors.iter().map(|(code, number)| format!("{} {code}", count(*number))).collect();
     text += &paragraph("errors", &if errors.is_empty() { "none".to_owned() } else { errors.join(", ") });
+    text.extend(outcomes(summary).map(|outcomes| paragraph("messages", &outcomes)));
+    text.extend(remedies(summary.counts.errors.keys()).map(|remedy| paragraph("advice", remedy)));
     for mark in summary.marks.iter().take(MARKS) {
         text += &paragraph(&format!("at {:.1} s", mark.at_s), &mark.text);
     }

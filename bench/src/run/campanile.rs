@@ -19,7 +19,7 @@ use crate::ledger::new_run;
 use crate::progress::Progress;
 use crate::protocol::campanile::{Campanile, RunConversation, RunParticipants, group_id};
 use crate::target::{ClusterAccess, TargetOptions, unix_ms};
-use crate::usage::WatchedProcess;
+use crate::usage::{Server, WatchedProcess};
 use crate::workload::Shape;
 
 /// Groups created at once.
@@ -37,6 +37,17 @@ pub struct ClusterUnderTest {
     pub gate: fn() -> Result<(), RunError>,
 }
 
+impl ClusterUnderTest {
+    /// The nodes' processes if they are known, and otherwise their admin listeners.
+    pub(super) fn servers(&self) -> Vec<Server> {
+        if !self.processes.is_empty() {
+            return self.processes.iter().cloned().map(Server::Local).collect();
+        }
+        let remote = |admin| Server::Remote { admin, runtime: self.runtime.handle().clone() };
+        self.options.admins.iter().cloned().map(remote).collect()
+    }
+}
+
 /// Runs everything from the first login to the last check. `conduct` gets the shard of each group. The conductor and
 /// the shards are returned along with the measurements.
 pub fn run<C: Conductor>(
@@ -45,6 +56,8 @@ pub fn run<C: Conductor>(
     conduct: impl FnOnce(&[ShardId]) -> Result<C, RunError>,
     progress: Progress,
 ) -> Result<(MeasuredLoad, C, Vec<ShardId>), RunError> {
+    let connector = LoadConnector::new(&cluster.options.urls, &cluster.options.ca_pem)?;
+    let connector = connector.with_sources(&plan.sources, plan.shape.users as usize)?;
     let run = new_run();
     let began_ms = unix_ms();
     let target = ClusterAccess::new(cluster.options.clone())?;
@@ -58,6 +71,7 @@ pub fn run<C: Conductor>(
         conversations: conversations.clone(),
         lane_users: plan.shape.lane_users(),
         device: "bench".to_owned(),
+        habits: plan.habits,
     }));
     let shards = cluster.runtime.block_on(shards(cluster, &protocol, &conversations));
     let mut conductor = conduct(&shards)?;
@@ -68,11 +82,10 @@ pub fn run<C: Conductor>(
     if !silent.is_empty() {
         cluster.runtime.block_on(make_accounts(&target, &silent))?;
     }
-    let connector = LoadConnector::new(&cluster.options.urls, &cluster.options.ca_pem)?;
     let groups = plan.shape.groups.iter().filter(|group| !group.private);
     // A private conversation begins with its first message.
     let joining = groups.map(|group| group.members.len() as u64).sum();
-    let stage = RunStage { plan, connector, processes: &cluster.processes, joining, progress, gate: cluster.gate };
+    let stage = RunStage { plan, connector, processes: &cluster.servers(), joining, progress, gate: cluster.gate };
     let make = || cluster.runtime.block_on(make_groups(&target, &users, &silent, &conversations, &plan.shape));
     let mut measured = stage.play(&protocol, make, &mut conductor)?;
     let target = conductor.present().map_or(Ok(target), ClusterAccess::new)?;

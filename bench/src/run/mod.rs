@@ -4,9 +4,12 @@
 //! and replicas afterwards. [`summarize`]: turns the run into a summary.
 
 pub mod campanile;
+mod counters;
 pub mod failover;
+pub mod generator;
 pub mod growth;
 pub mod machine;
+mod merge;
 pub mod processes;
 pub mod rival;
 mod stage;
@@ -16,6 +19,7 @@ pub mod verify;
 pub mod watch;
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -23,6 +27,7 @@ use serde_json::Value;
 
 use crate::engine::Load;
 use crate::workload::Shape;
+use crate::workload::habits::Habits;
 pub use stage::MeasuredLoad;
 pub(crate) use stage::{RunStage, open_gate};
 
@@ -44,6 +49,16 @@ pub enum RunError {
     /// The system does not work as it should, whether or not it keeps its promises.
     #[error("{0}")]
     Unhealthy(String),
+}
+
+impl RunError {
+    /// Returns whether the options are wrong, rather than the system.
+    pub(crate) fn is_usage(&self) -> bool {
+        match self {
+            Self::Usage(_) | Self::Target(_) | Self::Connector(_) => true,
+            Self::Spawn(_) | Self::System(_) | Self::Unhealthy(_) | Self::Engine(_) => false,
+        }
+    }
 }
 
 /// The plan of a run, for any scenario.
@@ -72,6 +87,10 @@ pub struct RunPlan {
     /// With failures: the measured window ends soon after the last failed node is back.
     #[serde(default)]
     pub ends_with_failures: bool,
+    /// The addresses to connect from. Empty if the system chooses.
+    pub sources: Vec<IpAddr>,
+    /// `None` if users send bare messages.
+    pub habits: Option<Habits>,
 }
 
 impl RunPlan {
@@ -91,6 +110,8 @@ impl RunPlan {
             setup_within: Duration::from_secs(180),
             read_back: 400,
             ends_with_failures: false,
+            sources: Vec::new(),
+            habits: None,
             shape,
         }
     }

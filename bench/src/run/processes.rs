@@ -1,40 +1,40 @@
-//! Runs a load in several generator processes: each has a share of the groups, all begin together, and their summaries
-//! are merged. They communicate through pipes, a line per message: a process receives a job and [`BEGIN`], and sends
-//! [`READY`] and a summary.
+//! Runs a load in several generator processes, on this machine or on others. Each has a share of the groups, so no
+//! clocks are compared. All begin together, and their summaries are merged.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Write};
-use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::net::IpAddr;
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
-use chat::ids::AppId;
-use serde::{Deserialize, Serialize};
-
-use super::campanile::{self, ClusterUnderTest};
+use super::campanile::ClusterUnderTest;
+use super::generator::{GeneratorJob, GeneratorOrder, GeneratorReply, version};
+use super::merge::merge;
 use super::stage::resident;
-use super::summarize::{attach_servers, cost_of_servers, frozen, summarize, verdict};
-use super::watch::{POLL_INTERVAL, Quiet};
+use super::summarize::{attach_servers, cost_of_servers, frozen};
+use super::watch::POLL_INTERVAL;
 use super::{RunError, RunPlan};
 use crate::check::replicas;
 use crate::engine::Loop;
+use crate::interrupt;
 use crate::progress::Progress;
-use crate::summary::{LatencySummary, Summary, SummarySecond, SystemInfo, WindowCounts, WindowRates};
-use crate::target::{ClusterAccess, TargetOptions};
-use crate::usage::ProcessWatch;
+use crate::summary::{Summary, SystemInfo};
+use crate::target::ClusterAccess;
+use crate::usage::{ProcessWatch, UsageSpan};
 use crate::workload::{Shape, shares};
 
-const READY: &str = "ready";
-const BEGIN: &str = "begin";
+/// The time that a generator has to end by itself once its input is closed.
+const EXIT_WITHIN: Duration = Duration::from_secs(2);
+/// A generator that has sent nothing for this long is lost. It sends a line each second.
+const SILENCE: Duration = Duration::from_secs(30);
 
-/// The job of a process.
-#[derive(Serialize, Deserialize)]
-struct GeneratorJob {
-    urls: Vec<String>,
-    ca_pem: String,
-    app_key_pem: String,
-    app: AppId,
-    system: SystemInfo,
-    plan: RunPlan,
+/// The generator processes of a run.
+pub struct Generators {
+    /// Shell commands that start this program on other machines. Empty if this machine generates the load.
+    pub commands: Vec<String>,
+    /// On each machine.
+    pub processes: usize,
 }
 
 /// The plan for each process.
@@ -54,50 +54,202 @@ fn plans(plan: &RunPlan, processes: usize) -> Vec<RunPlan> {
             phase.history_per_s *= of_users;
             phase.relogins_per_s *= of_users;
         }
-        RunPlan { load, first: shape.users, shape, ..plan.clone() }
+        // Generators have no admin token, so the logins create the accounts.
+        RunPlan { load, accounts_first: false, first: shape.users, shape, ..plan.clone() }
     };
     shares(&plan.shape, processes).into_iter().map(part).collect()
 }
 
-/// A child process of the generator.
 struct GeneratorProcess {
+    name: String,
     child: Child,
-    stdin: ChildStdin,
-    stdout: BufReader<ChildStdout>,
+    /// It has the app's signing key, so it is sent only to a generator of this version, and only through the pipe.
+    job: Option<GeneratorJob>,
+    /// `None` until its first line: ssh may ask for a password.
+    heard: Option<Instant>,
+    is_ready: bool,
+    has_ended: bool,
 }
 
+/// A generator's number and its reply. `None` is the end of its output.
+type Heard = (usize, Option<GeneratorReply>);
+
 impl GeneratorProcess {
-    fn start(job: &GeneratorJob) -> Result<Self, RunError> {
-        let mut child = Command::new(std::env::current_exe()?)
-            .arg("load-share")
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::inherit())
-            .spawn()?;
-        let (Some(mut stdin), Some(stdout)) = (child.stdin.take(), child.stdout.take()) else {
-            return Err(RunError::Unhealthy("a generator process has no pipes".to_owned()));
-        };
-        let mut line = serde_json::to_string(job).map_err(std::io::Error::from)?;
-        line.push('\n');
-        stdin.write_all(line.as_bytes())?;
-        Ok(Self { child, stdin, stdout: BufReader::new(stdout) })
+    fn start(
+        number: usize,
+        command: Option<&str>,
+        job: GeneratorJob,
+        replies: SyncSender<Heard>,
+    ) -> std::io::Result<Self> {
+        // Ctrl-C reaches only this program, which passes it on.
+        let script = format!("trap '' INT; {} generator", command.unwrap_or("exec \"$0\""));
+        let mut shell = Command::new("sh");
+        shell.arg("-c").arg(script).arg(std::env::current_exe()?);
+        let mut child = shell.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let output = child.stdout.take().map(BufReader::new);
+        std::thread::spawn(move || {
+            let lines = output.into_iter().flat_map(|output| output.split(b'\n')).map_while(Result::ok);
+            // A login shell may print other lines first.
+            let parsed = lines.filter_map(|line| serde_json::from_slice(&line).ok()).map(Some);
+            parsed.chain([None]).try_for_each(|reply| replies.send((number, reply))).is_ok()
+        });
+        let name = format!("generator {}{}", number + 1, command.map(|it| format!(" ({it})")).unwrap_or_default());
+        Ok(Self { name, child, job: Some(job), heard: None, is_ready: false, has_ended: false })
     }
 
-    fn line(&mut self) -> Result<String, RunError> {
-        let mut line = String::new();
-        if self.stdout.read_line(&mut line)? == 0 {
-            return Err(RunError::Unhealthy("a generator process ended early: see its error above".to_owned()));
+    /// A generator that takes no orders has ended, which its output shows.
+    fn send(&mut self, order: &GeneratorOrder) {
+        if let (Some(input), Ok(line)) = (&mut self.child.stdin, serde_json::to_string(order)) {
+            drop(writeln!(input, "{line}"));
         }
-        Ok(line.trim_end().to_owned())
     }
 }
 
 impl Drop for GeneratorProcess {
     fn drop(&mut self) {
+        // The end of its input ends a generator, also behind ssh.
+        drop(self.child.stdin.take());
+        let deadline = Instant::now() + EXIT_WITHIN;
+        while matches!(self.child.try_wait(), Ok(None)) && Instant::now() < deadline {
+            std::thread::sleep(POLL_INTERVAL);
+        }
         // Both fail only if the process has ended and has been waited for.
         drop(self.child.kill());
         drop(self.child.wait());
     }
+}
+
+/// The generators of a run, and what they have reported.
+struct GeneratorGroup {
+    members: Vec<GeneratorProcess>,
+    replies: Receiver<Heard>,
+    sources: BTreeSet<IpAddr>,
+    summaries: BTreeMap<usize, Summary>,
+    failures: Vec<RunError>,
+}
+
+impl GeneratorGroup {
+    fn send(&mut self, order: &GeneratorOrder) {
+        self.members.iter_mut().for_each(|member| member.send(order));
+    }
+
+    /// Waits a moment for a reply, and takes it.
+    fn poll(&mut self) {
+        match self.replies.recv_timeout(POLL_INTERVAL) {
+            Ok((number, reply)) => self.take(number, reply),
+            Err(_) => {
+                let is_silent =
+                    |it: &GeneratorProcess| !it.has_ended && it.heard.is_some_and(|at| at.elapsed() > SILENCE);
+                if let Some(number) = self.members.iter().position(is_silent) {
+                    let reason = format!("no answer for {SILENCE:?}");
+                    self.take(number, Some(GeneratorReply::Failed { reason, is_usage: false }));
+                }
+            }
+        }
+    }
+
+    fn take(&mut self, number: usize, reply: Option<GeneratorReply>) {
+        let Some(member) = self.members.get_mut(number).filter(|member| !member.has_ended) else { return };
+        member.heard = Some(Instant::now());
+        let (reason, is_usage) = match reply {
+            Some(GeneratorReply::Version(theirs)) if theirs == version() => {
+                return member.job.take().into_iter().for_each(|job| member.send(&GeneratorOrder::Job(Box::new(job))));
+            }
+            Some(GeneratorReply::Alive) => return,
+            Some(GeneratorReply::Sources(sources)) => return self.sources.extend(sources),
+            Some(GeneratorReply::Ready) => return member.is_ready = true,
+            Some(GeneratorReply::Done(summary)) => {
+                self.summaries.insert(number, *summary);
+                return member.has_ended = true;
+            }
+            Some(GeneratorReply::Version(theirs)) => (format!("it has version {theirs}: install {}", version()), true),
+            Some(GeneratorReply::Failed { reason, is_usage }) => (reason, is_usage),
+            None if member.job.is_some() => {
+                (format!("it did not start. The command must run campanile-bench {}", version()), true)
+            }
+            None => ("it ended before its report".to_owned(), false),
+        };
+        member.has_ended = true;
+        let text = format!("{}: {reason}", member.name);
+        self.failures.push(if is_usage { RunError::Usage(text) } else { RunError::Unhealthy(text) });
+    }
+
+    fn wait_until_ready(&mut self, plan: &RunPlan) -> Result<(), RunError> {
+        while !self.members.iter().all(|member| member.is_ready) {
+            self.poll();
+            self.failures.pop().map_or(Ok(()), Err)?;
+            if interrupt::has_come() {
+                return Err(RunError::Unhealthy(interrupt::REASON.to_owned()));
+            }
+        }
+        let unused = plan.sources.iter().find(|source| !self.sources.contains(source));
+        unused.map_or(Ok(()), |it| Err(RunError::Usage(format!("--source {it} is not an address of any generator"))))
+    }
+
+    /// Monitors the servers until the end of the measured window, and waits for all reports. The failure of one generator
+    /// ends the load of the others.
+    fn follow(&mut self, mut watch: ProcessWatch, plan: &RunPlan, progress: Progress) -> Vec<UsageSpan> {
+        self.send(&GeneratorOrder::Begin);
+        let begin = Instant::now();
+        let from = begin + plan.load.warmup;
+        let mut next_look = begin + plan.load.first_second();
+        let mut has_begun = false;
+        let mut is_over = false;
+        let mut stopped = None;
+        while !is_over || self.members.iter().any(|member| !member.has_ended) {
+            self.poll();
+            let stop = (interrupt::has_come() || !self.failures.is_empty()).then(interrupt::is_urgent);
+            if let Some(is_urgent) = stop.filter(|_| stopped != stop) {
+                self.send(&GeneratorOrder::Stop { is_urgent });
+                stopped = stop;
+            }
+            let now = Instant::now();
+            if !has_begun && now >= from {
+                watch.begin();
+                interrupt::set_loading(true);
+                progress.print_line("the warm-up is over: measuring");
+                has_begun = true;
+            }
+            if has_begun && !is_over && (now >= from + plan.load.measured || stop.is_some()) {
+                interrupt::set_loading(false);
+                watch.second(now);
+                is_over = true;
+            }
+            if !is_over && now >= next_look {
+                watch.second(now);
+                next_look += Duration::from_secs(1);
+            }
+        }
+        watch.spans()
+    }
+}
+
+fn start(
+    cluster: &ClusterUnderTest,
+    system: &SystemInfo,
+    plan: &RunPlan,
+    generators: &Generators,
+) -> Result<GeneratorGroup, RunError> {
+    let options = &cluster.options;
+    let machines = generators.commands.len().max(1);
+    let plans = plans(plan, machines * generators.processes);
+    let neighbours = plans.len().div_ceil(machines);
+    let (sender, replies) = sync_channel(plans.len());
+    let mut members = Vec::new();
+    for (number, plan) in plans.into_iter().enumerate() {
+        let job = GeneratorJob {
+            urls: options.urls.clone(),
+            ca_pem: String::from_utf8_lossy(&options.ca_pem).into_owned(),
+            app_key_pem: options.app_key_pem.clone(),
+            app: options.app.clone(),
+            system: system.clone(),
+            connections_of_machine: plan.shape.users as usize * neighbours,
+            plan,
+        };
+        let command = generators.commands.get(number % machines).map(String::as_str);
+        members.push(GeneratorProcess::start(number, command, job, sender.clone())?);
+    }
+    Ok(GeneratorGroup { members, replies, sources: BTreeSet::new(), summaries: BTreeMap::new(), failures: Vec::new() })
 }
 
 /// Runs the plan in several processes at once.
@@ -105,47 +257,32 @@ pub fn run(
     cluster: &ClusterUnderTest,
     system: &SystemInfo,
     plan: &RunPlan,
-    processes: usize,
+    generators: &Generators,
     progress: Progress,
 ) -> Result<Summary, RunError> {
-    let options = &cluster.options;
-    let job = |plan: RunPlan| GeneratorJob {
-        urls: options.urls.clone(),
-        ca_pem: String::from_utf8_lossy(&options.ca_pem).into_owned(),
-        app_key_pem: options.app_key_pem.clone(),
-        app: options.app.clone(),
-        system: system.clone(),
-        plan,
-    };
-    let before = resident(&cluster.processes);
-    let jobs = plans(plan, processes).into_iter().map(job);
-    let mut parts = jobs.map(|job| GeneratorProcess::start(&job)).collect::<Result<Vec<_>, _>>()?;
-    for part in &mut parts {
-        let line = part.line()?;
-        if line != READY {
-            return Err(RunError::Unhealthy(format!("a generator process sent {line:?} instead of {READY}")));
-        }
+    let servers = cluster.servers();
+    let before = resident(&servers);
+    let mut group = start(cluster, system, plan, generators)?;
+    group.wait_until_ready(plan)?;
+    let connected = resident(&servers);
+    let seconds = (plan.load.warmup + plan.load.measured).as_secs_f64();
+    progress.print_line(&format!("{} generators are ready, and the load runs for {seconds} s", group.members.len()));
+    let servers = group.follow(ProcessWatch::new(&servers, Instant::now()), plan, progress);
+    if group.summaries.is_empty() {
+        group.failures.pop().map_or(Ok(()), Err)?;
     }
-    let connected = resident(&cluster.processes);
-    progress.print_line(&format!("{} processes are ready", parts.len()));
-    for part in &mut parts {
-        part.stdin.write_all(format!("{BEGIN}\n").as_bytes())?;
-    }
-    let servers = follow(cluster, plan);
-    let mut summaries = Vec::new();
-    for part in &mut parts {
-        let line = part.line()?;
-        summaries.push(serde_json::from_str(&line).map_err(std::io::Error::from)?);
-    }
-    let mut summary = merge(summaries)?;
+    let mut summary = merge(group.summaries.into_values().collect())?;
+    summary.command = super::summarize::command();
     summary.scenario.parameters = plan.parameters.clone();
     attach_servers(&mut summary, &servers);
     summary.checks.notes.extend(frozen(&servers));
+    summary.checks.not_run.extend(group.failures.iter().map(|failure| format!("the share of {failure}")));
     summary.cost = cost_of_servers(&summary, &servers);
-    let grown = before.zip(connected).map(|(before, after)| after.saturating_sub(before) as f64);
-    summary.cost.rss_bytes_per_connection = grown.map(|bytes| bytes / summary.counts.connections.max(1) as f64);
-    if options.admins.len() > 1 {
-        let target = ClusterAccess::new(options.clone())?;
+    // New accounts would count as the memory of their connections.
+    let grown = before.zip(connected).filter(|_| !plan.accounts_first).map(|(one, other)| other.saturating_sub(one));
+    summary.cost.rss_bytes_per_connection = grown.map(|bytes| bytes as f64 / summary.counts.connections.max(1) as f64);
+    if cluster.options.admins.len() > 1 {
+        let target = ClusterAccess::new(cluster.options.clone())?;
         cluster.runtime.block_on(replicas::compare(&target, &mut summary.checks, progress));
     }
     if !summary.checks.not_run.is_empty() {
@@ -157,167 +294,10 @@ pub fn run(
     Ok(summary)
 }
 
-/// Monitors the servers until the end of the measured window.
-fn follow(cluster: &ClusterUnderTest, plan: &RunPlan) -> Vec<crate::usage::UsageSpan> {
-    let begin = Instant::now();
-    let from = begin + plan.load.warmup;
-    let mut begun = false;
-    let until = from + plan.load.measured;
-    let mut watch = ProcessWatch::new(&cluster.processes, begin);
-    let mut next_look = begin + plan.load.first_second();
-    while Instant::now() < until {
-        std::thread::park_timeout(POLL_INTERVAL);
-        let now = Instant::now();
-        if !begun && now >= from {
-            watch.begin();
-            begun = true;
-        }
-        if now >= next_look && now < until {
-            watch.second(now);
-            next_look += Duration::from_secs(1);
-        }
-    }
-    watch.second(Instant::now());
-    watch.end();
-    watch.spans()
-}
-
-/// Runs one share of a load, in a child process: reads its job and [`BEGIN`], writes [`READY`] and a summary.
-pub fn serve() -> Result<(), RunError> {
-    let mut line = String::new();
-    std::io::stdin().read_line(&mut line)?;
-    let job: GeneratorJob = serde_json::from_str(&line).map_err(std::io::Error::from)?;
-    crate::files::raise_limit(job.plan.shape.users).map_err(RunError::Usage)?;
-    let options = TargetOptions {
-        urls: job.urls,
-        ca_pem: job.ca_pem.into_bytes(),
-        app_key_pem: job.app_key_pem,
-        app: job.app,
-        admins: Vec::new(),
-    };
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-    let cluster = ClusterUnderTest { options, processes: Vec::new(), runtime, gate };
-    let (measured, _, _) = campanile::run(&cluster, &job.plan, |_| Ok(Quiet), Progress::Silent)?;
-    let summary = summarize(&job.plan, job.system, 1, measured);
-    write_line(&serde_json::to_string(&summary).map_err(std::io::Error::from)?)
-}
-
-fn gate() -> Result<(), RunError> {
-    write_line(READY)?;
-    let mut line = String::new();
-    std::io::stdin().read_line(&mut line)?;
-    if line.trim_end() == BEGIN { Ok(()) } else { Err(RunError::Unhealthy("the load was cancelled".to_owned())) }
-}
-
-fn write_line(line: &str) -> Result<(), RunError> {
-    let mut out = std::io::stdout().lock();
-    out.write_all(line.as_bytes())?;
-    out.write_all(b"\n")?;
-    Ok(out.flush()?)
-}
-
-/// Merges the summaries. Histograms are added. Quantiles of a second cannot be merged, so the worst one is kept.
-fn merge(parts: Vec<Summary>) -> Result<Summary, RunError> {
-    let mut parts = parts.into_iter();
-    let mut all = parts.next().ok_or_else(|| RunError::Usage("there is nothing to load".to_owned()))?;
-    for part in parts {
-        add_counts(&mut all.counts, part.counts);
-        add_rates(&mut all.rates, part.rates);
-        add_latencies(&mut all.latencies, part.latencies)?;
-        for (sum, more) in all.phases.iter_mut().zip(part.phases) {
-            sum.errors += more.errors;
-            add_latencies(&mut sum.latencies, more.latencies)?;
-        }
-        add_timeline(&mut all.timeline, part.timeline);
-        all.checks.add(&part.checks, "");
-        all.window.drain_s = all.window.drain_s.max(part.window.drain_s);
-        all.generator.processes += part.generator.processes;
-        all.generator.worker_cpu_shares.extend(part.generator.worker_cpu_shares);
-        all.generator.timer_lag_p99_ms = all.generator.timer_lag_p99_ms.max(part.generator.timer_lag_p99_ms);
-        all.generator.timer_lag_max_ms = all.generator.timer_lag_max_ms.max(part.generator.timer_lag_max_ms);
-        all.exit_code = all.exit_code.max(part.exit_code);
-    }
-    (all.generator.bottleneck, all.generator.verdict) =
-        verdict(&all.generator.worker_cpu_shares, all.generator.timer_lag_p99_ms);
-    Ok(all)
-}
-
-fn add_latencies(
-    all: &mut BTreeMap<String, LatencySummary>,
-    more: BTreeMap<String, LatencySummary>,
-) -> Result<(), RunError> {
-    for (name, latency) in more {
-        let sum = match all.get(&name) {
-            Some(before) => add_latency(before, &latency)?,
-            None => latency,
-        };
-        all.insert(name, sum);
-    }
-    Ok(())
-}
-
-fn add_latency(one: &LatencySummary, other: &LatencySummary) -> Result<LatencySummary, RunError> {
-    let wrong = |error: &dyn std::fmt::Display| {
-        RunError::Unhealthy(format!("a generator process sent invalid latencies: {error}"))
-    };
-    let mut sum = one.histogram().map_err(|error| wrong(&error))?;
-    sum.add(other.histogram().map_err(|error| wrong(&error))?).map_err(|error| wrong(&error))?;
-    Ok(LatencySummary::of(&sum))
-}
-
-fn add_counts(sum: &mut WindowCounts, more: WindowCounts) {
-    sum.connections += more.connections;
-    sum.logins += more.logins;
-    sum.reconnects += more.reconnects;
-    sum.sent += more.sent;
-    sum.acked += more.acked;
-    sum.delivered += more.delivered;
-    sum.expected_deliveries += more.expected_deliveries;
-    sum.reads += more.reads;
-    sum.backlog_peak += more.backlog_peak;
-    for (error, count) in more.errors {
-        *sum.errors.entry(error).or_default() += count;
-    }
-}
-
-fn add_rates(sum: &mut WindowRates, more: WindowRates) {
-    sum.intended_per_s = sum.intended_per_s.zip(more.intended_per_s).map(|(one, other)| one + other);
-    sum.sent_per_s += more.sent_per_s;
-    sum.acked_per_s += more.acked_per_s;
-    sum.delivered_per_s += more.delivered_per_s;
-    sum.logins_per_s += more.logins_per_s;
-}
-
-fn add_timeline(sum: &mut Vec<SummarySecond>, more: Vec<SummarySecond>) {
-    let worst = |one: Option<f64>, other: Option<f64>| match (one, other) {
-        (Some(one), Some(other)) => Some(f64::max(one, other)),
-        (one, other) => one.or(other),
-    };
-    for second in more {
-        let Some(at) = sum.iter_mut().find(|before| before.second == second.second) else {
-            sum.push(second);
-            continue;
-        };
-        at.sent += second.sent;
-        at.acked += second.acked;
-        at.delivered += second.delivered;
-        at.logins += second.logins;
-        at.errors += second.errors;
-        at.connections += second.connections;
-        at.ack_p50_ms = worst(at.ack_p50_ms, second.ack_p50_ms);
-        at.ack_p99_ms = worst(at.ack_p99_ms, second.ack_p99_ms);
-        at.delivery_p50_ms = worst(at.delivery_p50_ms, second.delivery_p50_ms);
-        at.delivery_p99_ms = worst(at.delivery_p99_ms, second.delivery_p99_ms);
-        at.generator_cpu_share += second.generator_cpu_share;
-    }
-    sum.sort_by_key(|second| second.second);
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::engine::Load;
-    use crate::summary::sample;
 
     #[test]
     fn shares_of_a_load_add_up() {
@@ -328,16 +308,5 @@ mod tests {
         assert_eq!(parts.iter().map(|plan| plan.shape.users).sum::<u32>(), 12);
         let text = serde_json::to_string(&parts[0]).unwrap();
         assert_eq!(serde_json::from_str::<RunPlan>(&text).unwrap().shape, parts[0].shape);
-    }
-
-    #[test]
-    fn summaries_of_shares_add_up() {
-        let part = sample::summary();
-        let both = merge(vec![part.clone(), part.clone()]).unwrap();
-        assert_eq!(both.counts.acked, 2 * part.counts.acked);
-        assert_eq!(both.latencies["ack"].count, 2 * part.latencies["ack"].count);
-        assert_eq!(both.timeline.len(), part.timeline.len());
-        assert_eq!(both.generator.processes, 2 * part.generator.processes);
-        assert!(merge(Vec::new()).is_err());
     }
 }

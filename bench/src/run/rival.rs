@@ -100,6 +100,8 @@ fn play<P: Protocol>(
     conductor: &mut dyn Conductor,
     progress: Progress,
 ) -> Result<MeasuredLoad, RunError> {
+    let connector = connector.with_sources(&plan.sources, plan.shape.users as usize)?;
+    let processes = &processes.iter().cloned().map(crate::usage::Server::Local).collect::<Vec<_>>();
     let stage =
         RunStage { plan, connector, processes, joining: plan.shape.memberships(), progress, gate: super::open_gate };
     let mut measured = stage.play(&Arc::new(protocol), || Ok(()), conductor)?;

@@ -9,8 +9,8 @@ use crate::engine::{LoadConnector, LoadEngine, LoadOutcome, Setup};
 use crate::interrupt;
 use crate::progress::Progress;
 use crate::protocol::Protocol;
-use crate::summary::{Checks, SummaryMark};
-use crate::usage::{UsageSpan, WatchedProcess};
+use crate::summary::{Checks, NodeCounters, SummaryMark};
+use crate::usage::{Server, UsageSpan};
 
 /// Measurements of a load.
 #[derive(Debug)]
@@ -24,6 +24,7 @@ pub struct MeasuredLoad {
     pub connected_bytes: Option<u64>,
     /// Growth of the servers' files, if known.
     pub disk_bytes: Option<u64>,
+    pub node_counters: Option<NodeCounters>,
     pub marks: Vec<SummaryMark>,
     pub checks: Checks,
     /// The reason why the run did not go as planned, although no promise was broken.
@@ -34,7 +35,7 @@ pub struct MeasuredLoad {
 pub(crate) struct RunStage<'a> {
     pub(crate) plan: &'a RunPlan,
     pub(crate) connector: LoadConnector,
-    pub(crate) processes: &'a [WatchedProcess],
+    pub(crate) processes: &'a [Server],
     /// Number of members who must get their groups before the load begins.
     pub(crate) joining: u64,
     pub(crate) progress: Progress,
@@ -64,6 +65,7 @@ impl RunStage<'_> {
             workers: plan.workers,
             logins: plan.logins,
             first: plan.first,
+            habits: plan.habits,
         };
         let before = resident(self.processes);
         let engine = LoadEngine::start(protocol, setup)?;
@@ -92,6 +94,7 @@ impl RunStage<'_> {
             connections: u64::from(plan.shape.users),
             connected_bytes: before.zip(connected).map(|(before, after)| after.saturating_sub(before)),
             disk_bytes: None,
+            node_counters: None,
             marks,
             checks: Checks::default(),
             unhealthy: None,
@@ -104,20 +107,21 @@ impl RunStage<'_> {
         engine.login();
         let deadline = Instant::now() + within;
         wait(within, || engine.ready() >= users || engine.last_error().is_some());
-        if let Some(why) = engine.last_error() {
-            self.progress.print_line(&format!("a login has failed: {why}; trying again for up to {within:?}"));
+        if let Some(why) = engine.last_error().map(explained) {
+            self.progress.print_line(&format!("a login has failed, and is retried for up to {within:?}: {why}"));
         }
         if wait(deadline.saturating_duration_since(Instant::now()), || engine.ready() >= users) {
             return Ok(());
         }
         let ready = engine.ready();
-        let why = engine.last_error().unwrap_or_else(|| "no answer".to_owned());
+        let why = engine.last_error().map_or("no answer".to_owned(), explained);
         let text = format!("{ready} of {users} users could log in within {within:?}; the last failure: {why}");
         Err(RunError::Unhealthy(text))
     }
 
     fn join(&self, engine: &LoadEngine) -> Result<(), RunError> {
-        let members = self.joining;
+        // People also open their group.
+        let members = self.joining * (1 + u64::from(self.plan.habits.is_some()));
         let within = self.plan.setup_within;
         engine.join();
         if wait(within, || engine.joined() >= members) {
@@ -128,8 +132,13 @@ impl RunStage<'_> {
     }
 }
 
+fn explained(error: String) -> String {
+    let remedy = crate::summary::errors::remedies([&error].into_iter()).next();
+    remedy.map_or(error.clone(), |remedy| format!("{error}. {remedy}"))
+}
+
 /// Resident memory of all processes. `None` if there are none, or if one cannot be read.
-pub(super) fn resident(processes: &[WatchedProcess]) -> Option<u64> {
+pub(super) fn resident(processes: &[Server]) -> Option<u64> {
     let bytes = processes.iter().map(|process| process.usage().ok().map(|usage| usage.resident_bytes));
     bytes.sum::<Option<u64>>().filter(|bytes| *bytes > 0)
 }

@@ -1,14 +1,16 @@
 //! The system under test: a Campanile cluster, spawned or already running, or another system to compare with.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use chat::ids::ShardId;
 use chat::level;
 
 use super::campanile::{self, ClusterUnderTest};
+use super::counters::CounterWatch;
 use super::failover::{self, FailoverRun, Kills};
 use super::growth::{self, GrowthChange, GrowthRun};
+use super::processes::Generators;
 use super::rival::Rival;
 use super::watch::Quiet;
 use super::{MeasuredLoad, RunError, RunPlan, machine, open_gate, processes};
@@ -31,6 +33,11 @@ impl SystemUnderTest {
     /// Starts a cluster.
     pub fn spawn(options: SpawnOptions, progress: Progress) -> Result<Self, RunError> {
         Self::of(options, Spawned::start(options), progress)
+    }
+
+    /// Starts a cluster of another build, with TLS.
+    pub fn spawn_program(options: SpawnOptions, program: &Path, progress: Progress) -> Result<Self, RunError> {
+        Self::of(options, Spawned::start_with_program(program, options.nodes, options.shards), progress)
     }
 
     /// Starts a cluster of nodes that can be cut off from each other.
@@ -98,6 +105,11 @@ impl SystemUnderTest {
     pub fn run(&mut self, plan: &RunPlan, kills: Option<&Kills>, progress: Progress) -> Result<MeasuredLoad, RunError> {
         let disk = self.dir().map(|dir| machine::bytes_below(&dir));
         let mut measured = match (&mut *self, kills) {
+            (Self::Ours { cluster, spawned: Some(spawned) }, None) if plan.habits.is_some() => {
+                let watch = CounterWatch::new(spawned, cluster.runtime.handle(), plan.load.measured);
+                let (measured, watch, _) = campanile::run(cluster, plan, |_| Ok(watch), progress)?;
+                MeasuredLoad { node_counters: watch.counted(), ..measured }
+            }
             (Self::Ours { cluster, .. }, None) => campanile::run(cluster, plan, |_| Ok(Quiet), progress)?.0,
             (Self::Ours { cluster, spawned: Some(spawned) }, Some(kills)) => {
                 cluster.processes = spawned.processes();
@@ -115,15 +127,20 @@ impl SystemUnderTest {
     }
 
     /// Like [`Self::run`], with several generator processes.
-    pub fn run_in_processes(&self, plan: &RunPlan, processes: usize, progress: Progress) -> Result<Summary, RunError> {
+    pub fn run_in_processes(
+        &self,
+        plan: &RunPlan,
+        generators: &Generators,
+        progress: Progress,
+    ) -> Result<Summary, RunError> {
         let Self::Ours { cluster, .. } = self else {
             return Err(RunError::Usage("several load processes need a Campanile cluster".to_owned()));
         };
-        if plan.first < plan.shape.users || plan.accounts_first {
+        if plan.first < plan.shape.users {
             return Err(RunError::Usage("a scenario with logins needs a single load process".to_owned()));
         }
         let before = self.dir().map(|dir| machine::bytes_below(&dir));
-        let mut summary = processes::run(cluster, &self.described(), plan, processes, progress)?;
+        let mut summary = processes::run(cluster, &self.described(), plan, generators, progress)?;
         let after = self.dir().map(|dir| machine::bytes_below(&dir));
         let grown = before.zip(after).map(|(before, after)| after.saturating_sub(before) as f64);
         summary.cost.disk_bytes_per_message =

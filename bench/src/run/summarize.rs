@@ -7,9 +7,10 @@ use hdrhistogram::Histogram;
 use super::{MeasuredLoad, RunPlan, machine, watch};
 use crate::check::Broken;
 use crate::engine::WorkerLoad;
+use crate::summary::errors::{BACKLOG_FULL, DELIVERY_TIMEOUT, NOT_SENT, TIMEOUT};
 use crate::summary::{
-    Checks, Cost, Generator, LatencySummary, MeasuredWindow, PhaseFigures, SCHEMA_VERSION, ScenarioInfo, ServerSecond,
-    ServerUsage, Summary, SummarySecond, SystemInfo, Tool, WindowCounts, WindowRates,
+    Checks, Cost, DayCounts, Generator, LatencySummary, MeasuredWindow, MessageOutcomes, PhaseFigures, SCHEMA_VERSION,
+    ScenarioInfo, ServerSecond, ServerUsage, Summary, SummarySecond, SystemInfo, Tool, WindowCounts, WindowRates,
 };
 use crate::usage::UsageSpan;
 
@@ -27,8 +28,16 @@ pub fn summarize(plan: &RunPlan, system: SystemInfo, processes: u32, mut measure
     let rates = rates(plan, &measured);
     let cost = cost(&measured);
     let counts = counts(&measured);
-    let unhealthy =
-        !measured.outcome.unanswered.is_empty() || measured.unhealthy.is_some() || !measured.checks.not_run.is_empty();
+    let is_incomplete = counts.outcomes.is_some_and(|it| it.refused + it.unanswered + it.not_sent > 0)
+        || counts.errors.contains_key(DELIVERY_TIMEOUT);
+    if measured.outcome.foreign > 0 {
+        let foreign = measured.outcome.foreign;
+        measured
+            .checks
+            .notes
+            .push(format!("ignored {foreign} events that the run did not cause, such as system notices"));
+    }
+    let unhealthy = is_incomplete || measured.unhealthy.is_some() || !measured.checks.not_run.is_empty();
     measured.checks.notes.extend(measured.unhealthy.take());
     let frozen = frozen(&measured.servers);
     measured.checks.notes.extend(frozen);
@@ -60,6 +69,7 @@ pub fn summarize(plan: &RunPlan, system: SystemInfo, processes: u32, mut measure
         timeline: timeline(&measured.timeline, &measured.servers),
         servers: measured.servers.iter().map(server).collect(),
         cost,
+        day: plan.habits.map(|_| DayCounts { frames: outcome.frames.clone(), nodes: measured.node_counters }),
         generator: generator(&outcome.generator, processes),
         checks,
         marks: measured.marks,
@@ -70,7 +80,7 @@ pub fn summarize(plan: &RunPlan, system: SystemInfo, processes: u32, mut measure
 }
 
 /// The program's name without its path, and the arguments.
-fn command() -> Vec<String> {
+pub(super) fn command() -> Vec<String> {
     let arguments = std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned());
     std::iter::once("campanile-bench".to_owned()).chain(arguments).collect()
 }
@@ -79,7 +89,7 @@ fn counts(measured: &MeasuredLoad) -> WindowCounts {
     let outcome = &measured.outcome;
     let mut errors = outcome.errors.clone();
     if !outcome.unanswered.is_empty() {
-        errors.insert("timeout".to_owned(), outcome.unanswered.len() as u64);
+        errors.insert(TIMEOUT.to_owned(), outcome.unanswered.len() as u64);
     }
     WindowCounts {
         connections: measured.connections,
@@ -91,6 +101,12 @@ fn counts(measured: &MeasuredLoad) -> WindowCounts {
         expected_deliveries: outcome.expected_deliveries,
         reads: outcome.counters.answered,
         backlog_peak: outcome.backlog_peak,
+        outcomes: Some(MessageOutcomes {
+            acked: outcome.total.acked,
+            refused: outcome.refused,
+            unanswered: outcome.unanswered.len() as u64,
+            not_sent: [BACKLOG_FULL, NOT_SENT].iter().filter_map(|error| errors.get(*error)).sum(),
+        }),
         errors,
     }
 }
@@ -159,7 +175,7 @@ fn written_bytes(servers: &[UsageSpan]) -> Option<u64> {
 
 fn server(span: &UsageSpan) -> ServerUsage {
     ServerUsage {
-        name: span.process.name.clone(),
+        name: span.name.clone(),
         cpu_us: span.cpu_us(),
         rss_start_bytes: span.first.resident_bytes,
         rss_end_bytes: span.last.resident_bytes,
@@ -226,7 +242,7 @@ pub(super) fn verdict(shares: &[f64], timer_lag_p99_ms: f64) -> (bool, String) {
 pub(super) fn frozen(servers: &[UsageSpan]) -> Vec<String> {
     let frozen = servers.iter().filter(|span| span.stopped > 0);
     let note = |span: &UsageSpan| {
-        let name = &span.process.name;
+        let name = &span.name;
         let seconds = span.stopped;
         format!("{name} was stopped by a signal for about {seconds} s: the run's figures are invalid")
     };

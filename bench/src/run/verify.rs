@@ -14,6 +14,7 @@ use super::{MeasuredLoad, RunPlan};
 use crate::check::replicas;
 use crate::progress::Progress;
 use crate::protocol::campanile::Campanile;
+use crate::summary::Checks;
 use crate::target::ClusterAccess;
 use crate::{interrupt, reach};
 
@@ -43,7 +44,7 @@ pub(super) async fn check(
     let mut equal = true;
     for (number, nodes) in numbers.iter().zip(&histories) {
         let name = protocol.conversation(*number as u32);
-        equal &= judge(name, &expected[*number], nodes, measured);
+        equal &= judge(name, &expected[*number], nodes, &mut measured.checks);
     }
     let has_all = measured.checks.not_run.is_empty();
     measured.checks.histories_equal = (!numbers.is_empty() && (has_all || !equal)).then_some(equal);
@@ -59,7 +60,7 @@ pub(super) async fn check(
 
 /// Expected contents of a group's history.
 struct Expected {
-    /// Events of the group's creation.
+    /// The events of the group's creation, and those that the run has not caused.
     base: u64,
     /// Number of messages acked, and sent.
     acked: u64,
@@ -84,7 +85,12 @@ fn expected(plan: &RunPlan, measured: &MeasuredLoad) -> Vec<Expected> {
         let base = if group.private { 0 } else { invited.div_ceil(limits::INVITE_USERS).max(1) as u64 };
         Expected { base, acked: sent - unanswered, sent }
     };
-    plan.shape.groups.iter().map(group).collect()
+    let mut expected: Vec<Expected> = plan.shape.groups.iter().map(group).collect();
+    let is_later = |(group, seq): &&(u32, u64)| *seq > expected[*group as usize].base;
+    for (group, _) in measured.outcome.passed.iter().filter(is_later).collect::<Vec<_>>() {
+        expected[*group as usize].base += 1;
+    }
+    expected
 }
 
 /// A group's head and newest events, as read from one node.
@@ -94,32 +100,38 @@ struct GroupHistory {
     events: Vec<WireEvent>,
 }
 
+impl GroupHistory {
+    /// The events in the range that was also read from the other node.
+    fn shared_with(&self, other: &Self) -> impl Iterator<Item = &WireEvent> {
+        let range = other.events.first().map_or(u64::MAX, |event| event.seq)..=other.head;
+        self.events.iter().filter(move |event| range.contains(&event.seq))
+    }
+}
+
 /// Compares the nodes' histories with each other and with what was sent. Returns whether the nodes agree.
-fn judge(name: &str, expected: &Expected, nodes: &[GroupHistory], measured: &mut MeasuredLoad) -> bool {
+fn judge(name: &str, expected: &Expected, nodes: &[GroupHistory], checks: &mut Checks) -> bool {
     let Some(first) = nodes.first() else { return true };
-    let messages = first.head.saturating_sub(expected.base);
-    let checks = &mut measured.checks;
-    if messages < expected.acked {
-        let lost = expected.acked - messages;
+    let messages = nodes.iter().map(|node| node.head.saturating_sub(expected.base));
+    if let Some(lost) = expected.acked.checked_sub(messages.clone().min().unwrap_or(0)).filter(|lost| *lost > 0) {
         checks.lost += lost;
         checks.notes.push(format!("{lost} acked messages are not in the history of {name}"));
     }
-    if messages > expected.sent {
-        let more = messages - expected.sent;
+    if let Some(more) = messages.max().unwrap_or(0).checked_sub(expected.sent).filter(|more| *more > 0) {
         checks.duplicated += more;
         checks.notes.push(format!("the history of {name} holds {more} messages more than were sent"));
     }
     let mut equal = true;
     for other in &nodes[1..] {
-        if (other.head, &other.events) != (first.head, &first.events) {
+        // Sends without an answer may have been applied between the two reads.
+        let heads_differ = other.head != first.head && expected.acked == expected.sent;
+        if heads_differ || first.shared_with(other).ne(other.shared_with(first)) {
             equal = false;
             checks.notes.push(format!("the history of {name} differs between {} and {}", first.node, other.node));
         }
     }
     let holes = first.events.windows(2).filter(|pair| pair[1].seq != pair[0].seq + 1).count() as u64;
-    let ends = u64::from(first.events.last().is_some_and(|event| event.seq != first.head));
-    if holes + ends > 0 {
-        checks.gaps += holes + ends;
+    if holes > 0 {
+        checks.gaps += holes;
         checks.notes.push(format!("the history of {name} has holes"));
     }
     equal
@@ -186,7 +198,10 @@ async fn read(
             Err(campanile_client::RequestError::Rejected { error, .. }) if error.name == "not_a_member" => break,
             Err(error) => return Err(error),
         };
-        history.head = history.head.max(page.head);
+        if before == u64::MAX {
+            // The head may grow while the page is read.
+            history.head = page.events.last().map_or(page.head, |event| event.seq);
+        }
         before = page.events.first().map_or(0, |event| event.seq);
         history.events.splice(0..0, page.events);
         if !page.more || before <= 1 {
@@ -194,4 +209,33 @@ async fn read(
         }
     }
     Ok(history)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn judged(acked: u64, sent: u64, nodes: &[&[u64]]) -> (bool, u64, u64, u64) {
+        let event = |seq: &u64| {
+            let event = serde_json::json!({"conversation": "p:a:b", "seq": seq, "time_ms": 1, "kind": "other"});
+            serde_json::from_value(event).unwrap()
+        };
+        let history = |seqs: &&[u64]| GroupHistory {
+            node: String::new(),
+            head: seqs.last().copied().unwrap_or(0),
+            events: seqs.iter().map(event).collect(),
+        };
+        let mut checks = Checks::default();
+        let nodes: Vec<_> = nodes.iter().map(history).collect();
+        let equal = judge("", &Expected { base: 0, acked, sent }, &nodes, &mut checks);
+        (equal, checks.lost, checks.duplicated, checks.gaps)
+    }
+
+    #[test]
+    fn histories_may_differ_only_by_unanswered_sends() {
+        assert_eq!(judged(2, 4, &[&[1, 2], &[2, 3], &[3, 4]]), (true, 0, 0, 0));
+        assert_eq!(judged(3, 4, &[&[2, 3], &[1, 2]]), (true, 1, 0, 0));
+        assert_eq!(judged(2, 2, &[&[1, 2], &[2, 3]]), (false, 0, 1, 0));
+        assert_eq!(judged(3, 4, &[&[1, 3], &[1, 2, 3]]), (false, 0, 0, 1));
+    }
 }

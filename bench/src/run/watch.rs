@@ -14,7 +14,7 @@ use crate::interrupt;
 use crate::progress::Progress;
 use crate::summary::{MarkKind, SummaryMark};
 use crate::target::TargetOptions;
-use crate::usage::{ProcessWatch, UsageSpan, WatchedProcess};
+use crate::usage::{ProcessWatch, Server, UsageSpan};
 
 /// Polling interval.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -113,7 +113,7 @@ impl Conductor for Quiet {
 pub(super) fn watch(
     engine: &LoadEngine,
     plan: &RunPlan,
-    processes: &[WatchedProcess],
+    processes: &[Server],
     progress: Progress,
     conductor: &mut dyn Conductor,
     marks: &mut Vec<SummaryMark>,
@@ -153,7 +153,6 @@ pub(super) fn watch(
         if begun && !ended && (now >= until || engine.has_enough()) {
             interrupt::set_loading(false);
             watch.second(now);
-            watch.end();
             marks.retain(|mark| mark.kind != MarkKind::Phase || mark.at_s <= signed_seconds(from, now));
             ended = true;
         }

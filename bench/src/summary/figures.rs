@@ -46,6 +46,7 @@ const PLAIN: &[(&str, Unit, Better, SummaryValue)] = &[
     ("rss_per_connection", Unit::Bytes, Better::Lower, |s| s.cost.rss_bytes_per_connection),
     ("disk_per_message", Unit::Bytes, Better::Lower, |s| s.cost.disk_bytes_per_message),
     ("written_per_ack", Unit::Bytes, Better::Lower, |s| s.cost.written_bytes_per_ack),
+    ("frames_per_ack", Unit::Count, Better::Lower, |s| s.per_message(s.day.as_ref()?.frames.values().sum())),
     ("server_rss_peak", Unit::Bytes, Better::Lower, server_rss_peak),
     ("server_cpu", Unit::Share, Better::Lower, server_cpu),
     ("generator_cpu", Unit::Share, Better::Lower, |s| Some(s.generator.worker_cpu_shares.iter().sum())),

@@ -1,6 +1,6 @@
 //! Combines several runs of one workload into one summary.
 
-use super::{Checks, RunFigures, Summary};
+use super::{Checks, MessageOutcomes, RunFigures, Summary};
 
 /// The middle value, or the mean of the two in the middle.
 pub fn median(mut values: Vec<f64>) -> Option<f64> {
@@ -23,6 +23,7 @@ impl Summary {
                 *errors.entry(code.clone()).or_default() += count;
             }
         }
+        let outcomes = runs.iter().filter_map(|run| run.counts.outcomes).reduce(MessageOutcomes::plus);
         let exit_code = runs.iter().map(|run| run.exit_code).max()?;
         let started_unix_ms = runs.iter().map(|run| run.started_unix_ms).min()?;
         let mut by_rate = runs;
@@ -33,6 +34,7 @@ impl Summary {
             shown.runs = figures;
             shown.checks = checks;
             shown.counts.errors = errors;
+            shown.counts.outcomes = outcomes;
         }
         shown.exit_code = exit_code;
         shown.started_unix_ms = started_unix_ms;
@@ -43,6 +45,17 @@ impl Summary {
 impl RunFigures {
     fn of(run: &Summary) -> Self {
         Self { started_unix_ms: run.started_unix_ms, figures: run.figures_of_shown_run() }
+    }
+}
+
+impl MessageOutcomes {
+    pub(crate) fn plus(self, more: Self) -> Self {
+        Self {
+            acked: self.acked + more.acked,
+            refused: self.refused + more.refused,
+            unanswered: self.unanswered + more.unanswered,
+            not_sent: self.not_sent + more.not_sent,
+        }
     }
 }
 

@@ -58,6 +58,10 @@ pub(crate) fn summary() -> Summary {
             latencies: BTreeMap::from([("ack".to_owned(), latency(1_500, 50))]),
         }],
         timeline: (-2..40).map(second).collect(),
+        day: Some(super::DayCounts {
+            frames: BTreeMap::from([("event".to_owned(), 199_800)]),
+            nodes: Some(super::NodeCounters::default()),
+        }),
         servers: (0..3).map(server).collect(),
         cost: Cost {
             server_cpu_us_per_ack: Some(84.3),
@@ -112,6 +116,7 @@ fn counts() -> WindowCounts {
         reads: 0,
         backlog_peak: 412,
         errors: BTreeMap::from([("disconnected".to_owned(), 170), ("not_leader".to_owned(), 20)]),
+        outcomes: Some(super::MessageOutcomes { acked: 20_980, refused: 20, unanswered: 0, not_sent: 0 }),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Workloads: users and groups, and the rate of their messages.
 
+pub mod habits;
 mod pace;
 pub mod scenario;
 pub mod shape;

@@ -120,6 +120,11 @@ impl AdminClient {
         self.within(self.timeout, request).await
     }
 
+    /// The listener's `host:port`.
+    pub fn address(&self) -> &str {
+        &self.address
+    }
+
     /// The metrics for monitoring: `campanile_...`, one value on each line.
     pub async fn metrics(&self) -> Result<String, AdminError> {
         let request = async { self.read(self.metrics_page().open().await?).await };

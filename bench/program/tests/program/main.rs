@@ -1,8 +1,10 @@
 //! `campanile-bench` as people run it, when something is wrong. The nodes are the `campanile` of the same build.
 #![cfg(test)]
 
+mod generators;
 mod preflight;
 mod reports;
+mod verdicts;
 
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};

@@ -1,6 +1,6 @@
 //! One sender's stream into one group: messages in flight, and those that wait.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use crate::check::marks::AHEAD;
 
@@ -9,8 +9,8 @@ const BACKLOG: usize = 100_000;
 /// Maximum distance from a lane's first unanswered message. Up to there, members can distinguish late messages from
 /// repeated ones. It is also the limit of a Campanile session for messages in flight.
 const UNANSWERED: u32 = AHEAD;
-/// Slots for an open loop's lane: messages that are not acked or not yet delivered to all members.
-const IN_FLIGHT_SLOTS: u32 = 512;
+/// Maximum number of slots for an open loop's lane: messages that are not acked or not yet delivered to all members.
+const IN_FLIGHT_SLOTS: usize = 512;
 
 /// Maximum number of out-of-order arrivals to remember. Further ones always count as violations.
 const SUSPECTS: usize = 4_096;
@@ -32,6 +32,8 @@ pub(crate) struct LaneSlot {
     pub(crate) due_us: u64,
     seq: u64,
     pub(crate) acked: bool,
+    /// An attempt may have been applied without an answer, so a refusal of a later one proves nothing.
+    pub(crate) is_uncertain: bool,
 }
 
 impl LaneSlot {
@@ -63,6 +65,8 @@ pub(crate) struct TrafficLane {
     excused: u32,
     /// Messages that arrived out of order, which a refusal in flight may still excuse.
     suspects: Vec<u32>,
+    /// Messages that were refused and are not sent again.
+    pub(crate) refused: BTreeSet<u32>,
     pace: LanePace,
     waiting: VecDeque<u64>,
     /// A ring: message n is at n modulo its length, which is a power of two.
@@ -84,6 +88,7 @@ impl TrafficLane {
             retried: false,
             excused: 0,
             suspects: Vec::new(),
+            refused: BTreeSet::new(),
             pace: LanePace::Open,
             waiting,
             slots,
@@ -110,12 +115,10 @@ impl TrafficLane {
 
     pub(crate) fn open(&mut self, pace: LanePace) {
         self.pace = pace;
-        let slots = match pace {
+        if let LanePace::Window(window) = pace {
             // A message may be complete long before the one before it.
-            LanePace::Window(window) => (window * 4).next_power_of_two(),
-            LanePace::Open => IN_FLIGHT_SLOTS.next_power_of_two(),
-        };
-        self.grow(slots as usize);
+            self.grow((window * 4).next_power_of_two() as usize);
+        }
     }
 
     /// Sends only what already waits.
@@ -163,11 +166,23 @@ impl TrafficLane {
         self.waiting.len()
     }
 
+    /// Drops the messages that wait, and returns their number.
+    pub(crate) fn drop_backlog(&mut self) -> usize {
+        std::mem::take(&mut self.waiting).len()
+    }
+
+    fn is_taken(&self, place: u32) -> bool {
+        self.slots.get(place as usize & self.slots.len().wrapping_sub(1)).is_none_or(|slot| slot.place > 0)
+    }
+
     /// Reserves the number of the next message, if the lane may send now.
     pub(crate) fn next(&mut self, now_us: u64) -> Option<u32> {
         let place = self.sent + 1;
-        let taken = self.slots.get(place as usize & self.slots.len().wrapping_sub(1)).is_none_or(|slot| slot.place > 0);
-        if taken || place - self.settled > UNANSWERED {
+        // Most lanes of a large load need few slots.
+        while self.is_taken(place) && !self.waiting.is_empty() && self.slots.len() < IN_FLIGHT_SLOTS {
+            self.grow(self.slots.len().max(1) * 2);
+        }
+        if self.is_taken(place) || place - self.settled > UNANSWERED {
             return None;
         }
         let due_us = match self.pace {
@@ -178,7 +193,7 @@ impl TrafficLane {
         self.unacked += 1;
         self.in_flight += 1;
         let at = place as usize & (self.slots.len() - 1);
-        self.slots[at] = LaneSlot { place, arrived: 0, due_us, seq: 0, acked: false };
+        self.slots[at] = LaneSlot { place, due_us, ..LaneSlot::default() };
         Some(place)
     }
 
@@ -187,6 +202,15 @@ impl TrafficLane {
         self.unacked -= 1;
         while self.settled < self.sent && self.slot(self.settled + 1).is_none_or(|slot| slot.acked) {
             self.settled += 1;
+        }
+    }
+
+    /// The message keeps its place in a closed loop's window, which would otherwise flood the system with refused sends.
+    pub(crate) fn give_up(&mut self, place: u32) {
+        if let Some(slot) = self.slot(place) {
+            *slot = LaneSlot::default();
+            self.refused.insert(place);
+            self.acked();
         }
     }
 

@@ -6,12 +6,13 @@
 
 mod lanes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::interval::LoadCounters;
 use super::record::LatencyRecord;
 use crate::check::{Broken, MessageArrival, OrderPosition, SeenMarks};
 use crate::protocol::{DriverEvent, MemberOrder, MessageNumber, NUMBER_DIGITS};
+use crate::summary::errors::{BACKLOG_FULL, DELIVERY_TIMEOUT, NOT_SENT};
 use crate::workload::{GroupShape, Shape};
 pub(crate) use lanes::LanePace;
 use lanes::TrafficLane;
@@ -25,6 +26,8 @@ const TOLD: usize = 20;
 struct MemberSeat {
     group: u32,
     joined: bool,
+    /// The member no longer gets all events, and was told so.
+    has_left: bool,
     position: OrderPosition,
     /// Index of the seat's first mark. There is one mark per lane of the group.
     marks: usize,
@@ -72,8 +75,14 @@ pub(crate) struct Traffic {
     pub(crate) effects: Effects,
     /// Memberships that have begun since the worker last added them to those of all workers.
     pub(crate) joined: u64,
-    /// Messages that are acked and delivered to all members.
+    /// Messages that are acked and delivered to all members, or finally refused.
     pub(crate) finished: u64,
+    /// Events that the run has not caused.
+    pub(crate) foreign: u64,
+    /// The group and order number of each event that is none of the run's messages.
+    pub(crate) passed: BTreeSet<(u32, u64)>,
+    /// A refusal is final if its retry would come after this time.
+    pub(crate) last_send_us: u64,
     /// If requested, the time and group of every ack.
     pub(crate) ack_log: Option<Vec<(u64, u32)>>,
 }
@@ -98,6 +107,9 @@ impl Traffic {
             effects: Effects::default(),
             joined: 0,
             finished: 0,
+            foreign: 0,
+            passed: BTreeSet::new(),
+            last_send_us: u64::MAX,
             ack_log: None,
         };
         for (number, group) in shape.groups.iter().enumerate() {
@@ -124,7 +136,13 @@ impl Traffic {
             self.seats_of[*member as usize].push(seat);
             let marks = self.marks.len();
             self.marks.resize(marks + senders.len(), SeenMarks::default());
-            self.seats.push(MemberSeat { group: number, joined: false, position: OrderPosition::default(), marks });
+            self.seats.push(MemberSeat {
+                group: number,
+                joined: false,
+                has_left: false,
+                position: OrderPosition::default(),
+                marks,
+            });
         }
         self.groups.push(group);
     }
@@ -167,10 +185,14 @@ impl Traffic {
             DriverEvent::Refused { number, retry_after_ms, unknown, why } => {
                 self.refused(number, retry_after_ms, unknown, why, now_us);
             }
-            DriverEvent::Passed { group, seq } => {
-                if let Some(seat) = self.seat(user, group) {
-                    self.seats[seat].position.pass(self.order, Some(seq), &mut self.broken);
-                }
+            DriverEvent::Passed { group, seq } => self.pass(user, group, seq),
+            DriverEvent::Foreign { place } => {
+                self.foreign += 1;
+                place.into_iter().for_each(|(group, seq)| self.pass(user, group, seq));
+            }
+            DriverEvent::Left { group, why } => {
+                self.error(why.to_owned());
+                self.seat(user, group).into_iter().for_each(|seat| self.seats[seat].has_left = true);
             }
             DriverEvent::Joined { group, after } => self.join(user, group, after),
             DriverEvent::Ready => self.effects.ready.push(user),
@@ -187,8 +209,15 @@ impl Traffic {
         }
     }
 
+    fn pass(&mut self, user: u32, group: u32, seq: u64) {
+        if let Some(seat) = self.seat(user, group).filter(|seat| !self.seats[*seat].has_left) {
+            self.seats[seat].position.pass(self.order, Some(seq), &mut self.broken);
+            self.passed.insert((group, seq));
+        }
+    }
+
     fn join(&mut self, user: u32, group: u32, after: Option<u64>) {
-        let Some(seat) = self.seat(user, group) else { return };
+        let Some(seat) = self.seat(user, group).filter(|seat| !self.seats[*seat].has_left) else { return };
         let seat = &mut self.seats[seat];
         seat.position.joined(after, &mut self.broken);
         self.joined += u64::from(!std::mem::replace(&mut seat.joined, true));
@@ -204,9 +233,16 @@ impl Traffic {
             return self.phantom(number, "was never sent to this group");
         };
         let seat = &mut self.seats[seat];
+        if seat.has_left {
+            return;
+        }
         let in_order = seat.position.pass(self.order, seq, &mut self.broken);
         let duplicates = u64::from(!in_order);
-        match self.marks[seat.marks + lane.position].arrive(number.place) {
+        let marks = &mut self.marks[seat.marks + lane.position];
+        while lane.refused.contains(&marks.awaited()) {
+            marks.arrive(marks.awaited());
+        }
+        match marks.arrive(number.place) {
             MessageArrival::Next => {}
             MessageArrival::OutOfOrder => self.broken.reordered += u64::from(lane.out_of_order(number.place)),
             // Counted once, whichever check found it.
@@ -267,13 +303,22 @@ impl Traffic {
     }
 
     fn refused(&mut self, number: MessageNumber, retry_after_ms: Option<u64>, unknown: bool, why: &str, now_us: u64) {
-        let name = if unknown { format!("{why}, unknown") } else { why.to_owned() };
-        self.error(name);
         self.excuse(number);
-        match retry_after_ms {
-            Some(after_ms) => self.effects.retries.push((now_us + after_ms * 1_000, number)),
-            None => self.describe_violation(format!("message {number} was refused for good: {why}")),
+        let Some(lane) = self.lanes.get_mut(number.lane as usize) else { return };
+        let Some(slot) = lane.slot(number.place).filter(|slot| !slot.acked) else { return };
+        slot.is_uncertain |= unknown || slot.arrived > 0;
+        let retry_us = retry_after_ms.map(|after_ms| now_us.saturating_add(after_ms.saturating_mul(1_000)));
+        match retry_us.filter(|at_us| *at_us <= self.last_send_us) {
+            Some(at_us) => self.effects.retries.push((at_us, number)),
+            // It counts among the sends without an answer.
+            None if slot.is_uncertain => return,
+            None => {
+                lane.give_up(number.place);
+                self.finished += 1;
+                self.effects.lanes.push(number.lane);
+            }
         }
+        self.error(if unknown { format!("{why}, unknown") } else { why.to_owned() });
     }
 
     /// Frees the slot of a message that is acked and delivered to all members.
@@ -289,8 +334,14 @@ impl Traffic {
     }
 
     pub(crate) fn error(&mut self, what: String) {
-        *self.errors.entry(what).or_default() += 1;
-        self.counters.errors += 1;
+        self.count_errors(what, 1);
+    }
+
+    fn count_errors(&mut self, what: String, count: u64) {
+        if count > 0 {
+            *self.errors.entry(what).or_default() += count;
+            self.counters.errors += count;
+        }
     }
 
     pub(crate) fn describe_violation(&mut self, what: String) {
@@ -324,12 +375,17 @@ impl Traffic {
         if self.lanes[lane as usize].queue(due_us) {
             self.effects.lanes.push(lane);
         } else {
-            self.error("backlog full".to_owned());
+            self.error(BACKLOG_FULL.to_owned());
         }
     }
 
     pub(crate) fn backlog(&self) -> u64 {
         self.lanes.iter().map(|lane| lane.backlog() as u64).sum()
+    }
+
+    pub(crate) fn drop_backlog(&mut self) {
+        let dropped: usize = self.lanes.iter_mut().map(TrafficLane::drop_backlog).sum();
+        self.count_errors(NOT_SENT.to_owned(), dropped as u64);
     }
 
     /// The lane's next message, if it may send one: sender, group and number.
@@ -365,7 +421,11 @@ impl Traffic {
         let unacked = lanes.iter().flat_map(|lane| {
             self.lanes[*lane as usize].unacked_places().map(|place| MessageNumber { lane: *lane, place })
         });
-        unacked.collect()
+        let unacked: Vec<MessageNumber> = unacked.collect();
+        for number in &unacked {
+            self.lanes[number.lane as usize].slot(number.place).into_iter().for_each(|slot| slot.is_uncertain = true);
+        }
+        unacked
     }
 
     pub(crate) fn text(&self, number: MessageNumber, text: &mut Vec<u8>) {
@@ -383,21 +443,29 @@ impl Traffic {
         self.counters.sent - self.finished
     }
 
-    pub(crate) fn sent(&self, lane: u32) -> u32 {
-        self.lanes[lane as usize].sent
+    /// The messages that were sent and not finally refused, and those that were.
+    pub(crate) fn sent(&self, lane: u32) -> (u32, u32) {
+        let lane = &self.lanes[lane as usize];
+        let refused = lane.refused.len() as u32;
+        (lane.sent - refused, refused)
     }
 
-    /// Counts missing deliveries of acked messages.
-    pub(crate) fn count_losses(&mut self) {
+    pub(crate) fn has_unanswered(&self) -> bool {
+        self.lanes.iter().any(|lane| lane.unacked > 0)
+    }
+
+    /// Counts missing deliveries of acked messages. They are lost only if the system `is_settled`: it has answered
+    /// everything, and sends nothing more over open connections. Otherwise they may be late.
+    pub(crate) fn count_losses(&mut self, is_settled: bool) {
         let mut lost = 0;
+        let mut late = 0;
         for group in self.groups.iter().filter(|group| !group.seats.is_empty()) {
-            for lane in &group.lanes {
-                let lane = &mut self.lanes[*lane as usize];
-                for slot in lane.slots().filter(|slot| slot.acked) {
-                    lost += u64::from(group.members - slot.arrived);
-                }
-            }
+            let is_whole = group.seats.iter().all(|seat| !self.seats[*seat as usize].has_left);
+            let slots = group.lanes.iter().flat_map(|lane| self.lanes[*lane as usize].slots());
+            let missing: u64 = slots.filter(|slot| slot.acked).map(|it| u64::from(group.members - it.arrived)).sum();
+            *if is_settled && is_whole { &mut lost } else { &mut late } += missing;
         }
+        self.count_errors(DELIVERY_TIMEOUT.to_owned(), late);
         self.broken.lost += lost;
         if lost > 0 {
             self.describe_violation(format!("{lost} deliveries of acked messages are missing"));

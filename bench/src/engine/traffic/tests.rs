@@ -126,7 +126,12 @@ fn every_broken_promise_is_counted_once() {
     expected(Broken { lost: 2, ..none }, &|t, one, _| {
         ack(t, one, 2, 0);
         deliver(t, 1, 2, one, 0);
-        t.count_losses();
+        t.count_losses(true);
+    });
+    expected(none, &|t, one, _| {
+        ack(t, one, 2, 0);
+        t.count_losses(false);
+        assert_eq!(t.errors[DELIVERY_TIMEOUT], 3);
     });
     expected(Broken { other: 1, ..none }, &|t, _, _| t.on_event(1, DriverEvent::Broken("odd".to_owned()), 0));
 }
@@ -168,4 +173,34 @@ fn what_was_sent_again_may_be_overtaken_and_acked_twice() {
     assert_eq!((traffic.prepare_retry(one), traffic.unacked(0)), (None, vec![two]));
     assert_eq!((traffic.broken.total(), traffic.counters.errors), (0, 1));
     assert_eq!(traffic.resume_positions(1), [(0, 3)]);
+}
+
+#[test]
+fn finally_refused_message_has_one_outcome_and_leaves_no_gap() {
+    for retry_after_ms in [None, Some(600_000)] {
+        let mut traffic = traffic(LanePace::Open);
+        traffic.last_send_us = 1_000_000;
+        for _ in 0..100 {
+            traffic.due(0, 0);
+            let number = send(&mut traffic, 0, 0);
+            traffic.on_event(0, DriverEvent::Refused { number, retry_after_ms, unknown: false, why: "muted" }, 0);
+        }
+        traffic.on_event(1, DriverEvent::Foreign { place: Some((0, 2)) }, 0);
+        traffic.due(0, 0);
+        let accepted = send(&mut traffic, 0, 0);
+        ack(&mut traffic, accepted, 3, 0);
+        deliver(&mut traffic, 1, 3, accepted, 0);
+        assert_eq!((traffic.sent(0), traffic.errors["muted"], traffic.unacked(0)), ((1, 100), 100, vec![]));
+        assert_eq!((traffic.broken, traffic.foreign), (Broken::default(), 1));
+    }
+}
+
+#[test]
+fn refusal_after_a_lost_connection_leaves_the_outcome_open() {
+    let mut traffic = traffic(LanePace::Window(1));
+    let number = send(&mut traffic, 0, 0);
+    assert_eq!(traffic.unacked(0), [number]);
+    traffic.on_event(0, DriverEvent::Refused { number, retry_after_ms: None, unknown: false, why: "muted" }, 0);
+    deliver(&mut traffic, 1, 2, number, 0);
+    assert_eq!((traffic.sent(0), traffic.errors.len(), traffic.broken.total()), ((1, 0), 0, 0));
 }

@@ -16,6 +16,9 @@ pub(super) struct UserLink<S> {
     pub(super) dirty: bool,
     /// Logged in before: the next connection resumes from the last positions.
     pub(super) known: bool,
+    /// With habits: the last frame, and the last or the planned read.
+    pub(super) heard_us: u64,
+    pub(super) read_us: u64,
 }
 
 impl<S> UserLink<S> {
@@ -31,6 +34,8 @@ impl<S> UserLink<S> {
             ready: false,
             dirty: false,
             known: false,
+            heard_us: 0,
+            read_us: 0,
         }
     }
 }

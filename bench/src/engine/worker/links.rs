@@ -102,15 +102,23 @@ impl<P: Protocol> LoadWorker<P> {
         let session = &mut link.session;
         let traffic = &mut self.traffic;
         let protocol = &self.protocol;
+        let delivered = traffic.counters.delivered;
         let result = result.and_then(|()| {
             connection.read(&mut self.buffers, |step, out| match step {
                 ConnectionStep::Opened if known => protocol.opened(session, &traffic.resume_positions(user), out),
                 ConnectionStep::Opened => protocol.opened(session, &[], out),
                 ConnectionStep::Message(message) => {
+                    if let Some(people) = &mut self.people {
+                        link.heard_us = now_us;
+                        people.count_frame(message);
+                    }
                     protocol.receive(session, message, out, &mut |event| traffic.on_event(user, event, now_us));
                 }
             })
         });
+        if let Some(people) = self.people.as_mut().filter(|_| self.traffic.counters.delivered > delivered) {
+            people.on_delivery(user, &mut link.read_us, now_us);
+        }
         if !std::mem::replace(&mut link.dirty, true) {
             self.dirty.push(user);
         }
@@ -163,8 +171,8 @@ impl<P: Protocol> LoadWorker<P> {
         }
         for ask in std::mem::take(&mut self.traffic.effects.answered) {
             if let Some(asked) = self.asked.remove(&ask) {
-                self.traffic.counters.answered += 1;
-                self.traffic.record.answer(asked.what, asked.due_us, now_us);
+                self.traffic.counters.answered +=
+                    u64::from(self.traffic.record.answer(asked.what, asked.due_us, now_us));
             }
         }
         for ask in std::mem::take(&mut self.traffic.effects.declined) {
@@ -207,6 +215,9 @@ impl<P: Protocol> LoadWorker<P> {
     }
 
     fn join(&mut self, user: u32) {
+        if let Some(people) = &mut self.people {
+            people.arriving.push_back(user);
+        }
         let groups = self.traffic.groups_of(user);
         let Some(link) = self.links.get_mut(user as usize).and_then(Option::as_mut) else { return };
         let Some(connection) = link.connection.as_mut().filter(|_| link.ready) else { return };

@@ -16,6 +16,8 @@ use crate::workload::Loop;
 
 /// Users to try for a request before it is dropped: some have no connection, or nothing to read.
 const TRIES: u64 = 8;
+/// However short `--drain` is, a missing delivery is lost only after this long without any.
+const SILENCE_US: u64 = 5_000_000;
 
 /// CPU time of this thread.
 fn cpu_us() -> u64 {
@@ -36,6 +38,7 @@ impl<P: Protocol> LoadWorker<P> {
         let from_us = begin_us + load.warmup.as_micros() as u64;
         let until_us = from_us + load.measured.as_micros() as u64;
         self.traffic.record.measure(from_us, until_us);
+        self.traffic.last_send_us = until_us + load.drain.as_micros() as u64;
         if load.phases.len() > 1 {
             let empty = |phase: &LoadPhase| (from_us + phase.begin.as_micros() as u64, PhaseLatencies::default());
             self.traffic.record.phases = load.phases.iter().map(empty).collect();
@@ -61,6 +64,8 @@ impl<P: Protocol> LoadWorker<P> {
             next_second_us: begin_us + load.first_second().as_micros() as u64,
             backlog_peak: 0,
             drained_us: 0,
+            arrivals: 0,
+            arrived_us: 0,
             load,
         });
     }
@@ -97,20 +102,38 @@ impl<P: Protocol> LoadWorker<P> {
             self.traffic.close_windows(&running.lanes);
         }
         if running.stage == LoadStage::Draining {
-            let late = now_us >= running.until_us + running.load.drain.as_micros() as u64
-                || self.channels.shared.skips_drain.load(Ordering::Relaxed);
-            if late || (self.traffic.outstanding() == 0 && self.traffic.backlog() == 0 && self.asked.is_empty()) {
-                running.stage = LoadStage::Ended;
-                running.drained_us = now_us;
-                self.traffic.count_losses();
-                // The window's last second is not over yet, or was not reported yet.
-                while running.next_second_us < running.until_us + 1_000_000 {
-                    self.report_second(&mut running, now_us);
-                }
-                self.channels.shared.ended.fetch_add(1, Ordering::Release);
-            }
+            self.drain(&mut running, now_us);
         }
         self.running = Some(running);
+    }
+
+    /// Ends the load once everything has arrived, or nothing arrives any more.
+    fn drain(&mut self, running: &mut RunningLoad, now_us: u64) {
+        let traffic = &mut self.traffic;
+        let drain_us = running.load.drain.as_micros() as u64;
+        let arrivals = traffic.counters.acked + traffic.counters.delivered + traffic.finished;
+        if std::mem::replace(&mut running.arrivals, arrivals) != arrivals || running.arrived_us == 0 {
+            running.arrived_us = now_us;
+        }
+        let is_skipped = self.channels.shared.skips_drain.load(Ordering::Relaxed);
+        traffic.last_send_us = running.until_us + drain_us;
+        if is_skipped || now_us >= traffic.last_send_us {
+            traffic.drop_backlog();
+        }
+        let is_silent = now_us >= running.arrived_us + drain_us.max(SILENCE_US);
+        let is_complete = traffic.outstanding() == 0 && traffic.backlog() == 0 && self.asked.is_empty();
+        if !(is_skipped || is_silent || is_complete) {
+            return;
+        }
+        running.stage = LoadStage::Ended;
+        running.drained_us = now_us;
+        let are_connected = self.ready as usize + running.late.len() == self.users.len();
+        traffic.count_losses(is_silent && are_connected && !traffic.has_unanswered());
+        // The window's last second is not over yet, or was not reported yet.
+        while running.next_second_us < running.until_us + 1_000_000 {
+            self.report_second(running, now_us);
+        }
+        self.channels.shared.ended.fetch_add(1, Ordering::Release);
     }
 
     /// Begins the phases that are due.
@@ -163,7 +186,10 @@ impl<P: Protocol> LoadWorker<P> {
         let RunningLoad { paces, lanes, .. } = running;
         if let Some(pacing) = &mut paces.sends {
             while let Some((place, due_us)) = pacing.due(now_us) {
-                self.traffic.due(lanes[place as usize % lanes.len()], due_us);
+                match &mut self.people {
+                    Some(people) => people.begin_message(lanes[spread(place) as usize % lanes.len()], due_us),
+                    None => self.traffic.due(lanes[place as usize % lanes.len()], due_us),
+                }
             }
         }
         while let Some((place, due_us)) = paces.reads.as_mut().and_then(|pacing| pacing.due(now_us)) {
@@ -237,8 +263,11 @@ impl<P: Protocol> LoadWorker<P> {
     pub(super) fn outcome(self) -> LoadOutcome {
         let mut traffic = self.traffic;
         let mut lanes = vec![0; self.setup.shape.lane_users().len()];
+        let mut refused = 0;
         for lane in traffic.own_lanes() {
-            lanes[lane as usize] = traffic.sent(lane);
+            let (taken, not_taken) = traffic.sent(lane);
+            lanes[lane as usize] = taken;
+            refused += u64::from(not_taken);
         }
         let mut unanswered: Vec<MessageNumber> = Vec::new();
         for user in &self.users {
@@ -254,7 +283,11 @@ impl<P: Protocol> LoadWorker<P> {
             violations: traffic.violations,
             errors: traffic.errors,
             unanswered,
+            refused,
             lanes,
+            foreign: traffic.foreign,
+            passed: traffic.passed.into_iter().collect(),
+            frames: self.people.map(|people| people.frames).unwrap_or_default(),
             acks: traffic.ack_log.unwrap_or_default(),
             ..LoadOutcome::default()
         };

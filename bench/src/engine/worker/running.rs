@@ -57,6 +57,9 @@ pub(super) struct RunningLoad {
     pub(super) next_second_us: u64,
     pub(super) backlog_peak: u64,
     pub(super) drained_us: u64,
+    /// While draining: the number of answers and deliveries, and the time of the last one.
+    pub(super) arrivals: u64,
+    pub(super) arrived_us: u64,
 }
 
 impl RunningLoad {

@@ -14,6 +14,7 @@ fn driver() -> Campanile {
         conversations: vec![RunConversation::Group(group_id(7, 1, 0)), RunConversation::Pair(2, 1)],
         lane_users: vec![0, 2],
         device: "bench".into(),
+        habits: None,
     })
 }
 
@@ -115,5 +116,14 @@ fn a_message_that_is_not_as_it_was_sent_is_told() {
         let frame = serde_json::to_vec(&event(conversation, from, &id, &text)).unwrap();
         let events = received(&frame);
         assert!(events.len() == 1 && events[0].starts_with("Broken"), "{events:?}");
+    }
+}
+
+#[test]
+fn messages_of_other_senders_are_foreign() {
+    let id = driver().message_id(NUMBER, 5);
+    for (conversation, place) in [("p:b1-u1:system", "None"), ("p:b1-u1:b1-u10", "Some((1, ")] {
+        let events = received(&serde_json::to_vec(&event(conversation, "system", &id, "You are muted")).unwrap());
+        assert!(events.len() == 1 && events[0].starts_with(&format!("Foreign {{ place: {place}")), "{events:?}");
     }
 }

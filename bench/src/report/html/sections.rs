@@ -6,7 +6,7 @@ use super::charts::class;
 use super::escape::escape;
 use super::table::table;
 use crate::report::numbers::{bytes, count, duration_ms, percent, significant, with_unit};
-use crate::report::terminal::{RUN_FIGURES, generator, in_order, slo_value};
+use crate::report::terminal::{RUN_FIGURES, day, generator, in_order, outcomes, slo_value};
 use crate::summary::figures::Figure;
 use crate::summary::{LatencySummary, Summary};
 
@@ -237,6 +237,10 @@ pub(super) fn checks(summary: &Summary) -> String {
             .collect();
         text += &table("Errors that clients saw", &["code", "count"], &rows);
     }
+    let outcomes = outcomes(summary).map(|outcomes| format!("Messages: {outcomes}."));
+    let remedies = crate::summary::errors::remedies(summary.counts.errors.keys()).map(str::to_owned);
+    let day = day(summary).into_iter().map(|(label, line)| format!("Cost in {label}: {line}."));
+    text.extend(outcomes.into_iter().chain(remedies).chain(day).map(|line| format!("<p>{}</p>\n", escape(&line))));
     text + "</section>\n"
 }
 

@@ -3,12 +3,48 @@
 use std::time::Duration;
 
 use chat::ids::{ConversationId, GroupId};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::random::random_below;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, clap::ValueEnum)]
+/// A person follows the presence of this many others.
+const CONTACTS: u32 = 4;
+
+/// The behaviour of people in groups of equal size, whose members have consecutive numbers and all write.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct Habits {
+    pub members: u32,
+    /// The share of members who are looking, from 0 to 1.
+    pub looking: f64,
+    /// The clients get the read positions of all members of a group.
+    pub group_receipts: bool,
+    pub client: DayClient,
+}
+
+impl Habits {
+    pub(crate) fn is_looking(&self, person: u32) -> bool {
+        f64::from(person % self.members) < self.looking * f64::from(self.members)
+    }
+
+    pub(crate) fn contacts(&self, person: u32) -> impl Iterator<Item = u32> {
+        let members = self.members;
+        (1..members.min(CONTACTS + 1)).map(move |next| person - person % members + (person + next) % members)
+    }
+
+    /// The fields of a login, except its id and credentials.
+    pub(crate) fn login(&self) -> Value {
+        json!({
+            "type": "login",
+            "device": {"id": "desk", "platform": "web"},
+            "threads": self.client.is_page(),
+            "skip_repeats": matches!(self.client, DayClient::Page | DayClient::Phone),
+            "skip_group_receipts": !self.group_receipts,
+        })
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum DayClient {
     /// One notice of typing for a message, and a read within two seconds.
@@ -23,7 +59,7 @@ pub enum DayClient {
 
 /// A step in writing a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum WritingStep {
+pub(crate) enum WritingStep {
     Typing,
     Draft,
     EmptyDraft,
@@ -31,23 +67,23 @@ pub(super) enum WritingStep {
 }
 
 impl DayClient {
-    pub(super) fn is_page(self) -> bool {
+    fn is_page(self) -> bool {
         matches!(self, Self::Page | Self::ReleasedPage)
     }
 
     /// A client pings after this long without a frame. With several nodes, it leaves a frozen one soon.
-    pub(super) fn ping_after(self, is_looking: bool, has_choice: bool) -> Duration {
+    pub(crate) fn ping_after(self, is_looking: bool, has_choice: bool) -> Duration {
         let is_patient = self == Self::Plain || !has_choice || self == Self::Page && !is_looking;
         Duration::from_secs(if is_patient { 20 } else { 4 })
     }
 
     /// From the first key to the send.
-    pub(super) fn typing_time(self) -> Duration {
+    pub(crate) fn typing_time(self) -> Duration {
         Duration::from_secs(if self == Self::Plain { 1 } else { 8 })
     }
 
     /// The steps of one message, each with its time after the first key.
-    pub(super) fn writing(self) -> Vec<(Duration, WritingStep)> {
+    pub(crate) fn writing(self) -> Vec<(Duration, WritingStep)> {
         let end = self.typing_time();
         let every = |ms: u64| (0..).map(move |step| Duration::from_millis(step * ms)).take_while(move |at| *at < end);
         let mut steps: Vec<_> = every(3_200).map(|at| (at, WritingStep::Typing)).collect();
@@ -60,7 +96,7 @@ impl DayClient {
     }
 
     /// The time from a message to its read, if the last read was so long ago.
-    pub(super) fn read_delay(self, since_last: Duration) -> Duration {
+    pub(crate) fn read_delay(self, since_last: Duration) -> Duration {
         match self {
             Self::Plain => Duration::from_millis(random_below(2_000)),
             Self::Page | Self::ReleasedPage | Self::Phone => {
@@ -69,11 +105,11 @@ impl DayClient {
         }
     }
 
-    /// The requests after a login, up to the open group. `others` are some of its members.
-    pub(super) fn arrival(self, group: GroupId, others: &[String], is_looking: bool) -> Vec<Value> {
+    /// The requests after a login and its `resume`, up to the open group. `others` are some of its members.
+    pub(crate) fn arrival(self, group: GroupId, others: &[String], is_looking: bool) -> Vec<Value> {
         let conversation = ConversationId::Group(group);
         let history = if self.is_page() { "main_history" } else { "history" };
-        let mut requests = vec![json!({"type": "resume", "have": [], "items": self != Self::Plain})];
+        let mut requests = Vec::new();
         if self != Self::Plain {
             requests.extend([
                 json!({"type": "sync", "after": 0, "limit": 200, "list": true}),
