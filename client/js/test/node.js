@@ -31,6 +31,8 @@ export async function startNode({ directory, options: more = [], settings } = {}
   const child = spawn(program, options, { stdio: ["pipe", "pipe", "inherit"] });
   const ended = new Promise((resolve) => child.on("exit", resolve));
   const lines = createInterface({ input: child.stdout });
+  const printed = [];
+  const hasPrinted = new Promise((resolve) => lines.on("line", (line) => printed.push(line)).on("close", resolve));
   const told = await Promise.race([
     new Promise((resolve) => lines.once("line", resolve)),
     ended.then((code) => Promise.reject(new Error(`campanile dev ended with ${code}`))),
@@ -52,11 +54,13 @@ export async function startNode({ directory, options: more = [], settings } = {}
       child.kill("SIGKILL");
       await ended;
     },
+    /** Returns its last line. */
     async stop() {
       child.stdin.end();
-      await ended;
+      await Promise.all([ended, hasPrinted]);
       panics.end();
       await rm(data, { recursive: true, force: true });
+      return printed.at(-1);
     },
   };
 }

@@ -36,7 +36,7 @@ class Node:
 
     def stop(self) -> None:
         """Fails if the node has panicked, whether or not a test noticed anything."""
-        self._process.communicate()
+        self.last_lines = self._process.communicate()[0].splitlines()
         with self.directory:
             log = self.log.read_text("utf-8", "replace")
         if panic := re.search(r"^.*panicked at.*(\n[^{\n].*){0,20}", log, re.MULTILINE):

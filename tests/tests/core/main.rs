@@ -116,6 +116,7 @@ mod messaging {
 mod operators {
     mod admin_listener;
     mod dev;
+    mod dev_faults;
     mod doctor;
     mod kubernetes;
     mod mail_faults;

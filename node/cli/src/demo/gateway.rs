@@ -17,19 +17,16 @@ use node_auth::signer::TokenSigner;
 use node_control::local::LocalCluster;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use super::people::{AnyError, main_app};
+use crate::shared::http_head::{HEADERS, closing_head, read_head};
 
 /// A gateway prefers the port after its node's three.
 const PORT_OFFSET: u16 = 3;
-const HEAD_BYTES: usize = 32 * 1024;
-const HEADERS: usize = 100;
-/// Browsers open connections on which they never ask for anything.
-const HEAD_TIMEOUT: Duration = Duration::from_secs(60);
 /// Pause after a connection could not be accepted, for example because too many files are open.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -123,7 +120,7 @@ impl Gateway {
     /// Serves one request.
     async fn serve(&self, mut browser: TcpStream) -> Result<(), AnyError> {
         browser.set_nodelay(true)?;
-        let (route, body_start) = tokio::time::timeout(HEAD_TIMEOUT, self.read_head(&mut browser)).await??;
+        let (route, body_start) = read_head(&mut browser, |received| route(received, &self.secret)).await?;
         let response = match route {
             Route::ForeignHost => {
                 response("403 Forbidden", "content-type: text/plain", "Open this page at 127.0.0.1.\n")
@@ -144,17 +141,6 @@ impl Gateway {
             }
         };
         Ok(browser.write_all(response.as_bytes()).await?)
-    }
-
-    /// Also returns the bytes that arrived after the head.
-    async fn read_head(&self, browser: &mut TcpStream) -> Result<(Route, Vec<u8>), AnyError> {
-        let mut received = Vec::new();
-        while received.len() < HEAD_BYTES && browser.read_buf(&mut received).await? > 0 {
-            if let Some((route, length)) = route(&received, &self.secret)? {
-                return Ok((route, received.split_off(length)));
-            }
-        }
-        Err("the request is incomplete".into())
     }
 
     fn page_of(&self, user: &UserId) -> Result<String, AnyError> {
@@ -200,17 +186,6 @@ fn route(received: &[u8], secret: &str) -> Result<Option<(Route, usize)>, httpar
         Route::Node(closing_head(&request))
     };
     Ok(Some((route, length)))
-}
-
-/// The node closes the connection after its response, so that the gateway sees the next request, too.
-fn closing_head(request: &httparse::Request<'_, '_>) -> Vec<u8> {
-    let line = format!("{} {} HTTP/1.1\r\n", request.method.unwrap_or_default(), request.path.unwrap_or_default());
-    let mut head = line.into_bytes();
-    for header in request.headers.iter().filter(|header| !header.name.eq_ignore_ascii_case("connection")) {
-        head.extend([header.name.as_bytes(), b": ", header.value, b"\r\n"].concat());
-    }
-    head.extend(b"connection: close\r\n\r\n");
-    head
 }
 
 fn response(status: &str, header: &str, body: &str) -> String {

@@ -2,9 +2,11 @@
 //!
 //! - `home`: the node's directory and configuration. `network`: the listener for other machines.
 //! - `access`: users, tokens, the API key. `card`: the output. `refusals`: what the node refuses, and why.
+//! - `faults`: the second address, which disturbs clients.
 
 mod access;
 mod card;
+mod faults;
 mod home;
 mod network;
 mod refusals;
@@ -26,6 +28,7 @@ use crate::shared::output::{eprint, print, print_json_line};
 use crate::shared::stop_signals;
 use access::DevAccess;
 use card::DevCard;
+use faults::FaultRelay;
 use home::{DevHome, DevNode};
 use network::DevAddresses;
 use node_base::config::NodeConfig;
@@ -56,6 +59,7 @@ Examples:
   campanile dev --dir .campanile --port 7500     separate data for this project, next to another node
   campanile dev --token carol                    a token of any user, also while the node runs
   campanile dev --host 0.0.0.0                   for a phone on the same network, or in a container
+  campanile dev --faults                         test how your own client retries and resumes
   campanile dev --json --port 0 --dir test-data --exit-with-stdin   for test runners")]
 pub(crate) struct DevArgs {
     /// Directory for the data [default: campanile/dev in $XDG_DATA_HOME, or in ~/.local/share]
@@ -70,6 +74,10 @@ pub(crate) struct DevArgs {
     /// Serve clients over TLS. Browsers and libraries must be told to trust the certificate
     #[arg(long)]
     tls: bool,
+    /// Open a second address that disturbs clients and reports their mistakes. Exit code 1 if there were any. The same seed gives the same order of faults [default: random]
+    #[arg(long, value_name = "SEED", num_args = 0..=1, conflicts_with_all = ["tls", "token", "guest_token"])]
+    #[expect(clippy::option_option, reason = "the option's value is optional")]
+    faults: Option<Option<u32>>,
     /// Print one line of JSON when the node is ready
     #[arg(long)]
     json: bool,
@@ -104,21 +112,27 @@ pub(crate) async fn run(args: DevArgs) -> Result<(), CommandFailure> {
     warnings.iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
     let stop = stop_signals::listen()
         .map_err(|error| CommandFailure::new(Code::Dev, Exit::Failed, "cannot handle signals").because(&error))?;
+    let relay = match args.faults {
+        Some(seed) => Some(FaultRelay::start(seed, host, &addresses).await?),
+        None => None,
+    };
     let ended = tokio::select! {
-        ended = Box::pin(serve(&mut cluster, addresses, has_moved, &home, &args, started)) => ended,
+        ended = Box::pin(serve(&mut cluster, addresses, relay.as_ref(), has_moved, &home, &args, started)) => ended,
         () = stop => Ok(()),
     };
+    let verdict = relay.map_or(Ok(()), |relay| relay.finish(args.json));
     cluster.stop_all(STOP).await;
     if ended.is_ok() && !args.json {
         print(format_args!("\nended; the data stays in {}", home.dir().display()));
     }
-    ended
+    ended.and(verdict)
 }
 
 /// Starts the node, prints how to reach it, and watches it.
 async fn serve(
     cluster: &mut LocalCluster,
     DevAddresses { clients, node: node_addresses, network }: DevAddresses,
+    relay: Option<&FaultRelay>,
     has_moved: bool,
     home: &DevHome,
     args: &DevArgs,
@@ -138,9 +152,14 @@ async fn serve(
     }
     let card = DevCard { client: clients, is_open, tls: args.tls, home, access: &access };
     if args.json {
-        print_json_line(&card.summary());
+        let mut summary = card.summary();
+        if let Some(relay) = relay {
+            summary["faults"] = serde_json::json!({ "client": relay.url(), "seed": relay.seed });
+        }
+        print_json_line(&summary);
     } else {
         print(card.text(started.elapsed()));
+        relay.map(FaultRelay::invitation).into_iter().for_each(print);
         if has_moved && args.host.is_none() && args.port.is_none() {
             print(format_args!("\nClients connect to {clients} now. --host and --port apply to one start."));
         }

@@ -12,7 +12,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
 /// Pause after a connection could not be accepted, for example because too many files are open.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+pub(super) const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// Files that container engines create in their containers.
 const CONTAINER_FILES: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
 /// Interfaces of containers and virtual machines on this machine. Others on the network cannot reach them.
@@ -122,7 +122,7 @@ async fn pass_on(mut client: TcpStream, from: SocketAddr, node: SocketAddr) -> i
 }
 
 /// The header of the PROXY protocol, version 1.
-fn proxy_header(from: SocketAddr, to: SocketAddr) -> String {
+pub(super) fn proxy_header(from: SocketAddr, to: SocketAddr) -> String {
     let (source, destination) = (from.ip().to_canonical(), to.ip().to_canonical());
     let family = if source.is_ipv4() { "TCP4" } else { "TCP6" };
     format!("PROXY {family} {source} {destination} {} {}\r\n", from.port(), to.port())
