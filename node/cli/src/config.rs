@@ -42,8 +42,13 @@ pub(super) fn check(file: &Path, text_only: bool, as_json: bool) -> Result<(), C
             Some(help) => failure.detail(format!("{}\n  {help}", problem.message)),
             None => failure.detail(&problem.message),
         });
-        return Err(failure.next("campanile cluster init --dir DIR --nodes 3 creates everything that a node needs"));
+        // Without an id, the first problem says how to create a cluster.
+        return Err(
+            failure.next(format!("correct these, and run campanile config check {}", shell_quoted(file.display())))
+        );
     }
+    let problems = if text_only { Vec::new() } else { crate::doctor::warnings_about_files(&config, file) };
+    problems.iter().for_each(|problem| eprint(format_args!("warning: {problem}")));
     if !text_only && let Ok(tables) = Tables::open(&config.security.tables(), config.security.situation()) {
         for rule in &tables.rules.retired {
             eprint(format_args!("warning: the rule {rule} is ignored: no node sees what it looks for"));
@@ -53,6 +58,9 @@ pub(super) fn check(file: &Path, text_only: bool, as_json: bool) -> Result<(), C
     let members = config.members().len();
     let result = json!({ "ok": true, "node": config.node.id, "cluster": config.cluster.id, "members": members });
     print_result(as_json, &result, || {
+        if !problems.is_empty() {
+            return format!("{} is valid, but its files have the problems above", file.display());
+        }
         format!(
             "ok: {} configures node {} of {members}, clients on {}\nnext: campanile node start --config {}",
             file.display(),

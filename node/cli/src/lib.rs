@@ -96,7 +96,8 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>, server: Server) -> Exi
         Ok(cli) => cli,
         Err(error) => return output::print_usage(&import::explain_unknown_service(error, &arguments)).into(),
     };
-    output::finish(output::begin(cli.role).and_then(|()| dispatch(cli.command, server))).into()
+    let done = output::begin(cli.role).and_then(|()| dispatch(cli.command, server));
+    output::finish(done.and(shared::ownership::restore(&cli.written_nodes))).into()
 }
 
 /// Long because it has an arm for each command.

@@ -61,7 +61,15 @@ pub fn hand_over(path: &Path) -> Result<(), InitWriteError> {
     given.map_err(|error| write_error(path)(error.into()))
 }
 
-/// Gives a directory away, its content first.
+/// Gives everything in a directory to its owner, if root has worked in that of another user.
+pub fn return_to_owner(dir: &Path) -> Result<(), InitWriteError> {
+    let Some(owner) = std::fs::metadata(dir).ok().filter(|owner| owner.uid() != 0) else { return Ok(()) };
+    let opened = open(dir, OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty());
+    let owner = (Some(Uid::from_raw(owner.uid())), Some(Gid::from_raw(owner.gid())));
+    opened.and_then(|opened| give(&opened, owner)).map_err(|error| write_error(dir)(error.into()))
+}
+
+/// Gives what belongs to root in a directory away, its content first. A running node may delete files meanwhile.
 fn give(dir: &OwnedFd, owner: (Option<Uid>, Option<Gid>)) -> rustix::io::Result<()> {
     for entry in Dir::read_from(dir)? {
         let entry = entry?;
@@ -69,15 +77,19 @@ fn give(dir: &OwnedFd, owner: (Option<Uid>, Option<Gid>)) -> rustix::io::Result<
         if matches!(name.to_bytes(), b"." | b"..") {
             continue;
         }
-        let status = statat(dir, name, AtFlags::SYMLINK_NOFOLLOW)?;
-        if FileType::from_raw_mode(status.st_mode).is_dir() {
-            let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-            give(&openat(dir, name, flags, Mode::empty())?, owner)?;
-        } else {
-            chownat(dir, name, owner.0, owner.1, AtFlags::SYMLINK_NOFOLLOW)?;
-        }
+        let given = statat(dir, name, AtFlags::SYMLINK_NOFOLLOW).and_then(|status| {
+            if FileType::from_raw_mode(status.st_mode).is_dir() {
+                let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+                give(&openat(dir, name, flags, Mode::empty())?, owner)
+            } else if status.st_uid == 0 {
+                chownat(dir, name, owner.0, owner.1, AtFlags::SYMLINK_NOFOLLOW)
+            } else {
+                Ok(())
+            }
+        });
+        given.or_else(|error| if error == rustix::io::Errno::NOENT { Ok(()) } else { Err(error) })?;
     }
-    fchown(dir, owner.0, owner.1)
+    if rustix::fs::fstat(dir)?.st_uid == 0 { fchown(dir, owner.0, owner.1) } else { Ok(()) }
 }
 
 /// Syncs a directory, which makes the names in it durable.

@@ -278,6 +278,17 @@ tests:
           - { labels: '{alertname="CampanileBackupMissing", job="campanile-test"}', value: 1 }
           - { labels: '{alertname="CampanileBackupMissing", job="campanile-texts"}', value: 1 }
 
+  - name: deletion stays paused after a restore
+    interval: 1m
+    input_series:
+      - { series: 'campanile_deletion_paused{job="campanile", instance="a"}', values: '1x70' }
+      - { series: 'campanile_deletion_paused{job="campanile-test", instance="b"}', values: '1x30 0x40' }
+    promql_expr_test:
+      - eval_time: 65m
+        expr: count by (alertname, job) (ALERTS{alertstate="firing", alertname="CampanileDeletionPaused"})
+        exp_samples:
+          - { labels: '{alertname="CampanileDeletionPaused", job="campanile"}', value: 1 }
+
   - name: more load than a node can take, and less than one refusal in a hundred
     interval: 1m
     input_series:

@@ -251,6 +251,14 @@ groups:
             {{ if eq $labels.part "elsewhere" }}backup outside the node's disk{{ else }}backup of its
             {{ $labels.part }}{{ end }} was made {{ $value | humanizeDuration }} ago.{{ end }}
           runbook: docs/operate/alerts.md#campanilebackupold
+      - alert: CampanileDeletionPaused
+        expr: max by (job) (campanile_deletion_paused) == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: Retention and erasures are paused after a restore
+          description: Expired messages and erased users stay until an operator allows deletion again.
+          runbook: docs/operate/alerts.md#campaniledeletionpaused
       - alert: CampanileBackupMissing
         expr: |
           max by (job) (campanile_uptime_seconds) > 2 * 86400

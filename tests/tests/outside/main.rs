@@ -31,5 +31,6 @@ mod system {
     mod disk_faults;
     mod disk_full;
     mod images;
+    mod owners;
     mod partition;
 }

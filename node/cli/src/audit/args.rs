@@ -108,7 +108,7 @@ pub(crate) struct KeysArgs {
     pub(crate) checkpoints: bool,
 }
 
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub(crate) struct SearchArgs {
     /// The node's configuration
     #[arg(long, value_name = "FILE")]
@@ -119,7 +119,7 @@ pub(crate) struct SearchArgs {
     /// One log: login, usage, admin or incident
     #[arg(long)]
     pub(crate) log: Option<String>,
-    /// Only records about this user of --app
+    /// Only records about this user of --app. While the node runs, an email address or an id in other capitals works too
     #[arg(long)]
     pub(crate) user: Option<String>,
     /// Id of the app
@@ -137,11 +137,11 @@ pub(crate) struct SearchArgs {
     /// Only records with this event code, such as authn_login_fail
     #[arg(long)]
     pub(crate) event: Option<String>,
-    /// First day, in UTC
-    #[arg(long, value_name = "YYYY-MM-DD")]
+    /// First day or time in UTC, such as 2026-11-30, '2026-11-30 14:03' or 14:03, or an age such as 1h
+    #[arg(long, value_name = "TIME")]
     pub(crate) since: Option<String>,
-    /// Last day, in UTC
-    #[arg(long, value_name = "YYYY-MM-DD")]
+    /// Last day or time, in the same forms
+    #[arg(long, value_name = "TIME")]
     pub(crate) until: Option<String>,
     /// Maximum number of records
     #[arg(long, default_value_t = 1_000)]

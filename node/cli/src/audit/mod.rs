@@ -26,7 +26,7 @@ use crate::shared::admin::{NodesArgs, reachable_node};
 use crate::shared::files::{load_config, load_keys, read_file};
 use crate::shared::output::{eprint, print, print_json, print_json_line, print_raw, print_result};
 use crate::shared::runtime::block_on;
-use crate::shared::when::parse_day;
+use crate::shared::when::parse_period;
 use crate::{Code, CommandFailure, Exit};
 use args::{AuditCommand, AuditVerifyArgs, ExportArgs, KeysArgs, SearchArgs};
 use node_base::clock::unix_ms;
@@ -280,8 +280,8 @@ impl RecordFilter {
             let name = index.name_of(&args.app, "session", session);
             of(Indexed::Session, &args.app, &name)
         }));
-        let since_ms = parse_day(args.since.as_deref())?.map_or(0, Day::start_ms);
-        let until_ms = parse_day(args.until.as_deref())?.map_or(u64::MAX, |day| Day(day.0 + 1).start_ms());
+        let (since_ms, until_ms) = parse_period(args.since.as_deref(), args.until.as_deref())?;
+        let until_ms = until_ms.unwrap_or(u64::MAX);
         Ok(Self { indexes, event: args.event.as_deref().map(str::to_ascii_lowercase), since_ms, until_ms })
     }
 
@@ -325,9 +325,26 @@ fn for_each_record(
 }
 
 fn search(args: &SearchArgs) -> Result<(), CommandFailure> {
+    unmatched::warnings(args).iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
+    let mut found = print_records(args)?;
+    // The node records each look at an account, so it is asked only if the name may be no id.
+    let unsure = args.user.as_deref().filter(|name| found < args.limit && (found == 0 || name.contains('@')));
+    if let Some(name) = unsure
+        && let Some(user) = block_on(async { Ok(reads::other_id(args, name).await) })?
+    {
+        eprint(format_args!("{name} is the user {user}"));
+        found += print_records(&SearchArgs { user: Some(user), limit: args.limit - found, ..args.clone() })?;
+    }
+    if found == args.limit {
+        eprint(format_args!("these are the oldest {found} records. For more, use --since or raise --limit"));
+    }
+    Ok(())
+}
+
+/// Returns their number.
+fn print_records(args: &SearchArgs) -> Result<u64, CommandFailure> {
     let config = load_config(&args.config)?;
     let filter = RecordFilter::new(args, &BlindIndex::new(&load_keys(&config)?.cluster))?;
-    unmatched::warnings(args).iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
     block_on(reads::record_search(args))?;
     let mut remaining = args.limit;
     let logs = selected_logs(args.log.as_deref())?;
@@ -359,7 +376,11 @@ fn search(args: &SearchArgs) -> Result<(), CommandFailure> {
         read_others(&args.config, &config, filter.since_ms, search_node)?;
     }
     let failure = audit_failure("some records are damaged");
-    if gaps.is_empty() { Ok(()) } else { Err(gaps.into_iter().fold(failure, CommandFailure::detail)) }
+    if gaps.is_empty() {
+        Ok(args.limit - remaining)
+    } else {
+        Err(gaps.into_iter().fold(failure, CommandFailure::detail))
+    }
 }
 
 /// Writes the records of a log with their proof. Returns `None` if `dir` has no such log.

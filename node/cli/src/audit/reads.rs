@@ -6,6 +6,8 @@ use serde_json::json;
 use super::args::{AgreeArgs, ReadArgs, SearchArgs};
 use crate::CommandFailure;
 use crate::shared::admin::{client_from_config, warn_unknown_app};
+use crate::shared::at::AdminTarget;
+use crate::shared::named_user::{find_login, id_or_address};
 use crate::shared::output::{eprint, print_json_line};
 use node_control::audit::{Agree, PersonSearch};
 
@@ -39,4 +41,17 @@ pub(super) async fn record_search(args: &SearchArgs) -> Result<(), CommandFailur
         warn_unknown_app(&admin, &args.app).await;
     }
     Ok(())
+}
+
+/// Resolves a name as a login does. Returns `None` if it is an id already, and warns if it names no user.
+pub(super) async fn other_id(args: &SearchArgs, name: &str) -> Option<String> {
+    let config = Some(args.config.clone());
+    let at = AdminTarget { config, admin: None, ca: None, token_file: args.token_file.clone(), json: false };
+    let found = match (args.app.parse(), id_or_address(name)) {
+        (Ok(app), Ok(named)) => find_login(&at, &app, named).await.map_err(|failure| failure.message),
+        _ => Err("no user can have this name".to_owned()),
+    };
+    let found =
+        found.inspect_err(|why| eprint(format_args!("warning: only the exact name {name:?} was searched: {why}")));
+    found.ok().map(|user| user.to_string()).filter(|user| user != name)
 }

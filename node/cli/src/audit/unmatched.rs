@@ -4,7 +4,7 @@ use security::data::nearest::did_you_mean;
 use security::ocsf;
 
 use super::args::SearchArgs;
-use crate::shared::when::parse_day;
+use crate::shared::when::parse_period;
 
 pub(super) fn warnings(args: &SearchArgs) -> Vec<String> {
     let unknown = args.event.as_ref().filter(|event| !ocsf::CODES.iter().any(|code| code.eq_ignore_ascii_case(event)));
@@ -13,8 +13,8 @@ pub(super) fn warnings(args: &SearchArgs) -> Vec<String> {
         let advice = if question.is_empty() { format!("; the codes are {}", ocsf::CODES.join(", ")) } else { question };
         format!("--event: no record has the code {event:?}{advice}")
     });
-    let day = |day: &Option<String>| parse_day(day.as_deref()).ok().flatten().map(|day| day.0);
-    let is_reversed = day(&args.since).zip(day(&args.until)).is_some_and(|(since, until)| since > until);
+    let period = parse_period(args.since.as_deref(), args.until.as_deref());
+    let is_reversed = period.is_ok_and(|(since_ms, until_ms)| until_ms.is_some_and(|until_ms| since_ms >= until_ms));
     event.into_iter().chain(is_reversed.then(|| "--since is after --until, so no record matches".to_owned())).collect()
 }
 

@@ -12,11 +12,12 @@ pub(crate) mod tree;
 mod verbs;
 
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use clap::FromArgMatches;
 use clap::error::ErrorKind;
+use clap::{ArgMatches, Command, FromArgMatches};
 
+use crate::shared::output::OutputRole;
 use tree::Cli;
 
 /// Parses the command line. If only `--config` is missing, it is set to that of the installed node.
@@ -37,16 +38,28 @@ pub(super) fn parse(arguments: Vec<OsString>, installed: Option<&Path>) -> Resul
 }
 
 fn parse_exactly(arguments: &[OsString]) -> Result<Cli, clap::Error> {
-    let matches = help::command_line().try_get_matches_from(arguments);
+    let mut program = help::command_line();
+    let matches = program.try_get_matches_from_mut(arguments);
     let mut matches = matches.map_err(|error| verbs::suggest(error, arguments))?;
     let role = roles::of(&matches);
-    Ok(Cli { role, ..Cli::from_arg_matches_mut(&mut matches)? })
+    let written_nodes = if matches!(role, OutputRole::Reads) { Vec::new() } else { local_nodes(&program, &matches) };
+    Ok(Cli { role, written_nodes, ..Cli::from_arg_matches_mut(&mut matches)? })
+}
+
+/// The values of `--config`, unless the command only asks the node. Those have `--admin` instead of it, too.
+fn local_nodes(program: &Command, mut matches: &ArgMatches) -> Vec<PathBuf> {
+    let mut command = Some(program);
+    while let Some((word, below)) = matches.subcommand() {
+        command = command.and_then(|command| command.find_subcommand(word));
+        matches = below;
+    }
+    let only_asks = command.is_some_and(|command| command.get_arguments().any(|it| it.get_id() == "admin"));
+    let configs = matches.try_get_many::<PathBuf>("config").ok().flatten().filter(|_| !only_asks);
+    configs.into_iter().flatten().cloned().collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use std::path::PathBuf;
-
     use super::*;
     use crate::command_line::tree::CliCommand;
     use crate::user::args::UserSubcommand;

@@ -69,6 +69,9 @@ pub(crate) struct Cli {
     pub(crate) command: CliCommand,
     #[arg(skip)]
     pub(crate) role: OutputRole,
+    /// The configurations of the nodes into whose directories the command may write.
+    #[arg(skip)]
+    pub(crate) written_nodes: Vec<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]

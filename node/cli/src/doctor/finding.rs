@@ -56,7 +56,7 @@ impl Finding {
         Self { about: Some(about.into()), ..self }
     }
 
-    fn text(&self) -> String {
+    pub(super) fn text(&self) -> String {
         match &self.about {
             Some(about) => format!("{}: {about}", self.found),
             None => self.found.clone(),

@@ -43,6 +43,7 @@ use super::top::answers::NodeAnswers;
 use crate::shared::admin::{TOKEN_ADVICE, client_from_config};
 use crate::shared::files::load_config_with_warnings;
 use crate::shared::output::{print, print_json};
+use crate::shared::ownership::find_foreign_file;
 use crate::{Code, CommandFailure, Exit};
 use deadline::{DEADLINE, on_thread, or_overdue, within};
 use disk::SpaceFacts;
@@ -117,6 +118,17 @@ pub(crate) async fn run(args: DoctorArgs, server: crate::Server) -> Result<(), C
                 .next(format!("follow the steps under the problems, then run {again}")))
         }
     }
+}
+
+/// What `config check` warns of: problems that a node starts with, but that its clients or its next start will meet.
+pub(super) fn warnings_about_files(config: &NodeConfig, path: &Path) -> Vec<String> {
+    let renew = format!("campanile node renew --config {}", shell_quoted(path.display()));
+    let now_ms = i64::try_from(node_base::clock::unix_ms()).unwrap_or(i64::MAX);
+    let problems =
+        certificates::judge(config, now_ms, &renew).into_iter().filter(|it| it.severity == Severity::Problem);
+    let certificates = problems.map(|it| (format!("certificate {}", it.text()), it.next.unwrap_or_default()));
+    let foreign = find_foreign_file(config).map(|file| (file.description, file.remedy));
+    certificates.chain(foreign).map(|(problem, remedy)| format!("{problem}\n  {remedy}")).collect()
 }
 
 /// What the machine and the node say about the node's process.
@@ -231,13 +243,18 @@ struct LocalFacts {
 type LocalCheck = fn(&LocalFacts) -> Vec<Finding>;
 
 /// The checks that read files, each with the name under which it is reported if it does not end.
-const LOCAL_CHECKS: [(&str, LocalCheck); 5] = [
+const LOCAL_CHECKS: [(&str, LocalCheck); 6] = [
     ("ports", addresses),
     ("memory", |facts| resources(&facts.config, facts.node.answers.as_ref(), facts.node.pid)),
     (disk::SPACE, |facts| disk_space(&facts.config, facts.node.answers.as_ref(), facts.now_ms)),
     ("certificates", |LocalFacts { config, shown, now_ms, .. }| {
         let renew = format!("campanile node renew --config {shown}");
         certificates::judge(config, i64::try_from(*now_ms).unwrap_or(i64::MAX), &renew)
+    }),
+    ("owners", |facts| {
+        let found = "a file of the node belongs to another user";
+        let foreign = find_foreign_file(&facts.config).into_iter();
+        foreign.map(|file| Finding::problem("owners", found, file.remedy).about(file.description)).collect()
     }),
     ("secret files", |LocalFacts { config, shown, .. }| {
         let is_node_user = machine::is_node_user(&config.node.data_dir);

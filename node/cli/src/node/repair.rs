@@ -43,8 +43,6 @@ pub(crate) fn run(args: &RepairArgs) -> Result<(), CommandFailure> {
         repair.run(logs).map_err(|error| repair_failure(&error))
     });
     engine.close();
-    // Root may have made files that the node's user must change.
-    node_control::init::hand_over(&config.node.data_dir).map_err(|error| CommandFailure::of_file(&error))?;
     let report = repaired?;
     print_result(args.json, &as_json(&report, args.accept_loss), || describe(&report, args))?;
     verdict(&report, args)

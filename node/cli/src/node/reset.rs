@@ -41,14 +41,11 @@ pub(crate) fn run(args: &ResetArgs) -> Result<(), CommandFailure> {
     );
     require_yes(args.yes, &question)?;
     let emptied = empty(&config, &keys, &args.config, lock);
-    // Also after a failure, because the node's user could not repeat the command on files that belong to root.
-    let handed_over = node_control::init::hand_over(data_dir);
     let old_data = emptied.map_err(|error| {
         CommandFailure::new(Code::Node, Exit::Failed, format!("{} was not reset", data_dir.display()))
             .because(&*error)
             .next("check the disk and the directory's owner, and run this command again")
     })?;
-    handed_over.map_err(|error| CommandFailure::of_file(&error))?;
     print_result(args.json, &json!({ "node": node, "old_data": old_data }), || {
         format!(
             "node {node} is empty. Its old data is in {}: delete that when you no longer need it\n\

@@ -6,13 +6,16 @@ use std::time::Duration;
 
 use super::{disk, logging, panics};
 use crate::shared::files::load_config_with_warnings;
+use crate::shared::ownership;
 use crate::{Code, CommandFailure, Exit, Server};
-use node_base::config::ConfigProblem;
+use node_base::config::{ConfigProblem, NodeConfig};
 use node_base::log_output;
 use node_base::quoting::shell_quoted;
 
 /// Maximum time for the node to stop after its standard input has ended.
 const PARENT_GONE_GRACE: Duration = Duration::from_secs(10);
+/// Some errors keep their cause only as text.
+const DENIED: &str = "Permission denied";
 
 pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<(), CommandFailure> {
     let (mut config, warnings) = load_config_with_warnings(path)?;
@@ -21,6 +24,9 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
     if !problems.is_empty() {
         let message = format!("{} names things that cannot be used", path.display());
         let failure = CommandFailure::new(Code::ConfiguredFiles, Exit::Configuration, message);
+        if problems.iter().any(|problem| problem.message.contains(DENIED)) {
+            return Err(denied(problems.iter().map(|it| &it.message).fold(failure, CommandFailure::detail), &config));
+        }
         return Err(problems
             .iter()
             .flat_map(|problem| [Some(&problem.message), problem.help.as_ref()])
@@ -41,12 +47,23 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
     let data_dir = dir.clone();
     let is_alone = config.members().len() == 1;
     let start_command = restart_command.clone();
-    let disk_failed =
-        Box::new(move |error: &storage::StorageError| disk::exit_on_failure(error, node, &data_dir, &start_command));
+    let settings = std::sync::Arc::new(config.clone());
+    let settings_at_failure = settings.clone();
+    let disk_failed = Box::new(move |error: &storage::StorageError| {
+        if error.to_string().contains(DENIED) {
+            let failure = CommandFailure::new(Code::File, Exit::Configuration, format!("node {node}: {error}"));
+            crate::shared::output::eprint(denied(failure, &settings_at_failure));
+            std::process::exit(i32::from(Exit::Configuration as u8));
+        }
+        disk::exit_on_failure(error, node, &data_dir, &start_command)
+    });
     panics::end_process_on_panic(dir.clone());
     (server.run)(config, disk_failed).inspect(|()| log_output::flush()).map_err(|error| {
         if error.chain().any(|cause| matches!(cause.downcast_ref(), Some(storage::OpenError::InUse { .. }))) {
             return runs_already(node, &dir, path);
+        }
+        if error.chain().any(|cause| cause.to_string().contains(DENIED)) {
+            return denied(CommandFailure::new(Code::File, Exit::Configuration, format!("node {node}: {error:#}")), &settings);
         }
         let (exit, code, next) = match disk::fault_of(&error) {
             Some(fault) => {
@@ -98,6 +115,11 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
         };
         causes.fold(CommandFailure::new(code, exit, format!("node {node}: {error}")), CommandFailure::detail).next(next)
     })
+}
+
+fn denied(failure: CommandFailure, config: &NodeConfig) -> CommandFailure {
+    let (cause, remedy) = ownership::explain_denial(config);
+    failure.detail(cause).next(remedy)
 }
 
 fn runs_already(node: u64, data_dir: &Path, config: &Path) -> CommandFailure {

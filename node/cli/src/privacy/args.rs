@@ -161,10 +161,11 @@ pub(crate) struct ReadersArgs {
     /// Id of the app
     #[arg(long, default_value = "main")]
     pub(crate) app: AppId,
-    /// Id of the user
+    /// Id or email address of the user
+    #[arg(value_parser = crate::shared::named_user::id_or_address)]
     pub(crate) user: UserId,
-    /// First day (UTC) [default: the beginning]
-    #[arg(long, value_name = "DAY")]
+    /// First day or time (UTC), or an age such as 12h [default: the beginning]
+    #[arg(long, value_name = "TIME")]
     pub(crate) since: Option<String>,
 }
 
@@ -211,11 +212,11 @@ pub(crate) struct EvidenceArgs {
     /// File to create
     #[arg(long, value_name = "FILE")]
     pub(crate) to: PathBuf,
-    /// First day of the period (UTC) [default: the beginning]
-    #[arg(long, value_name = "DAY")]
+    /// First day or time of the period (UTC), or an age such as 30d [default: the beginning]
+    #[arg(long, value_name = "TIME")]
     pub(crate) since: Option<String>,
-    /// Last day of the period (UTC) [default: today]
-    #[arg(long, value_name = "DAY")]
+    /// Last day or time of the period (UTC) [default: today]
+    #[arg(long, value_name = "TIME")]
     pub(crate) until: Option<String>,
     /// Public key to encrypt the package for, as age-keygen printed it; may be given several times
     #[arg(long = "for", value_name = "RECIPIENT", value_parser = recipient)]

@@ -12,12 +12,11 @@ use crate::CommandFailure;
 use crate::shared::admin::reachable_node;
 use crate::shared::download::{RUN_AGAIN, download};
 use crate::shared::output::print;
-use crate::shared::when::parse_day;
+use crate::shared::when::parse_period;
 
 pub(super) async fn pack(args: EvidenceArgs) -> Result<(), CommandFailure> {
     let EvidenceArgs { node, to, readers, since, until } = args;
-    let since_ms = parse_day(since.as_deref())?.map_or(0, Day::start_ms);
-    let until_ms = parse_day(until.as_deref())?.map(|day| Day(day.0 + 1).start_ms());
+    let (since_ms, until_ms) = parse_period(since.as_deref(), until.as_deref())?;
     let (admin, _) = reachable_node(&node).await?;
     let receive = async |file: &mut _| admin.period_evidence((since_ms, until_ms), &readers, file).await;
     let missing = download(&to, RUN_AGAIN, receive).await?;

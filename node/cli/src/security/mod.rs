@@ -181,7 +181,7 @@ fn subject(what: &Contained) -> Option<String> {
     }
 }
 
-fn overview(containments: &[ActiveContainment]) -> String {
+pub(crate) fn overview(containments: &[ActiveContainment]) -> String {
     let now_ms = unix_ms();
     let mut rows = vec![["WHAT", "ENDS IN", "WHY", "BY"].map(str::to_owned).to_vec()];
     rows.extend(containments.iter().map(|ActiveContainment { what, containment }| {

@@ -72,6 +72,10 @@ fn failure(error: &ConnectError) -> CommandFailure {
         ConnectError::NoUrl | ConnectError::Url { .. } => {
             CommandFailure::new(Code::Argument, Exit::Usage, error.to_string())
         }
+        _ if error.to_string().contains("ProtocolVersion") => {
+            CommandFailure::new(Code::Connect, Exit::Unreachable, error.to_string())
+                .next("the server or its proxy does not offer TLS 1.3. In nginx, set ssl_protocols TLSv1.3")
+        }
         _ => CommandFailure::new(Code::Connect, Exit::Unreachable, error.to_string())
             .next("is the node running, and --ca the one that signed its certificate? campanile cluster status --help"),
     }

@@ -38,6 +38,19 @@ pub(crate) async fn find_user(at: &AdminTarget, app: &AppId, named: UserId) -> R
     Err(CommandFailure::new(Code::Argument, Exit::Usage, message).next(list))
 }
 
+/// Also takes an id in other capitals, as a login does. Fails if there is no such user.
+pub(crate) async fn find_login(at: &AdminTarget, app: &AppId, named: UserId) -> Result<UserId, CommandFailure> {
+    if named.as_mail_address().is_some() {
+        return find_user(at, app, named).await;
+    }
+    let page = at.client()?.list_users(app, &json!({ "limit": limits::API_USERS, "search": named })).await?;
+    let ids =
+        page["users"].as_array().into_iter().flatten().filter_map(|user| UserId::new(user["user"].as_str()?).ok());
+    let similar = ids.filter(|id| id.as_str().eq_ignore_ascii_case(named.as_str()));
+    let found = similar.max_by_key(|id| *id == named);
+    found.ok_or_else(|| CommandFailure::new(Code::Argument, Exit::Usage, format!("app {app} has no user {named}")))
+}
+
 pub(crate) async fn find_users(
     at: &AdminTarget,
     app: &AppId,

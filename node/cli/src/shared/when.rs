@@ -1,17 +1,43 @@
 //! Reads and formats times for people. All of them are UTC.
 
+use std::ops::Range;
+
+use jiff::tz::TimeZone;
+use jiff::{Timestamp, civil};
 use storage::audit::Day;
 use time::OffsetDateTime;
 
 use crate::{Code, CommandFailure, Exit};
 
-/// Reads a day that an argument names, such as `2026-11-30`.
-pub(crate) fn parse_day(text: Option<&str>) -> Result<Option<Day>, CommandFailure> {
+/// Reads `--since` and `--until`. Returns the first millisecond, and the one after the last.
+pub(crate) fn parse_period(since: Option<&str>, until: Option<&str>) -> Result<(u64, Option<u64>), CommandFailure> {
+    let now_ms = node_base::clock::unix_ms();
     let parse = |text: &str| {
-        let message = format!("{text:?} is not a day such as 2026-11-30");
-        Day::named(text).ok_or_else(|| CommandFailure::new(Code::Argument, Exit::Usage, message))
+        let message =
+            format!("{text:?} is not a time such as 2026-11-30, '2026-11-30 14:03', 14:03 (today, UTC) or 1h (ago)");
+        parse_moment(text.trim(), now_ms).ok_or_else(|| CommandFailure::new(Code::Argument, Exit::Usage, message))
     };
-    text.map(parse).transpose()
+    Ok((since.map(parse).transpose()?.map_or(0, |span| span.start), until.map(parse).transpose()?.map(|span| span.end)))
+}
+
+/// The milliseconds of the day, minute or second that the text names.
+fn parse_moment(text: &str, now_ms: u64) -> Option<Range<u64>> {
+    if let Some(day) = Day::named(text) {
+        return Some(day.start_ms()..Day(day.0 + 1).start_ms());
+    }
+    let Some((before, _)) = text.split_once(':') else {
+        let at_ms = now_ms.saturating_sub(super::arguments::duration_ms(text).ok()?);
+        return Some(at_ms..at_ms);
+    };
+    let text = if before.len() <= 2 {
+        format!("{} {}{text}", day(now_ms), "0".repeat(2 - before.len()))
+    } else {
+        text.to_owned()
+    };
+    let in_utc = || Some(text.parse::<civil::DateTime>().ok()?.to_zoned(TimeZone::UTC).ok()?.timestamp());
+    let at_ms = u64::try_from(text.parse::<Timestamp>().ok().or_else(in_utc)?.as_millisecond()).ok()?;
+    let has_seconds = text.split_once(':').is_some_and(|(_, rest)| rest.get(2..3) == Some(":"));
+    Some(at_ms..at_ms + if has_seconds { 1_000 } else { 60_000 })
 }
 
 fn utc(at_ms: u64) -> OffsetDateTime {
@@ -49,6 +75,22 @@ pub(crate) fn span(ms: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn moments_are_days_times_or_ages() {
+        let span = |text| parse_moment(text, 1_798_761_599_000).map(|it| (time(it.start), (it.end - it.start) / 1_000));
+        for (text, start, seconds) in [
+            ("2026-11-30", "2026-11-30 00:00:00", 86_400),
+            ("2026-11-30 14:03", "2026-11-30 14:03:00", 60),
+            ("2026-11-30T14:03:05Z", "2026-11-30 14:03:05", 1),
+            ("2026-11-30T14:03+01:00", "2026-11-30 13:03:00", 60),
+            ("9:03", "2026-12-31 09:03:00", 60),
+            ("1h", "2026-12-31 22:59:59", 0),
+        ] {
+            assert_eq!(span(text), Some((start.to_owned(), seconds)), "{text}");
+        }
+        assert_eq!(["yesterday", "25:00", "2026-13-01", ""].map(span), [None, None, None, None]);
+    }
 
     #[test]
     fn times_are_told_as_people_say_them() {

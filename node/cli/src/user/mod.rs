@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use zeroize::Zeroizing;
 
+use crate::security::{overview, unblock_command};
 use crate::shared::at::AdminTarget;
 use crate::shared::named_user::UserTarget;
 use crate::shared::output::table;
@@ -134,8 +135,17 @@ async fn read_page(admin: &AdminClient, app: &AppId, after: Option<&UserId>) -> 
 }
 
 pub(super) async fn show(UserTarget { at, app, user }: &UserTarget) -> Result<(), CommandFailure> {
-    let info: UserInfo = at.client()?.user(app, user).read_as().await?;
+    let admin = at.client()?;
+    let info: UserInfo = admin.user(app, user).read_as().await?;
+    // Not every role may list them.
+    let mut restrictions = if at.json { Vec::new() } else { admin.list_containments().await.unwrap_or_default() };
+    restrictions.retain(|it| it.what.app() == Some(app) && it.what.user() == Some(user) && !it.what.is_legal_hold());
     at.print(&info, || {
+        if !restrictions.is_empty() {
+            let lift = restrictions.iter().find_map(|it| unblock_command(&it.what, &at.options()));
+            let next = lift.unwrap_or_else(|| "campanile security unblock --help".to_owned());
+            return format!("{}\n\n{}\nnext: {next}", rows(std::slice::from_ref(&info)), overview(&restrictions));
+        }
         let next = match info {
             UserInfo { directory: Some(_), .. } => "identity show",
             UserInfo { active: true, .. } => "user reset",

@@ -33,7 +33,7 @@ use elsewhere::SeparateConfig;
 use settings::InitSettings;
 
 pub(crate) use crate::private_files::replace;
-pub use crate::private_files::{InitWriteError, hand_over, private_file};
+pub use crate::private_files::{InitWriteError, hand_over, private_file, return_to_owner};
 pub use layout::{Addresses, ClusterLayout, MAIN_APP};
 pub use renew::{RenewError, renew, renew_for, renew_running};
 

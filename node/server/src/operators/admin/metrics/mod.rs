@@ -399,6 +399,9 @@ impl NodeReadings {
             let help = "Records that were dropped because writing was too slow";
             writer.counter("campanile_audit_missed", help, None, audit.missed)?;
         }
+        let is_paused = self.status.restore.deletion_paused_since_ms.is_some();
+        let help = "1 while retention and erasures are paused after a restore";
+        writer.gauge("campanile_deletion_paused", help, None, u64::from(is_paused))?;
         let incidents = self.incidents.iter().flatten();
         let open = incidents.map(|(level, count)| (("level", level.name().to_owned()), *count));
         writer.gauges("campanile_incidents", "Open incidents, by level", None, open)

@@ -1,0 +1,73 @@
+//! A node's files belong to the owner of its data directory, also after root has run a command on them.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use node_base::config::NodeConfig;
+use node_base::quoting::shell_quoted;
+use node_control::init::return_to_owner;
+
+use crate::CommandFailure;
+
+/// The files that a node opens at its start lie no deeper. Below there may be millions.
+const DEPTH: u8 = 3;
+
+fn directories(config: &NodeConfig) -> [&Path; 2] {
+    [&config.node.data_dir, &config.keys.vault]
+}
+
+/// Call it after a command that may have written into the directories of these nodes, also if it has failed.
+pub(crate) fn restore(configs: &[PathBuf]) -> Result<(), CommandFailure> {
+    if !rustix::process::geteuid().is_root() {
+        return Ok(());
+    }
+    // The command has reported a configuration that it needed and could not load.
+    for config in configs.iter().filter_map(|path| NodeConfig::load(path).ok()) {
+        directories(&config).into_iter().try_for_each(return_to_owner).map_err(|it| CommandFailure::of_file(&it))?;
+    }
+    Ok(())
+}
+
+/// A file in a node's directories that belongs to another user than the node.
+pub(crate) struct ForeignFile {
+    pub(crate) description: String,
+    pub(crate) remedy: String,
+}
+
+/// Finds nothing in a directory of root: there the node runs as root, or its group has access.
+pub(crate) fn find_foreign_file(config: &NodeConfig) -> Option<ForeignFile> {
+    let owner = fs::metadata(&config.node.data_dir).ok().filter(|owner| owner.uid() != 0)?;
+    let (file, uid) = directories(config).into_iter().find_map(|dir| find_foreign(dir, owner.uid(), DEPTH))?;
+    let name = if uid == 0 { "root".to_owned() } else { format!("user {uid}") };
+    let [data, vault] = directories(config).map(|dir| shell_quoted(dir.display()));
+    Some(ForeignFile {
+        description: format!("{} belongs to {name}, but the node belongs to user {}", file.display(), owner.uid()),
+        remedy: format!("sudo chown -R {}:{} {data} {vault}", owner.uid(), owner.gid()),
+    })
+}
+
+fn find_foreign(path: &Path, owner: u32, depth: u8) -> Option<(PathBuf, u32)> {
+    let uid = fs::metadata(path).ok().filter(|_| !path.ends_with("lost+found"))?.uid();
+    if uid != owner {
+        return Some((path.to_owned(), uid));
+    }
+    let depth = depth.checked_sub(1)?;
+    fs::read_dir(path).ok()?.flatten().find_map(|entry| find_foreign(&entry.path(), owner, depth))
+}
+
+/// Explains a start that has failed with "permission denied". Returns the cause and the next step.
+pub(crate) fn explain_denial(config: &NodeConfig) -> (String, String) {
+    if let Some(ForeignFile { description, remedy }) = find_foreign_file(config) {
+        return (description, remedy);
+    }
+    let own = rustix::process::geteuid().as_raw();
+    let dir = &config.node.data_dir;
+    match fs::metadata(dir).map(|dir| dir.uid()) {
+        Ok(owner) if owner != own => (
+            format!("{} belongs to user {owner}, but this is user {own}", dir.display()),
+            format!("start the node as its owner, or run sudo chown -R {own} {}", shell_quoted(dir.display())),
+        ),
+        _ => (format!("user {own} has no access"), "check the file's owner and mode with ls -l".to_owned()),
+    }
+}
