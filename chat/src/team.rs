@@ -52,7 +52,7 @@ impl TeamChange {
             Self::MeetingUrl(url) => {
                 let is_plain = url.len() <= MEETING_URL_BYTES && !url.contains(|c: char| c.is_control() || c == ' ');
                 let is_valid = url.is_empty() || is_plain && url.starts_with("https://") && url.contains(ROOM);
-                unless(is_valid, format!("meeting_url: it is an address such as https://meet.example.org/{ROOM}"))
+                unless(is_valid, format!("meeting_url: it must be an address such as https://meet.example.org/{ROOM}"))
             }
             Self::DirectCalls(_) | Self::ShowEmails(_) | Self::MembersAddGuests(_) => None,
             Self::SignUpDomains(domains) => unless(

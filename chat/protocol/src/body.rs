@@ -96,7 +96,7 @@ pub enum BodyRefused {
     Text(#[from] TextError),
     #[error("{part}: {problem}")]
     Part { part: &'static str, problem: TextError },
-    #[error("latitude: it is between -90 and 90")]
+    #[error("latitude: it must be between -90 and 90")]
     Latitude,
     #[error("type: it must be a media type such as image/jpeg")]
     MediaType,
@@ -400,7 +400,7 @@ mod tests {
     #[test]
     fn a_refusal_names_the_part() {
         let error_text = |body: Body| check_body(&body).unwrap_err().to_string();
-        assert_eq!(error_text(location(90.5, "")), "latitude: it is between -90 and 90");
+        assert_eq!(error_text(location(90.5, "")), "latitude: it must be between -90 and 90");
         assert_eq!(error_text(Body::Contact { user: user("bob"), name: " ".into() }), "name: it is empty");
         assert_eq!(
             error_text(merged(Body::Action { text: "x".into() }, 0)),

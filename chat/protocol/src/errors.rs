@@ -276,9 +276,9 @@ catalogue! {
     FactorSetupRequired = 1224, "factor_setup_required", false, None, 403, "add a second factor first";
     // 138x: calls
     /// The conversation has a [call](../build/call-frames.md) already.
-    CallInProgress = 1381, "call_in_progress", false, None, 409, "this conversation has a call already";
+    CallInProgress = 1381, "call_in_progress", false, None, 409, "this conversation already has a call";
     /// Another seat has the call.
-    CallTaken = 1382, "call_taken", false, None, 409, "another device has this call";
+    CallTaken = 1382, "call_taken", false, None, 409, "another device has taken this call";
     /// The call has ended.
     CallEnded = 1383, "call_ended", false, None, 409, "the call has ended";
     /// Calls between strangers need a [relay](../operate/calls.md).

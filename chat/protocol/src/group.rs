@@ -174,10 +174,11 @@ pub enum ChangeError {
     Key,
     #[error("slow mode is at most {max} ms", max = limits::SLOW_MODE_MS_MAX)]
     SlowMode,
-    #[error("it is from 1 to {max} ms", max = limits::SENTENCE_MS_MAX)]
+    #[error("it must be from 1 to {max} ms", max = limits::SENTENCE_MS_MAX)]
     Duration,
     #[error(
-        "a set of permissions is for up to {max} users, and has a name of a-z, 0-9, `-`, `_` and `.` that is no role's",
+        "a set of permissions is for up to {max} users, and needs a name of a-z, 0-9, `-`, `_` and `.` that is not a \
+         role name",
         max = limits::PERMITTED_USERS
     )]
     Permissions,

@@ -52,7 +52,7 @@ pub enum PollRefused {
     Option(TextError),
     #[error("options: there are {len}, between 2 and {max} are allowed", max = limits::POLL_OPTIONS)]
     Options { len: usize },
-    #[error("ends_in_ms: it is between {min} and {max}", min = limits::EXPIRY_MS_MIN, max = limits::EXPIRY_MS_MAX)]
+    #[error("ends_in_ms: it must be between {min} and {max}", min = limits::EXPIRY_MS_MIN, max = limits::EXPIRY_MS_MAX)]
     End,
     #[error("items: a poll cannot be merged, send its text instead")]
     Merged,

@@ -43,7 +43,7 @@ pub const APP_SETTINGS: Lifecycle = Lifecycle {
 pub const RETENTION: Lifecycle = Lifecycle { remains: UserId, ..APP_SETTINGS };
 pub const APP_KEYS: Lifecycle = Lifecycle { restore: Repeat(REVOKE), ..APP_SETTINGS };
 pub const INVITATIONS: Lifecycle =
-    Lifecycle { export: Lacks("invitations"), restore: Repeat("make invitations anew: all have ended"), ..BOOKKEEPING };
+    Lifecycle { export: Lacks("invitations"), restore: Repeat("reissue invitations: all are invalid"), ..BOOKKEEPING };
 pub const STAFF: Lifecycle = Lifecycle { export: Lacks("staff accounts"), restore: Repeat(REVOKE), ..BOOKKEEPING };
 pub const STAFF_LINKS: Lifecycle =
     Lifecycle { remains: UserId, copy: LeftOut("A staff account of the same person."), ..STAFF };

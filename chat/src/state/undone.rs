@@ -153,7 +153,7 @@ fn group_settings(shard: &ShardComparison, app: &AppId, rest: &[u8], versions: V
     let old = old.unwrap_or_else(|| GroupSettings::new(new.kind));
     let what = match new.dissolved {
         true => "was dissolved",
-        false if rules(old) != rules(new) => "got other rules for who joins, reads and writes",
+        false if rules(old) != rules(new) => "had its rules for joining, reading and writing changed",
         false => return None,
     };
     Some((Vec::new(), format!("{} {what}", shard.group(app, rest)?)))
@@ -186,7 +186,7 @@ fn pair(_: &ShardComparison, _: &AppId, rest: &[u8], versions: Versions<'_>) -> 
         [true, true] => format!("{one} and {other} blocked each other"),
         [true, false] => format!("{one} blocked {other}"),
         [false, true] => format!("{other} blocked {one}"),
-        _ if are_contacts(&old) && !are_contacts(&new) => format!("{one} and {other} ceased to be contacts"),
+        _ if are_contacts(&old) && !are_contacts(&new) => format!("{one} and {other} are no longer contacts"),
         _ => return None,
     };
     Some((vec![one, other], text))

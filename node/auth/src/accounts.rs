@@ -54,7 +54,7 @@ impl std::fmt::Debug for LoginAccount {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum AccountsError {
-    #[error("too many requests wait for the shard")]
+    #[error("too many requests are waiting for the shard")]
     Overloaded,
     /// There is no leader, or no response in time. The login may be repeated.
     #[error("the shard does not answer")]

@@ -91,20 +91,20 @@ impl TokenParts {
             _ if token.is_empty() => Err("the token is empty".to_owned()),
             _ if token.starts_with("cak_") => Err("this is an API key; a client needs a token of its user".to_owned()),
             [_, _, _] if token.starts_with(['{', '"']) => {
-                Err("the token is inside of JSON; send the text alone".to_owned())
+                Err("the token is wrapped in JSON; send only the token".to_owned())
             }
             [_, _, _] if token.chars().any(char::is_whitespace) => {
-                Err("there is a space or a line end beside the token; send the token alone".to_owned())
+                Err("there is a space or a line break around the token; remove it".to_owned())
             }
             [header, claims, _] => {
-                let header = decode(header).ok_or("the first part of the token is no JSON in base64url")?;
-                let claims = decode(claims).ok_or("the second part of the token is no JSON in base64url")?;
+                let header = decode(header).ok_or("the first part of the token is not base64url-encoded JSON")?;
+                let claims = decode(claims).ok_or("the second part of the token is not base64url-encoded JSON")?;
                 Ok(Self { header, claims, bytes: token.len() })
             }
             _ => {
                 let shown: String = token.chars().take(SHOWN).collect();
                 let more = if shown.len() < token.len() { "…" } else { "" };
-                Err(format!("this is no token (JWT): {shown}{more}"))
+                Err(format!("this is not a token (JWT): {shown}{more}"))
             }
         }
     }
@@ -131,7 +131,7 @@ impl TokenParts {
             AuthError::Refused(Refusal::Token(fault)) => fault,
             AuthError::TokenExpired => TokenFault::Expired,
             AuthError::Refused(Refusal::UnknownUser) => {
-                return Some("there is no such user, and a login creates none; import the user first".to_owned());
+                return Some("there is no such user, and logins do not create users; import the user first".to_owned());
             }
             AuthError::Refused(other) => return Some(other.to_string()),
             _ => return None,
@@ -177,7 +177,7 @@ impl TokenParts {
             }
             TokenFault::TooFarAhead => match self.number("exp") {
                 Some(end) if end > LATEST_S => "`exp` is in milliseconds; it must be in seconds".to_owned(),
-                Some(end) => format!("the token is valid for {}; a day is allowed", span(end - now_s as f64)),
+                Some(end) => format!("the token is valid for {}; the maximum is one day", span(end - now_s as f64)),
                 None => error.to_string(),
             },
         })
@@ -195,7 +195,9 @@ impl TokenParts {
             (None, Some(_)) => return format!("`watch` must be a list of 1 to {GUEST_ROOMS} ids of groups"),
             _ => false,
         };
-        for (name, content) in [("sub", "the user"), ("aud", "the app"), ("exp", "the end, in seconds since 1970")] {
+        for (name, content) in
+            [("sub", "the user"), ("aud", "the app"), ("exp", "the expiry time, in seconds since 1970")]
+        {
             if claim(name).is_none() && !(is_guest && name == "sub") {
                 return format!("the token lacks `{name}`: {content}");
             }
@@ -218,7 +220,7 @@ impl TokenParts {
     fn expired(&self, now_s: u64) -> String {
         match self.number("exp") {
             Some(end) if end < EARLIEST_S => {
-                format!("`exp` is {end}; it must be the time of the end, in seconds since 1970")
+                format!("`exp` is {end}; it must be the expiry time, in seconds since 1970")
             }
             Some(end) if end > now_s as f64 => {
                 format!("the token is older than {} min; this request needs a new one", limits::STEP_UP_MS / 60_000)
@@ -306,7 +308,10 @@ mod tests {
         let mut claims = right.clone();
         claims.as_object_mut().unwrap().remove("exp");
         let token = token(&json!({ "alg": "EdDSA" }), &claims);
-        assert_eq!(explained(token, TokenFault::Form).1, "the token lacks `exp`: the end, in seconds since 1970");
+        assert_eq!(
+            explained(token, TokenFault::Form).1,
+            "the token lacks `exp`: the expiry time, in seconds since 1970"
+        );
     }
 
     #[test]
@@ -319,9 +324,11 @@ mod tests {
         );
         let expired = reason(TokenFault::Expired, json!({ "exp": NOW_S - 90 }));
         assert!(expired.starts_with("the token expired 90 s ago; if it is new, the clock"), "{expired}");
-        assert!(reason(TokenFault::Expired, json!({ "exp": 3_600 })).starts_with("`exp` is 3600; it must be the time"));
+        assert!(
+            reason(TokenFault::Expired, json!({ "exp": 3_600 })).starts_with("`exp` is 3600; it must be the expiry")
+        );
         let long = json!({ "exp": NOW_S + 30 * 86_400 });
-        assert_eq!(reason(TokenFault::TooFarAhead, long), "the token is valid for 30 days; a day is allowed");
+        assert_eq!(reason(TokenFault::TooFarAhead, long), "the token is valid for 30 days; the maximum is one day");
         let milliseconds = json!({ "exp": NOW_S * 1_000 });
         assert_eq!(reason(TokenFault::TooFarAhead, milliseconds), "`exp` is in milliseconds; it must be in seconds");
     }
@@ -330,8 +337,8 @@ mod tests {
     fn other_texts_are_recognized() {
         let reason = |text: &str| explained(text.to_owned(), fault_of(text)).1;
         assert_eq!(reason(""), "the token is empty");
-        assert_eq!(reason("[object Promise]"), "this is no token (JWT): [object Promise]");
-        assert_eq!(reason("{\"token\":\"e30.e30.c2ln\"}"), "the token is inside of JSON; send the text alone");
+        assert_eq!(reason("[object Promise]"), "this is not a token (JWT): [object Promise]");
+        assert_eq!(reason("{\"token\":\"e30.e30.c2ln\"}"), "the token is wrapped in JSON; send only the token");
         assert_eq!(reason("cak_1_2"), "this is an API key; a client needs a token of its user");
         assert!(reason("Bearer e30.e30.c2ln").contains("a space"));
         let named = UserId::new("bob").unwrap();

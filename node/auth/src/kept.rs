@@ -38,7 +38,7 @@ pub async fn renew(cluster: &Cluster, identity: &Identity, device: &DeviceId, se
         return;
     }
     if let Err(code) = store(cluster, identity, device, secret).await {
-        tracing::debug!(target: "node::auth::kept", code = code.name(), "cannot renew the secret of a device: its next login will");
+        tracing::debug!(target: "node::auth::kept", code = code.name(), "cannot renew the secret of a device: will retry at its next login");
     }
 }
 

@@ -120,7 +120,7 @@ fn check_pem(pem: &str) -> Result<(), String> {
 
 /// A single key counts as a set.
 fn shortened_set(text: &str) -> Result<String, String> {
-    let set: Value = serde_json::from_str(text).map_err(|error| format!("this is no key set in JSON: {error}"))?;
+    let set: Value = serde_json::from_str(text).map_err(|error| format!("this is not a JSON key set: {error}"))?;
     let all = set["keys"].as_array().map_or(std::slice::from_ref(&set), Vec::as_slice);
     if all.iter().any(|key| key.get("d").is_some()) {
         return Err("this key set has a private key, which belongs on the app's servers alone".to_owned());

@@ -32,13 +32,13 @@ pub struct CertificateAuthority {
 /// Reasons why a node cannot sign certificates.
 #[derive(Debug, thiserror::Error)]
 pub enum AuthorityError {
-    #[error("cannot read the authority's key ({0}); see [keys] ca_key")]
+    #[error("cannot read the CA key ({0}); see [keys] ca_key")]
     NoKey(String),
-    #[error("the authority's key is not UTF-8")]
+    #[error("the CA key is not UTF-8")]
     NoText,
     #[error("{}: {source}", path.display())]
     Certificate { path: PathBuf, source: std::io::Error },
-    #[error("the authority's key is not usable: {0}")]
+    #[error("the CA key is invalid: {0}")]
     Unusable(#[source] rcgen::Error),
 }
 

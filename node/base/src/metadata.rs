@@ -60,7 +60,7 @@ pub async fn change_app(cluster: &Cluster, app: &AppId, command: AppCommand) -> 
 fn explain_refusal(code: ErrorCode, app: &AppId, command: &AppCommand) -> String {
     match (code, command) {
         (ErrorCode::AppNotFound, _) => format!("there is no app {app}"),
-        (ErrorCode::AppExists, _) => format!("there is an app {app} already"),
+        (ErrorCode::AppExists, _) => format!("app {app} already exists"),
         (ErrorCode::NoSuchResource, AppCommand::Webhook { id, .. }) => format!("app {app} has no webhook {id}"),
         (ErrorCode::IdConflict, AppCommand::Webhook { id, .. }) => {
             format!("app {app} has another webhook {id}: remove it first, or choose another id")
@@ -85,7 +85,7 @@ fn explain_refusal(code: ErrorCode, app: &AppId, command: &AppCommand) -> String
             format!("url: at most {} bytes", limits::WEBHOOK_URL_BYTES)
         }
         (ErrorCode::InvalidField, AppCommand::Filter { .. }) => format!(
-            "a filter has words of up to {} bytes, {} bytes in all, and an action that fits it",
+            "a filter allows words of up to {} bytes, {} bytes in total, and needs an action valid for its kind",
             limits::FILTER_WORD_BYTES,
             limits::FILTER_BYTES
         ),

@@ -36,7 +36,7 @@ impl KnownDamage {
             (false, true) => REPAIR,
             (false, false) if integrity.pending == 0 => "look at the log and the disk of that node: campanile doctor",
             (false, false) => {
-                "start the nodes that are away, and run campanile cluster scrub --config FILE. If all have this damage, stop \
+                "start the nodes that are down, and run campanile cluster scrub --config FILE. If all have this damage, stop \
                  one, and run campanile node repair --config FILE --backup DIR --key FILE"
             }
         };
@@ -64,7 +64,7 @@ impl KnownDamage {
 
     pub fn of_audit_log(fault: &str) -> Self {
         let what = format!("no node that answered has an intact version of the audit log {fault}");
-        let next = "start the nodes that are away, and run campanile cluster scrub --config FILE. If that does not help, take \
+        let next = "start the nodes that are down, and run campanile cluster scrub --config FILE. If that does not help, take \
                     the file from a backup: docs/operate/verify-audit-logs.md";
         Self { what, next, stops_shard: false, needs_operator: true }
     }

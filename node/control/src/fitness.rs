@@ -40,7 +40,7 @@ impl NodeFault {
     fn of_node(cluster: &ClusterStatus, peer: &PeerStatus) -> Option<Self> {
         let node = peer.node;
         if let Some(unfit) = &peer.unfit {
-            let work = if peer.drains { "serves no clients" } else { "serves on, as the others are no better" };
+            let work = if peer.drains { "serves no clients" } else { "keeps serving, as no other node is healthier" };
             let what = format!("node {node} is unfit ({}) and {work}: {}", unfit.cause.name(), unfit.what);
             return Some(Self { kind: FaultKind::Unfit(unfit.cause), node, what, next: unfit.cause.next() });
         }

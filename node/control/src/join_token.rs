@@ -32,7 +32,7 @@ pub enum TokenError {
     Prefix,
     #[error("the join token is incomplete or changed: copy all of it")]
     Form,
-    #[error("cannot read the authority's certificate")]
+    #[error("cannot read the CA certificate")]
     Ca,
 }
 

@@ -68,11 +68,11 @@ impl RenewalReason {
 impl fmt::Display for RenewalReason {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Ends { days } if *days < 0 => write!(formatter, "it has ended"),
-            Self::Ends { days } => write!(formatter, "it ends in {days} days"),
-            Self::Early { days } => write!(formatter, "it begins in {days} days: a clock was wrong"),
+            Self::Ends { days } if *days < 0 => write!(formatter, "it has expired"),
+            Self::Ends { days } => write!(formatter, "it expires in {days} days"),
+            Self::Early { days } => write!(formatter, "it is not valid for another {days} days: a clock was wrong"),
             Self::TooLong { days } => {
-                write!(formatter, "it is valid for {days} days, and Apple's devices take at most {LONGEST_DAYS}")
+                write!(formatter, "it is valid for {days} days, and Apple devices accept at most {LONGEST_DAYS}")
             }
             Self::Host { host } => write!(formatter, "it does not name {host}"),
         }

@@ -141,7 +141,7 @@ webhooks = ["https://backend.example.org/campanile"]
     );
     assert!(config.rates.logins_per_ip == 7 && config.notify.operator == "Example");
     assert!(config.notify.mail.is_none() && config.notify.apps.len() == 1);
-    let reason = "notify.mail.user: `user` and `password_file` belong together";
+    let reason = "notify.mail.user: `user` and `password_file` must be set together";
     assert_eq!(carried.left_out, [("[notify.mail]".to_owned(), reason.to_owned())]);
     let files: Vec<_> = carried.files.iter().map(|(path, _)| path.to_str().unwrap()).collect();
     assert_eq!(files, ["settings/there", SavedSettings::OLD_CONFIG]);

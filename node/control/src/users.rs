@@ -73,9 +73,7 @@ pub struct ListedUserResult {
 
 /// The warning for an account that gets the mail address of `holder`.
 pub fn shared_address_warning(holder: &UserId) -> String {
-    format!(
-        "user {holder} has this mail address too, so it is no login name for this account, which logs in with its user id"
-    )
+    format!("user {holder} has this mail address too, so this account cannot log in with it and must use its user id")
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]

@@ -95,7 +95,7 @@ impl Proxies {
         if found.names_clients {
             tracing::warn!(event = "proxy_not_named", %address, "clients come through a proxy that [client] proxies does not name");
         } else {
-            tracing::warn!(event = "clients_hidden", %address, "clients come from one private address: a gateway hides their own");
+            tracing::warn!(event = "clients_hidden", %address, "clients come from one private address: a gateway hides their real addresses");
         }
     }
 }

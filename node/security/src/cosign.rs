@@ -84,7 +84,7 @@ fn report_fork(reported: &mut BTreeSet<(NodeId, String)>, peers: &dyn Peers, nod
     if !reported.insert((node, log.to_owned())) {
         return;
     }
-    tracing::error!(event = "audit_log_forked", node, log, "a node's audit log has two histories");
+    tracing::error!(event = "audit_log_forked", node, log, "a node's audit log has conflicting histories");
     peers.report_fork(node, log);
 }
 

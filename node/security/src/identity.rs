@@ -36,13 +36,13 @@ pub enum Refusal {
     #[error(transparent)]
     Token(TokenFault),
     /// The secret of a device that stays logged in is wrong or has ended.
-    #[error("the device does not stay logged in")]
+    #[error("the device's saved login is invalid or has expired")]
     NotKept,
     /// The app's token names a new user, whose id differs from an existing one in capitals alone.
-    #[error("an existing user differs from this id in capitals alone")]
+    #[error("this id differs from an existing user's id only in letter case")]
     OtherSpelling,
     /// A login that only begins sessions cannot confirm who the user is.
-    #[error("these credentials only begin sessions")]
+    #[error("these credentials can only be used to start a session")]
     OnlyForSessions,
     /// The result of a login at a provider is made up, or was begun by another client.
     #[error("the ticket or its verifier is wrong")]
@@ -125,11 +125,11 @@ pub enum TokenFault {
     TooLong,
     #[error("the token is not a JWT with sub, aud and exp")]
     Form,
-    #[error("the token's algorithm is not that of its key")]
+    #[error("the token's algorithm does not match its key")]
     Algorithm,
     #[error("the token is signed with a shared secret")]
     SharedSecret,
-    #[error("the token claims to need no signature")]
+    #[error("the token is unsigned (alg: none)")]
     Unsigned,
     #[error("the token's header names keys or extensions of its own")]
     Header,
@@ -149,7 +149,7 @@ pub enum TokenFault {
     NotYetValid,
     #[error("the token is valid for longer than a day")]
     TooFarAhead,
-    #[error("the token's issuer is not that of its key")]
+    #[error("the token's issuer does not match its key")]
     Issuer,
 }
 

@@ -48,7 +48,7 @@ use crate::identity::{AuthError, Identity};
 /// The record is not durable. The operation that it describes must not happen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotRecorded {
-    #[error("too many security records wait")]
+    #[error("too many security records are waiting to be written")]
     Overloaded,
     #[error("the security log cannot be written")]
     Failed,

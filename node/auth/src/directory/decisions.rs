@@ -98,7 +98,7 @@ impl Directory {
     fn require_not_foreign(&self, account: &AccountFacts) -> Result<(), DirectoryError> {
         if account.directory.as_ref().is_some_and(|owner| *owner != self.name) {
             return Err(DirectoryError::Invalid(
-                "an account has one directory, and this one has another: to move it, unlink it with --scim first",
+                "this account belongs to another directory: to move it, unlink it with --scim first",
             ));
         }
         Ok(())
@@ -139,7 +139,7 @@ impl Directory {
             return Err(DirectoryError::Disabled);
         }
         if !is_repeated && empty.record.is_provisioned && before.record.is_provisioned && !before.is_deleted() {
-            return Err(DirectoryError::Invalid("SCIM has a user for each account: delete one in the directory first"));
+            return Err(DirectoryError::Invalid("both accounts have a SCIM user: delete one in the directory first"));
         }
         let groups = Box::pin(self.groups_of_empty(&empty.user)).await?;
         Box::pin(self.switch_account(empty, false)).await?;

@@ -260,7 +260,7 @@ impl Directory {
             event = "directory_group_left_out",
             app = %self.app,
             directory = %self.name,
-            "a person is not put into a group of the directory: the app's limit of groups or members is reached"
+            "cannot add a person to a directory group: the app's limit of groups or members is reached"
         );
     }
 

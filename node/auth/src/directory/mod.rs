@@ -87,9 +87,9 @@ pub enum DirectoryError {
         "an account exists that may be this person's, but {0}. Ask an administrator of the chat to decide, with campanile identity check"
     )]
     InDoubt(Doubt),
-    #[error("this identity has the account {0}: join that to the right one, or unlink it")]
+    #[error("this identity is already linked to account {0}: join that account to the right one, or unlink it")]
     Held(UserId),
-    #[error("the directory has this name already")]
+    #[error("this name is already taken in the directory")]
     Taken,
     #[error("{0}")]
     Invalid(&'static str),

@@ -53,7 +53,7 @@ impl Directory {
         let ids = before.details.external_id.as_ref().zip(new.external_id.as_ref());
         if before.record.status == PersonStatus::Disabled && ids.is_some_and(|(old, new)| old != new) {
             return Err(DirectoryError::Invalid(
-                "a disabled user keeps the externalId: for a new person, delete this one first",
+                "the externalId of a disabled user cannot change: for a new person, delete this one first",
             ));
         }
         // A request that only renames must not enable a person whom another request is disabling.

@@ -133,8 +133,7 @@ impl Factors {
         let invalid = |message: &'static str| FactorRefusal::from((ErrorCode::InvalidField, message));
         Ok(match change {
             FactorChange::AddCode { secret, code } => {
-                let parsed =
-                    CodeSecret::parse(&secret.0).ok_or_else(|| invalid("the secret is not that of a setup"))?;
+                let parsed = CodeSecret::parse(&secret.0).ok_or_else(|| invalid("the setup secret is invalid"))?;
                 let step = parsed.step_of(&codes::normalized(&code.0), unix_ms());
                 let step =
                     step.ok_or_else(|| invalid("the code is wrong: check the clock of the phone, and try again"))?;

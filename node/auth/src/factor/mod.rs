@@ -79,7 +79,7 @@ impl From<ErrorCode> for FactorRefusal {
             ErrorCode::WrongFactor => "the code or passkey is wrong, or was used before",
             ErrorCode::FactorLocked => "too many wrong codes: wait, or use a recovery code or a passkey",
             ErrorCode::LimitReached => "the account has too many passkeys: remove one",
-            ErrorCode::IdConflict => "the second factors have changed meanwhile: look at them again",
+            ErrorCode::IdConflict => "the second factors have changed in the meantime: reload them",
             ErrorCode::NoSuchResource => "the account has no second factor",
             ErrorCode::NotSwitchedOn => {
                 "the cluster does not use second factors yet: an operator runs campanile cluster upgrade"

@@ -64,7 +64,7 @@ pub(super) fn register(
     let id = decode(&new.id)?;
     let is_valid_id = !id.is_empty() && new.id.len() <= limits::PASSKEY_ID_BYTES;
     if !is_valid_id || flags & HAS_CREDENTIAL == 0 || credential_id(rest) != Some(id.as_slice()) {
-        return Err("the passkey's id is not that of its authenticator data");
+        return Err("the passkey's id does not match its authenticator data");
     }
     let public_key = decode(&new.public_key)?;
     if public_key.len() > limits::PASSKEY_KEY_BYTES || parse_key(new.algorithm, &public_key).is_none() {
@@ -120,7 +120,7 @@ fn check_client_data(
     if data.top_origin.map_or(data.cross_origin, |top| !top_origins.contains(&top)) {
         return Err("the passkey was used in a frame of a site that the app does not list");
     }
-    if is_challenge(&data.challenge) { Ok(()) } else { Err("the passkey's challenge is used or too old: try again") }
+    if is_challenge(&data.challenge) { Ok(()) } else { Err("the passkey's challenge is used or expired: try again") }
 }
 
 /// Returns the flags, the counter, and the bytes after them.

@@ -29,10 +29,10 @@ impl AcmeSection {
         let name = &self.name;
         let message = match name.is_ascii() {
             true => format!("{name:?} is not one DNS name such as \"chat.example.org\""),
-            false => format!("{name:?} is needed in the form that DNS has, which begins with xn--"),
+            false => format!("{name:?} must be written in Punycode, which begins with xn--"),
         };
         report.value("acme.name", DnsName::try_from(name.as_str()).is_ok(), message);
-        let help = Some("a proxy that ends TLS gets the certificate itself".to_owned());
+        let help = Some("a proxy that terminates TLS must obtain the certificate itself".to_owned());
         report.rule("acme.name", has_tls, "a certificate needs `tls = true` in [client]", help);
         let message = "must be an address that begins with https://";
         report.value("acme.directory", self.directory.starts_with("https://"), message);

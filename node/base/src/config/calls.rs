@@ -58,7 +58,7 @@ impl CallsSection {
     pub(super) fn check(&self, report: &mut Report<'_>) {
         let has_secret = self.relay_secret_file.as_ref().is_some_and(|path| !path.as_os_str().is_empty());
         report.rule("calls.relays", self.relays.is_empty() || has_secret, "a relay needs `relay_secret_file`", None);
-        report.value("calls.relays", self.relays.len() <= RELAYS_MAX, format!("at most {RELAYS_MAX} are possible"));
+        report.value("calls.relays", self.relays.len() <= RELAYS_MAX, format!("at most {RELAYS_MAX} are allowed"));
         let Some(LiveKitSection { url, api_key, api_secret_file, .. }) = &self.livekit else { return };
         let is_complete = !url.is_empty() && !api_key.is_empty() && !api_secret_file.as_os_str().is_empty();
         report.rule("calls.livekit.url", is_complete, "LiveKit needs `url`, `api_key` and `api_secret_file`", None);

@@ -54,7 +54,7 @@ pub(super) fn parse_with_warnings(
     report.problems.sort_by_key(|(at, _)| *at);
     let mut problems: Vec<ConfigProblem> = report.problems.into_iter().map(|(_, problem)| problem).collect();
     if problems.len() == MAX_PROBLEMS {
-        let message = format!("the check ends after {MAX_PROBLEMS} problems");
+        let message = format!("the check stopped after {MAX_PROBLEMS} problems");
         problems.push(ConfigProblem { location: ProblemLocation::File, message, help: None });
     }
     if problems.is_empty() { Ok((config, warnings)) } else { Err(problems) }

@@ -39,7 +39,7 @@ pub(super) fn apply(mut config: NodeConfig, base: &Path, report: &mut Report<'_>
 fn check_cluster(config: &NodeConfig, report: &mut Report<'_>) {
     let cluster = &config.cluster;
     let shards = cluster.shards;
-    let message = format!("{shards} shards; 1 to {} are possible", limits::SHARDS_MAX);
+    let message = format!("{shards} shards; must be 1 to {}", limits::SHARDS_MAX);
     report.value("cluster.shards", (1..=limits::SHARDS_MAX).contains(&shards), message);
     let message = format!("feature level {}; this release knows {} to {}", cluster.level, level::OLDEST, level::NEWEST);
     report.value("cluster.level", (level::OLDEST..=level::NEWEST).contains(&cluster.level), message);
@@ -54,7 +54,7 @@ fn check_cluster(config: &NodeConfig, report: &mut Report<'_>) {
 
     let fits = cluster.replace_after >= 10 * cluster.election_max;
     report.rule("cluster.replace_after", fits, "must be at least ten times election_max", None);
-    let message = format!("{} copies; 1, 3, 5 and 7 are possible", cluster.copies);
+    let message = format!("{} copies; must be 1, 3, 5 or 7", cluster.copies);
     let fits = cluster.copies % 2 == 1 && usize::from(cluster.copies) <= limits::VOTERS_MAX;
     report.value("cluster.copies", fits, message);
 
@@ -65,7 +65,7 @@ fn check_cluster(config: &NodeConfig, report: &mut Report<'_>) {
     report.rule("cluster.members", fits, "two members have the same id or the same peer address", None);
     let fits = members.is_empty() || ids.contains(&config.node.id);
     report.rule("cluster.members", fits, format!("this node ({}) is not among them", config.node.id), None);
-    let message = format!("{} members; at most {} are possible", members.len(), limits::NODES_MAX);
+    let message = format!("{} members; at most {} are allowed", members.len(), limits::NODES_MAX);
     report.rule("cluster.members", members.len() <= limits::NODES_MAX, message, None);
 }
 
@@ -91,10 +91,10 @@ fn check_storage(config: &NodeConfig, report: &mut Report<'_>) {
     for (key, bytes_per_s) in
         [("storage.scrub_rate", storage.scrub_bytes_per_s), ("storage.copy_rate", storage.copy_bytes_per_s)]
     {
-        report.value(key, bytes_per_s >= 64 << 10, "at least 64 KiB a second are needed, or it never ends");
+        report.value(key, bytes_per_s >= 64 << 10, "must be at least 64 KiB per second, or a scrub never finishes");
     }
     let percent = storage.compact_dead_percent;
-    let message = format!("{percent} percent; 60 to 99 are possible: half to three quarters is usual");
+    let message = format!("{percent} percent; must be 60 to 99: half to three quarters is usual");
     report.value("storage.compact_dead_percent", (60..=99).contains(&percent), message);
     let message = "at least 16 MiB are needed: a new database has that size";
     report.value("storage.compact_min_size", storage.compact_min_bytes >= 16 << 20, message);
@@ -125,7 +125,7 @@ fn check_people(config: &NodeConfig, report: &mut Report<'_>) {
         ("security.usage_days", security.usage_days),
         ("security.admin_days", security.admin_days),
     ] {
-        let message = format!("{days} days; {} to {} are possible", DAYS.start(), DAYS.end());
+        let message = format!("{days} days; must be {} to {}", DAYS.start(), DAYS.end());
         report.value(key, DAYS.contains(&days), message);
     }
     if let Some(syslog) = &security.syslog {
@@ -144,7 +144,7 @@ fn check_people(config: &NodeConfig, report: &mut Report<'_>) {
     let outbound = &config.outbound;
     let fits =
         outbound.user.is_empty() == outbound.password_file.as_ref().is_none_or(|path| path.as_os_str().is_empty());
-    report.rule("outbound.user", fits, "`user` and `password_file` belong together", None);
+    report.rule("outbound.user", fits, "`user` and `password_file` must be set together", None);
     let fits = outbound.user.is_empty() || outbound.proxy.as_ref().is_some_and(|proxy| !proxy.is_empty());
     report.rule("outbound.user", fits, "a user needs a `proxy`", None);
 }
@@ -169,7 +169,7 @@ fn check_notify(notify: &NotifySection, report: &mut Report<'_>) {
         let message = "mail without TLS is only possible on loopback addresses";
         report.rule("notify.mail.tls", mail.encryption() != MailEncryption::None || is_local, message, None);
         let fits = mail.user.is_empty() == mail.password_file.is_none();
-        report.rule("notify.mail.user", fits, "`user` and `password_file` belong together", None);
+        report.rule("notify.mail.user", fits, "`user` and `password_file` must be set together", None);
     }
 }
 

@@ -75,7 +75,7 @@ format = "xml"
     let found = problems(text);
     let expected = [
         "line 3, column 6: node.id: expected a number, found the text \"one\"",
-        "line 5, column 10: cluster.shards: 0 shards; 1 to 1024 are possible",
+        "line 5, column 10: cluster.shards: 0 shards; must be 1 to 1024",
         "line 6, column 13: cluster.heartbeat: \"100\" has no unit",
         "line 7, column 42: cluster.members: expected a table",
         "line 7, column 29: cluster.members.peer: \"nowhere\" is not an address that others can reach",

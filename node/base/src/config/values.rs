@@ -154,7 +154,7 @@ fn list<'de, D: Deserializer<'de>, T>(from: D, parse: impl Fn(&str) -> Result<T,
     let wrong = |_| D::Error::custom("expected a list of texts, in brackets");
     let texts = Vec::<String>::deserialize(from).map_err(wrong)?;
     if texts.len() > limits::NOTIFY_RECIPIENTS {
-        return Err(D::Error::custom(format!("at most {} are possible", limits::NOTIFY_RECIPIENTS)));
+        return Err(D::Error::custom(format!("at most {} are allowed", limits::NOTIFY_RECIPIENTS)));
     }
     texts.iter().map(|text| parse(text).map_err(D::Error::custom)).collect()
 }

@@ -35,7 +35,7 @@ pub enum TlsFileError {
     Certificate { path: PathBuf, source: pem::Error },
     #[error("{} holds no private key in PEM: {source}", path.display())]
     PrivateKey { path: PathBuf, source: pem::Error },
-    #[error("cannot use the authorities in {}: {source}", path.display())]
+    #[error("cannot use the CA certificates in {}: {source}", path.display())]
     Authorities { path: PathBuf, source: PeerTlsError },
     #[error("the private key {} is protected by a passphrase, which the node does not have: save it without one", path.display())]
     Encrypted { path: PathBuf },
@@ -45,7 +45,7 @@ pub enum TlsFileError {
     Order { path: PathBuf },
     #[error("cannot use the certificate {} and its private key: {source}", path.display())]
     Unusable { path: PathBuf, source: rustls::Error },
-    #[error("the certificate {} has ended", path.display())]
+    #[error("the certificate {} has expired", path.display())]
     Ended { path: PathBuf },
     #[error("the certificate {} is not valid yet", path.display())]
     NotYetValid { path: PathBuf },
@@ -358,7 +358,7 @@ mod tests {
         let other = rcgen::KeyPair::generate().unwrap();
         assert!(refused(made(2030..2031, &other)[0].clone()).ends_with("they belong to different pairs"));
         assert!(refused(format!("{above}{next}")).contains("in the wrong order: the server's own comes first"));
-        assert!(refused(made(2028..2029, &key)[0].clone()).ends_with("has ended"));
+        assert!(refused(made(2028..2029, &key)[0].clone()).ends_with("has expired"));
         assert!(refused(made(2031..2033, &key)[0].clone()).ends_with("is not valid yet"));
         std::fs::write(file("own.pem"), format!("{next}{above}").replace('\n', "\r\n")).unwrap();
         assert!(files.reload_at(in_2030).unwrap());

@@ -134,7 +134,7 @@ fn load_or_create_key(staging: &Path) -> Result<Zeroizing<String>, NodeJoinError
 /// Asks the nodes in turn, and returns the first response.
 async fn request_join(token: &NodeJoinToken, join: &NodeJoin) -> Result<Joined, NodeJoinError> {
     let ca = token.ca_pem();
-    let mut last_error = NodeJoinError::Answer("the token names no node");
+    let mut last_error = NodeJoinError::Answer("the token contains no node address");
     for admin in &token.admin {
         let result = match AdminClient::new(&format!("https://{admin}"), ca.as_bytes(), "") {
             Ok(client) => client.call(join).await,

@@ -30,7 +30,7 @@ pub struct ListenOptions {
 pub enum ListenError {
     #[error(transparent)]
     Address(#[from] InitError),
-    #[error("{address} is no address of this machine")]
+    #[error("{address} is not an address of this machine")]
     NotHere { address: IpAddr, source: std::io::Error },
     #[error(transparent)]
     Config(#[from] ConfigError),

@@ -78,13 +78,13 @@ impl InitOptions {
 
 #[derive(Debug, thiserror::Error)]
 pub enum InitError {
-    #[error("{} exists already and is not empty", dir.display())]
+    #[error("{} already exists and is not empty", dir.display())]
     Exists { dir: PathBuf },
-    #[error("{nodes} nodes; 1 to {max} are possible", max = limits::NODES_MAX)]
+    #[error("{nodes} nodes; must be 1 to {max}", max = limits::NODES_MAX)]
     Nodes { nodes: u16 },
     #[error("a separate configuration file is only possible for a cluster of one node")]
     ConfigWithManyNodes,
-    #[error("{shards} shards; 1 to {max} are possible", max = limits::SHARDS_MAX)]
+    #[error("{shards} shards; must be 1 to {max}", max = limits::SHARDS_MAX)]
     Shards { shards: u16 },
     #[error("without TLS clients can be served on loopback addresses only")]
     Plaintext,

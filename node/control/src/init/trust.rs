@@ -21,7 +21,7 @@ pub enum TrustError {
     Read { path: PathBuf, source: std::io::Error },
     #[error("the key does not belong to the certificate")]
     KeyMismatch,
-    #[error("cannot create an authority, or its key is invalid")]
+    #[error("cannot create a certificate authority, or its key is invalid")]
     Key(#[from] rcgen::Error),
     #[error(transparent)]
     Write(#[from] InitWriteError),

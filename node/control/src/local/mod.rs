@@ -55,7 +55,7 @@ pub enum LocalError {
     Ports,
     #[error("there is no node {node}")]
     NoSuchNode { node: NodeId },
-    #[error("node {node} is running already")]
+    #[error("node {node} is already running")]
     Running { node: NodeId },
     #[error("node {node} is not running")]
     NotRunning { node: NodeId },
@@ -67,7 +67,7 @@ pub enum LocalError {
     Spawn { node: NodeId, source: std::io::Error },
     #[error("cannot freeze or resume node {node}")]
     Signal { node: NodeId, source: std::io::Error },
-    #[error("node {node} ended ({status}) before it was ready; the end of {}:\n{tail}", log.display())]
+    #[error("node {node} exited ({status}) before it was ready; the end of {}:\n{tail}", log.display())]
     Ended { node: NodeId, status: String, log: PathBuf, tail: String },
     #[error("node {node} was not ready within {waited:?}: {why}")]
     NotReady { node: NodeId, waited: Duration, why: String },

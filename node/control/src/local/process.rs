@@ -78,7 +78,7 @@ impl NodeProcess {
     /// Sends SIGTERM. A process that has ended already needs no signal.
     pub(super) fn terminate(&self) {
         if let Err(error) = kill_process(self.pid(), Signal::TERM) {
-            tracing::debug!(target: "node::run::local::process", %error, "cannot send SIGTERM: the node has ended already");
+            tracing::debug!(target: "node::run::local::process", %error, "cannot send SIGTERM: the node has already exited");
         }
     }
 

@@ -30,7 +30,7 @@ impl LineChecker {
         }
         let mut name = self.fit_line(&line.name, "name");
         if name.is_empty() {
-            self.note("the group has no name, and is named as its id", &line.id);
+            self.note("the group has no name, so its id is used as the name", &line.id);
             name =
                 Some(texts::fit_line(&line.id, limits::NAME_BYTES)).filter(|id| !id.is_empty()).unwrap_or("#".into());
         }
@@ -106,7 +106,7 @@ impl LineChecker {
         }
         let banned_until_ms = line.banned_until.map_or(0, |time| time.0.max(1));
         if banned_until_ms == 0 && group.room == 0 {
-            return Err(LineRefusal::fault("the group is full: the kind community has more room", line.group));
+            return Err(LineRefusal::fault("the group is full: kind community allows more members", line.group));
         }
         if !self.memberships.insert(fingerprint((group.id, &user))) {
             return Err(LineRefusal::fault("an earlier line has the same membership", line.user));

@@ -123,7 +123,7 @@ impl LineChecker {
         message.pinned = line.pinned && so_far.pins < limits::PINS;
         so_far.pins += usize::from(message.pinned);
         if !is_in_order {
-            self.note("a message is older than the one before it, and stays behind it", &line.id);
+            self.note("a message is older than the one before it, but is still placed after it", &line.id);
         }
         if line.pinned && !message.pinned {
             self.note("a conversation has up to 20 pins, so the message is not pinned", &line.id);
@@ -152,7 +152,7 @@ impl LineChecker {
         if self.messages.taken.contains(&fingerprint((conversation, id))) {
             return Some(id);
         }
-        self.note("the message that an answer names is not imported before it, so the answer stands alone", source_id);
+        self.note("a reply's original message is not imported before it, so it becomes an ordinary message", source_id);
         None
     }
 

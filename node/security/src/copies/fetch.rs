@@ -221,7 +221,7 @@ impl LogFetch<'_> {
             }
             self.keeper.on_disk(source, |copies, source| copies.set_aside(source, unix_ms())).await?;
         }
-        Err(io::Error::other(format!("the logs of node {} do not continue this node's copy", source.node)))
+        Err(io::Error::other(format!("the logs of node {} do not follow on from this node's copy", source.node)))
     }
 
     /// Fetches the bytes again that the files of a copy have lost. Those that are left must be the peer's, too.

@@ -133,7 +133,7 @@ impl LogKeeper {
             let chosen = keepers.as_ref().map(|keepers| keepers.of(source)).unwrap_or_default();
             if !chosen.is_empty() && !chosen.iter().any(|node| answered.contains(node)) {
                 let source = source.path();
-                return Err(io::Error::other(format!("the nodes {chosen:?} keep the logs {source}, and none answers")));
+                return Err(io::Error::other(format!("nodes {chosen:?} hold the logs {source}, but none responds")));
             }
             let Some(((newest, _), others)) = heads.split_first() else { continue };
             // A former keeper's copy may be months old.

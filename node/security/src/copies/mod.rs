@@ -72,7 +72,7 @@ pub struct LogKeeper {
 const TIMEOUT: Duration = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
 
 fn unexpected() -> io::Error {
-    io::Error::other("the answer does not fit the question")
+    io::Error::other("the response does not match the request")
 }
 
 /// Returns the nodes that can be asked. Earlier releases do not know the questions.

@@ -289,7 +289,7 @@ impl RuleFile {
             return Err("it needs `on`, `group_by` and a test".to_owned());
         }
         if !(0.0..=1.0).contains(&self.confidence) {
-            return Err("`confidence` is between 0 and 1".to_owned());
+            return Err("`confidence` must be between 0 and 1".to_owned());
         }
         let mut tests = Vec::new();
         let mut bit = 0;
@@ -299,7 +299,7 @@ impl RuleFile {
             let test = test.check(bit)?;
             bit += u32::try_from(test.matches.len()).map_err(|_| "too many steps")?;
             if counted_field.is_some() && of.replace(counted_field).is_some_and(|before| before != counted_field) {
-                return Err("only one fact's values are counted per rule".to_owned());
+                return Err("all tests of a rule must use the same `of`".to_owned());
             }
             tests.push(test);
         }

@@ -120,7 +120,7 @@ impl AgeIdentity {
 pub enum NotOpened {
     #[error("not an age file")]
     Form,
-    #[error("sealed to other recipients: age --decrypt -i KEY opens it")]
+    #[error("encrypted for other recipients: decrypt it with age --decrypt -i KEY")]
     OtherRecipient,
     #[error("changed, or incomplete")]
     Changed,

@@ -51,7 +51,7 @@ pub enum InvalidPackage {
     Missing { file: String },
     #[error("{file} is not in the manifest")]
     Unlisted { file: String },
-    #[error("{file} is not what was signed")]
+    #[error("{file} does not match the signed manifest")]
     Changed { file: String },
     #[error("{file}: {why}")]
     Proof { file: String, why: String },

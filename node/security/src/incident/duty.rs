@@ -141,7 +141,7 @@ impl Deadlines {
         let fail = |message: String| DataError::at(file, text, 0, message);
         let rising = read.warn_at.is_sorted_by(|a, b| a < b) && read.warn_at.last() == Some(&100);
         if !rising || read.warn_at[0] == 0 {
-            return Err(fail("`warn_at` rises to 100".to_owned()));
+            return Err(fail("`warn_at` must be increasing, start above 0 and end at 100".to_owned()));
         }
         let rows = read.duty.into_iter().map(DutyRowFile::check).collect::<Result<_, _>>().map_err(fail)?;
         Ok(Self { version: read.version, warn_at: read.warn_at, rows })

@@ -233,7 +233,7 @@ impl Playbook {
         let check = |step: StepFile| step.check(&ids);
         let steps = read.step.into_iter().map(check).collect::<Result<Vec<_>, _>>().map_err(wrong)?;
         if let Some(at) = find_cycle(&steps) {
-            return Err(wrong(format!("step {:?} needs itself, by way of others", steps[at].id)));
+            return Err(wrong(format!("step {:?} has a circular dependency", steps[at].id)));
         }
         let PlaybookHead { id, version, title, triggers, max_level_auto, owners, .. } = read.playbook;
         if id.is_empty() || id.len() > limits::ID_BYTES || owners.is_empty() || triggers.is_empty() {
@@ -295,13 +295,13 @@ impl StepFile {
             return fail("a reversible action needs a `ttl`");
         }
         if !action_limits.reversible && self.ttl.is_some() {
-            return fail("an action that cannot be undone has no `ttl`");
+            return fail("an action that cannot be undone must not have a `ttl`");
         }
         if self.targets.is_empty() && !self.action.works_without_targets() {
             return fail("it needs `targets`");
         }
         if !(1..=limits::PLAYBOOK_TIMEOUT_MS).contains(&self.timeout.0) || self.retry >= limits::PLAYBOOK_ATTEMPTS {
-            return fail("its `timeout` is up to an hour, its `retry` under ten");
+            return fail("its `timeout` must be 1 ms to 1 hour, and its `retry` below 10");
         }
         let (approvers, approval_timeout_ms) = match &self.gate {
             Some(GateFile { approvers, timeout, on_timeout: OnTimeout::Skip }) => (*approvers, timeout.0),

@@ -488,8 +488,8 @@ fn a_playbook_from_outside_is_taken_only_with_a_known_signature_that_fits() {
 fn a_playbook_that_could_not_be_taken_back_or_never_ends_is_refused() {
     let why = |from: &str, to: &str| Playbook::built_in("x", &SMALL.replace(from, to)).unwrap_err().to_string();
     assert!(why("ttl='1h'", "").contains("needs a `ttl`"));
-    assert!(why("needs=['lock']", "ttl='1h'").contains("has no `ttl`"));
-    assert!(why("retry=1", "needs=['tell']").contains("needs itself"));
+    assert!(why("needs=['lock']", "ttl='1h'").contains("must not have a `ttl`"));
+    assert!(why("retry=1", "needs=['tell']").contains("circular dependency"));
     assert!(why("needs=['lock']", "needs=['lokc']").contains("unknown step"));
     assert!(why("'node.isolate'", "'report.submit'").contains("never automatic"));
     assert!(why("'node.isolate'", "'key.destroy'").contains("never automatic"));

@@ -135,7 +135,7 @@ impl Coordinator {
                             incident,
                             duty,
                             percent,
-                            "a duty after an incident is not done, and its deadline approaches"
+                            "an incident duty is still open, and its deadline is approaching"
                         );
                     }
                 }

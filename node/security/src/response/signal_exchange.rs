@@ -313,7 +313,7 @@ impl IncidentRaiser {
         let Some(meta) = self.cluster.view(ShardId::META) else { return false };
         let read = attacks.update(&meta, &self.sealer);
         if let Err(error) = &read {
-            tracing::warn!(%error, "cannot read the open incidents: an alert may open one that is there already");
+            tracing::warn!(%error, "cannot read the open incidents: an alert may open a duplicate");
         }
         read.is_ok()
     }

@@ -74,7 +74,7 @@ impl Tables {
         if let Some(path) = &files.rules {
             tables.rules = Arc::new(Ruleset::parse(&path.display().to_string(), &read(path)?)?);
             for rule in &tables.rules.retired {
-                tracing::warn!(event = "rule_retired", rule, file = %path.display(), "no node sees what this rule looks for: it is ignored");
+                tracing::warn!(event = "rule_retired", rule, file = %path.display(), "retired rule ignored: no node reports its events");
             }
         }
         if let Some(path) = &files.levels {

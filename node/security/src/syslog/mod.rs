@@ -277,7 +277,7 @@ impl Sink {
 }
 
 async fn within_deadline(step: impl Future<Output = io::Result<()>>) -> Result<(), String> {
-    timeout(DEADLINE, step).await.map_err(|_| "the collector does not read")?.map_err(|error| error.to_string())
+    timeout(DEADLINE, step).await.map_err(|_| "sending to the collector timed out")?.map_err(|error| error.to_string())
 }
 
 /// Succeeds if the collector has read to the end of the connection. `handshake` opens another one.

@@ -27,7 +27,7 @@ async fn shared_address_stays_the_login_name_of_its_first_holder() -> Result<()>
     let imported = backend.done("POST", "/v1/users/import", Some(json!({"users": users}))).await?;
     // A backend repeats a request.
     backend.done("PUT", "/v1/users/first/mail-address", Some(json!({"address": parent.to_lowercase()}))).await?;
-    let is_warning = |text: &str| text.contains("has this mail address too, so it is no login name");
+    let is_warning = |text: &str| text.contains("has this mail address too, so this account cannot log in with it");
     let results = imported["results"].as_array().context("results")?;
     ensure!(results.iter().all(|result| result["created"] == true), "{imported}");
     let warned: Vec<bool> = results.iter().map(|result| is_warning(&result["warning"].to_string())).collect();

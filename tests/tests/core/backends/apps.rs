@@ -57,8 +57,7 @@ async fn operators_make_apps_and_rotate_their_keys() -> Result<()> {
     let two = stage.config_file(2);
     let shop = AppId::new("shop")?;
     done(&["app", "create", "--config", &one, "shop", "--name", "The shop"]).await?;
-    refused(&["app", "create", "--config", &two, "shop", "--name", "Another"], 5, "there is an app shop already")
-        .await?;
+    refused(&["app", "create", "--config", &two, "shop", "--name", "Another"], 5, "app shop already exists").await?;
     refused(&["app", "show", "--config", &two, "nothing"], 5, "there is no app nothing").await?;
     let listed = done(&["app", "list", "--config", &two]).await?;
     ensure!(listed.contains("The shop") && listed.contains("main"), "{listed}");

@@ -26,9 +26,9 @@ pub struct WaitingIdentity {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "snake_case", tag = "kind")]
 pub enum Concern {
-    #[error("somebody waits for a decision")]
+    #[error("a person is waiting for an administrator's decision")]
     Waiting,
-    #[error("a login got this account of SCIM by a name")]
+    #[error("a login was linked to this SCIM account by name")]
     JoinedByName,
     #[error("a directory took this account over by its id")]
     TakenOver,

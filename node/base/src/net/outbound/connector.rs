@@ -63,7 +63,7 @@ pub(super) enum ConnectError {
     NotListed,
     #[error("{0}")]
     Unreachable(io::Error),
-    #[error("it only has IPv4 addresses, and this machine reaches none: use NAT64 with DNS64, or [outbound] proxy")]
+    #[error("it has only IPv4 addresses, which this machine cannot reach: use NAT64 with DNS64, or [outbound] proxy")]
     NoIpv4,
     #[error("{0}")]
     Tls(io::Error),
@@ -73,7 +73,7 @@ pub(super) enum ConnectError {
     ProxyUnreachable { proxy: String, source: io::Error },
     #[error("the proxy {proxy} gives no valid answer: {source}")]
     ProxyBroken { proxy: String, source: hyper::Error },
-    #[error("the proxy {proxy} wants a user and a password: `user` and `password_file` in [outbound]")]
+    #[error("the proxy {proxy} requires authentication: set `user` and `password_file` in [outbound]")]
     ProxyUser { proxy: String },
     #[error("the proxy {proxy} refuses the connection: {status}")]
     ProxyRefuses { proxy: String, status: StatusCode },
@@ -134,7 +134,7 @@ impl Connector {
     /// Opens a connection to addresses that the guard has checked.
     async fn open(&self, uri: &Uri, target: &Target, proxy: Option<ProxyServer>) -> Result<Stream, ConnectError> {
         if is_drill_node() {
-            return Err(ConnectError::Unreachable(io::Error::other("the node of a backup drill calls no server")));
+            return Err(ConnectError::Unreachable(io::Error::other("a backup drill blocks outbound connections")));
         }
         let ConnectorInner { guard, lookup, .. } = &*self.0;
         let found = lookup(target.host.clone(), target.port);

@@ -112,7 +112,7 @@ pub(super) fn read_files(mut package: impl BufRead, reader: &mut dyn PackageRead
         return Err(invalid_data("too long, or followed by other data"));
     }
     if hash.finish().as_ref() != repacked_hash.as_ref() {
-        return Err(invalid_data("it has more than files, or was packed by another program"));
+        return Err(invalid_data("it contains more than plain files, or was packed by another program"));
     }
     Ok(())
 }
