@@ -143,7 +143,7 @@ test("ID tokens that are wrong in one point are refused", async (t) => {
     [/audience/, changed({ aud: "console" })],
     [/nonce/, changed({ nonce: "another" })],
     [/expired/, changed({ exp: Math.floor(Date.now() / 1_000) - 120 })],
-    [/signature is not/, signed("RS256", privateKey)],
+    [/signature does not match/, signed("RS256", privateKey)],
     [/no signature/, (token) => new UnsecuredJWT(decodeJwt(token)).encode()],
     [/shared secret/, signed("HS256", publicKey)],
     [/another person/, changed({ sub: "2" })],

@@ -77,14 +77,14 @@ mod tests {
         let findings = [
             tried("mail", "a.example:465", false, refused, "[notify.mail]"),
             tried("webhook x of main", "b.example", false, "answers 502 Bad Gateway", "campanile hooks test main x"),
-            tried("incident notices", "c.example", true, "is reached: answers 405", "[notify]"),
+            tried("incident notices", "c.example", true, "is reachable: answers 405", "[notify]"),
         ];
         let expected = "\
 problem  outbound  mail: the mail server a.example:465 speaks STARTTLS: set `starttls = true` in [notify.mail]
                    next: compare [notify.mail] in the configuration with that service, then restart the node
 problem  outbound  webhook x of main: b.example answers 502 Bad Gateway
                    next: campanile hooks test main x --config node.toml
-ok       outbound  incident notices: c.example is reached: answers 405";
+ok       outbound  incident notices: c.example is reachable: answers 405";
         assert_eq!(listing(&findings), expected);
     }
 }

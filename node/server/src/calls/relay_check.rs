@@ -18,7 +18,7 @@ use super::stun::{HEADER_BYTES, StunMessage, TurnAnswer, TurnRequest};
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 const RESEND_INTERVAL: Duration = Duration::from_secs(1);
 const ANSWER_BYTES: usize = 2_048;
-const SILENT: &str = "does not answer: check that coturn runs, and that the firewall lets its port through";
+const SILENT: &str = "does not answer: check that coturn is running, and that the firewall allows its port";
 const NOT_TURN: &str = "answers, but not as a TURN server";
 
 const UNAUTHORIZED: u16 = 401;
@@ -84,7 +84,7 @@ impl<'a> RelayTrial<'a> {
     /// Uses the first of the host's addresses that works.
     async fn open_any(url: &RelayUrl, outbound: &Outbound, login: &'a RelayLogin) -> Result<Self> {
         let mut failure = anyhow!("has no address");
-        for server in lookup_host((url.host.as_str(), url.port)).await.context("cannot be found")? {
+        for server in lookup_host((url.host.as_str(), url.port)).await.context("cannot be resolved")? {
             match Self::open(url, server, outbound, login).await {
                 Ok(trial) => return Ok(trial),
                 Err(error) => failure = error,
@@ -154,7 +154,7 @@ impl RelaySocket {
         }
         let mut stream: Stream = Box::new(TcpStream::connect(server).await.context(SILENT)?);
         if url.transport == RelayTransport::Tls {
-            stream = outbound.encrypt_stream(stream, &url.host, &[]).await.context("fails at TLS")?;
+            stream = outbound.encrypt_stream(stream, &url.host, &[]).await.context("fails the TLS handshake")?;
         }
         Ok(Self::Stream(stream))
     }

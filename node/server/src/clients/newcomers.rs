@@ -48,7 +48,13 @@ pub(super) async fn join_first_groups(
         match services.router.request(request, deadline).await {
             Ok(_) | Err(ActionFailure::Rejected(ErrorCode::AlreadyMember)) => {}
             Err(ActionFailure::Rejected(code)) if !code.retryable() => {
-                tracing::warn!(event = "newcomer_not_added", %app, group = %group.0, why = code.name(), "a group does not take a newcomer");
+                tracing::warn!(
+                    event = "newcomer_not_added",
+                    %app,
+                    group = %group.0,
+                    why = code.name(),
+                    "cannot add a new user to a group"
+                );
             }
             Err(_) => return Err(ErrorCode::Unavailable),
         }
@@ -57,7 +63,12 @@ pub(super) async fn join_first_groups(
         _ if quarantined == waiting => Ok(()),
         true => set_waiting(cluster, identity, quarantined).await,
         false => {
-            tracing::warn!(event = "newcomer_not_added", %app, why = "group_quarantined", "a group does not take a newcomer");
+            tracing::warn!(
+                event = "newcomer_not_added",
+                %app,
+                why = "group_quarantined",
+                "cannot add a new user to a group"
+            );
             Ok(())
         }
     }

@@ -130,7 +130,13 @@ async fn ask_in_time<T>(ldap: &OpenedLdap, asking: impl Future<Output = Result<T
     let late = |_| Err(LdapFailure("no server answers in time".to_owned()));
     let log = |error: &LdapFailure| {
         let OpenedLdap { owner, settings } = ldap;
-        tracing::warn!(event = "ldap_login_failed", %owner, directory = %settings.id, %error, "cannot ask the directory");
+        tracing::warn!(
+            event = "ldap_login_failed",
+            %owner,
+            directory = %settings.id,
+            %error,
+            "cannot query the directory"
+        );
     };
     tokio::time::timeout(LOGIN_TIMEOUT, asking).await.unwrap_or_else(late).inspect_err(log).ok()
 }

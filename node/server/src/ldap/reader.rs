@@ -60,7 +60,7 @@ impl<'a> LdapReader<'a> {
             LdapConnection::open(outbound, &address, uses_tls(settings, &address), &settings.authorities()).await;
         let connection = opened.map_err(|fault| {
             let is_untrusted = matches!(&fault, WireFault::Tls(failure) if failure.reason.contains("UnknownIssuer"));
-            let advice = if is_untrusted { ": name the authority of its certificate with --ldap-ca" } else { "" };
+            let advice = if is_untrusted { ": specify its certificate authority with --ldap-ca" } else { "" };
             LdapFailure(format!("{url}: {fault}{advice}"))
         })?;
         let mut reader = Self { settings, url, connection };

@@ -22,7 +22,7 @@ pub(super) fn check(settings: &LdapSettings, owner: &ProviderOwner) -> Result<()
     }
     require(settings.ca.is_empty() || !settings.authorities().is_empty(), "ca: expected certificates as PEM")?;
     let has_password = settings.bind_password.as_ref().is_some_and(|password| !password.is_empty());
-    require(settings.bind_dn.is_empty() != has_password, "bind_dn and bind_password: name both, or neither")?;
+    require(settings.bind_dn.is_empty() != has_password, "bind_dn and bind_password: set both, or neither")?;
     require(!settings.base.is_empty(), "base: expected an entry such as ou=people,dc=bell,dc=example")?;
     require(filter::encode(&settings.filter).is_some(), "filter: expected one filter such as (objectClass=person)")?;
     let LdapAttributes { user, id, name, mail } = &settings.attributes;
@@ -34,7 +34,7 @@ pub(super) fn check(settings: &LdapSettings, owner: &ProviderOwner) -> Result<()
     match owner {
         ProviderOwner::App(_) => require(settings.roles.is_empty(), "roles: only staff have roles"),
         ProviderOwner::Staff => {
-            require(!settings.takes_over, "takes_over: accounts of staff are not taken over")?;
+            require(!settings.takes_over, "takes_over: staff accounts cannot be taken over")?;
             let fits = |rule: &RoleRule| (rule.role == StaffRole::AppAdmin) == rule.app.is_some();
             require(settings.roles.iter().all(fits), "roles: app_admin needs an app, and no other role has one")?;
             let has_roles = !settings.roles.is_empty() && !settings.group_base.is_empty();

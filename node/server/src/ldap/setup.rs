@@ -69,10 +69,11 @@ impl LdapService {
     pub(super) async fn submit(&self, command: ProviderCommand) -> Result<bool, OperatorRefusal> {
         let explain = |code: ErrorCode| match code {
             ErrorCode::IdConflict => {
-                "id: a provider has this id, or the directory has another one, which only changes by removing it"
+                "id: a provider has this id, or the directory already has a different id: to change that, \
+                 remove the directory first"
                     .to_owned()
             }
-            ErrorCode::InvalidField => format!("the settings may have {} bytes", limits::LDAP_SETTINGS_BYTES),
+            ErrorCode::InvalidField => format!("the settings must not exceed {} bytes", limits::LDAP_SETTINGS_BYTES),
             other => other.name().to_owned(),
         };
         let command = Command::Cluster(ClusterCommand::Provider { command: Box::new(command) });
@@ -183,7 +184,7 @@ impl LdapService {
                 let record = metadata::require_app(&metadata::read(&self.parts.cluster).await?, app)?;
                 if result.account.is_none() && record.settings.registration != Registration::FirstLogin {
                     result.problem =
-                        Some("the app makes no account at a login: see its setting registration".to_owned());
+                        Some("the app does not create accounts at login: see its registration setting".to_owned());
                 }
             }
             None => {
@@ -210,7 +211,7 @@ impl LdapService {
         let user = match login.parse::<UserId>() {
             Ok(_) if takes_over => return Ok(None),
             Ok(user) => other_spelling(cluster, app, &user).await?.unwrap_or(user),
-            Err(error) => return Ok(Some(format!("the login name cannot be typed here: {error}"))),
+            Err(error) => return Ok(Some(format!("the login name is not valid here: {error}"))),
         };
         let read = |home: &ShardView| query::account(home, app, &user);
         let account = read_fresh(cluster, cluster.home_shard(app, &user), read).await;

@@ -163,7 +163,11 @@ fn auth_error(error: DirectoryError) -> AuthError {
         ErrorCode::Overloaded => AuthError::Overloaded,
         code if code.retryable() => AuthError::Unavailable,
         _ => {
-            tracing::error!(event = "ldap_account_failed", %error, "cannot make the account of a person in the directory");
+            tracing::error!(
+                event = "ldap_account_failed",
+                %error,
+                "cannot create the account of a person in the directory"
+            );
             AuthError::Internal
         }
     }

@@ -129,7 +129,7 @@ impl DrainControl {
         }
         tracing::warn!(
             event = "clients_sent_elsewhere",
-            "this node cannot follow its peers: clients are sent to other nodes"
+            "this node cannot keep up with its peers: clients are sent to other nodes"
         );
         self.sessions.close();
         let delivery = self.delivery.clone();
@@ -162,9 +162,9 @@ impl DrainControl {
     pub(crate) fn refusal(&self) -> Option<&'static str> {
         let Restrictions { drained, behind, isolated, .. } = &*self.restrictions;
         let reasons = [
-            (drained, "the node is drained: campanile node resume ends that"),
+            (drained, "the node is drained: undo that with campanile node resume"),
             (isolated, "incident response has isolated the node: campanile security blocks"),
-            (behind, "the node cannot follow the others, and sends its clients there"),
+            (behind, "the node cannot keep up with the other nodes, and sends its clients to them"),
         ];
         reasons.into_iter().find(|(applies, _)| applies.load(Ordering::Relaxed)).map(|(_, reason)| reason)
     }

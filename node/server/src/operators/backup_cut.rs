@@ -43,7 +43,7 @@ struct KeptCut {
 pub(crate) struct CutKeeper(Arc<Mutex<Option<KeptCut>>>);
 
 pub(crate) fn busy() -> OperatorRefusal {
-    OperatorRefusal::new(ErrorCode::Overloaded, "another backup is being made of this node")
+    OperatorRefusal::new(ErrorCode::Overloaded, "another backup of this node is already running")
 }
 
 impl CutKeeper {

@@ -120,8 +120,12 @@ impl BackupService {
         let permit = self.slots.clone().try_acquire_owned().map_err(|_| busy())?;
         let (back, returned) = oneshot::channel();
         let kept = if request.last { self.cuts.take(backup, shard) } else { self.cuts.lend(backup, shard, returned) };
-        let lost =
-            || OperatorRefusal::new(ErrorCode::Unavailable, format!("shard {shard} is not kept for this backup"));
+        let lost = || {
+            OperatorRefusal::new(
+                ErrorCode::Unavailable,
+                format!("this node has no snapshot of shard {shard} for this backup"),
+            )
+        };
         let kept = kept.ok_or_else(lost)?;
         let (mut stream, frames) = self.stream(backup, shard);
         tokio::task::spawn_blocking(move || {
@@ -157,7 +161,7 @@ enum NotSent {
     ReaderStopped,
     #[error("this node's replica is not complete: it has entry {applied}, and {committed} is committed")]
     Incomplete { applied: u64, committed: u64 },
-    #[error("the shard was cut for another kind of backup")]
+    #[error("the shard's snapshot was taken for another kind of backup")]
     OtherKind,
     #[error(transparent)]
     Storage(#[from] StorageError),

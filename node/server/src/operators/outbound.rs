@@ -163,7 +163,7 @@ fn server_attempt<'a>(outbound: Outbound, purpose: String, url: String, settings
         let response = outbound.head(&url).await.map_err(|failure| failure.reason)?;
         match response.status.is_server_error() {
             true => Err(format!("answers {}", response.status)),
-            false => Ok(format!("is reached: answers {}", response.status)),
+            false => Ok(format!("is reachable: answers {}", response.status)),
         }
     });
     Attempt { purpose, service, settings, attempt }
@@ -173,6 +173,6 @@ fn database_attempt(path: &Path) -> Attempt<'_> {
     let attempt = Box::pin(async move {
         Networks::open(Some(path), None).map(|_| "can be read".to_owned()).map_err(|error| error.to_string())
     });
-    let purpose = "places of addresses".to_owned();
+    let purpose = "IP address geolocation".to_owned();
     Attempt { purpose, service: path.display().to_string(), settings: "[security]".to_owned(), attempt }
 }

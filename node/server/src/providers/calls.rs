@@ -125,7 +125,7 @@ impl ProviderCalls {
         let host = host_in_url(url).to_owned();
         let check = move |set: &Value| match set["keys"].is_array() {
             true => Ok(()),
-            false => Err(format!("{host} answers with no key set")),
+            false => Err(format!("{host} did not return a key set")),
         };
         let set = self.document(owner, url, age, check).await?;
         Ok(VerifyingKey::of_set(&set))
@@ -195,8 +195,9 @@ fn json_of(answer: &CallResponse, url: &str) -> Result<Value, String> {
     let host = host_in_url(url);
     answer.check_status(host).map_err(|failure| failure.reason)?;
     let value = serde_json::from_slice::<Value>(&answer.body).ok().filter(Value::is_object);
-    value
-        .ok_or_else(|| format!("{host} answers with no JSON, or with over {} KiB", limits::PROVIDER_ANSWER_BYTES >> 10))
+    value.ok_or_else(|| {
+        format!("{host} did not return JSON, or returned over {} KiB", limits::PROVIDER_ANSWER_BYTES >> 10)
+    })
 }
 
 impl KeySets for ProviderCalls {

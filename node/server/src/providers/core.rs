@@ -51,8 +51,8 @@ impl Discovery {
 
     pub(super) fn read(document: &Value, issuer: &str) -> Result<Self, String> {
         let host = host_in_url(issuer);
-        let discovery =
-            Self::deserialize(document).map_err(|_| format!("{host} answers with no settings of OpenID Connect"))?;
+        let discovery = Self::deserialize(document)
+            .map_err(|_| format!("{host} did not return an OpenID Connect configuration"))?;
         if discovery.issuer.contains("{tenantid}") {
             return Err(format!("this address is for all tenants: use your own issuer, https://{host}/TENANT-ID/v2.0"));
         }
@@ -61,7 +61,7 @@ impl Discovery {
         }
         // Browsers are sent to these.
         for url in discovery.end_session_endpoint.iter().chain([&discovery.authorization_endpoint]) {
-            outbound::parse(url).map_err(|_| format!("{host} names a page that is no web address"))?;
+            outbound::parse(url).map_err(|_| format!("{host} lists an endpoint that is not a valid URL"))?;
         }
         Ok(discovery)
     }
@@ -101,8 +101,8 @@ pub(super) struct ExpectedClaims<'a> {
 impl ExpectedClaims<'_> {
     /// OpenID Connect Core, section 3.1.3.7.
     pub(super) fn check_id_token<'c>(&self, claims: &'c Value, nonce: &str) -> Result<&'c str, &'static str> {
-        let subject = self.check(claims, claims["exp"].as_f64())?.ok_or("the token names no person in sub")?;
-        if claims["nonce"] == nonce { Ok(subject) } else { Err("the token's nonce is that of another login") }
+        let subject = self.check(claims, claims["exp"].as_f64())?.ok_or("the token has no valid sub claim")?;
+        if claims["nonce"] == nonce { Ok(subject) } else { Err("the token's nonce belongs to another login") }
     }
 
     /// OpenID Connect Back-Channel Logout, section 2.6. Older providers leave `exp` out.
@@ -110,7 +110,7 @@ impl ExpectedClaims<'_> {
         let usual_end_s = claims["iat"].as_f64().map(|issued_s| issued_s + limits::TOKEN_AHEAD_S as f64);
         let subject = self.check(claims, claims["exp"].as_f64().or(usual_end_s))?;
         let is_logout = claims["events"][LOGOUT_EVENT].is_object() && claims.get("nonce").is_none();
-        if is_logout { Ok(subject) } else { Err("the token is no logout token") }
+        if is_logout { Ok(subject) } else { Err("the token is not a logout token") }
     }
 
     /// True if the provider has just asked for the person's credentials.
@@ -141,13 +141,13 @@ impl ExpectedClaims<'_> {
 /// The reason why the signature of a provider's token is refused.
 pub(super) fn explain(fault: TokenFault) -> &'static str {
     match fault {
-        TokenFault::Signature | TokenFault::UnknownKey => "the token's signature is not that of the provider's keys",
+        TokenFault::Signature | TokenFault::UnknownKey => "the token's signature does not match the provider's keys",
         TokenFault::Unsigned => "the token has no signature",
         TokenFault::SharedSecret => {
             "the token is signed with a shared secret: let the provider sign with RS256 or ES256"
         }
-        TokenFault::Algorithm => "the token's algorithm is not that of its key: RS256, ES256 or EdDSA",
-        _ => "the token is no signed JWT",
+        TokenFault::Algorithm => "the token's algorithm does not match its key: RS256, ES256 or EdDSA",
+        _ => "the token is not a signed JWT",
     }
 }
 
@@ -317,7 +317,7 @@ mod tests {
             (json!({ "exp": null }), "expired"),
             (json!({ "nbf": 2_000 }), "not valid yet"),
             (json!({ "nonce": null }), "nonce"),
-            (json!({ "sub": "" }), "no person"),
+            (json!({ "sub": "" }), "no valid sub"),
         ] {
             assert!(EXPECTED.check_id_token(&claims_with(wrong), "n").unwrap_err().contains(word), "{word}");
         }

@@ -164,9 +164,11 @@ impl ProviderService {
     pub(crate) async fn propose(&self, command: ProviderCommand) -> Result<bool, OperatorRefusal> {
         let is_login = matches!(command, ProviderCommand::BeginStaffLogin { .. });
         let explain = |code: ErrorCode| match code {
-            ErrorCode::LimitReached if is_login => format!("the limit is {} accounts of staff", limits::STAFF),
+            ErrorCode::LimitReached if is_login => format!("the limit is {} staff accounts", limits::STAFF),
             ErrorCode::LimitReached => format!("an app may have {} providers, and so may the staff", limits::PROVIDERS),
-            ErrorCode::InvalidField => format!("the settings of a provider may have {} bytes", limits::PROVIDER_BYTES),
+            ErrorCode::InvalidField => {
+                format!("the settings of a provider must not exceed {} bytes", limits::PROVIDER_BYTES)
+            }
             ErrorCode::AccountExists => "another person has just taken the account's name: log in again".to_owned(),
             ErrorCode::IdConflict => LDAP_HAS_ID.to_owned(),
             other => other.name().to_owned(),
@@ -246,7 +248,7 @@ impl ProviderService {
         Ok(match self.calls.redeem(owner, &discovery, client, &grant).await {
             Ok(answer) if answer["error"] == "invalid_client" || answer["error"] == "unauthorized_client" => {
                 Some(format!(
-                    "{} does not know the client {}, or wants another secret",
+                    "{} does not know the client {}, or expects a different secret",
                     provider.title(),
                     settings.client_id
                 ))
@@ -288,7 +290,8 @@ fn check_wanted(owner: &ProviderOwner, id: &KeyId, wanted: &NewProvider) -> Resu
         (is_staff && !wanted.rules.groups.is_empty(), "groups: only for a provider of an app"),
         (
             ["email", "preferred_username", "upn", "name"].contains(&wanted.rules.subject_claim.as_str()),
-            "subject_claim: names and addresses pass to other people, so choose a permanent id such as oid",
+            "subject_claim: names and addresses can be reassigned to other people, so choose a permanent id \
+             such as oid",
         ),
         (
             wanted.rules.size_bound() > limits::PROVIDER_BYTES / 2,

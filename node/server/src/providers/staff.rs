@@ -45,8 +45,8 @@ impl ProviderService {
         // Unknown groups are not lost groups, so no other login ends.
         let Some(groups) = groups else {
             let message = format!(
-                "{} did not list your groups, as Entra ID does not above 200: its administrator can limit the claim \
-                 to the groups that are assigned to this application",
+                "{} did not list your groups, which Entra ID omits above 200: its administrator can limit the \
+                 claim to the groups that are assigned to this application",
                 provider.title()
             );
             return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
@@ -74,7 +74,10 @@ impl ProviderService {
         match self.tickets.open::<StaffTicket>(&format!("staff ticket {}", digest_of(verifier)), ticket) {
             Some(ticket) if ticket.issued_ms + limits::TICKET_MS >= unix_ms() => Ok(ticket),
             Some(_) => Err(OperatorRefusal::new(ErrorCode::TokenExpired, "the code has expired: log in again")),
-            None => Err(OperatorRefusal::new(ErrorCode::BadCredentials, "the code is incomplete, or of another login")),
+            None => Err(OperatorRefusal::new(
+                ErrorCode::BadCredentials,
+                "the code is incomplete, or belongs to another login",
+            )),
         }
     }
 
@@ -160,7 +163,8 @@ pub(crate) fn staff_name_in(
         return Ok(name);
     }
     let name = core::staff_name(login, id);
-    let name = name.ok_or_else(|| OperatorRefusal::invalid("your login name gives no name for a staff account"))?;
+    let name =
+        name.ok_or_else(|| OperatorRefusal::invalid("cannot derive a staff account name from your login name"))?;
     if staff::get(meta, &name)?.is_none() && closed_staff::get(meta, &name)?.is_none() {
         return Ok(name);
     }

@@ -238,7 +238,7 @@ impl ProviderService {
         }
         if let Some(name) = core::unmet_requirement(&claims, rules) {
             let why = if core::is_elsewhere(&claims, name) {
-                "is left out, as above 200 groups"
+                "is omitted, as happens with over 200 groups"
             } else {
                 "has no allowed value"
             };

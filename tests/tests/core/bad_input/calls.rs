@@ -302,7 +302,7 @@ pub(super) async fn acme_authority() -> Result<()> {
         "newNonce": url, "newAccount": url, "newOrder": url, "status": "invalid", "authorizations": [], "finalize": url,
     });
     let script = response(&format!("200 OK\r\nreplay-nonce: n\r\nlocation: {url}"), &document.to_string());
-    server.run(&script, "could not confirm", async |stage| restart(stage, "acme_failed").await).await
+    server.run(&script, "could not validate", async |stage| restart(stage, "acme_failed").await).await
 }
 
 pub(super) async fn livekit_server() -> Result<()> {
@@ -315,7 +315,7 @@ pub(super) async fn tried_server() -> Result<()> {
         FakeServer::start(&format!("webhook_key = {SECRET}\n[notify.drill]\nwebhooks = ['https://SERVER/']")).await?;
     server.run(&protocols::tls(SERVER_HELLO), "", try_outbound).await?;
     server.tls = Some(tls_of(&server.stage, 1)?.1);
-    server.run(&response("200 OK", "{}"), "is reached", try_outbound).await
+    server.run(&response("200 OK", "{}"), "is reachable", try_outbound).await
 }
 
 pub(super) async fn turn_relay() -> Result<()> {

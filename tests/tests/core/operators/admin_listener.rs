@@ -26,7 +26,7 @@ async fn operators_are_told_what_is_wrong_with_a_request() -> Result<()> {
     let admin = stage.cluster.admin(1)?;
     let bob = NewUser { app: app(), user: user("bob"), password: Some("longenough".to_owned()) };
     admin.call(&bob).await?;
-    refused(admin.call(&bob).await, ErrorCode::AccountExists, "user bob of app main exists already")?;
+    refused(admin.call(&bob).await, ErrorCode::AccountExists, "user bob of app main already exists")?;
     let endless = DrainRequest { spread_ms: 3_600_001 };
     refused(admin.call(&endless).await, ErrorCode::InvalidField, "spread_ms: at most 3600000")?;
     let nothing = RetentionChange { app: app(), conversation: None, policy: None };
@@ -37,7 +37,7 @@ async fn operators_are_told_what_is_wrong_with_a_request() -> Result<()> {
     refused(admin.retention(&of).await, ErrorCode::InvalidField, "there is no conversation p:a+=[b]:c|?;")?;
     for name in [".", ".."] {
         let state = admin.get::<ErasureInfo>(&format!("/v1/privacy/erasures/main/{name}")).await;
-        let why = format!("there is no user {name} in app main: check the id, and its capitals");
+        let why = format!("there is no user {name} in app main: check the id, including upper and lower case");
         refused(state, ErrorCode::UserNotFound, &why)?;
     }
     Ok(())

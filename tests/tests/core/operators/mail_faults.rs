@@ -299,7 +299,7 @@ async fn waiting_mail_that_is_still_wanted_is_sent_after_a_stop_and_a_kill() -> 
         let is_tried = |user| mail.faults().iter().any(|(.., to)| *to == address(user));
         Ok(is_tried("warned")
             && is_tried("erased")
-            && is_given_up("the invitation has ended")?
+            && is_given_up("the invitation is no longer valid")?
             && is_given_up("has another address")?)
     };
     let warned = ["erased", "warned"].map(str::to_owned).into();

@@ -141,7 +141,7 @@ async fn a_level_falls_by_two_people_and_two_incidents_become_one_by_people_with
     ann.is_refused(&["incident", "grade", "2", "--level", "IV"], 2, "--reason").await?;
     let lower = ["incident", "grade", "2", "--level", "IV", "--reason", "test accounts only"];
     let root = stage.config_file(1);
-    refused(&[&lower[..], &["--config", &root]].concat(), 5, "a lower level needs two people").await?;
+    refused(&[&lower[..], &["--config", &root]].concat(), 5, "lowering a level needs two people").await?;
     let asked = ann.does(&lower).await?;
     ensure!(asked.contains("level II (orange)") && asked.contains("ann wants level IV"), "{asked}");
     let agree = ["incident", "approve", "2", "--reason", "I looked them up"];

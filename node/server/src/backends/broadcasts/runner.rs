@@ -69,7 +69,13 @@ impl Broadcasts {
                     *turn = BroadcastTurn { at: Instant::now() + CHECK_INTERVAL, failures };
                     if failures == FAILURES_LOGGED {
                         let OpenBroadcast { app, id } = open;
-                        tracing::warn!(event = "broadcast_stalled", %app, %id, reason = code.name(), "a broadcast does not advance, will retry");
+                        tracing::warn!(
+                            event = "broadcast_stalled",
+                            %app,
+                            %id,
+                            reason = code.name(),
+                            "a broadcast is not making progress, will retry"
+                        );
                     }
                 }
             }

@@ -54,7 +54,7 @@ impl AwayLimits {
         if is_own || clients.iter().any(|client| client.as_str() == origin) {
             return Ok(());
         }
-        Err(format!("link: {origin} is no page of the app: add it with `campanile app client add`"))
+        Err(format!("link: {origin} is not a registered origin of the app: add it with `campanile app client add`"))
     }
 
     /// Counts a mail. Returns false if the app has had all of its mails today. The shards share them equally.
@@ -67,7 +67,12 @@ impl AwayLimits {
         let is_left = *sent < share;
         *sent += 1;
         if *sent == share + 1 {
-            tracing::warn!(event = "away_mail_limit", %app, %shard, "the app has sent all of its mails about missed messages today: [notify.mail] away_per_day");
+            tracing::warn!(
+                event = "away_mail_limit",
+                %app,
+                %shard,
+                "the app has reached today's limit of emails about missed messages: [notify.mail] away_per_day"
+            );
         }
         is_left
     }

@@ -116,7 +116,7 @@ impl Carriers {
     pub(super) async fn check(&self, carrier: PushCarrier) -> Result<String, String> {
         if let Some(PushCredentials::Backend { url, .. }) = self.credentials.get(&carrier) {
             let response = self.outbound.head(url).await.map_err(|failure| failure.reason)?;
-            return Ok(format!("is reached: answers {}", response.status));
+            return Ok(format!("is reachable: answers {}", response.status));
         }
         let to = PushTarget { carrier, token: UNKNOWN_TOKEN.to_owned(), keys: None, quiet: None };
         let notification = Notification {

@@ -295,7 +295,7 @@ impl PushNotifier {
             };
             async move {
                 let Some(place) = queue.enter(START_TIMEOUT).await else {
-                    let why = "too many notifications wait for the carrier";
+                    let why = "too many notifications are queued for the carrier";
                     return tracing::info!(event = "push_missed", app = %to.0, why, "notification dropped");
                 };
                 actix::spawn(self.clone().send_until_accepted(sending, device, place));

@@ -32,7 +32,7 @@ impl WebhookReceiver {
     pub(super) fn new(service: WebhookService, app: AppId, id: KeyId, webhook: Webhook) -> Option<Self> {
         let keys = secrets::open(&service.0.sealer, &webhook, unix_ms());
         if keys.is_empty() {
-            tracing::error!(event = "webhook_without_key", %app, webhook = %id, "cannot open the webhook's secret");
+            tracing::error!(event = "webhook_without_key", %app, webhook = %id, "cannot decrypt the webhook's secret");
             return None;
         }
         let selection = EventSelection::new(&webhook, service.options(&app, &id).ok()?);

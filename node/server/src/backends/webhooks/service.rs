@@ -161,7 +161,7 @@ impl WebhookService {
         if result.taken
             && let Err(error) = self.retry_failed(app, id).await
         {
-            tracing::debug!(%app, webhook = %id, %error, "cannot end the pause of a webhook");
+            tracing::debug!(%app, webhook = %id, %error, "cannot resume a paused webhook");
         }
         Ok(result)
     }

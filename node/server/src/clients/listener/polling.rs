@@ -68,7 +68,8 @@ fn start_connection(endpoint: &ConnectEndpoint, request: &HttpRequest) -> Result
     client.user_agent.truncate(limits::USER_AGENT_BYTES - TRANSPORT_MARK.len());
     client.user_agent.push_str(TRANSPORT_MARK);
     let polling = services.long_polling.clone();
-    let key = PollingKey::random(services.cluster.node()).ok_or_else(|| unavailable("no random numbers"))?;
+    let key =
+        PollingKey::random(services.cluster.node()).ok_or_else(|| unavailable("cannot generate random numbers"))?;
     let most = services.sessions.max_connections().div_ceil(POLLING_SHARE);
     let full = || unavailable("this node has reached its limit of connections by long polling");
     let calls = polling.add(key, most).ok_or_else(full)?;

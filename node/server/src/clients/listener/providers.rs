@@ -161,7 +161,7 @@ async fn backchannel(
     match Box::pin(ended).await {
         Ok(()) => HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).finish(),
         Err(refusal) => {
-            tracing::debug!(reason = refusal.message, "a provider's logout is refused");
+            tracing::debug!(reason = refusal.message, "rejected a logout request from a provider");
             HttpResponse::BadRequest().json(json!({ "error": "invalid_request", "error_description": refusal.message }))
         }
     }

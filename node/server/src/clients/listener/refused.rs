@@ -80,7 +80,7 @@ impl RefusalCounter {
         let count = std::mem::replace(count, 1);
         let message = &refused.error.message;
         *last_warning = Instant::now();
-        tracing::warn!(event = "connections_refused", name, count, origin, "connections are turned away: {message}");
+        tracing::warn!(event = "connections_refused", name, count, origin, "connections are being refused: {message}");
     }
 }
 

@@ -27,8 +27,8 @@ use crate::clients::services::Services;
 use crate::people::notify::NoticeTo;
 
 const NOT_OFFERED: LoginRefusal =
-    (ErrorCode::Forbidden, "no passwords are reset by mail here: the app's operator can give you a new one");
-const ENDED_LINK: &str = "the link is wrong, used or too old";
+    (ErrorCode::Forbidden, "password reset by email is not available: the app's operator can give you a new password");
+const ENDED_LINK: &str = "the link is invalid, already used or expired";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

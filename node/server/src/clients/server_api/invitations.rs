@@ -175,7 +175,7 @@ async fn check(call: &ApiCall, new: &NewInvitation) -> Result<(), ApiProblem> {
     if new.mail_address.is_some() && !call.services().notifier.sends_mail() {
         return Err(ApiProblem::new(
             ErrorCode::Forbidden,
-            "no mail server is set: make a link, and pass it on yourself",
+            "no mail server is set: create a link, and share it yourself",
         ));
     }
     if !new.groups.is_empty() && call.staff.is_none() && !call.scopes().contains(&Scope::GroupsWrite) {

@@ -83,7 +83,7 @@ pub(super) async fn revoke_invite(
     at: web::Path<(GroupId, String)>,
 ) -> Result<web::Json<Done>, ApiProblem> {
     let (group, invite) = at.into_inner();
-    let unknown = || ApiProblem::new(ErrorCode::InvalidField, "invite: it is an id from the list of invites");
+    let unknown = || ApiProblem::new(ErrorCode::InvalidField, "invite: expected an id from the list of invites");
     let code = invite_hash(&invite).ok_or_else(unknown)?;
     if call.services().cluster.level() < level::APP_REVOKES_INVITES {
         return Err(ErrorCode::NotSwitchedOn.into());

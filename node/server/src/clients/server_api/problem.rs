@@ -153,7 +153,7 @@ fn message_of(code: ErrorCode) -> &'static str {
         ErrorCode::Forbidden => "this user may not do this, or not to this member",
         ErrorCode::UserNotFound => "no such user, or no such member",
         ErrorCode::AlreadyMember => "all of these users are members already",
-        ErrorCode::LimitReached => "a limit of the app, the group or the message is reached",
+        ErrorCode::LimitReached => "a limit of the app, the group or the message was reached",
         ErrorCode::EventNotFound => "no such event, or it is deleted or not a message",
         ErrorCode::FileNotFound => "file not found, incomplete or expired",
         ErrorCode::AccountErasing => {

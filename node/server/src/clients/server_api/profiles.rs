@@ -200,7 +200,7 @@ pub(super) async fn set_mail_address(
         tracing::warn!(
             event = "mail_address_shared",
             app,
-            "an account got another one's mail address: only the first holder logs in with it"
+            "two accounts have the same email address: only the first can log in with it"
         );
     }
     Ok(web::Json(Done { seq: None, duplicate }))

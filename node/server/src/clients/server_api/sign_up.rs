@@ -152,7 +152,7 @@ async fn admit(
     };
     let invitation = match (secret, stored) {
         (None, _) if domains.is_empty() || !services.notifier.sends_mail() => {
-            return Err(login_error((ErrorCode::Forbidden, "accounts are made only by invitation here")));
+            return Err(login_error((ErrorCode::Forbidden, "sign-up requires an invitation")));
         }
         (None, _) => None,
         (Some(secret), Some(stored)) if secret.matches(&stored.hash) => Some((secret, stored)),
@@ -241,7 +241,7 @@ fn proved_address(services: &Services, right: &SignUpRight, form: &SignUpForm) -
     match periods.any(|period| blake3::hash(code_of_period(services, &form.app, &address, period).as_bytes()) == typed)
     {
         true => Ok(Some(address.to_string())),
-        false => Err(login_error((ErrorCode::BadCredentials, "the code is wrong or too old"))),
+        false => Err(login_error((ErrorCode::BadCredentials, "the code is wrong or has expired"))),
     }
 }
 
@@ -251,7 +251,7 @@ async fn choose_id(services: &Services, form: &SignUpForm, address: Option<&str>
     let app = &form.app;
     let exists = || login_error((ErrorCode::AccountExists, HAS_ACCOUNT));
     let origin = address.map(str::to_lowercase).or(form.attempt.map(|attempt| attempt.to_string()));
-    let origin = origin.ok_or_else(|| login_error((ErrorCode::InvalidField, "attempt: a random UUID")))?;
+    let origin = origin.ok_or_else(|| login_error((ErrorCode::InvalidField, "attempt: expected a random UUID")))?;
     for number in 0..IDS_PER_ADDRESS {
         let letters = derive(services, "newcomer", &format!("{number} {app} {origin}"), ID_LETTERS, false);
         let user = UserId::new(format!("{NEWCOMER_PREFIX}{letters}")).expect("it is a valid id");
@@ -290,7 +290,7 @@ async fn require_not_banned(services: &Services, app: &AppId, address: &str) -> 
         {
             return Err(login_error((
                 ErrorCode::Forbidden,
-                "an account of this mailbox is blocked: ask for an invitation",
+                "an account with this email address is blocked: ask for an invitation",
             )));
         }
     }

@@ -113,7 +113,7 @@ pub(super) async fn thread_history(
     });
     let AnswerPage { head, first, answers } = page.await?.ok_or(ErrorCode::EventNotFound)?;
     if matches!(first, Some(WireEvent { content: EventContent::Message { thread: Some(_), .. }, .. })) {
-        return Err(ApiProblem::new(ErrorCode::InvalidField, "thread: this message is an answer in another thread"));
+        return Err(ApiProblem::new(ErrorCode::InvalidField, "thread: this message is a reply in another thread"));
     }
     let Page { items: events, more } = answers;
     call.count_rows(events.len() + usize::from(first.is_some()));

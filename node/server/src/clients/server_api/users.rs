@@ -256,7 +256,7 @@ async fn create_account(call: &ApiCall, user: UserId, new: ImportedUser) -> Resu
     };
     registration::create_by(&services.cluster, &call.app, &user, command).await.map_err(|error| match error {
         RegistrationError::Exists(existing) if existing != user => {
-            let message = format!("the account exists as {existing}: ids that differ in capitals alone are one person");
+            let message = format!("the account exists as {existing}: ids that differ only in case are the same user");
             ApiProblem::new(ErrorCode::AccountExists, message)
         }
         RegistrationError::Exists(_) => ErrorCode::AccountExists.into(),
@@ -419,7 +419,7 @@ pub(super) async fn list_users(
     let is_by_name = match order.as_deref() {
         None | Some("id") => false,
         Some("name") => call.services().cluster.level() >= level::COLLEAGUES,
-        Some(_) => return Err(ApiProblem::new(ErrorCode::InvalidField, "order: id or name")),
+        Some(_) => return Err(ApiProblem::new(ErrorCode::InvalidField, "order: expected id or name")),
     };
     if skip.is_some_and(|skip| skip > SKIPPED_USERS) {
         let message = format!("skip: at most {SKIPPED_USERS}: search, or list by id");

@@ -141,7 +141,7 @@ pub(super) fn invites(group: GroupId, codes: Vec<String>) -> PageRead {
 
 pub(super) fn end_invite(id: &str) -> Checked<ConversationAction> {
     let code =
-        invite_hash(id).ok_or_else(|| RequestRefusal::invalid("invite: it is an id from the list of invites"))?;
+        invite_hash(id).ok_or_else(|| RequestRefusal::invalid("invite: expected an id from the list of invites"))?;
     Ok(ConversationAction::RevokeInvite { code })
 }
 

@@ -91,7 +91,7 @@ pub(super) async fn login(
     visitor.new_device = new_device;
     info.token = login.token.clone();
     let joined = Box::pin(newcomers::join_first_groups(&services, identity, visitor.new_device != Some(false))).await;
-    joined.map_err(|_| (ErrorCode::Unavailable, "the groups of a newcomer cannot be joined now"))?;
+    joined.map_err(|_| (ErrorCode::Unavailable, "the new user cannot be added to groups now"))?;
     let max_sessions = if kind.works_for_app() { limits::STAFF_SESSIONS } else { limits::USER_SESSIONS };
     let result = match services.sessions.acquire_session(identity, info, max_sessions) {
         None => {
@@ -389,7 +389,7 @@ pub(super) async fn end_kept_login(services: Arc<Services>, caller: Caller, devi
         tracing::warn!(
             event = "kept_login_stays",
             code = code.name(),
-            "cannot end the secret of a device that logged out"
+            "cannot revoke the secret of a device that logged out"
         );
     }
     ended.is_ok()

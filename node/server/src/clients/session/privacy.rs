@@ -89,7 +89,7 @@ async fn ask_deletion(reader: &SessionReader, re: u64, id: Uuid) -> TaskResult {
                 "cannot start the erasure of a user: the user has to repeat the request"
             );
         } else if let Err(code) = Box::pin(tell_of_erasure(&services, &identity)).await {
-            tracing::warn!(event = "notice_given_up", why = code.name(), "a user was not told about the erasure");
+            tracing::warn!(event = "notice_given_up", why = code.name(), "a user was not notified of the erasure");
         }
     });
     answer(&ServerFrame::Right { re, item, archive: None, archive_until_ms: None, certificate })

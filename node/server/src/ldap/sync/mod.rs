@@ -56,10 +56,21 @@ impl LdapService {
             match &warning {
                 _ if warning == logged => {}
                 Some(problem) => {
-                    tracing::warn!(event = "ldap_sync_failed", %owner, %directory, %problem, "accounts do not follow the directory");
+                    tracing::warn!(
+                        event = "ldap_sync_failed",
+                        %owner,
+                        %directory,
+                        %problem,
+                        "cannot sync accounts with the directory"
+                    );
                 }
                 None => {
-                    tracing::info!(event = "ldap_sync_works", %owner, %directory, "accounts follow the directory again")
+                    tracing::info!(
+                        event = "ldap_sync_works",
+                        %owner,
+                        %directory,
+                        "accounts are syncing with the directory again"
+                    )
                 }
             }
             logged = warning;

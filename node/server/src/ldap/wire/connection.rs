@@ -57,7 +57,7 @@ pub(in crate::ldap) enum WireFault {
     Tls(CallFailure),
     #[error("the server refuses StartTLS ({0}): use ldaps://, or --no-tls in a network that you trust")]
     NoStartTls(LdapResult),
-    #[error("the connection ends without an answer ({0}): ldaps:// is for port 636, and ldap:// for port 389")]
+    #[error("the connection closed without an answer ({0}): ldaps:// is for port 636, and ldap:// for port 389")]
     Broken(#[from] io::Error),
     #[error("the server does not answer in time")]
     Timeout,
@@ -65,7 +65,7 @@ pub(in crate::ldap) enum WireFault {
     Malformed,
     #[error("the answer is too long")]
     TooLong,
-    #[error("the server ends the connection ({0})")]
+    #[error("the server closed the connection ({0})")]
     Ended(LdapResult),
     #[error("the filter is not valid")]
     Filter,

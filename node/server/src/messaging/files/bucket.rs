@@ -47,7 +47,7 @@ pub(crate) enum BucketError {
     /// An error of the store or of the connection. A later attempt may succeed.
     #[error("the bucket: {0}")]
     Store(String),
-    #[error("a sealed file cannot be read")]
+    #[error("an encrypted file cannot be read")]
     File(#[from] io::Error),
 }
 

@@ -79,7 +79,7 @@ impl VirusScan {
         let verdict =
             self.check_settings().and_then(|()| clamd::scan(&self.settings.clamd, content)).await.map_err(|error| {
                 *self.settings_checked.lock() = None;
-                tracing::warn!(event = "scan_failed", %error, "cannot scan a file, so its message waits");
+                tracing::warn!(event = "scan_failed", %error, "cannot scan a file, so its message is delayed");
                 FileFailure::Unavailable
             })?;
         if let ScanVerdict::Infected(name) = &verdict {

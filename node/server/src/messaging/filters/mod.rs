@@ -49,8 +49,8 @@ use words::WordSearch;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const PURPOSE: &str = "message hook secret";
 /// Tells operators why a disabled hook does not decide.
-const NOT_ASKED: &str = "it is not asked since the cluster was restored from a backup: run `campanile filter on`";
-const NO_SECRET: &str = "its secret cannot be opened: set the hook again to get a new one";
+const NOT_ASKED: &str = "it has been disabled since the cluster was restored from a backup: run `campanile filter on`";
+const NO_SECRET: &str = "its secret cannot be decrypted: set the hook again to get a new one";
 const TOO_MANY_WORDS: &str = "it has too many words: set it again with fewer";
 /// Tells the author of a message at which the hook fails again and again.
 const CANNOT_CHECK: &str = "the app could not check this message";

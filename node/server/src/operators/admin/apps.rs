@@ -203,7 +203,7 @@ pub(super) async fn set(
         return refusal_response(&refused);
     }
     if changes.iter().any(|change| matches!(change, AppChange::PasswordReset(true)))
-        && let Err(refused) = require_app_admin(&caller, &app, "a link by mail is a way into accounts")
+        && let Err(refused) = require_app_admin(&caller, &app, "an emailed link gives access to accounts")
     {
         return refusal_response(&refused);
     }
@@ -294,8 +294,9 @@ pub(super) async fn remove_key(
         // It is released at once: the id may be given to a key again, whose tokens are older.
         for command in [end, SecurityCommand::Release { what, by: caller.name().to_owned() }] {
             let ended = propose(&node.cluster, ShardId::META, Command::Security(command)).await;
-            ended
-                .map_err(|code| OperatorRefusal::new(code, "the key is removed, but its sessions go on: repeat it"))?;
+            ended.map_err(|code| {
+                OperatorRefusal::new(code, "the key was removed, but its sessions are still open: repeat the command")
+            })?;
         }
         Ok::<_, OperatorRefusal>(changed)
     };

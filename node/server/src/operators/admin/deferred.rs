@@ -83,7 +83,7 @@ async fn find(node: &NodeParts, search: WorkSearch) -> Result<DeferredList, Oper
     if let Some(app) = &search.app {
         metadata::require_app(&metadata::read(&node.cluster).await?, app)?;
     }
-    let unfinished = |code: ErrorCode| OperatorRefusal::new(code, "not all deferred work was reached: try again");
+    let unfinished = |code: ErrorCode| OperatorRefusal::new(code, "cannot read all deferred work: try again");
     let mut list = DeferredList::default();
     Box::pin(node.broadcasts.search(&search, &mut list)).await.map_err(unfinished)?;
     Box::pin(node.later.search(&search, &mut list)).await.map_err(unfinished)?;

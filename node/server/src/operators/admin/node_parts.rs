@@ -252,13 +252,11 @@ impl NodeParts {
         match registration::create_account(&self.cluster, &app, &user, password).await {
             Ok(_) => Ok(()),
             Err(RegistrationError::Exists(existing)) if existing == user => {
-                refused(ErrorCode::AccountExists, format!("user {user} of app {app} exists already"))
+                refused(ErrorCode::AccountExists, format!("user {user} of app {app} already exists"))
             }
             Err(RegistrationError::Exists(existing)) => refused(
                 ErrorCode::AccountExists,
-                format!(
-                    "user {existing} of app {app} exists already: ids that differ in capitals alone are one person"
-                ),
+                format!("user {existing} of app {app} already exists: ids that differ only in case are the same user"),
             ),
             Err(RegistrationError::Rejected(code)) => {
                 refused(code, format!("user {user} of app {app}: {}", code.name()))

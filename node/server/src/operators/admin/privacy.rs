@@ -73,7 +73,7 @@ fn respond_erasure(answer_of: Result<ErasureInfo, ErrorCode>, Identity { app, us
     respond(answer_of.map_err(|code| {
         let reason = match code {
             ErrorCode::UserNotFound => "the user does not exist",
-            ErrorCode::AccountErasing => "the erasure was requested already: campanile user erased shows its state",
+            ErrorCode::AccountErasing => "the erasure was already requested: campanile user erased shows its state",
             ErrorCode::ErasureBegun => "the erasure has begun, and cannot be cancelled",
             ErrorCode::UserErased => "the user was erased: the id cannot be used again",
             code => code.name(),

@@ -84,7 +84,7 @@ async fn set_id_window(cluster: &Cluster, change: IdWindowChange) -> Result<Rete
     let IdWindowChange { app, window_ms } = change;
     let range = limits::DEDUPE_WINDOW_MS_MIN..=limits::DEDUPE_WINDOW_MS;
     if !range.contains(&window_ms) {
-        let message = format!("window_ms: {} to {} are possible", range.start(), range.end());
+        let message = format!("window_ms: expected {} to {}", range.start(), range.end());
         return Err(OperatorRefusal::new(ErrorCode::InvalidField, message));
     }
     let command = Command::Retention(RetentionCommand::SetIdWindow { app: app.clone(), window_ms });

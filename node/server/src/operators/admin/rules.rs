@@ -124,14 +124,17 @@ impl IncidentService {
             reason.len() > limits::REASON_BYTES || value.as_ref().is_some_and(|v| v.len() > limits::REASON_BYTES);
         if long || reason.trim().is_empty() || !(1..=limits::RULE_MUTE_MS_MAX).contains(&for_ms) {
             let days = limits::RULE_MUTE_MS_MAX / 86_400_000;
-            return refused(ErrorCode::InvalidField, format!("a mute needs a reason, and an end within {days} days"));
+            return refused(
+                ErrorCode::InvalidField,
+                format!("a mute needs a reason, and must expire within {days} days"),
+            );
         }
         let owner = owner.to_owned();
         let until_ms = unix_ms().saturating_add(for_ms);
         match self.mutes.mute(Mute { rule, value, owner, reason, until_ms }, for_ms).await {
             Ok(()) => Ok(ContainmentChanged { changed: true }),
             Err(ErrorCode::LimitReached) => {
-                refused(ErrorCode::LimitReached, format!("there are {} mutes already: end some", limits::RULE_MUTES))
+                refused(ErrorCode::LimitReached, format!("there are already {} mutes: remove some", limits::RULE_MUTES))
             }
             Err(code) => refused(code, code.name().to_owned()),
         }

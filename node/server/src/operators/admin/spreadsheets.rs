@@ -64,12 +64,13 @@ pub(super) async fn preview(
 }
 
 async fn read(body: web::Payload, sheet: Option<&str>) -> Result<ReadList, OperatorRefusal> {
-    let busy = |_| OperatorRefusal::new(ErrorCode::Overloaded, "another list is being read: try again in a moment");
+    let busy =
+        |_| OperatorRefusal::new(ErrorCode::Overloaded, "another list is being processed: try again in a moment");
     let _turn = READERS.try_acquire().map_err(busy)?;
-    let too_large = format!("the file is larger than {FILE_MIB} MiB: divide it, or use campanile user import");
+    let too_large = format!("the file is larger than {FILE_MIB} MiB: split it, or use campanile user import");
     let bytes = body.to_bytes_limited(FILE_MIB << 20).await.map_err(|_| OperatorRefusal::invalid(too_large))?;
     let bytes = bytes.map_err(|error| OperatorRefusal::new(ErrorCode::Unavailable, error.to_string()))?;
-    let failed = |error| OperatorRefusal::new(ErrorCode::Unavailable, format!("the reader of lists failed: {error}"));
+    let failed = |error| OperatorRefusal::new(ErrorCode::Unavailable, format!("the list parser failed: {error}"));
     let read = tokio::time::timeout(READER_TIMEOUT, run_reader(&bytes, sheet)).await;
     read.unwrap_or_else(|late| Err(late.into())).map_err(failed)?.map_err(OperatorRefusal::invalid)
 }

@@ -25,7 +25,7 @@ pub(super) async fn require_user(node: &NodeParts, app: &AppId, user: &UserId) -
     if is_system(user) || read_fresh(&node.cluster, node.cluster.home_shard(app, user), exists).await? {
         return Ok(());
     }
-    let message = format!("there is no user {user} in app {app}: check the id, and its capitals");
+    let message = format!("there is no user {user} in app {app}: check the id, including upper and lower case");
     Err(OperatorRefusal::new(ErrorCode::UserNotFound, message))
 }
 

@@ -39,7 +39,7 @@ pub(crate) enum WaitReason {
     Drained,
     #[error("a backup of the node is being made")]
     Backup,
-    #[error("the program's file is missing: restart the node by hand to compact")]
+    #[error("the executable is missing: restart the node manually to compact")]
     Program,
     #[error("the copy needs {needed_mib} MiB of free disk, and {free_mib} MiB are free")]
     DiskSpace { needed_mib: u64, free_mib: u64 },

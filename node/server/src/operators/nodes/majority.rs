@@ -18,7 +18,7 @@ pub(super) fn require_without(node: NodeId, peers: &[PeerStatus]) -> Result<(), 
     }
     let away = away.join(", ");
     let message =
-        format!("without node {node}, too few nodes are reached to take writes: first start or remove {away}");
+        format!("without node {node}, too few nodes are reachable to accept writes: first start or remove {away}");
     Err(OperatorRefusal::new(ErrorCode::Forbidden, message))
 }
 

@@ -131,7 +131,7 @@ impl NodesService {
             ClusterCommand::AddJoinToken { secret: *blake3::hash(&*secret).as_bytes(), expires_ms, uses: request.uses };
         self.propose(command, |code| match code {
             ErrorCode::InvalidField => format!(
-                "a join token is for at least one node and valid for at most {} hours",
+                "a join token must be for at least one node, and valid for at most {} hours",
                 limits::JOIN_TOKEN_LIFETIME_MS / 3_600_000
             ),
             ErrorCode::LimitReached => format!("there are {} unused join tokens already", limits::JOIN_TOKENS),

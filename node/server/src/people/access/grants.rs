@@ -95,7 +95,11 @@ impl AccountAccess {
             match Box::pin(propose(cluster, shard, command)).await {
                 // The member has left, or the group is dissolved.
                 Err(code) if !code.retryable() => {
-                    tracing::warn!(event = "grant_not_ended", why = code.name(), "cannot end a stranger's grant");
+                    tracing::warn!(
+                        event = "grant_not_ended",
+                        why = code.name(),
+                        "cannot revoke access that an intruder granted"
+                    );
                     Ok(false)
                 }
                 done => done.map(|is_duplicate| !is_duplicate),

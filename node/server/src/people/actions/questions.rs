@@ -97,7 +97,11 @@ impl LoginQuestions {
             return Ok(());
         }
         if let Err(why) = self.0.notifier.mail_login_question(&app, &user, &question).await {
-            tracing::warn!(event = "login_question_not_mailed", why, "a question to a user is only on the user's page");
+            tracing::warn!(
+                event = "login_question_not_mailed",
+                why,
+                "cannot email a question to a user: it only appears on the user's page"
+            );
         }
         Ok(())
     }
@@ -188,7 +192,7 @@ impl AskUser for LoginQuestions {
                 tracing::warn!(
                     event = "login_question_lost",
                     code = code.name(),
-                    "cannot ask a user about an unusual act"
+                    "cannot ask a user about unusual activity"
                 );
             }
         });

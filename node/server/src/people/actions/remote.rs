@@ -133,9 +133,9 @@ impl RemoteActions {
     pub(crate) async fn sign_elsewhere(&self, request: CertificateRequest) -> Result<String, String> {
         let Some(cluster) = self.0.cluster.get() else { return Err("the cluster has not started yet".to_owned()) };
         if cluster.level() < SIGNED_BY_OTHERS {
-            return Err("no other node signs certificates before campanile cluster upgrade".to_owned());
+            return Err("other nodes cannot sign certificates yet: run campanile cluster upgrade".to_owned());
         }
-        let mut last = "no other node is reached".to_owned();
+        let mut last = "no other node is reachable".to_owned();
         let request = RemoteRequest::Sign(request);
         for (node, reached) in cluster.reached() {
             if !reached || node == cluster.node() {

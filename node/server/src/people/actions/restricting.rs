@@ -72,7 +72,11 @@ impl ActionRunner {
                 match notifier.prepare(&Identity { app, user }, to, "restricted", texts).await {
                     Ok(notice) => notice.send(),
                     Err(code) => {
-                        tracing::warn!(event = "notice_given_up", why = code.name(), "a restricted user was not told");
+                        tracing::warn!(
+                            event = "notice_given_up",
+                            why = code.name(),
+                            "a restricted user was not notified"
+                        );
                     }
                 }
             }

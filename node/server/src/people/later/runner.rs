@@ -172,7 +172,7 @@ impl LaterService {
         let mut round = self.cluster.jobs().round_of_part(Job::Scheduled, &owner);
         if let Err(code) = Box::pin(self.work_on_queues(&owner, &skipped, &mut parked)).await {
             round.fail(&code.name());
-            tracing::debug!(code = code.name(), "a scheduled message or a reminder has not moved on, will retry");
+            tracing::debug!(code = code.name(), "cannot process a scheduled message or a reminder, will retry");
             sleep(CHECK_INTERVAL).await;
         }
         (owner, parked)

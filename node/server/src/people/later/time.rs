@@ -10,7 +10,7 @@ pub(crate) fn resolve(when: DueTime) -> Result<DueTime, &'static str> {
     let at_ms = match (&when.local, &when.zone) {
         (Some(local), Some(zone)) => instant_ms(local, zone)?,
         (None, None) => when.at_ms.ok_or("when: it needs at_ms, or local and zone")?,
-        _ => return Err("when: local and zone belong together"),
+        _ => return Err("when: local and zone must be given together"),
     };
     Ok(DueTime { at_ms: Some(at_ms), ..when })
 }

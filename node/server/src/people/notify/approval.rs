@@ -154,7 +154,7 @@ impl NotifierInner {
             }
             changed = true;
         }
-        Err(ActionError("others approve at the same time: try again".to_owned()))
+        Err(ActionError("someone else is approving at the same time: try again".to_owned()))
     }
 
     /// The history names the hash of the text that the person has approved.

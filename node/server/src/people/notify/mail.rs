@@ -130,7 +130,7 @@ impl Mailer {
         let mut of_server = self.jobs.round_of_part(Job::Mail, &self.host);
         // A wrong address is no trouble of the operator.
         let trouble = match &result {
-            Ok(SendOutcome::Unknown) => Some("the mail server does not confirm mails"),
+            Ok(SendOutcome::Unknown) => Some("the mail server does not confirm that it accepted emails"),
             Err(SendError { reason, retry: true }) => Some(reason.as_str()),
             _ => None,
         };
@@ -287,7 +287,7 @@ impl Mailer {
     async fn name_recipient(&self, connection: &mut AsyncSmtpConnection, to: &Address) -> Result<(), SendError> {
         let is_international = !AsRef::<str>::as_ref(to).is_ascii();
         if is_international && !connection.server_info().supports_feature(Extension::SmtpUtfEight) {
-            return Err(SendError::permanent("the mail server accepts no addresses with letters beyond ASCII"));
+            return Err(SendError::permanent("the mail server does not accept non-ASCII addresses"));
         }
         self.name_sender(connection, is_international).await.map_err(|error| self.send_error(&error))?;
         connection.command(Rcpt::new(to.clone(), Vec::new())).await.map(drop).map_err(|error| self.refusal(&error))

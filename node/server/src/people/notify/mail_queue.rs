@@ -101,7 +101,7 @@ impl NotifierInner {
             }
         });
         match timeout(PATIENCE, attempted).await {
-            Ok(result) => result.unwrap_or_else(|_| Err(SendError::retryable("the node stops"))),
+            Ok(result) => result.unwrap_or_else(|_| Err(SendError::retryable("the node is stopping"))),
             Err(_) => Ok(MailState::Waiting("the mail server has not answered yet".to_owned())),
         }
     }
@@ -131,7 +131,7 @@ impl NotifierInner {
                 subject,
                 invitation,
                 why,
-                "a mail was not sent, and is not tried again"
+                "an email was not sent, and will not be retried"
             ),
         }
         result
@@ -197,7 +197,10 @@ impl NotifierInner {
                     None => Ok(false),
                 };
                 let is_open = read_fresh(&self.cluster, ShardId::META, read).await;
-                require(is_open.map_err(|code| SendError::retryable(code.message()))?, "the invitation has ended")
+                require(
+                    is_open.map_err(|code| SendError::retryable(code.message()))?,
+                    "the invitation is no longer valid",
+                )
             }
             Addressee::User(identity) => self.require_not_erased(identity),
             Addressee::Mailbox(Identity { app, user }) => check_mailbox(self.reader(app, user).await, &queued.mail.to),

@@ -82,7 +82,7 @@ pub enum NotifyError {
     Evidence,
     #[error("the key in {} has fewer than {chars} characters", path.display())]
     ShortKey { path: PathBuf, chars: usize },
-    #[error("{} holds no key: after `whsec_` the base64 of {bytes} bytes or more is expected", path.display())]
+    #[error("{} contains no valid key: expected `whsec_` followed by at least {bytes} bytes in base64", path.display())]
     NoKey { path: PathBuf, bytes: usize },
 }
 

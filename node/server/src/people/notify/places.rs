@@ -19,7 +19,7 @@ impl MailPlaces {
     }
 
     pub(super) fn for_new(&self) -> Result<MailPlace<'_>, SendError> {
-        self.0.try_acquire().map_err(|_| SendError::retryable("too many mails wait"))
+        self.0.try_acquire().map_err(|_| SendError::retryable("too many emails are queued"))
     }
 
     pub(super) async fn for_resumed(&self) -> MailPlace<'_> {

@@ -60,7 +60,7 @@ impl Notifier {
         let command = UserCommand::Mailed { at_ms: if on { unix_ms() } else { NEVER_AGAIN_MS } };
         let proposed = cluster.submit(shard, Command::User { app, user, command }).await;
         proposed.map(drop).map_err(|error| {
-            tracing::info!(%error, "cannot change a user's mail");
+            tracing::info!(%error, "cannot change a user's email subscription");
             UnsubscribeError::Unavailable
         })
     }

@@ -105,7 +105,7 @@ impl NotifierInner {
         let path = files.path(notice.key());
         let new_path = path.clone();
         if let Ok(Err(error)) = spawn_blocking(move || files.write(&new_path, notice.owner(), &notice)).await {
-            tracing::warn!(%error, "cannot save a notice that waits: a stop of the node would lose it");
+            tracing::warn!(%error, "cannot save a pending notice: it will be lost if the node stops");
         }
         let result = attempts.await;
         let _ = tokio::fs::remove_file(path).await;

@@ -82,7 +82,8 @@ impl PrivacyService {
         let request = self.request(identity, id).await?;
         let is_open = matches!(request.state(), RequestState::Verified | RequestState::Running);
         if !matches!(request.right, Right::Correction(_)) || !is_open {
-            let message = "only a request for a correction can be answered so, once it is verified whose it is";
+            let message =
+                "only a correction request can be answered this way, and only after the requester is verified";
             return Err(CorrectionError::Invalid(message.to_owned()));
         }
         let before = self.correctable(identity).await?;

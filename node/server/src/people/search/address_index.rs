@@ -29,7 +29,7 @@ enum IndexError {
     Propose(#[from] ProposeError),
     #[error(transparent)]
     Storage(#[from] StorageError),
-    #[error("a mail address cannot be opened")]
+    #[error("cannot decrypt an email address")]
     Unreadable,
 }
 

@@ -255,7 +255,7 @@ impl AcmeService {
 
     async fn respond(&self, challenge: Option<ChallengeDigest>) -> PeerCertificate {
         if let Some(Err(error)) = challenge.map(|digest| self.present(&digest)) {
-            tracing::warn!(%error, "cannot present another node's proof to the authority");
+            tracing::warn!(%error, "cannot present another node's challenge response to the certificate authority");
         }
         self.files.read_certificate().await.map_or(PeerCertificate::Missing, PeerCertificate::Stored)
     }

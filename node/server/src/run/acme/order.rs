@@ -93,7 +93,7 @@ impl OpenOrder {
             return Ok(None);
         }
         let challenge = authorization.challenge(ChallengeType::TlsAlpn01);
-        let challenge = challenge.context("the authority does not offer the challenge tls-alpn-01")?;
+        let challenge = challenge.context("the certificate authority does not offer the tls-alpn-01 challenge")?;
         Ok(Some(challenge.key_authorization().digest().as_ref().try_into()?))
     }
 
@@ -144,15 +144,18 @@ fn is_account_gone(error: &Error) -> bool {
 }
 
 fn unconfirmed(name: &str, refusal: Option<String>) -> anyhow::Error {
-    anyhow!("the authority could not confirm {name}: {}", refusal.as_deref().unwrap_or("it gives no reason"))
+    anyhow!(
+        "the certificate authority could not validate {name}: {}",
+        refusal.as_deref().unwrap_or("it gives no reason")
+    )
 }
 
 fn reason(error: Error) -> anyhow::Error {
     match error {
         Error::Api(problem) => {
-            anyhow!("the authority answers: {}", problem.detail.or(problem.r#type).unwrap_or_default())
+            anyhow!("the certificate authority answers: {}", problem.detail.or(problem.r#type).unwrap_or_default())
         }
-        Error::Json(_) => anyhow!("the answer is not one of an ACME authority: check `directory` in [acme]"),
+        Error::Json(_) => anyhow!("the response is not from an ACME server: check `directory` in [acme]"),
         error => anyhow!("{error}"),
     }
 }

@@ -65,6 +65,9 @@ async fn order_at(authority: RefusalIn) -> anyhow::Result<()> {
 async fn a_failed_check_has_the_same_reason_whichever_answer_reports_it() {
     for authority in [RefusalIn::Challenge, RefusalIn::Order, RefusalIn::Authorization] {
         let reason = order_at(authority).await.unwrap_err().to_string();
-        assert_eq!(reason, "the authority could not confirm chat.example.org: port 443 is closed", "{authority:?}");
+        assert_eq!(
+            reason, "the certificate authority could not validate chat.example.org: port 443 is closed",
+            "{authority:?}"
+        );
     }
 }

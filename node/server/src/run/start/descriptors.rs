@@ -29,7 +29,7 @@ pub(super) fn connection_limit(config: &NodeConfig) -> ConnectionLimit {
         LimitCause::Setting | LimitCause::Memory => "connection_limit",
     };
     if is_low {
-        tracing::warn!(event, open, places = connections, cause, next, "low limit of connections");
+        tracing::warn!(event, open, places = connections, cause, next, "the connection limit is low");
     } else {
         tracing::info!(event, open, places = connections, cause, "limit of connections");
     }

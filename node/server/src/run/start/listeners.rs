@@ -43,7 +43,7 @@ impl NodeListeners {
         replicas: &Replicas,
         parts: &NodeServices,
     ) -> anyhow::Result<Self> {
-        let token = config::read_token(&config.admin.token_file).context("cannot use the admin token")?;
+        let token = config::read_token(&config.admin.token_file).context("cannot load the admin token")?;
         let cluster = &replicas.cluster;
         let serving = Arc::<AtomicBool>::default();
         let node = Arc::new(NodeParts {
@@ -108,7 +108,7 @@ impl NodeListeners {
         };
         let tls = tls::server_config(replicas.peer_certificate.clone(), false);
         let server = admin::serve(config.admin.listen, tls, &token, services)
-            .with_context(|| format!("cannot listen for operators on {}", config.admin.listen))?;
+            .with_context(|| format!("cannot listen for admin requests on {}", config.admin.listen))?;
         Ok(Self { operators: spawn(server), clients: None, people, node, serving })
     }
 
@@ -156,7 +156,7 @@ impl NodeListeners {
             group_names: Default::default(),
             link_previews: Arc::new(LinkPreviews::new(&replicas.outbound, replicas.rate_limits.clone())),
             call_media: CallMedia::start(&replicas.outbound, &replicas.cluster, &replicas.containments)
-                .context("[calls] cannot be used")?,
+                .context("cannot apply the [calls] settings")?,
             notifier: parts.notifier.clone(),
             page_url: config.page_url(),
             // A developer may type the login by hand.

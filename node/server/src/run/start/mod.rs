@@ -244,7 +244,7 @@ async fn removed(node: RunningNode, data_dir: &Path) -> anyhow::Result<NodeEnd> 
     let id = node.replicas.cluster.node();
     tracing::warn!(event = "node_expelled", node = id, "this node was removed from the cluster");
     if let Err(error) = std::fs::write(removal_mark(data_dir), "") {
-        tracing::warn!(%error, "cannot mark the data directory: the next start finds out again");
+        tracing::warn!(%error, "cannot record the removal in the data directory: the next start will detect it again");
     }
     Box::pin(stop(node)).await?;
     Err(StartError::Removed { node: id }.into())

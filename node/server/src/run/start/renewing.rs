@@ -109,7 +109,9 @@ async fn renew(config: &NodeConfig, certificate: &LiveCertificate, actions: &Rem
     let request = certificates::request(&private_key)?;
     let wanted = CertificateRequest { request, hosts, after_s: renew::current_since_s(config) };
     let signed = actions.sign_elsewhere(wanted).await.map_err(|reason| anyhow!(reason));
-    let signed = signed.context("this node has no key of the cluster's authority, and no other node has signed")?;
+    let signed = signed.context(
+        "this node lacks the key of the cluster's certificate authority, and no other node signed the request",
+    )?;
     let config = config.clone();
     tokio::task::spawn_blocking(move || renew::install(&config, &private_key, &signed)).await??;
     Ok(())

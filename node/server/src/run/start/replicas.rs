@@ -102,10 +102,10 @@ pub(super) struct Replicas {
 pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Result<(Replicas, DetectionReceiver)> {
     let Stored { keys, vault, .. } = stored;
     let started_cluster = StartedCluster::default();
-    let tables =
-        Tables::open(&config.security.tables(), config.security.situation()).context("[security] cannot be used")?;
+    let tables = Tables::open(&config.security.tables(), config.security.situation())
+        .context("cannot apply the [security] settings")?;
     let networks = Networks::open(config.security.geoip_city.as_deref(), config.security.geoip_asn.as_deref());
-    let networks = Arc::new(networks.context("[security] cannot be used")?);
+    let networks = Arc::new(networks.context("cannot apply the [security] settings")?);
     let proxies = Proxies::of_this_machine(&config.client.proxies);
     let detector = Detector::new(tables.rules.clone(), networks.clone(), proxies.clone());
     let options = security_options(config, keys, vault, (&detector, networks), &started_cluster);
@@ -117,7 +117,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
             name: config.node.name.clone(),
             audit_dir: config.audit_dir(),
         };
-        let sink = Sink::new(sender, syslog).context("[security.syslog] cannot be used")?;
+        let sink = Sink::new(sender, syslog).context("cannot apply the [security.syslog] settings")?;
         actix::spawn(sink.run(security.signed()));
     }
     let arbiters: Vec<ArbiterHandle> = (0..threads()).map(|_| Arbiter::new().handle()).collect();
@@ -131,13 +131,13 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     }
     let rate_limits = Arc::new(RateLimits::new(&config.rates, proxies));
     let store = FileStore::open(&config.node.data_dir, &keys.cluster).context("cannot open the directory of files")?;
-    let outbound = Outbound::new(config).context("[outbound] cannot be used")?;
+    let outbound = Outbound::new(config).context("cannot apply the [outbound] settings")?;
     let bucket = config
         .bucket
         .as_ref()
         .map(|section| Bucket::open(section, outbound.proxy(), config.notify.own_ca()))
         .transpose()
-        .context("[bucket] cannot be used")?;
+        .context("cannot apply the [bucket] settings")?;
     let disk = stored.disk_space.clone();
     let has_space = Box::new(move || disk.last_reading().space == DiskSpace::Ample);
     let log_keeper = LogKeeper::open(LogKeeperOptions {
@@ -242,7 +242,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     };
     services.register(&mut peers, &started_cluster);
     let acme = AcmeService::open(config, &outbound, &started_cluster, &mut peers).await;
-    let certificates = Certificates::open(config).context("a certificate cannot be used")?;
+    let certificates = Certificates::open(config).context("cannot load a certificate")?;
     let authorities = certificates.authorities.live();
     let client_certificate = certificates.client.live();
     let peer_certificate = certificates.peer.live();

@@ -30,7 +30,7 @@ pub(super) async fn open(config: &NodeConfig, on_failure: FailureHook) -> anyhow
     let started = Instant::now();
     let clock =
         clock::begin(config.node.id, config.members().into_iter().map(|member| member.id), &config.node.data_dir);
-    let keys = config.load_keys().context("cannot use a key")?;
+    let keys = config.load_keys().context("cannot load a key")?;
     let (engine, disk_space) = open_engine(config, config.storage_options(&keys), on_failure).await?;
     let vault = config.open_vault(&keys).context("cannot open the vault")?;
     Ok(Stored { started, clock, keys, engine, disk_space, vault })

@@ -38,7 +38,7 @@ impl Supervisor {
                 }
             };
             if let Err(error) = std::thread::Builder::new().name("watchdog".to_owned()).spawn(watch) {
-                tracing::warn!(%error, "cannot start the watchdog thread: systemd gets no signs of life");
+                tracing::warn!(%error, "cannot start the watchdog thread: systemd will get no keep-alive pings");
             }
         }
         supervisor

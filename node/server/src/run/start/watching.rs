@@ -56,7 +56,7 @@ pub(super) async fn watch_replicas(
         }
         if let Some(failed) = status.shards.into_iter().find_map(|shard| Some((shard.shard, shard.failed?))) {
             let (shard, reason) = failed;
-            tracing::error!(event = "replica_failed", %shard, why = reason, "a replica has failed: ending the process");
+            tracing::error!(event = "replica_failed", %shard, why = reason, "a replica has failed: exiting");
             log_output::flush();
             std::process::exit(i32::from(Exit::Replica as u8));
         }

@@ -56,7 +56,8 @@ async fn send(call: &ApiCall, body: web::Payload) -> Result<(), ApiProblem> {
     let makers =
         GrantMakers { cluster, meta: &cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?, app: &call.app };
     if !makers.hook_works(&call.key).await? {
-        let message = "the staff account that added this webhook has lost the right to: add the webhook again";
+        let message =
+            "the staff account that added this webhook no longer has permission for it: add the webhook again";
         return Err(ApiProblem::new(ErrorCode::Forbidden, message));
     }
     let invalid = |message: &str| ApiProblem::new(ErrorCode::InvalidField, message);

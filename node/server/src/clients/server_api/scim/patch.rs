@@ -29,8 +29,7 @@ struct StepsLeft(usize);
 
 impl StepsLeft {
     fn spend(&mut self, times: usize, steps: usize) -> Result<(), ScimError> {
-        let too_many =
-            || ScimError::bad_request("tooMany", "this patch is too much work: send fewer operations at once");
+        let too_many = || ScimError::bad_request("tooMany", "this patch is too complex: send fewer operations at once");
         self.0 = self.0.checked_sub(times.saturating_mul(steps)).ok_or_else(too_many)?;
         Ok(())
     }
@@ -47,7 +46,7 @@ pub(super) fn operations(body: &Resource) -> Result<Vec<PatchOperation>, ScimErr
             "add" => PatchVerb::Add,
             "replace" => PatchVerb::Replace,
             "remove" => PatchVerb::Remove,
-            _ => return Err(ScimError::syntax("op is add, replace or remove")),
+            _ => return Err(ScimError::syntax("op must be add, replace or remove")),
         };
         let changes = match (text("path"), field(operation, "value")) {
             (None, _) if verb == PatchVerb::Remove => {

@@ -82,7 +82,7 @@ fn paths(given: Option<&Value>) -> Result<Vec<AttributePath>, ScimError> {
     let paths: Option<Vec<AttributePath>> =
         names.filter(|name| !name.is_empty()).take(limits::SCIM_OPERATIONS + 1).map(parse_attribute).collect();
     let paths = paths.filter(|paths| paths.len() <= limits::SCIM_OPERATIONS);
-    paths.ok_or_else(|| ScimError::value("attributes are names such as name.givenName"))
+    paths.ok_or_else(|| ScimError::value("attributes must be names such as name.givenName"))
 }
 
 /// Keeps only what is at the paths, or only what is not.

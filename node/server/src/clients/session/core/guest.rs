@@ -71,7 +71,12 @@ impl SessionCore {
                 self.send_error(Some(re), ErrorCode::RateLimited, "too many requests", Some(1_000));
             }
             Request::WatchRoom { group } if !guest.access.rooms.contains(&group) => {
-                self.send_error(Some(re), ErrorCode::Forbidden, "the token's claim watch lacks this room", None);
+                self.send_error(
+                    Some(re),
+                    ErrorCode::Forbidden,
+                    "the token's `watch` claim does not include this room",
+                    None,
+                );
             }
             Request::WatchRoom { group } => self.request_room(re, RoomRequest::Watch(group)),
             Request::UnwatchRoom { group } => self.request_room(re, RoomRequest::Unwatch(group)),

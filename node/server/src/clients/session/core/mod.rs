@@ -457,7 +457,7 @@ impl SessionCore {
                 self.out_of_order(re, "wait for the answer to the login");
             }
             (_, request) if self.only_logs_out && !matches!(request, Request::Logout) => {
-                self.out_of_order(re, "this session only takes `logout`");
+                self.out_of_order(re, "this session only accepts `logout`");
             }
             (SessionPhase::Ready, Request::Resume { have, items, since_ms }) => self.resume(re, have, items, since_ms),
             (_, Request::Resume { .. }) => self.out_of_order(re, "resume once per connection"),

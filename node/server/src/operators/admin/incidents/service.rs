@@ -285,7 +285,7 @@ impl IncidentService {
         let info = &mut found.steps[place];
         if info.status != StepStatus::Asking {
             let message =
-                format!("step {step} of {run} does not wait for approval: it is {}", status_text(info.status));
+                format!("step {step} of {run} is not waiting for approval: it is {}", status_text(info.status));
             return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
         }
         let tables = (&self.words, &**self.security.tables());
@@ -300,7 +300,7 @@ impl IncidentService {
         }
         let is_other = |read: &Vec<String>| effect.as_ref().is_some_and(|(effect, _)| effect.action.targets != *read);
         if approve && acts_on.as_ref().is_some_and(is_other) {
-            let message = "the step acts on others now than you have read: read it again, then approve it";
+            let message = "the step's targets have changed since you read it: read it again, then approve it";
             return Err(OperatorRefusal::new(ErrorCode::IdConflict, message));
         }
         if let Some((effect, about)) = effect.filter(|(effect, _)| approve && is_notice(effect.action.verb)) {
@@ -381,10 +381,11 @@ impl IncidentService {
             ),
             (IncidentCommand::Reopen { .. }, _) => format!("{state}: only incidents that are over, and were not merged, can be reopened"),
             (IncidentCommand::Grade { .. }, ErrorCode::InvalidField) => {
-                "one level would rise and the other fall: raise the one first, then request the lower one".to_owned()
+                "one level would rise and the other fall: raise the one first, then request lowering the other"
+                    .to_owned()
             }
             (IncidentCommand::Grade { .. }, _) if !record.stage.is_over() => {
-                "a lower level needs two people with personal accounts: campanile staff add NAME --role security"
+                "lowering a level needs two people with personal accounts: campanile staff add NAME --role security"
                     .to_owned()
             }
             (IncidentCommand::AnswerLowering { .. }, ErrorCode::NoSuchResource) => format!(

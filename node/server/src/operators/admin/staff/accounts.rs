@@ -101,7 +101,7 @@ impl StaffService {
         let cluster = self.cluster.clone();
         actix_web::rt::spawn(async move {
             if let Err(error) = cluster.submit(ShardId::META, staff_command(StaffCommand::Seen { name, at_ms })).await {
-                tracing::debug!(%error, "cannot record the use of an account of staff");
+                tracing::debug!(%error, "cannot record the use of a staff account");
             }
         });
     }
@@ -178,7 +178,7 @@ fn account_for(meta: &ShardView, token: &StaffToken) -> Result<Option<StaffAccou
 }
 
 fn no_majority(error: impl std::fmt::Display) -> OperatorRefusal {
-    let why = "without a majority of nodes, accounts of staff cannot be checked; the root account still works";
+    let why = "without a majority of nodes, staff accounts cannot be checked; the root account still works";
     OperatorRefusal::new(ErrorCode::Unavailable, format!("{error}: {why}"))
 }
 
@@ -193,7 +193,7 @@ fn refusal_message(code: ErrorCode, name: &KeyId) -> String {
         ErrorCode::IdConflict => "this person has another account: revoke and forget that one first".to_owned(),
         ErrorCode::NoSuchResource => "the staff has no such provider or LDAP directory".to_owned(),
         ErrorCode::LimitReached => {
-            format!("the limit is {} accounts of staff: revoke some, or forget closed ones", limits::STAFF)
+            format!("the limit is {} staff accounts: revoke some, or forget closed ones", limits::STAFF)
         }
         ErrorCode::InvalidField => format!(
             "an account needs at least one role, app_admin only alone and with an app, and is valid for at most {} days",
@@ -264,7 +264,7 @@ pub(crate) async fn assign(
     let name = name.into_inner();
     let AssignStaff { provider, subject } = person.into_inner();
     if name.as_str() == ROOT_NAME || subject.is_empty() {
-        return respond::<()>(Err(OperatorRefusal::invalid("expected a subject, and another name than root")));
+        return respond::<()>(Err(OperatorRefusal::invalid("expected a subject, and a name other than root")));
     }
     respond(service.propose(StaffCommand::Assign { name: name.clone(), provider, subject }, &name).await)
 }

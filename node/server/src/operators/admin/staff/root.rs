@@ -89,7 +89,7 @@ async fn replace_token(
     getrandom::fill(&mut seed).map_err(OperatorRefusal::internal)?;
     let command = StaffCommand::ReplaceRoot { hashes: hashes_of(token), configured: root.configured.token, seed };
     let explain = |code: ErrorCode| match code {
-        ErrorCode::IdConflict => "token: the cluster has had this one before".to_owned(),
+        ErrorCode::IdConflict => "token: the cluster has used this token before".to_owned(),
         other => other.name().to_owned(),
     };
     let applied = metadata::submit(&service.cluster, staff_command(command), explain).await?;

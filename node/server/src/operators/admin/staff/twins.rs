@@ -65,8 +65,9 @@ impl StaffService {
             return Ok(());
         };
         let message = format!(
-            "{} and {twin} may be one person, so neither can approve: revoke one of them, or give a namesake another \
-             name with campanile staff assign. A request of the revoked one still needs another person",
+            "{} and {twin} may be one person, so neither can approve: revoke one of them, or, if they are two \
+             people, rename one with campanile staff assign. A request of the revoked one still needs another \
+             person",
             caller.name()
         );
         Err(OperatorRefusal::new(ErrorCode::Forbidden, message))

@@ -69,7 +69,7 @@ impl ClaimsService {
                         event = "claim_false",
                         claim,
                         evidence,
-                        "a promise of the privacy policy is broken"
+                        "a guarantee of the privacy policy is violated"
                     );
                     self.probes.security.claim_false(claim.clone());
                     reported.push(claim.clone());

@@ -159,7 +159,7 @@ impl DisclosureService {
         let explain = |code| {
             let reason = match code {
                 ErrorCode::Forbidden => "a second person has to approve this in time",
-                ErrorCode::InvalidField => "the request is too long, or its duration is (8 hours at most)",
+                ErrorCode::InvalidField => "the request's text or duration is too long (8 hours at most)",
                 ErrorCode::LimitReached => "too many disclosures, or copies of this one: end the finished ones",
                 code => code.name(),
             };
@@ -180,7 +180,8 @@ impl DisclosureService {
             );
             return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
         }
-        self.open_request(&disclosure).ok_or_else(|| OperatorRefusal::invalid("another cluster has sealed the request"))
+        self.open_request(&disclosure)
+            .ok_or_else(|| OperatorRefusal::invalid("the request was encrypted by another cluster"))
     }
 
     /// Streams a copy. The stream fails at the end if the copy cannot be recorded in the ledger.

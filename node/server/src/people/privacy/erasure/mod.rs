@@ -84,7 +84,7 @@ impl Eraser {
             let mut round = timer.next().await;
             for (shard, running) in turns.overdue(Instant::now()) {
                 let running_s = running.as_secs();
-                tracing::warn!(event = "erasure_waits", %shard, running_s, "an erasure has not ended yet");
+                tracing::warn!(event = "erasure_waits", %shard, running_s, "an erasure has not finished yet");
             }
             // The times for cooling off and the certificates are in the metadata shard.
             let meta_applied = self.cluster.applied(ShardId::META);

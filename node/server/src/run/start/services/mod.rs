@@ -67,7 +67,7 @@ pub(super) fn start(
         vault: stored.vault.clone(),
         outbound: replicas.outbound.clone(),
     };
-    let notifier = Notifier::new(config, &stored.keys, notify_parts).context("[notify] cannot be used")?;
+    let notifier = Notifier::new(config, &stored.keys, notify_parts).context("cannot apply the [notify] settings")?;
     let shared = SharedParts { config, stored, replicas, texts: &texts, history: &history, notifier: &notifier };
     let backends = backends::create(shared);
     let drain_control = DrainControl::new(cluster.clone(), replicas.delivery.clone(), replicas.sessions.clone());

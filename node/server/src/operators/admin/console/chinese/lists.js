@@ -38,5 +38,5 @@ export const ofLists = {
   "no column of user ids, names or mail addresses was found; the first row is {text}: name the columns {rest}":
     "未找到用户 ID、姓名或邮箱列；第一行是 {text}。请在第一行写明列标题",
   "the list has more than {1} rows: divide it, or use campanile user import": "名单超过 {1} 行：请拆分，或使用命令",
-  "another list is being read: try again in a moment": "正在读取另一份名单，请稍后重试",
+  "another list is being processed: try again in a moment": "正在读取另一份名单，请稍后重试",
 };

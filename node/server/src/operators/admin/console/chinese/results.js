@@ -13,11 +13,11 @@ export const ofResults = {
   "nothing was sent: the text of this notice was not approved by enough people": "批准该文本的人数不足，未发送任何通知",
   "the text of this notice, or who gets it, has changed since you read it: read it again, then approve it":
     "通知的文本或接收人在您阅读后已更改，请重新阅读后再批准",
-  "the step acts on others now than you have read: read it again, then approve it":
+  "the step's targets have changed since you read it: read it again, then approve it":
     "该步骤的对象在您阅读后已更改，请重新阅读后再批准",
   "the person who started a playbook cannot approve its steps: another person has to":
     "启动预案的人不能批准其步骤，须由另一人批准",
-  "others approve at the same time: try again": "其他人正在同时批准，请重试",
+  "someone else is approving at the same time: try again": "其他人正在同时批准，请重试",
   "{term} at the request of {name}: {rest}": "应 {name} 的要求{term}：{rest}",
   "{1} notices were sent": "已发送 {1} 条通知",
   "{first}, {1} were sent before": "{first}，{1} 条此前已发送",
@@ -129,7 +129,7 @@ export const ofResults = {
   "ask somebody with the role app_admin for app {name}": "请联系应用 {name} 的应用管理员（app_admin）",
   "{first}: it needs the role app_admin for app {name}": "{first}：需要应用 {name} 的应用管理员（app_admin）角色",
   "the directory shows the names of users": "目录会显示用户的姓名",
-  "a link by mail is a way into accounts": "邮件中的链接可用于进入账号",
+  "an emailed link gives access to accounts": "邮件中的链接可用于进入账号",
   "the settings of a team decide who gets into its groups": "团队设置决定谁能进入其群组",
   "a hook receives the messages of users": "钩子会收到用户的消息",
   "this server would receive the notifications of users": "该服务器将收到用户的通知",

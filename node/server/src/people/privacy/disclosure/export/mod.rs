@@ -76,7 +76,7 @@ impl DisclosureService {
         if !disclosure.is_open(unix_ms()) {
             let message = match disclosure.awaits_approval(unix_ms()) {
                 true => format!("export {number} is not open: a second person has to approve it"),
-                false => format!("export {number} has ended: an approval is for one download, so ask again"),
+                false => format!("export {number} is closed: an approval is for one download, so request a new one"),
             };
             return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
         }
