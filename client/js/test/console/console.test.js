@@ -257,7 +257,7 @@ task("an officer finds a person by name, holds an address back, answers a court 
   const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download evidence")]);
   const file = join(cluster.dir, download.suggestedFilename());
   await download.saveAs(file);
-  assert.match(String(execFileSync(/** @type {string} */ (binary), ["evidence", "verify", file])), /records hold/);
+  assert.match(String(execFileSync(/** @type {string} */ (binary), ["evidence", "verify", file])), /records verified/);
   assert.deepEqual(problems, []);
 });
 

@@ -113,13 +113,13 @@ pub(crate) struct SearchArgs {
     /// The node's configuration
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
-    /// Include the logs of all other nodes, also of those that are gone. With more than three nodes, this one must run
+    /// Include the logs of all other nodes, including former ones. With more than three nodes, this one must be running
     #[arg(long)]
     pub(crate) all_nodes: bool,
     /// One log: login, usage, admin or incident
     #[arg(long)]
     pub(crate) log: Option<String>,
-    /// Only records about this user of --app. While the node runs, an email address or an id in other capitals works too
+    /// Only records about this user of --app. While the node runs, an email address or an id in different case works too
     #[arg(long)]
     pub(crate) user: Option<String>,
     /// Id of the app
@@ -182,7 +182,7 @@ pub(crate) struct ExportArgs {
     /// The node's configuration
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
-    /// Include the logs of all other nodes, also of those that are gone. With more than three nodes, this one must run
+    /// Include the logs of all other nodes, including former ones. With more than three nodes, this one must be running
     #[arg(long)]
     pub(crate) all_nodes: bool,
     /// Directory to create. It must not exist

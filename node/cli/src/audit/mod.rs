@@ -134,7 +134,7 @@ fn verify_logs(args: &AuditVerifyArgs) -> Result<(), CommandFailure> {
         && !witnesses.is_empty()
         && !witnesses.iter().any(Verifier::is_witness)
     {
-        eprint(format_args!("warning: {} has no key of a witness, so no cosignature is checked", file.display()));
+        eprint(format_args!("warning: {} has no witness key, so no cosignature is checked", file.display()));
     }
     witnesses.retain(Verifier::is_witness);
     let mut reports: BTreeMap<&str, AuditReport> = BTreeMap::new();
@@ -147,7 +147,7 @@ fn verify_logs(args: &AuditVerifyArgs) -> Result<(), CommandFailure> {
         };
         let key = log_keys.iter().find(|key| !key.is_witness() && key.name.ends_with(&format!("/{}", log.as_str())));
         if key.is_none() && !log_keys.is_empty() {
-            problems.push(format!("{}: no key of this log was given", log.as_str()));
+            problems.push(format!("{}: no key was given for this log", log.as_str()));
             continue;
         }
         let trust = AuditTrust {
@@ -196,12 +196,12 @@ fn is_named(log: LogName, verified: &BTreeMap<&str, AuditReport>, keys: &[Verifi
 
 fn line(log: &str, report: &AuditReport) -> String {
     let AuditReport { records, checkpoints, keys, expired, unsigned, gaps, missed, crashes, .. } = report;
-    let mut line = format!("{log}: {records} records hold, {checkpoints} checkpoints, {keys} keys");
+    let mut line = format!("{log}: {records} records verified, {checkpoints} checkpoints, {keys} keys");
     for (count, what) in [
         (*expired, "no longer kept"),
         (*unsigned, "not signed yet"),
         (*missed, "missing, according to signed gap records"),
-        (*crashes, "times ended without a clean stop"),
+        (*crashes, "unclean shutdowns"),
         (report.cosigned, "checkpoints cosigned"),
         (report.clock_set_back, "times the clock was set back"),
         (report.longest_silence_ms, "ms between two checkpoints at most"),

@@ -19,7 +19,7 @@ pub(super) async fn read(ReadArgs { at, reason, limit }: ReadArgs) -> Result<(),
 
 pub(super) async fn agree(AgreeArgs { at, reader, reason }: AgreeArgs) -> Result<(), CommandFailure> {
     let agreed = at.client()?.call(&Agree { reader: reader.clone(), reason }).await?;
-    at.print(&agreed, || format!("for an hour {reader} may open records of any number of people on this node"))
+    at.print(&agreed, || format!("{reader} may read the records of any number of users on this node for an hour"))
 }
 
 /// Has the node record a search for a person. If the node does not run, its files can be searched without a record.

@@ -64,7 +64,7 @@ async fn copy(
             Ok(())
         }
         StreamFrame::Audit(piece) => Ok(logs.add(piece)?),
-        _ => anyhow::bail!("the node sent other data than audit logs"),
+        _ => anyhow::bail!("the node sent data other than audit logs"),
     };
     read_frames(admin, sealer, backup, &query, add).await?;
     Ok(logs.finish())
@@ -89,7 +89,7 @@ pub(crate) async fn read_frames(
         }
         number += 1;
     }
-    anyhow::bail!("they did not arrive completely")
+    anyhow::bail!("the transfer was incomplete")
 }
 
 /// Gives the logs to the new nodes, whose own will be in `audits`. `later` has directories with newer versions of some.

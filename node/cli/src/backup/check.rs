@@ -183,12 +183,12 @@ impl CheckedBackup {
             return Ok(());
         };
         if key.is_none() && !copy.metadata().is_ok_and(|found| found.len() >= USER_KEYS_MIN_BYTES) {
-            self.add((copy.clone(), "it is cut short".to_owned()), false);
+            self.add((copy.clone(), "it is truncated".to_owned()), false);
         }
         if !is_named && copy != own {
             let own = own.display();
             let copy = copy.display();
-            self.warnings.push(format!("{own}: {what}, so a restore takes {copy}. The next backup writes it again"));
+            self.warnings.push(format!("{own}: {what}, so a restore uses {copy}. The next backup writes it again"));
         }
         if let Some((backup, vault)) = self.opened.as_ref().zip(vault.clone()).filter(|_| !self.has_fatal_damage()) {
             match current_keys(backup, vault) {
@@ -275,7 +275,7 @@ impl CheckedBackup {
         let known = contents.map(|contents| contents.missing_files.clone()).unwrap_or_default();
         self.missing_files = match needed {
             Some(needed) => needed.missing(|file| self.intact_files.contains(file)),
-            None => known.iter().map(|file| (*file, "the backup key shows its message".to_owned())).collect(),
+            None => known.iter().map(|file| (*file, "use --key to identify its message".to_owned())).collect(),
         };
         let vanished =
             self.missing_files.keys().filter(|file| is_own && !known.contains(file) && !damaged.contains(file));

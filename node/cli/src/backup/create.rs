@@ -36,9 +36,9 @@ pub(crate) enum CreateError {
     Admin(#[from] AdminError),
     #[error(transparent)]
     Backup(#[from] BackupError),
-    #[error("the node is of cluster {found}, the keys are of cluster {expected}")]
+    #[error("the node belongs to cluster {found}, but the keys belong to cluster {expected}")]
     OtherCluster { found: String, expected: String },
-    #[error("node {node} cannot give shard {shard}: {reason}")]
+    #[error("node {node} cannot send shard {shard}: {reason}")]
     Failed { node: NodeId, shard: ShardId, reason: String },
     #[error("shard {shard} is on nodes {nodes:?}, and none of them can be reached")]
     NoNodeReached { shard: ShardId, nodes: Vec<NodeId> },

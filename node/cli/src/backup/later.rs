@@ -65,7 +65,7 @@ impl LaterSearch<'_> {
                 let dir = other.dir.display();
                 later
                     .warnings
-                    .push(format!("{dir} is of another cluster, {cluster}: its acts and erasures were not read"));
+                    .push(format!("{dir} belongs to another cluster, {cluster}: its admin actions and erasures were not read"));
             }
         }
         let parent = self.found.dir.canonicalize().ok().and_then(|dir| Catalog::within(dir.parent()?).ok());
@@ -134,7 +134,7 @@ impl LaterSearch<'_> {
         let node = first_key
             .name
             .strip_prefix(&format!("campanile/{cluster}/node-"))
-            .context("they are of another cluster")?;
+            .context("they belong to another cluster")?;
         let source = LogSource { cluster: cluster.clone(), node: node.split('/').next().unwrap_or_default().parse()? };
         let copies = LogCopies::beside(&later.new_scratch()?)?;
         let written = audit.join("journal").metadata()?.modified()?.duration_since(UNIX_EPOCH)?;

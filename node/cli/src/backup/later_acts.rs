@@ -53,7 +53,7 @@ pub(super) fn read_acts(
             damage.keep_within(since_ms, u64::MAX);
             if read.is_err() || !damage.is_empty() {
                 warnings.push(format!(
-                    "the {} log of node {} is damaged, so acts may be missing",
+                    "the {} log of node {} is damaged, so admin actions may be missing",
                     log.as_str(),
                     source.node
                 ));
@@ -61,7 +61,7 @@ pub(super) fn read_acts(
         }
     }
     if acts.sealed > 0 {
-        warnings.push(format!("{} records of acts cannot be opened: name newer user keys with --people", acts.sealed));
+        warnings.push(format!("{} records of admin actions cannot be decrypted: specify newer user keys with --people", acts.sealed));
     }
     let mut found: Vec<LaterAct> = acts.found.into_values().flatten().collect();
     found.sort();

@@ -26,7 +26,7 @@ pub(crate) enum BackupRestoreError {
     NoSettings,
     #[error("the copy of user keys has generation {found}, but the backup needs {needed}")]
     OldKeys { found: u32, needed: u32 },
-    #[error("the cluster of this backup cannot be closed, because {0}")]
+    #[error("this backup cannot be restored with --closed, because {0}")]
     NotClosable(String),
     #[error("cannot store a shard")]
     Shard(#[from] cluster::ShardRestoreError),
@@ -36,7 +36,7 @@ pub(crate) enum BackupRestoreError {
     Settings(#[source] std::io::Error),
     #[error("cannot copy the files of messages")]
     Files(#[source] std::io::Error),
-    #[error("the system gives no random bytes")]
+    #[error("cannot get random bytes from the system")]
     Random(#[from] getrandom::Error),
     #[error("interrupted")]
     Interrupted,

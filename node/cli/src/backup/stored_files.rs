@@ -81,7 +81,7 @@ impl FileDirectory {
         let bytes: Option<u64> = (0..parts).map(read).sum();
         match facts.in_bucket || bytes == Some(facts.size) {
             true => Ok(()),
-            false => Err(damage(PARTS, "it is missing, cut short or changed")),
+            false => Err(damage(PARTS, "it is missing, truncated or changed")),
         }
     }
 

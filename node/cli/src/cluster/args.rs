@@ -76,7 +76,7 @@ Examples:
     Open(AdminTarget),
     /// Let a restored cluster erase users and delete old data again
     #[command(after_help = "\
-Whatever is due is then deleted at once, for good. Before that, place the legal holds again that came after the backup, and cancel
+Whatever is due is then deleted immediately and permanently. First reapply the legal holds that were placed after the backup, and cancel
 the erasures that were cancelled after it.
 
 Examples:
@@ -89,7 +89,8 @@ pub(crate) struct InitArgs {
     /// Directory to create. It must be empty or not exist
     #[arg(long)]
     pub(crate) dir: PathBuf,
-    /// Number of nodes, 1 to 64. Start all of them: it takes a majority to begin, and above nine also two of each shard's three first nodes
+    /// Number of nodes, 1 to 64. Start all of them: the first start needs a majority, and with more than
+    /// nine nodes also two of each shard's three initial nodes
     #[arg(long, default_value_t = 3)]
     pub(crate) nodes: u16,
     /// Number of shards for users and conversations. It cannot be changed later. By default four for each node, and at least 16
@@ -123,7 +124,7 @@ pub(crate) struct StatusArgs {
     /// Also compute and compare the digests of the replicas' states
     #[arg(long)]
     pub(crate) digests: bool,
-    /// Wait until every shard and file has all its copies, and all nodes are fit and reach each other
+    /// Wait until every shard and file has all its copies, and all nodes are healthy and reach each other
     #[arg(long)]
     pub(crate) wait: bool,
     /// Print JSON

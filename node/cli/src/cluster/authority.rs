@@ -16,10 +16,10 @@ pub(crate) fn authority(AuthorityArgs { config, to }: &AuthorityArgs) -> Result<
     let key = to.join("ca.next.key");
     make(&loaded.cluster.id, &certificate, &key).map_err(|error| match key.exists() {
         true => CommandFailure::of_file(&error)
-            .next("if you have just made this authority, go on with campanile node trust"),
+            .next("if you have just created this certificate authority, continue with campanile node trust"),
         false => CommandFailure::of_file(&error),
     })?;
-    print(format_args!("the new authority is in {} and {}", certificate.display(), key.display()));
+    print(format_args!("the new certificate authority is in {} and {}", certificate.display(), key.display()));
     let config = shell_quoted(config.display());
     let authority = shell_quoted(certificate.display());
     let key = shell_quoted(key.display());

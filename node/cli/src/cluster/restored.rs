@@ -26,14 +26,14 @@ pub(crate) async fn allow_deletion(at: AdminTarget) -> Result<(), CommandFailure
 pub(crate) fn reminders(locks: RestoreLocks, options: &str) -> Vec<(String, String)> {
     let closed = locks.closed_since_ms.map(|since_ms| {
         (
-            format!("only staff is admitted since the restore of {} UTC", time(since_ms)),
+            format!("access has been restricted to staff since the restore of {} UTC", time(since_ms)),
             format!("repeat what the restore has undone, then run campanile cluster open{options}"),
         )
     });
     let paused = locks.deletion_paused_since_ms.map(|since_ms| {
         (
-            format!("erasures, retention and all other deletion wait since the restore of {} UTC", time(since_ms)),
-            format!("place later legal holds again, and cancel erasures that were cancelled, then run campanile cluster allow-deletion{options}"),
+            format!("all deletion (erasures, retention) has been paused since the restore of {} UTC", time(since_ms)),
+            format!("reapply the legal holds and erasure cancellations made after the backup, then run campanile cluster allow-deletion{options}"),
         )
     });
     closed.into_iter().chain(paused).collect()

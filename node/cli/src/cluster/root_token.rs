@@ -15,7 +15,7 @@ use crate::{Code, CommandFailure, Exit};
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Run it with --to on one node. All nodes then refuse the old token, its console sessions and its metrics token. Tickets, passes and links
-that were issued before end, too. Then run it with --from on each other node, whose commands need the new token.
+that were issued earlier become invalid, too. Then run it with --from on each other node, whose commands need the new token.
 
 Examples:
   campanile cluster root-token --config chat/node-1/campanile.toml --to root.token
@@ -43,7 +43,7 @@ pub(crate) async fn run(RootTokenArgs { config, to, from }: RootTokenArgs) -> Re
     private_file(&file, &wanted.token).map_err(|error| CommandFailure::of_file(&error))?;
     let next = format!("campanile cluster root-token --from {}", shell_quoted(file.display()));
     if let Err(error) = admin.replace_root_token(&wanted).await {
-        let next = format!("{next} succeeds if the token was replaced all the same; otherwise delete that file");
+        let next = format!("{next} succeeds if the token was replaced despite this error; otherwise delete that file");
         return Err(CommandFailure::from(error).next(next));
     }
     print(format_args!("the root token is replaced: the new one is in {}", file.display()));
@@ -57,7 +57,7 @@ pub(crate) async fn run(RootTokenArgs { config, to, from }: RootTokenArgs) -> Re
 async fn install(config: &Path, file: &Path) -> Result<(), CommandFailure> {
     let (_, admin) = client_from_config(config, Some(file))?;
     if admin.me().await?.account.is_some() {
-        let message = format!("{} has the token of a staff account", file.display());
+        let message = format!("{} contains a staff account's token, not the root token", file.display());
         return Err(CommandFailure::new(Code::AdminToken, Exit::Refused, message));
     }
     let path = load_config(config)?.admin.token_file;

@@ -109,7 +109,7 @@ fn verdict(scrubbed: &[NodeScrub]) -> Result<(), CommandFailure> {
     let message = match unfinished {
         Some((node, why)) => format!("node {node} did not check all records: {why}"),
         None if damaged.is_empty() => return Ok(()),
-        None => format!("damaged records are left on node {}", damaged.join(", ")),
+        None => format!("damaged records remain on node {}", damaged.join(", ")),
     };
     let next = scrubbed.iter().find_map(|node| node.next).unwrap_or("campanile cluster status");
     Err(CommandFailure::new(Code::Damaged, Exit::Failed, message).next(next))

@@ -20,7 +20,7 @@ pub(crate) async fn run(args: SetArgs) -> Result<(), CommandFailure> {
         let limit = match present == usize::from(args.copies) {
             true => "A few shards change at a time.".to_owned(),
             false => {
-                format!("With the present nodes it has {}: add nodes.", pluralize(present as u64, "copy", "copies"))
+                format!("With the current nodes it has {}: add nodes.", pluralize(present as u64, "copy", "copies"))
             }
         };
         let nodes = node_options(&args.node);

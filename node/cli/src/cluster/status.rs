@@ -321,7 +321,7 @@ fn damage(answered: &[(&NodeAnswer, &NodeStatus)]) -> Option<String> {
                 continue;
             }
             let state = match (quarantined, pending) {
-                (true, _) => ", its state is hidden and being rebuilt".to_owned(),
+                (true, _) => ", its state is quarantined and being rebuilt".to_owned(),
                 (false, 0) => String::new(),
                 (false, pending) if shard.integrity.stalled => {
                     format!(", it applies no entries until {pending} are repaired")
@@ -381,7 +381,7 @@ fn verdict(replicas: &[(NodeId, &ShardDigest)]) -> String {
     let indexes: BTreeSet<u64> = replicas.iter().map(|(_, digest)| digest.applied).collect();
     let states: BTreeSet<&str> = replicas.iter().map(|(_, digest)| digest.digest.as_str()).collect();
     match (replicas.len(), indexes.len(), states.len()) {
-        (1, ..) => "one asked".to_owned(),
+        (1, ..) => "only one queried".to_owned(),
         (count, 1, 1) => format!("{count} equal"),
         (_, 1, _) => {
             let each = replicas.iter().map(|(node, digest)| format!("{node}: {}", digest.digest));
@@ -405,7 +405,7 @@ fn files(answered: &[(&NodeAnswer, &NodeStatus)]) -> Option<String> {
             None => {}
         },
         None => {
-            lines.push("it is unknown whether files lack a copy: the asked nodes run an earlier release".to_owned())
+            lines.push("it is unknown whether files lack a copy: the queried nodes run an earlier release".to_owned())
         }
     }
     (!lines.is_empty()).then(|| lines.join("\n"))
@@ -425,7 +425,7 @@ fn compactions(answered: &[(&NodeAnswer, &NodeStatus)]) -> Option<String> {
         .map(|(_, status)| {
             let node = status.cluster.node;
             let reason = status.storage.compaction_waits.as_deref();
-            let next_step = reason.map_or_else(|| "does so next".to_owned(), |waits| format!("waits: {waits}"));
+            let next_step = reason.map_or_else(|| "will do so next".to_owned(), |waits| format!("is waiting: {waits}"));
             format!("node {node} needs to compact its database, and {next_step}")
         })
         .collect();

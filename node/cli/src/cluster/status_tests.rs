@@ -133,7 +133,7 @@ cluster c, as node 1 sees it (campanile 1.0), feature level 1, 2 copies of each 
 
 NO WRITES: shard 1 takes no writes: too few voters are reached; away: node 2
 
-next: start a node that is down. If most are lost for good, stop the others, and save their data: campanile backup rescue --help
+next: start a node that is down. If most are permanently lost, stop the others, and save their data: campanile backup rescue --help
 
 node  peers at     zone  state   reachable  sessions  on disk  up
 1     127.0.0.1:1  -     active  yes        3         3.0 MiB  61 s
@@ -155,7 +155,7 @@ fn replicas_are_equal_different_or_not_comparable() {
     assert_eq!(verdict(&[(1, &a), (2, &a)]), "2 equal");
     assert_eq!(verdict(&[(1, &a), (2, &b)]), "DIFFERENT at the same index: 1: aa, 2: bb");
     assert!(verdict(&[(1, &a), (2, &later)]).starts_with("at different indexes"));
-    assert_eq!(verdict(&[(1, &a)]), "one asked");
+    assert_eq!(verdict(&[(1, &a)]), "only one queried");
 }
 
 #[test]
@@ -200,10 +200,10 @@ fn a_database_that_should_be_compacted_says_what_it_waits_for() {
     storage.dead_percent = 91;
     let status = answer.status.clone().unwrap();
     let text = |status: &NodeStatus| compactions(&[(&answer, status)]);
-    assert_eq!(text(&status).as_deref(), Some("node 2 needs to compact its database, and does so next"));
+    assert_eq!(text(&status).as_deref(), Some("node 2 needs to compact its database, and will do so next"));
     let mut waiting = status.clone();
     waiting.storage.compaction_waits = Some("node 3 cannot be reached".to_owned());
-    let expected = "node 2 needs to compact its database, and waits: node 3 cannot be reached";
+    let expected = "node 2 needs to compact its database, and is waiting: node 3 cannot be reached";
     assert_eq!(text(&waiting).as_deref(), Some(expected));
     assert_eq!(on_disk(&waiting.storage), "3.0 MiB, 91 % dead");
     assert_eq!(text(node(1, 10).status.as_ref().unwrap()), None);

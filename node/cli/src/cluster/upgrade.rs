@@ -27,7 +27,7 @@ pub(crate) async fn run(args: UpgradeArgs) -> Result<(), CommandFailure> {
             format!("no node can go back to an earlier release after this; type {target_level} to continue: ");
         if !args.yes && !confirm(&question, &target_level.to_string()) {
             let failure = CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed");
-            return Err(failure.next("--yes confirms without a question"));
+            return Err(failure.next("--yes skips the confirmation"));
         }
         admin.call(&RaiseLevel { level: target_level }).await?;
     }
@@ -65,8 +65,8 @@ fn new_levels(current: u16, target: u16) -> impl Iterator<Item = (u16, &'static 
 fn report(status: &ClusterStatus, target_level: u16) -> String {
     let mut rows = vec![["node", "version", "supports"].map(str::to_owned).to_vec()];
     rows.extend(status.peers.iter().map(|peer| {
-        let supports = peer.supports.map_or_else(|| "not said".to_owned(), |supports| format!("level {supports}"));
-        vec![peer.node.to_string(), peer.release.clone().unwrap_or_else(|| "not said".to_owned()), supports]
+        let supports = peer.supports.map_or_else(|| "unknown".to_owned(), |supports| format!("level {supports}"));
+        vec![peer.node.to_string(), peer.release.clone().unwrap_or_else(|| "unknown".to_owned()), supports]
     }));
     let mut text = format!("cluster {} is at feature level {}\n\n{}", status.cluster, status.level, table(&rows));
     for (level, brings) in new_levels(status.level, target_level) {

@@ -21,7 +21,7 @@ fn report(comparisons: &[Comparison]) -> String {
     let mut rows = vec![["shard", "entry", "records", "digest", "replicas"].map(str::to_owned).to_vec()];
     for comparison in comparisons {
         let records = comparison.replicas.iter().find_map(|replica| replica.records);
-        let agreed = comparison.agreed.as_deref().map_or("none agreed", |digest| digest.get(..16).unwrap_or(digest));
+        let agreed = comparison.agreed.as_deref().map_or("no agreement", |digest| digest.get(..16).unwrap_or(digest));
         rows.push(vec![
             comparison.shard.to_string(),
             comparison.index.to_string(),
@@ -55,7 +55,7 @@ fn verdict(comparisons: &[Comparison]) -> Result<(), CommandFailure> {
     let different = comparisons.iter().filter(|comparison| !comparison.divergent().is_empty()).count();
     if different > 0 {
         return Err(CommandFailure::new(Code::Divergent, Exit::Failed, format!("replicas of {different} shards differ"))
-            .next("campanile cluster status shows what happens to a replica that differs. One with another history is left as it is, and the status has its next step. Any other is rebuilt automatically: verify again afterwards, and report this bug with the log of that node"));
+            .next("campanile cluster status shows what happens to a replica that differs. One with a different history is left unchanged, and the status shows what to do. Any other is rebuilt automatically: verify again afterwards, and report this bug with the log of that node"));
     }
     let unanswered = comparisons.iter().filter(|comparison| !comparison.silent().is_empty()).count();
     if unanswered > 0 {

@@ -84,7 +84,7 @@ fn verify_package(args: &EvidenceVerifyArgs) -> Result<(), CommandFailure> {
         let manifest = &contents.manifest;
         let anchor = match contents.anchored {
             true => "",
-            false => "\nthe key that signed it was not checked: compare it with your own copy by --log-key",
+            false => "\nthe key that signed it was not checked: use --log-key to compare it with your own copy",
         };
         let subject = match manifest.period {
             Some(Period { since_ms: 0, until_ms }) => format!("until {}", display_utc(until_ms)),
@@ -95,7 +95,7 @@ fn verify_package(args: &EvidenceVerifyArgs) -> Result<(), CommandFailure> {
         };
         let missing: String = contents.missing.iter().map(|what| format!("\nmissing: {what}")).collect();
         format!(
-            "{subject}: {} files and {} records hold, made by node {}{missing}{anchor}",
+            "{subject}: {} files and {} records verified, made by node {}{missing}{anchor}",
             manifest.files.len(),
             contents.records,
             manifest.node

@@ -27,7 +27,7 @@ Example:
         #[command(flatten)]
         at: AdminTarget,
     },
-    /// Make all messages of a user, or of all users of an app, unreadable everywhere and for good
+    /// Make all messages of a user, or of all users of an app, permanently unreadable everywhere
     #[command(after_help = "\
 This cannot be undone: neither a node nor a backup has the key any more. Conversations keep their events, without content. The
 account stays, but can send nothing new. Earlier copies by `campanile keys copy` still have the key: make a new copy, and destroy

@@ -63,17 +63,17 @@ async fn destroy(at: &AdminTarget, wanted: &Destroy, yes: bool) -> Result<(), Co
         None => format!("the data of all users of app {}", wanted.app),
     };
     let name = wanted.user.as_ref().map_or(wanted.app.as_str(), |user| user.as_str());
-    if !yes && !confirm(&format!("{subject} will be unreadable for good. Type {name} to continue: "), name) {
+    if !yes && !confirm(&format!("{subject} will be permanently unreadable. Type {name} to continue: "), name) {
         let why = "nothing was destroyed: it was not confirmed";
-        return Err(CommandFailure::new(Code::Argument, Exit::Usage, why).next("--yes confirms without a question"));
+        return Err(CommandFailure::new(Code::Argument, Exit::Usage, why).next("--yes skips the confirmation"));
     }
     let done = at.client()?.call(wanted).await?;
     at.print(&done, || {
         let certificate = done.commitment.as_ref().map_or_else(String::new, |commitment| {
-            format!("the certificate, from any node's client listener: GET /v1/erasures/{commitment}\n")
+            format!("get the erasure certificate from any node's client listener: GET /v1/erasures/{commitment}\n")
         });
         format!(
-            "{subject} is unreadable on every node that has destroyed {}\n{certificate}\
+            "{subject} is unreadable on every node that has destroyed at least {} keys\n{certificate}\
              next: campanile keys status{}, then campanile keys copy, and destroy older copies",
             done.through,
             at.options()

@@ -34,7 +34,7 @@ async fn list(node: &NodesArgs, as_json: bool) -> Result<(), CommandFailure> {
     print_result(as_json, shards, || {
         let head = ["shard", "leader", "should lead", "voters", "others with a replica"].map(str::to_owned).to_vec();
         let rows: Vec<_> = [head].into_iter().chain(shards.iter().map(row)).collect();
-        format!("{}\n\nnext: campanile shard rebalance --dry-run shows what would be spread better", table(&rows))
+        format!("{}\n\nnext: campanile shard rebalance --dry-run shows what a rebalance would move", table(&rows))
     })
 }
 

@@ -426,7 +426,7 @@ async fn a_backup_that_lacks_messages_says_which_and_is_restored_around_them() -
     let restore = ["backup", "restore", &holed, "--key", &key, "--people", &people, "--to", &to, "--nodes", "1"];
     let made = done(&[&restore[..], &["--port", &port, "--json"]].concat()).await?;
     ensure!(made["messages_missing"] == 3, "{made}");
-    ensure!(made["left_to_do"].to_string().contains("not of one moment"), "the copy has no mark: {made}");
+    ensure!(made["left_to_do"].to_string().contains("not a point-in-time"), "the copy has no mark: {made}");
 
     let file = Path::new(&to).join("node-1/campanile.toml");
     let hurried = std::fs::read_to_string(&file)? + "\n[retention]\nsweep_every = \"300ms\"\n";

@@ -124,7 +124,7 @@ async fn files_that_the_node_has_lost_are_named_and_stay_in_the_backups() -> Res
     );
     ensure!([1, never_saved].iter().all(|seq| ended.err.contains(&format!("{TALK}: seq {seq}\n"))), "{ended:?}");
     ensure!(!ended.err.contains(&format!("seq {recalled}\n")), "{ended:?}");
-    ensure!(site.verify(&backups).await?.err.contains("lacks 1 files"));
+    ensure!(site.verify(&backups).await?.err.contains("lacks 1 message files"));
     let (restored, lost) = site.restore(&backups, &[]).await?;
     ensure!(lost == [never_saved].into() && reported(&json_of(&restored)?) == lost, "{lost:?}: {restored:?}");
 

@@ -147,7 +147,7 @@ async fn a_damaged_newer_backup_stops_no_restore_and_a_closed_cluster_is_restore
     std::fs::rename(again.backups(), &former)?;
     std::fs::create_dir(again.backups())?;
     let (open, report) = restore(&again, &again.back_up_on(4).await?, &["--later", &text(&former)]).await?;
-    has_all(&report, &["later changes are unknown", "is of another cluster"])?;
+    has_all(&report, &["later changes are unknown", "belongs to another cluster"])?;
     open.logged_in("bob", "desk", 1).await.map(drop)
 }
 

@@ -89,7 +89,7 @@ async fn who_looked_is_known_after_a_loss_a_removal_and_a_restore() -> Result<()
 
     // Without an intact copy, the scrub and the drill find it.
     flip_last_byte(&LogCopies::beside(&stage.cluster.config(2)?.audit_dir())?.dir(&third)?)?;
-    refused(&["cluster", "scrub", "--config", &config], 1, "damaged records are left").await?;
+    refused(&["cluster", "scrub", "--config", &config], 1, "damaged records remain").await?;
     ensure!(campanile(&["doctor", "--config", &config]).await?.out.contains("node-3/admin/"));
     let damaged = temp.path().join("damaged").display().to_string();
     done(&["backup", "create", "--config", &config, "--key", &key, "--to", &damaged]).await?;

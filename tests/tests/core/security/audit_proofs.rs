@@ -234,7 +234,7 @@ async fn an_auditor_with_the_keys_alone_names_every_change() -> Result<()> {
     let seen = scratch.path().join("seen");
     fs::write(&seen, done(&["audit", "keys", "--checkpoints", text(&audit)?]).await?)?;
     let report = done(&["audit", "verify", text(&audit)?, "--log-key", keys, "--seen", text(&seen)?]).await?;
-    ensure!(!report.contains("ended without"), "{report}");
+    ensure!(!report.contains("unclean shutdowns"), "{report}");
 
     let export = scratch.path().join("export");
     let export = text(&export)?;

@@ -47,7 +47,7 @@ async fn opens_the_kept_copy(stage: &TestStage, exported: &str) -> Result<()> {
         let open = ["evidence", "open", "--config", &config, &kept, "--to", &to];
         let said = done(&open).await?;
         let is_exported = std::fs::read(&opened)? == std::fs::read(exported)?;
-        ensure!(obeys(&said, "evidence verify").await?.contains("records hold"), "{said}");
+        ensure!(obeys(&said, "evidence verify").await?.contains("records verified"), "{said}");
         refused(&open, 3, "cannot write").await?;
         std::fs::remove_file(&opened)?;
         if is_exported {
@@ -114,7 +114,7 @@ async fn an_incident_goes_from_its_declaration_to_its_end_by_what_the_screen_say
 
     let package = stage.cluster.dir().join("package.tar.gz").display().to_string();
     let exported = ann.does(&["incident", "export", "1", "--to", &package]).await?;
-    ensure!(obeys(&exported, "evidence verify").await?.contains("records hold"), "{exported}");
+    ensure!(obeys(&exported, "evidence verify").await?.contains("records verified"), "{exported}");
     opens_the_kept_copy(&stage, &package).await?;
     ann.is_refused(&["incident", "export", "1", "--to", &package], 3, "cannot write").await?;
     ensure!(ann.does(&["incident", "show", "1"]).await?.contains("staff ann"), "who has a copy is in its history");

@@ -34,7 +34,7 @@ async fn an_officer_who_opens_records_of_people_is_on_record_with_a_reason() -> 
         ensure!(found, "{verb} by {by} in {read}");
     }
     ann.is_refused(&["audit", "agree", "ann", "--reason", "x"], 5, "another person has to approve").await?;
-    ensure!(ben.does(&["audit", "agree", "ann", "--reason", "ticket 77"]).await?.contains("for an hour ann"));
+    ensure!(ben.does(&["audit", "agree", "ann", "--reason", "ticket 77"]).await?.contains("ann may read the"));
     Ok(())
 }
 

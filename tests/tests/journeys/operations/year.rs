@@ -296,7 +296,7 @@ fn restore(machine: &Machine, office: &mut Office) -> Result<()> {
     machine.follow(INSTALL, INSTALL_LATER)?;
     let printed = machine.follow(RESTORE, "sudo campanile backup restore")?;
     ensure!(
-        printed.contains("left to do by hand") && printed.contains(&format!("let wss://{NAME} lead to")),
+        printed.contains("left to do by hand") && printed.contains(&format!("point wss://{NAME} to")),
         "{printed}"
     );
     machine.shell("until campanile cluster open; do sleep 1; done; campanile cluster allow-deletion")?;

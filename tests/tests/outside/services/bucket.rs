@@ -108,7 +108,7 @@ async fn a_joined_node_has_the_store_and_what_the_store_loses_is_found_and_repai
     let scrub = ["cluster", "scrub", "--config", &config];
     let scrubbed = campanile(&scrub).await?;
     ensure!(scrubbed.code == Some(1) && scrubbed.out.contains("2 files of messages"), "{scrubbed:?}");
-    refused(&[&back_up[..], &[&backups]].concat(), 1, "no node has 2 files").await?;
+    refused(&[&back_up[..], &[&backups]].concat(), 1, "2 message files are missing on all nodes").await?;
     ensure!(stage.cluster.stop(1, DEADLINE).await?);
     done(&["node", "repair", "--config", &config, "--backup", &backups, "--key", &key]).await?;
     stage.cluster.start(1)?;

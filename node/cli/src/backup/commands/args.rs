@@ -14,10 +14,10 @@ pub(crate) enum BackupCommand {
     #[command(after_help = "\
 Makes a new directory in DIR, named after the time, with messages, files, user keys and settings. Everything is encrypted. The backup is
 checked before older ones are removed. What has not changed since the last backup is not copied, and takes no more space (hard links).
-An interrupted backup goes on with the next run.
+An interrupted backup resumes on the next run.
 
 DIR must exist. Name a directory below the mount point of the backup disk, so that the command fails while that disk is not mounted.
-Keep the backup key somewhere else, too: it opens everything, and nothing opens without it.
+Keep the backup key somewhere else, too: it decrypts everything, and nothing can be restored without it.
 
 Without a terminal, the command is silent unless it fails: cron mails failures only. Exit code 1 if something is missing in the backup or its
 copy has failed, 4 if no node answers or another backup is being made.
@@ -29,11 +29,11 @@ Examples:
     Run(RunArgs),
     /// Make a backup from the disks of stopped nodes, after most nodes are lost
     #[command(after_help = "\
-Use this if the cluster has lost its majority for good. Stop the surviving nodes, and name each one that this machine can read. The
-command takes the most advanced replica of each shard, and writes an ordinary backup, which `campanile backup restore` makes a new
-cluster of. The nodes' directories stay as they are.
+Use this if the cluster has permanently lost its majority. Stop the surviving nodes, and name each one that this machine can read. The
+command takes the most advanced replica of each shard, and writes an ordinary backup, from which `campanile backup restore` creates a
+new cluster. The nodes' directories stay as they are.
 
-Messages that had not reached these nodes are missing, even acknowledged ones. Name the directory with your earlier backups: they give
+Messages that had not reached these nodes are missing, even acknowledged ones. Name the directory with your earlier backups: they supply
 the files that the nodes lack, and the erasures that they have missed. None of them is removed. Exit code 1 if files or texts are missing.
 
 Examples:
@@ -333,7 +333,7 @@ pub(crate) struct RestoreArgs {
     /// Number of nodes, 1 to 64. A majority of them must be running [default: 3, or 1 without --to]
     #[arg(long)]
     pub(crate) nodes: Option<u16>,
-    /// Number of shards. It must be that of the backup, because conversations are assigned to shards for good
+    /// Number of shards. It must be that of the backup, because conversations are permanently assigned to shards
     #[arg(long)]
     pub(crate) shards: Option<u16>,
     /// First port: node i listens on PORT + 10 * i + 1 (clients), 2 (peers) and 3 (admin)

@@ -38,7 +38,7 @@ pub(super) fn newest(catalog: &Catalog) -> Result<&FoundBackup, CommandFailure> 
     catalog.newest().map_err(|unreadable| {
         let failure = CommandFailure { message: unreadable.to_string(), ..backup_failure(&unreadable.error) };
         match catalog.newest_of_each_cluster().first() {
-            Some(earlier) => failure.next(format!("name an earlier backup: {}", shell_quoted(earlier.dir.display()))),
+            Some(earlier) => failure.next(format!("use an earlier backup: {}", shell_quoted(earlier.dir.display()))),
             None => failure,
         }
     })
@@ -98,7 +98,7 @@ impl ChosenBackup {
     pub(crate) fn require_restorable(&self, accepts_loss: bool) -> Result<(), CommandFailure> {
         let checked = &self.checked;
         if checked.vault.is_none() {
-            let message = "the backup has no user keys: name their newest copy with --people FILE";
+            let message = "the backup has no user keys: specify their newest copy with --people FILE";
             let failure = CommandFailure::new(Code::Argument, Exit::Usage, message)
                 .next("campanile keys copy makes one; without them the messages in a backup cannot be read");
             return Err(self.with_damages(failure));

@@ -71,7 +71,7 @@ pub(super) async fn run(args: DrillArgs) -> Result<(), CommandFailure> {
     }
     if !args.json {
         print(report(&proof, &manifest, &path, args.nodes));
-        print(format_args!("{} scheduled messages and reminders wait, and can be decrypted", proof.waiting));
+        print(format_args!("{} scheduled messages and reminders are pending, and can be decrypted", proof.waiting));
         print(describe_files(proof.files.as_ref(), verified.with_files + proof.waiting_with_files));
     }
     lack.map_or(Ok(()), Err)
@@ -88,7 +88,7 @@ fn describe_files(files: Option<&OpenedFiles>, with_files: u64) -> String {
     }
     let Some(OpenedFiles { opened, in_store: stored, missing, .. }) = files else {
         let messages = lacks::message_count(with_files);
-        return format!("the files of {messages} were not checked: name their copy with --files DIR");
+        return format!("the files of {messages} were not checked: specify their copy with --files DIR");
     };
     let stored =
         if *stored > 0 { format!("; {stored} are in the S3 store, which was not read") } else { String::new() };
@@ -122,7 +122,7 @@ fn report(proof: &Proof, manifest: &BackupManifest, path: &Path, nodes: u16) -> 
 
 fn difference_failure(proof: &Proof, path: &Path) -> CommandFailure {
     let message =
-        format!("{} was restored, but {} things differ from the backup", path.display(), proof.differences.len());
+        format!("{} was restored, but has {} difference(s) from the backup", path.display(), proof.differences.len());
     let failure = CommandFailure::new(Code::BackupDrill, Exit::Failed, message);
     let failure = proof.differences.iter().take(LISTED_DIFFERENCES).fold(failure, CommandFailure::detail);
     if proof.differences.iter().all(|difference| difference.contains("audit log")) {

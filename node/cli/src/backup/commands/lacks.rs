@@ -60,7 +60,7 @@ pub(crate) fn events_json(lost: &LostByShard) -> serde_json::Value {
 
 /// Describes the missing messages. Returns `None` if there are none.
 pub(super) fn failure(gaps: &Gaps) -> Option<CommandFailure> {
-    let message = format!("the backup lacks {} of the messages that it knows", missing_messages(gaps));
+    let message = format!("the backup lacks {} of the messages that it refers to", missing_messages(gaps));
     let next = "it can be restored, with an event without text in place of each message. campanile backup create makes a complete backup";
     (!gaps.is_empty()).then(|| with_details(gaps, message).next(next))
 }
@@ -74,7 +74,7 @@ pub(super) fn failure_of_new(gaps: &Gaps) -> Option<CommandFailure> {
 
 /// Describes missing files. Returns `None` if there are none.
 pub(super) fn of_files(files: &BTreeMap<Uuid, String>) -> Option<CommandFailure> {
-    let message = format!("the backup lacks {} files of its messages, which no node had whole", files.len());
+    let message = format!("the backup lacks {} message files, of which no node had an intact copy", files.len());
     let failure = CommandFailure::new(Code::BackupLacks, Exit::Failed, message);
     (!files.is_empty()).then(|| file_lines(files).into_iter().fold(failure, CommandFailure::detail))
 }
@@ -146,7 +146,7 @@ mod tests {
         };
         let gaps = Gaps::from([(ShardId(3), vec![gap("bob", 4), gap("carol", 1), gap("bob", 5), gap("bob", 9)])]);
         let report = failure(&gaps).unwrap();
-        assert_eq!(report.message, "the backup lacks 4 of the messages that it knows");
+        assert_eq!(report.message, "the backup lacks 4 of the messages that it refers to");
         let details = ["shard 3, app main, p:alice:bob: seq 4-5, 9", "shard 3, app main, p:alice:carol: seq 1"];
         assert_eq!(report.details, details);
         assert_eq!(as_json(&gaps)[0]["seqs"], json!([[4, 5], [9, 9]]));

@@ -18,7 +18,7 @@ pub(super) fn left_to_do(restored: &RestoredCluster, args: &RestoreArgs, without
     let mut left = Vec::new();
     if !args.old_is_gone {
         left.push(
-            "stop the old cluster for good before people use this one: two with the same users diverge".to_owned(),
+            "permanently stop the old cluster before people use this one: otherwise their data diverges".to_owned(),
         );
     }
     left.extend(undone_acts(restored, needs_sudo));
@@ -54,7 +54,7 @@ pub(super) fn left_to_do(restored: &RestoredCluster, args: &RestoreArgs, without
 }
 
 /// The restore cannot tell how old its copy of the user keys is.
-const OLD_COPY: &str = "if this backup was copied, or is of an earlier cluster or backup key, its user keys know of no later run: \
+const OLD_COPY: &str = "if this backup was copied, or belongs to an earlier cluster or backup key, its user keys may be outdated: \
                         repeat all erasures and withdrawals since they were written";
 
 /// A backup knows nothing of later acts. They are repeated before clients come back and before waiting work goes on.
@@ -64,18 +64,18 @@ fn undone_acts(restored: &RestoredCluster, needs_sudo: bool) -> Vec<String> {
     let config = shell_quoted(restored.created.layout.config(1).display()).to_string();
     let mut left = vec![
         format!(
-            "the restore has undone what was done after the backup, also where no list above shows it. Before people use this cluster:\n{acts}\n{OLD_COPY}"
+            "the restore has undone all changes made after the backup, including any not listed above. Before people use this cluster:\n{acts}\n{OLD_COPY}"
         ),
         format!(
-            "look at the overdue scheduled messages, reminders and open broadcasts: they may have been sent or withdrawn since. \
-             They wait if the backup has feature level 7. End those with campanile deferred stop, and let the others go on:\n\
+            "review the overdue scheduled messages, reminders and open broadcasts: they may have been sent or withdrawn since. \
+             They are paused if the backup has feature level 7. Cancel those with campanile deferred stop, and resume the others:\n\
              {sudo}campanile deferred list --waiting --config {config}\n{sudo}campanile deferred resume --config {config}"
         ),
     ];
     if !restored.one_moment {
         left.push(
-            "this backup is not of one moment: check the scheduled messages, broadcasts, imports and erasures that were under \
-             way while it was made"
+            "this backup is not a point-in-time snapshot: check the scheduled messages, broadcasts, \
+             imports and erasures that were under way while it was made"
                 .to_owned(),
         );
     }
@@ -92,15 +92,15 @@ fn locks(restored: &RestoredCluster, is_closed: bool, needs_sudo: bool) -> Vec<S
         let keep = |(app, user): &(AppId, UserId)| command(&format!("user keep --app {app} {}", shell_quoted(user)));
         let commands: String = restored.waiting_erasures.iter().map(keep).collect();
         left.push(format!(
-            "these users are to be erased. Cancel the erasures that were cancelled after the backup:{commands}"
+            "these users are scheduled for erasure. Cancel the erasures that were cancelled after the backup:{commands}"
         ));
     }
     left.extend(
-        is_closed.then(|| format!("only staff is admitted. Then open the cluster:{}", command("cluster open"))),
+        is_closed.then(|| format!("only staff can log in. When ready, open the cluster:{}", command("cluster open"))),
     );
     left.push(match &restored.why_no_locks {
         None => format!(
-            "the cluster deletes nothing, and begins no erasure. Once the legal holds are in place, allow it:{}",
+            "deletion and new erasures are paused. Once the legal holds are in place, allow them:{}",
             command("cluster allow-deletion")
         ),
         Some(reason) => format!("the cluster deletes what is due as soon as it starts, because {reason}"),
@@ -110,20 +110,20 @@ fn locks(restored: &RestoredCluster, is_closed: bool, needs_sudo: bool) -> Vec<S
 
 pub(super) fn missing_files_notice(messages: u64) -> String {
     let messages = message_count(messages);
-    format!("the files of {messages} are missing: name the copy that campanile backup files made with --files")
+    format!("the files of {messages} are missing: pass --files with the copy that campanile backup files made")
 }
 
 /// How clients find the new cluster.
 fn clients(restored: &RestoredCluster) -> Vec<String> {
     let settings = restored.settings.as_ref();
     let ca = shell_quoted(restored.created.layout.ca().display()).to_string();
-    let trust = format!("give clients that trusted the old cluster's own authority the new one: {ca}");
+    let trust = format!("give clients that trusted the old cluster's certificate authority the new one: {ca}");
     match settings.and_then(|settings| settings.url.as_ref()) {
         Some(url) => {
-            let mut left = vec![format!("let {url} lead to the new machine, in DNS or at your proxy")];
+            let mut left = vec![format!("point {url} to the new machine, in DNS or at your proxy")];
             if settings.is_some_and(|settings| settings.own_certificate) {
                 left.push(
-                    "the certificate for clients is the old one: see that it is renewed on this machine".to_owned(),
+                    "the certificate for clients is the old one: make sure it is renewed on this machine".to_owned(),
                 );
             } else {
                 left.push(trust);
@@ -142,7 +142,7 @@ fn settings_left(settings: &RestoredSettings, restored: &RestoredCluster, needs_
     let mut left = Vec::new();
     if settings.had_unlock {
         left.push(
-            "set [keys] unlock in campanile.toml again: its secret is in no backup, and until then the disk alone reveals the \
+            "set [keys] unlock in campanile.toml again: its secret is never backed up, and until then the disk alone reveals the \
              user keys"
                 .to_owned(),
         );
@@ -244,7 +244,7 @@ mod tests {
         let settings = RestoredSettings { url, is_quiet: true, own_certificate: true, ..RestoredSettings::default() };
         let left = numbered(&left_to_do(&restored(Some(settings.clone()), vec![link]), &args(""), 3));
         for expected in [
-            "1. stop the old cluster for good",
+            "1. permanently stop the old cluster",
             "2. the restore has undone",
             chat::datamap::to_repeat_after_restore()[0],
             "\n       campanile deferred resume --config chat2/node-1/campanile.toml",
@@ -252,7 +252,7 @@ mod tests {
             "\n       campanile cluster allow-deletion --config chat2/node-1/campanile.toml",
             "the files of 3 messages are missing",
             "delete the old cluster's backups",
-            "let wss://chat.example.org lead to the new machine",
+            "point wss://chat.example.org to the new machine",
             "\n       campanile hooks on --config chat2/node-1/campanile.toml shop orders",
             "\n       cat chat2/node-1/settings/outside.toml >> chat2/node-1/campanile.toml",
         ] {

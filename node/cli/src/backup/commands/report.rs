@@ -13,7 +13,7 @@ pub(super) const RESCUED: &str = "this backup is from the disks of stopped nodes
                                   reached them, even acknowledged ones";
 
 /// The way out for a cluster that has lost its majority.
-pub(crate) const WITHOUT_MAJORITY: &str = "start a node that is down. If most are lost for good, stop the others, and \
+pub(crate) const WITHOUT_MAJORITY: &str = "start a node that is down. If most are permanently lost, stop the others, and \
                                            save their data: campanile backup rescue --help";
 
 /// Says what an intact backup may lack.
@@ -28,8 +28,9 @@ pub(super) fn warn_of_limits(checked: &CheckedBackup) {
 pub(super) fn warn_of_moments(manifest: &BackupManifest) {
     if !manifest.one_moment {
         eprint(format_args!(
-            "warning: this backup is not of one moment, so it may lack scheduled messages and other work that was under way. \
-             One moment needs feature level {} (campanile cluster upgrade), and nodes that answer within a second",
+            "warning: this backup is not a point-in-time snapshot, so it may lack scheduled messages and \
+             other work that was under way. \
+             A snapshot needs feature level {} (campanile cluster upgrade), and nodes that answer within a second",
             chat::level::PROMISES
         ));
     }

@@ -103,7 +103,7 @@ pub(super) fn rescue_failure(error: &RescueError) -> CommandFailure {
             });
             described.next("name only the nodes of the history that you want to keep")
         }
-        RescueError::Fill { .. } => failure.next("check that backup with campanile backup check"),
+        RescueError::Fill { .. } => failure.next("check that backup with campanile backup verify"),
         RescueError::Copy { .. } => {
             failure.next("check both disks. --scratch DIR names one with room for the nodes' data")
         }
@@ -118,15 +118,15 @@ pub(super) fn rescue_failure(error: &RescueError) -> CommandFailure {
                 .detail(format_args!("it was on {}", holders.join(", ")))
                 .next("add one of them with --config, or take it from the last backup in --to with --fill-from-backup")
         }
-        RescueError::Behind { .. } => failure.detail("they were cut off or stopped before that backup was made, or went on from older snapshots").next(
+        RescueError::Behind { .. } => failure.detail("they were cut off or stopped before that backup was made, or continued from older snapshots").next(
             "restore that backup, or name more nodes with --config. To keep their history, rescue into an empty directory",
         ),
         RescueError::OtherHistory { .. } => failure
-            .detail("they went on without its last changes")
+            .detail("the nodes continued without the backup's last changes")
             .next("restore that backup. To keep the nodes' history instead, rescue into an empty directory"),
         RescueError::OtherKey { .. } => CommandFailure::new(Code::BackupKey, Exit::Configuration, error.to_string())
             .detail("without that key, users who were erased while these nodes were down would come back")
-            .next("name that key. If it is lost, rescue into an empty directory, and repeat the erasures by hand"),
+            .next("pass that key with --key. If it is lost, rescue into an empty directory, and repeat the erasures by hand"),
         RescueError::Backup(error) => backup_failure(error),
     }
 }

@@ -147,7 +147,7 @@ impl RestoreTarget {
         };
         let nodes = args.nodes.unwrap_or(if config.is_some() { 1 } else { 3 });
         if config.is_some() && nodes != 1 {
-            let message = "the package runs one node: name a directory with --to for a cluster of more";
+            let message = "the package runs one node: for more nodes, specify a directory with --to";
             return Err(CommandFailure::new(Code::Argument, Exit::Usage, message));
         }
         let init = InitOptions {
@@ -226,7 +226,7 @@ fn restore_blocking(
     node_control::init::hand_over(layout.dir()).map_err(|error| CommandFailure::of_file(&error))?;
     let events: String = lacks::event_lines(&restored.lost_events).map(|line| format!("\n{line}")).collect();
     let lost = losses(source)
-        .map(|losses| format!("tell those concerned what this backup lacked, or try another one:\n{losses}{events}"));
+        .map(|losses| format!("tell affected users what this backup lacked, or try another one:\n{losses}{events}"));
     let left: Vec<_> = lost.into_iter().chain(left_to_do(&restored, args, without_files(source))).collect();
     if args.json {
         let mut output = restored_json(&restored, manifest);
@@ -329,7 +329,7 @@ pub(super) fn restore_failure(error: &BackupRestoreError) -> CommandFailure {
     match error {
         BackupRestoreError::Backup(error) => backup_failure(error),
         BackupRestoreError::Shards { .. } => CommandFailure::new(Code::Argument, Exit::Usage, message)
-            .detail("a hash assigns users and conversations to shards for good")
+            .detail("users and conversations are permanently assigned to shards by a hash")
             .next("omit --shards"),
         BackupRestoreError::Init(InitError::Exists { .. }) => {
             CommandFailure::new(Code::DirectoryExists, Exit::Failed, message)

@@ -114,7 +114,7 @@ fn lacks(made: &NightlyBackup) -> Vec<CommandFailure> {
         let damaged = made.mirrored.unreadable.iter().filter(|file| made.files.missing.contains_key(file));
         let damaged = damaged.map(|file| format!("the nodes have file {}, but it is damaged on their disks or in the S3 store", file.simple()));
         damaged.fold(failure, CommandFailure::detail).next(
-            "see that the nodes' data/files is mounted. If these files are lost for good, run this command with --accept-loss",
+            "check that the nodes' data/files is mounted. If these files are permanently lost, run this command with --accept-loss",
         )
     });
     let unread = made.mirrored.bucket_error.as_ref().map(|reason| {
@@ -125,11 +125,11 @@ fn lacks(made: &NightlyBackup) -> Vec<CommandFailure> {
     let listed = listed.map(|file| (*file, "it is missing or damaged on the nodes or in the S3 store".to_owned()));
     let rescued = &listed.chain(made.files.rescued.clone()).collect::<BTreeMap<_, _>>();
     let lost = (!rescued.is_empty() && unreached.is_none()).then(|| {
-        let message = format!("no node has {} files of messages; the new backup has them from an earlier one", rescued.len());
+        let message = format!("{} message files are missing on all nodes; the new backup has them from an earlier one", rescued.len());
         let from = shell_quoted(made.dir.display()).to_string();
         lacks::file_lines(rescued).into_iter().fold(lack(message), CommandFailure::detail).next(format!(
-            "see that the nodes' data/files is mounted. If it is, run campanile cluster scrub, stop a node that misses files, and \
-             give them back: campanile node repair --config FILE --backup {from} --key FILE"
+            "check that the nodes' data/files is mounted. If it is, run campanile cluster scrub, stop a node that lacks files, and \
+             restore them: campanile node repair --config FILE --backup {from} --key FILE"
         ))
     });
     let logs = lacks::of_logs(made.missing_logs.as_deref());
@@ -223,7 +223,7 @@ pub(super) fn failure(error: &NightlyError, dir: &Path) -> CommandFailure {
         }
         NightlyError::Busy { .. } => {
             return CommandFailure::new(Code::Backup, Exit::Unreachable, message)
-                .next("try again when that one is complete");
+                .next("try again when that backup has finished");
         }
         NightlyError::OldKeys(_) => CommandFailure::new(Code::Backup, Exit::Failed, message)
             .because(error)

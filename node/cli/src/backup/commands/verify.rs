@@ -94,13 +94,13 @@ fn unchecked(chosen: &ChosenBackup) -> Vec<String> {
     }
     if checked.found.is_whole() && !checked.is_listed {
         parts.push(
-            "whether it lacked anything when it was made: it is of an earlier release, or has lost its manifest"
+            "whether it lacked anything when it was made: it is from an earlier release, or has lost its manifest"
                 .to_owned(),
         );
     }
     if checked.in_bucket > 0 {
         parts.push(format!(
-            "{} files whose content is only in the S3 store: one that was deleted there does not come back",
+            "{} files whose content is only in the S3 store: one that was deleted there cannot be restored",
             checked.in_bucket
         ));
     }

@@ -34,7 +34,7 @@ use super::stored_files::FileDirectory;
 pub(crate) enum RescueError {
     #[error("node {node} is running")]
     Running { node: NodeId },
-    #[error("the configurations are of two clusters, {0} and {1}")]
+    #[error("the configurations belong to two clusters, {0} and {1}")]
     TwoClusters(String, String),
     #[error("these nodes have {} histories, which cannot be merged", .0.len())]
     Histories(Vec<SurvivingHistory>),
@@ -48,9 +48,9 @@ pub(crate) enum RescueError {
     Read(#[from] StorageError),
     #[error("none of these nodes has shard {shard}")]
     NoReplica { shard: ShardId, holders: Vec<NodeId> },
-    #[error("the backup {} has more of shard {shard} than these nodes", backup.display())]
+    #[error("the backup {} has newer data for shard {shard} than these nodes", backup.display())]
     Behind { shard: ShardId, backup: PathBuf },
-    #[error("the backup {} has another history of shard {shard} than these nodes", backup.display())]
+    #[error("the backup {} has a different history of shard {shard} than these nodes", backup.display())]
     OtherHistory { shard: ShardId, backup: PathBuf },
     #[error("the backup {} was made with another backup key", backup.display())]
     OtherKey { backup: PathBuf },
