@@ -112,7 +112,7 @@ fn cautions(first: &Summary, second: &Summary) -> Vec<String> {
         found.push("they ran on different machines".to_owned());
     }
     if first.system.promise != second.system.promise {
-        found.push("they do not promise the same".to_owned());
+        found.push("the systems give different guarantees".to_owned());
     }
     found.extend(differing(first, second, true));
     if first.runs.is_empty() || second.runs.is_empty() {

@@ -112,7 +112,7 @@ impl Desk<'_> {
             progress.print_line(&measured.to_string());
             parts.push(measured);
         }
-        self.agents[0].block(customers[0].clone()).await.context("the desk cannot block")
+        self.agents[0].block(customers[0].clone()).await.context("the desk's account cannot block a customer")
     }
 
     fn conversation_with(&self, customer: &UserId) -> ConversationId {
@@ -163,6 +163,6 @@ impl Desk<'_> {
                 client.set_shelf(conversation.clone(), Shelf::Archive, Some(answer.seq)).await?;
             }
         }
-        bail!("the connection of agent {agent} has ended")
+        bail!("the connection of agent {agent} was closed")
     }
 }

@@ -41,7 +41,7 @@ pub fn listen() -> io::Result<()> {
             raise(urgent);
             Progress::Lines.print_line(match urgent {
                 false => "interrupted: the report follows the last messages and the checks; Ctrl-C again skips them",
-                true => "interrupted: the report follows without further checks; Ctrl-C again ends at once",
+                true => "interrupted: the report follows without further checks; Ctrl-C again exits immediately",
             });
         }
     })?;

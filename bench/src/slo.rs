@@ -45,7 +45,7 @@ const COMPARISONS: [(&str, GoalRelation); 6] = [
 pub enum SloError {
     #[error("`{0}` has no comparison: write it like ack_p99<50ms, acked_rate>=10000 or lost==0")]
     Comparison(String),
-    #[error("there is no figure `{name}`{hint}. All of them: {}", names().join(", "))]
+    #[error("unknown figure `{name}`{hint}. Valid figures: {}", names().join(", "))]
     Figure { name: String, hint: String },
     #[error("`{value}` is not a value of {of}, which is measured in {}", unit_names(*unit))]
     Value { value: String, of: String, unit: Unit },

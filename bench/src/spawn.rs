@@ -226,7 +226,7 @@ impl Spawned {
 
     /// Drops traffic from `from` to `to`, or lets it through again.
     pub fn cut(&self, from: NodeId, to: NodeId, lost: bool) -> Result<(), SpawnError> {
-        let shared = || SpawnError::Outside(io::Error::other("the nodes share a network"));
+        let shared = || SpawnError::Outside(io::Error::other("the nodes do not have separate network namespaces"));
         let networks = self.networks.as_ref().ok_or_else(shared)?;
         let done = if lost { networks.cut(from, to) } else { networks.mend(from, to) };
         done.map_err(SpawnError::Outside)

@@ -29,7 +29,7 @@ pub struct TargetOptions {
 pub enum TargetError {
     #[error(transparent)]
     Tls(#[from] TlsError),
-    #[error("the app key: {0}")]
+    #[error("cannot sign with the app key: {0}")]
     Sign(#[from] SignError),
     #[error(transparent)]
     Id(#[from] IdError),

@@ -151,7 +151,7 @@ impl JobState {
         let trouble = match oldest.filter(|failure| failure.last.duration_since(failure.first) >= LASTING) {
             Some(JobFailure { count, error, .. }) => Some(format!("it has failed {count} times in a row: {error}")),
             None => (running >= job.hangs_after())
-                .then(|| format!("a round has not ended for {} minutes", running.as_secs() / 60)),
+                .then(|| format!("its current run has not finished after {} minutes", running.as_secs() / 60)),
         };
         let failures = oldest.map_or(0, |failure| failure.count);
         JobStatus { name: job.name().to_owned(), succeeded_ms: self.succeeded_ms, failures, trouble }
@@ -209,8 +209,10 @@ impl Jobs {
             sleep(WATCH_INTERVAL).await;
             for (task, trouble) in self.news(Instant::now()) {
                 match trouble {
-                    Some(why) => tracing::warn!(event = "job_stuck", task, why, "a background job makes no progress"),
-                    None => tracing::info!(event = "job_recovered", task, "a background job works again"),
+                    Some(why) => {
+                        tracing::warn!(event = "job_stuck", task, why, "a background job is making no progress")
+                    }
+                    None => tracing::info!(event = "job_recovered", task, "a background job has recovered"),
                 }
             }
         }
@@ -368,7 +370,9 @@ mod tests {
             let start = Instant::now();
             drop(jobs.round_of_part(job, &2));
             assert_eq!(jobs.news(start + job.hangs_after() / 2), []);
-            assert!(matches!(&jobs.news(start + job.hangs_after())[..], [(_, Some(why))] if why.contains("not ended")));
+            assert!(
+                matches!(&jobs.news(start + job.hangs_after())[..], [(_, Some(why))] if why.contains("not finished"))
+            );
             drop(hanging);
             assert_eq!(jobs.news(start + job.hangs_after()), [(job.name(), None)]);
         }

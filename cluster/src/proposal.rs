@@ -15,7 +15,7 @@ pub struct Proposed {
 pub enum ProposeError {
     #[error("this node does not lead the shard")]
     NotLeader { leader: Option<NodeId> },
-    #[error("too many commands wait for the shard")]
+    #[error("too many commands are queued for the shard")]
     Overloaded,
     /// The disks of the nodes that could store it are full. The command was not executed.
     #[error("the service cannot store anything now, because its disks are full")]

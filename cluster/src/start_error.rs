@@ -29,7 +29,7 @@ pub enum StartError {
     Tls(#[from] PeerTlsError),
     #[error("storage")]
     Storage(#[source] storage::StorageError),
-    #[error("the timing is not usable: {0}")]
+    #[error("invalid timing settings: {0}")]
     Timing(String),
     #[error("consensus of shard {shard} did not start: {what}")]
     Consensus { shard: ShardId, what: String },

@@ -62,7 +62,7 @@ async fn what_a_node_promised_and_no_peer_can_give_back_is_refused_by_name() {
     for name in ["vote", "applied", "purged"] {
         assert_eq!(stage.flip(is("meta", name)).await.len(), 1, "{name}");
         let refused = stage.open(DAMAGED).await.err().unwrap();
-        let expected = format!("corrupt meta record {name} of shard 2: the seal does not open");
+        let expected = format!("corrupt meta record {name} of shard 2: decryption failed");
         assert!(refused.contains(&expected), "{refused}");
         // Flips the same bit again, which repairs the record.
         stage.flip(is("meta", name)).await;

@@ -94,7 +94,7 @@ fn a_flipped_bit_is_never_served_and_the_error_says_where() {
     let log = engine.log(SHARD).unwrap();
     assert_eq!(log.read(0, 4, usize::MAX).unwrap(), records(0..4));
     let error = log.read(0, 10, usize::MAX).unwrap_err().to_string();
-    assert!(error.starts_with("corrupt log record 4 of shard 2: the seal does not open"), "{error}");
+    assert!(error.starts_with("corrupt log record 4 of shard 2: decryption failed"), "{error}");
     let state = engine.state(SHARD).unwrap();
     let error = state.get(b"one").unwrap_err().to_string();
     assert!(
@@ -114,7 +114,7 @@ fn values_that_change_places_do_not_open() {
     })
     .unwrap();
     let error = engine.log(SHARD).unwrap().get(1).unwrap_err().to_string();
-    assert!(error.starts_with("corrupt log record 1 of shard 2: the seal does not open"), "{error}");
+    assert!(error.starts_with("corrupt log record 1 of shard 2: decryption failed"), "{error}");
     assert!(engine.state(SHARD).unwrap().get(b"one").is_err());
 }
 
@@ -144,7 +144,10 @@ fn a_damaged_marker_or_a_state_ahead_of_its_log_is_refused_at_open() {
         db.raw().remove(key::log(SHARD, 9)).unwrap();
     });
     let error = ahead.err().unwrap().to_string();
-    assert!(error.contains("corrupt log record 9 of shard 2: it is missing, but the state has it applied"), "{error}");
+    assert!(
+        error.contains("corrupt log record 9 of shard 2: it is missing, but was already applied to the state"),
+        "{error}"
+    );
 }
 
 /// Ends the installation like a crash: nothing is undone.

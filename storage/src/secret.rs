@@ -210,6 +210,6 @@ mod tests {
         let path = dir.path().join("cluster.key");
         ClusterKey::generate().save(&path, &NodeKey::generate()).unwrap();
         let error = ClusterKey::load(&path, &NodeKey::generate()).unwrap_err();
-        assert!(error.to_string().contains("the seal does not open"), "{error}");
+        assert!(error.to_string().contains("decryption failed"), "{error}");
     }
 }

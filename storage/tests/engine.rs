@@ -299,17 +299,17 @@ fn a_data_directory_is_opened_only_by_its_node() {
     assert!(error.to_string().contains("is in use"), "{error}");
     engine.close();
     let error = Engine::create(&options(&data)).unwrap_err();
-    assert!(error.to_string().contains("holds a data directory already"), "{error}");
+    assert!(error.to_string().contains("already contains a data directory"), "{error}");
 
     let identity = options(&data).identity;
     let other = DirectoryIdentity { cluster: "another".to_owned(), ..identity.clone() };
     let error = refusal(EngineOptions { identity: other, ..options(&data) });
-    assert!(error.to_string().ends_with("this node is of cluster another"), "{error}");
+    assert!(error.to_string().ends_with("this node belongs to cluster another"), "{error}");
     let other = DirectoryIdentity { node: 2, ..identity };
     let error = refusal(EngineOptions { identity: other, ..options(&data) });
     assert!(error.to_string().ends_with("belongs to node 1, this is node 2"), "{error}");
     let error = refusal(EngineOptions { node_key: NodeKey::from_bytes([4; 32]), ..options(&data) });
-    assert!(error.to_string().ends_with("another node key than the one given"), "{error}");
+    assert!(error.to_string().ends_with("a different node key"), "{error}");
     open(&data).close();
 }
 

@@ -322,7 +322,7 @@ fn a_damaged_filter_is_reported_and_costs_no_record() {
             let mut damaged = intact.clone();
             damaged[place] ^= 1;
             std::fs::write(&file, damaged).unwrap();
-            if scrub_errors(&engine).iter().any(|error| error.to_string().contains("a filter has changed")) {
+            if scrub_errors(&engine).iter().any(|error| error.to_string().contains("a filter is damaged")) {
                 filter_bytes += 1;
                 assert!((0..16).all(|seq| state.get(&history_key(0, seq)).unwrap().is_some()));
                 assert_eq!(state.get(&history_key(0, 16)).unwrap(), None);

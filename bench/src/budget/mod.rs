@@ -53,7 +53,7 @@ pub fn measure(
 
 impl Budget {
     fn new(profile: &Profile, summary: &Summary) -> Result<Self, RunError> {
-        let unhealthy = |reason: &str| RunError::Unhealthy(format!("there is no budget: {reason}"));
+        let unhealthy = |reason: &str| RunError::Unhealthy(format!("cannot compute the budget: {reason}"));
         let mut budget = Self {
             steps: BTreeMap::new(),
             owners: BTreeMap::new(),
@@ -67,7 +67,9 @@ impl Budget {
             *budget.owners.entry(steps::owner_of(&sample)).or_default() += 1;
         }
         if budget.step_us("apply") == 0.0 {
-            return Err(unhealthy("no sample shows a step. Build campanile with its symbols, and without RUSTFLAGS"));
+            return Err(unhealthy(
+                "no profiler sample matches a known step: build campanile with its symbols, and without RUSTFLAGS",
+            ));
         }
         Ok(budget)
     }

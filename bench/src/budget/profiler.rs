@@ -100,7 +100,7 @@ fn record(dir: &TempDir) -> Command {
 /// Returns what `perf` has printed.
 fn check_perf(output: io::Result<Output>) -> Result<String, RunError> {
     let output = output.map_err(|error| {
-        RunError::Usage(format!("a budget needs the program perf (Debian: linux-perf), which does not start: {error}"))
+        RunError::Usage(format!("cannot start perf (Debian: linux-perf), which --budget needs: {error}"))
     })?;
     if !output.status.success() {
         let reason = String::from_utf8_lossy(&output.stderr);

@@ -42,7 +42,7 @@ pub(crate) async fn compare(target: &ClusterAccess, checks: &mut Checks, progres
 pub(crate) async fn differ(target: &ClusterAccess, not_run: &[String]) -> Result<Option<String>, String> {
     let compared = match not_run {
         [] => interrupt::unless(interrupt::is_urgent, converge(target)).await.and_then(|compared| compared),
-        _ => Err("left out, because an earlier check could not run".to_owned()),
+        _ => Err("skipped, because an earlier check could not run".to_owned()),
     };
     compared.map_err(|why| format!("comparing the replicas' digests: {why}"))
 }

@@ -31,7 +31,7 @@ pub(super) struct CapacityArgs {
     lowest: f64,
     #[arg(long, value_name = "PER_SECOND", default_value = "200000", value_parser = args::rate)]
     highest: f64,
-    /// The search ends when the rates that hold and that miss are this close: 0.05 is 5 %.
+    /// The search ends when the passing and failing rates are this close: 0.05 is 5 %.
     #[arg(long, value_name = "SHARE", default_value_t = 0.05)]
     tolerance: f64,
     /// Maximum number of probes.

@@ -55,7 +55,7 @@ impl ClusterArgs {
     }
 
     pub(super) fn target(&self) -> anyhow::Result<TargetOptions> {
-        anyhow::ensure!(!self.target.is_empty(), "name a cluster: --spawn 3, or --target with every node");
+        anyhow::ensure!(!self.target.is_empty(), "no cluster given: add --spawn 3, or --target for each node");
         let needs_ca = has_tls(&self.target) || !self.admin.is_empty();
         anyhow::ensure!(self.ca.is_some() || !needs_ca, "wss:// and --admin need the cluster's CA: add --ca");
         let ca_pem = self.ca.as_ref().map(read).transpose()?.unwrap_or_default();

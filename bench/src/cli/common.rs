@@ -72,10 +72,10 @@ pub(super) struct LoadArgs {
 pub(super) struct CommonArgs {
     #[command(flatten)]
     pub(super) load: LoadArgs,
-    /// Load another system instead, started on this machine (its packages: bench/systems/install.sh).
+    /// Benchmark another system instead, started on this machine (its packages: bench/systems/install.sh).
     #[arg(long, value_enum, conflicts_with_all = ["spawn", "target"])]
     pub(super) system: Option<RivalSystem>,
-    /// Load this system too, in turn with the first one and run by run, and show them side by side. May be given more
+    /// Also benchmark this system, alternating with the first one, and show them side by side. May be given more
     /// than once.
     #[arg(long, value_enum, value_name = "SYSTEM", conflicts_with = "target")]
     pub(super) beside: Vec<RivalSystem>,
@@ -341,7 +341,7 @@ impl CommonArgs {
         slos: &[Slo],
         show: impl FnOnce(&Summary) -> String,
     ) -> Result<u8, BenchFailure> {
-        let Some(mut summary) = summary else { return ended.and(Err(anyhow::anyhow!("there was no run").into())) };
+        let Some(mut summary) = summary else { return ended.and(Err(anyhow::anyhow!("no run was completed").into())) };
         if let Err(failure) = &ended {
             summary.fail(&format!("{:#}", failure.error));
         }

@@ -33,7 +33,7 @@ pub(super) struct DayArgs {
     /// Messages per second, in all groups together.
     #[arg(long, value_name = "PER_SECOND", default_value = "10", value_parser = args::rate)]
     rate: f64,
-    /// Members who are looking, and mark each message as read.
+    /// Members who have the conversation open and mark each message as read.
     #[arg(long, value_name = "PERCENT", default_value_t = 100, value_parser = clap::value_parser!(u8).range(0..=100))]
     looking: u8,
     /// The clients get the read positions of all members, as those do that log in without `skip_group_receipts`.
@@ -48,7 +48,7 @@ pub(super) struct DayArgs {
     /// Measured time.
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = args::duration)]
     duration: Duration,
-    /// Nobody writes: measure the CPU, memory and pings of each idle connection. Takes four times --duration, which is best a multiple of 20s.
+    /// Send no messages: measure the CPU, memory and pings of each idle connection. Takes four times --duration, which is best a multiple of 20s.
     #[arg(long, conflicts_with_all = ["rate", "logins", "against", "target", "slo", "out", "runs"])]
     idle: bool,
     /// Alternate with another build of `campanile`, three runs each, and print the medians and their ratios.
@@ -134,7 +134,7 @@ fn compare(
         let build = if program.is_some() { "the other build" } else { "this build" };
         common.load.cluster.program = program;
         let (summary, ended) = common.measure(&plan(&common, options), None);
-        let passed = ended.and_then(|()| require_passed(summary.context("there was no run")?));
+        let passed = ended.and_then(|()| require_passed(summary.context("no run was completed")?));
         let summary = passed.map_err(|failure| BenchFailure { error: failure.error.context(build), ..failure })?;
         Ok::<_, BenchFailure>(DayFigures::of(options, &summary))
     };

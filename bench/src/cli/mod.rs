@@ -39,11 +39,11 @@ use tracing_subscriber::EnvFilter;
 use crate::simulate::Simulator;
 
 const EXIT_CODES: &str = "Exit codes:
-  0  every promise kept, every SLO met
+  0  every guarantee held, every SLO met
   1  an SLO missed
   2  wrong usage, or a result cannot be written
-  3  the cluster does not start, does not answer, or did not take every send; a node panicked; a check could not run
-  4  a promise is broken: something lost, duplicated, out of order, or replicas that differ
+  3  the cluster does not start, does not answer, or did not accept every send; a node panicked; a check could not run
+  4  a guarantee was violated: something lost, duplicated, out of order, or replicas that differ
   130  interrupted";
 
 /// The commands that are no loads, under their headings in the help.
@@ -123,7 +123,7 @@ enum BenchCommand {
     /// signed.
     #[command(after_help = EXIT_CODES)]
     Logins(logins::LoginsArgs),
-    /// Data copies, erasures, new keys and password logins at size, and their effect on other users.
+    /// Data copies, erasures, key renewals and password logins at scale, and their effect on other users.
     #[command(after_help = EXIT_CODES)]
     People(people::PeopleArgs),
     /// Communities of very different sizes: bytes written per send, unread counts, time for a page of members.

@@ -22,7 +22,7 @@ pub(super) struct SizingArgs {
     /// Connected members of a conversation, the sender included.
     #[arg(long, value_name = "PEOPLE", default_value_t = 5)]
     members: u32,
-    /// Members who are looking, and mark each message as read.
+    /// Members who have the conversation open and mark each message as read.
     #[arg(long, value_name = "PERCENT", default_value_t = 30, value_parser = clap::value_parser!(u8).range(0..=100))]
     looking: u8,
     /// Bytes of a message's text.
@@ -44,7 +44,7 @@ pub(super) struct SizingArgs {
     memory: f64,
     #[arg(long, value_name = "GB", default_value_t = 2000.0)]
     disk: f64,
-    /// The setting of that name. With 0, the limit follows from `--memory` and `--open-files`, as on a node.
+    /// The node's `max_connections`. With 0, the limit is derived from `--memory` and `--open-files`, as on a node.
     #[arg(long, value_name = "COUNT", default_value_t = 0)]
     max_connections: u32,
     /// The limit of open files of each node.

@@ -27,7 +27,7 @@ fn page(comparison: &SummaryComparison<'_>) -> String {
         let verdict = terminal::verdict(run);
         let promise = escape(run.system.promise.trim_end_matches('.'));
         let _ =
-            writeln!(body, "<p class=\"lead\"><strong>{letter}</strong> {title}: {verdict}. Promise: {promise}.</p>");
+            writeln!(body, "<p class=\"lead\"><strong>{letter}</strong> {title}: {verdict}. Guarantee: {promise}.</p>");
     }
     let _ = writeln!(body, "<p class=\"lead\">{}</p>", escape(&terminal::parameters(first)));
     for caution in &comparison.cautions {
@@ -66,7 +66,7 @@ fn figures(comparison: &SummaryComparison<'_>) -> String {
         vec![escape(&row.figure.name), first, second, ratio, noise, verdict]
     };
     let rows: Vec<_> = comparison.rows.iter().map(row).collect();
-    let caption = "Medians; differences within the noise of both are the same";
+    let caption = "Medians; differences within the noise of both runs count as equal";
     let table = table(caption, &["figure", "A", "B", "B / A", "noise", "B is"], &rows);
     format!("<section>\n<h2>Figures</h2>\n{table}</section>\n")
 }

@@ -136,7 +136,7 @@ impl CommunityGroup {
             let page = clients[number % clients.len()].0.members(self.group, Some(self.names[place].clone())).await?;
             pages.record(started.elapsed());
             let expected = (self.names.len() - 1 - place).min(chat::limits::LIST_PAGE);
-            ensure!(page.members.len() == expected, "{} members after place {place}", page.members.len());
+            ensure!(page.members.len() == expected, "{} members listed after position {place}", page.members.len());
         }
         (crowd.page_p50_ms, crowd.page_p99_ms) = (pages.ms(0.5), pages.ms(0.99));
         Ok(())

@@ -35,7 +35,7 @@ impl fmt::Display for CrowdResult {
         for (bytes, records) in self.bytes_per_send.iter().zip(&self.records_per_send) {
             writeln!(f, "    {bytes} bytes, {records:.2} records")?;
         }
-        writeln!(f, "  unread wrong for {} of {} members", self.unread_wrong, self.sampled)?;
+        writeln!(f, "  unread count wrong for {} of {} members", self.unread_wrong, self.sampled)?;
         write!(f, "  a page of members: p50 {:.2} ms, p99 {:.2} ms", self.page_p50_ms, self.page_p99_ms)
     }
 }

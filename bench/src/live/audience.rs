@@ -48,7 +48,7 @@ impl ViewersProcess {
 
     async fn ask(&mut self, order: ViewersOrder) -> Result<CrowdTally> {
         self.send(&order).await?;
-        let line = self.tallies.next_line().await?.context("a generator ended early: see its error above")?;
+        let line = self.tallies.next_line().await?.context("a generator exited early: see its error above")?;
         Ok(serde_json::from_str(&line)?)
     }
 }
@@ -122,7 +122,7 @@ impl LiveAudience {
     fn usage(&self) -> Result<ProcessUsage> {
         let mut sum = ProcessUsage::default();
         for server in &self.servers {
-            let usage = server.usage().with_context(|| format!("{} has ended", server.name))?;
+            let usage = server.usage().with_context(|| format!("{} has exited", server.name))?;
             sum.cpu_us += usage.cpu_us;
             sum.resident_bytes += usage.resident_bytes;
         }

@@ -151,7 +151,7 @@ async fn kill_nodes(
         cluster.wait_ready(nodes[place], READY_WITHIN).await?;
         if number % 10 == 0 {
             progress.print_line(&format!(
-                "{number} kills: {} logins lost, {} acts lost",
+                "{number} kills: {} logins lost, {} actions lost",
                 found.logins_lost, found.acts_lost
             ));
         }

@@ -370,7 +370,7 @@ impl Nats {
 fn report(group: u32, seq: u64, text: &[u8], events: &mut impl FnMut(DriverEvent<'_>)) {
     match MessageNumber::of_text(text) {
         Some(number) => events(DriverEvent::Delivered { group, seq: Some(seq), number, text }),
-        None => events(DriverEvent::Broken("a message of another run".to_owned())),
+        None => events(DriverEvent::Broken("a message from another run".to_owned())),
     }
 }
 

@@ -139,7 +139,10 @@ impl Xmpp {
         let slash = from.iter().position(|byte| *byte == b'/');
         let (room, nick) = slash.map_or((from, &b""[..]), |at| (&from[..at], &from[at + 1..]));
         let Some(group) = self.group(room) else {
-            return events(DriverEvent::Broken(format!("a message of {}", String::from_utf8_lossy(from))));
+            return events(DriverEvent::Broken(format!(
+                "a message from an unknown room: {}",
+                String::from_utf8_lossy(from)
+            )));
         };
         let id = attribute(attributes, b"id").and_then(MessageNumber::of_text);
         if attribute(attributes, b"type") == Some(b"error") {
@@ -152,7 +155,7 @@ impl Xmpp {
             return;
         };
         let Some(number) = MessageNumber::of_text(text) else {
-            return events(DriverEvent::Broken("a message of another run".to_owned()));
+            return events(DriverEvent::Broken("a message from another run".to_owned()));
         };
         let Some(seq) = archived(content) else {
             return events(DriverEvent::Broken("a message that the room did not archive".to_owned()));
@@ -166,7 +169,7 @@ impl Xmpp {
 
 fn refused(number: Option<MessageNumber>, content: &[u8], events: &mut impl FnMut(DriverEvent<'_>)) {
     let Some(number) = number else {
-        return events(DriverEvent::Broken("a refusal without a send".to_owned()));
+        return events(DriverEvent::Broken("an error response that matches no send".to_owned()));
     };
     let wait = between(content, b"<error", b">").is_some_and(|error| attribute(error, b"type") == Some(b"wait"));
     let why = between(content, b"<text", b"</text>").unwrap_or_default();

@@ -212,7 +212,7 @@ impl fmt::Display for ReplayReport {
         }
         match self.exit_code() {
             0 => write!(f, "passed        0 lost, 0 duplicated, 0 out of order"),
-            4 => write!(f, "FAILED        promises are broken"),
+            4 => write!(f, "FAILED        guarantees were violated"),
             interrupt::EXIT_CODE => write!(f, "INTERRUPTED"),
             _ if self.acked < *messages as u64 => write!(f, "FAILED        not every send was acked"),
             _ => write!(f, "FAILED        the cluster is not healthy"),

@@ -75,7 +75,7 @@ pub fn interval_log(summary: &Summary) -> Result<String, HdrError> {
     for (name, latency) in &summary.latencies {
         let histogram = latency.histogram()?;
         let name = safe_name(name);
-        let tag = Tag::new(&name).ok_or_else(|| HdrError::Log(format!("{name} cannot be a tag")))?;
+        let tag = Tag::new(&name).ok_or_else(|| HdrError::Log(format!("{name} is not a valid histogram tag")))?;
         writer.write_histogram(&histogram, offset, measured, Some(tag)).map_err(|error| failed(&error))?;
     }
     String::from_utf8(bytes).map_err(|error| failed(&error))

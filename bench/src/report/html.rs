@@ -55,7 +55,7 @@ fn header(summary: &Summary) -> String {
     let mut text = format!(
         "<header>\n<p class=\"verdict {class}\">{verdict}</p>\n<h1>{}</h1>\n\
          <p class=\"lead\">{} · started <time>{when}</time></p>\n\
-         <p class=\"lead\">Promise: {}.</p>\n",
+         <p class=\"lead\">Guarantee: {}.</p>\n",
         escape(&terminal::title(summary)),
         escape(&terminal::parameters(summary)),
         escape(summary.system.promise.trim_end_matches('.')),

@@ -89,7 +89,7 @@ fn head(summary: &Summary) -> String {
     let drain = duration_ms(drain);
     let has_all =
         summary.checks.not_run.is_empty() && !summary.counts.errors.keys().any(|error| error.ends_with(TIMEOUT));
-    let end = if has_all && summary.checks.lost == 0 { "all had arrived" } else { "the wait for the rest ended" };
+    let end = if has_all && summary.checks.lost == 0 { "all had arrived" } else { "stopped waiting for the rest" };
     text += &paragraph(
         "window",
         &format!("{measured} measured after {warmup} of warm-up; {end} {drain} after the last send"),

@@ -181,7 +181,7 @@ impl Conductor for GrowthRun<'_> {
         let begun = Instant::now();
         while !self.is_complete(doing) {
             if begun.elapsed() >= DONE_WITHIN {
-                self.errors.push(format!("{:?} of node {} did not become complete", doing.change, doing.node));
+                self.errors.push(format!("{:?} of node {} did not complete in time", doing.change, doing.node));
                 return;
             }
             self.runtime.block_on(async { tokio::time::sleep(ANSWER_WITHIN).await });

@@ -9,7 +9,7 @@ use crate::summary::{LatencySummary, Summary, SummarySecond, WindowCounts, Windo
 /// Merges the summaries. Histograms are added. Quantiles of a second cannot be merged, so the worst one is kept.
 pub(super) fn merge(parts: Vec<Summary>) -> Result<Summary, RunError> {
     let mut parts = parts.into_iter();
-    let mut all = parts.next().ok_or_else(|| RunError::Usage("there is nothing to load".to_owned()))?;
+    let mut all = parts.next().ok_or_else(|| RunError::Usage("no generator returned a result".to_owned()))?;
     for part in parts {
         add_counts(&mut all.counts, part.counts);
         add_rates(&mut all.rates, part.rates);

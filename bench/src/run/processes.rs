@@ -167,7 +167,7 @@ impl GeneratorGroup {
             None if member.job.is_some() => {
                 (format!("it did not start. The command must run campanile-bench {}", version()), true)
             }
-            None => ("it ended before its report".to_owned(), false),
+            None => ("it exited before sending its report".to_owned(), false),
         };
         member.has_ended = true;
         let text = format!("{}: {reason}", member.name);

@@ -70,7 +70,7 @@ impl Rival {
         let processes = processes(self.running.processes());
         let nodes = self.running.killable().ok_or_else(|| {
             RunError::Usage(
-                "only nodes of NATS and Campanile can be killed: rooms of others die with their node".to_owned(),
+                "only nodes of NATS and Campanile can be killed: other systems lose rooms with their node".to_owned(),
             )
         })?;
         let nats = Nats::new(run, streams);

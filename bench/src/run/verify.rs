@@ -118,7 +118,7 @@ fn judge(name: &str, expected: &Expected, nodes: &[GroupHistory], checks: &mut C
     }
     if let Some(more) = messages.max().unwrap_or(0).checked_sub(expected.sent).filter(|more| *more > 0) {
         checks.duplicated += more;
-        checks.notes.push(format!("the history of {name} holds {more} messages more than were sent"));
+        checks.notes.push(format!("the history of {name} has {more} more messages than were sent"));
     }
     let mut equal = true;
     for other in &nodes[1..] {
@@ -132,7 +132,7 @@ fn judge(name: &str, expected: &Expected, nodes: &[GroupHistory], checks: &mut C
     let holes = first.events.windows(2).filter(|pair| pair[1].seq != pair[0].seq + 1).count() as u64;
     if holes > 0 {
         checks.gaps += holes;
-        checks.notes.push(format!("the history of {name} has holes"));
+        checks.notes.push(format!("the history of {name} has gaps"));
     }
     equal
 }

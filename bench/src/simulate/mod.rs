@@ -56,7 +56,7 @@ pub fn run(simulate: Simulator, seeds: Range<u64>, length: u64, sharded: bool, p
                         all.failed.push((seed, wrong));
                     }
                     if all.stories.is_multiple_of(1_000) {
-                        progress.print_line(&format!("{} stories, {} faults", all.stories, all.faults));
+                        progress.print_line(&format!("{} clusters, {} faults", all.stories, all.faults));
                     }
                 }
             });

@@ -25,8 +25,8 @@ fn limits_have_units_and_comparisons_have_edges() {
 fn what_cannot_be_judged_is_refused_with_the_way_out() {
     let error = |text: &str| text.parse::<Slo>().unwrap_err();
     assert!(matches!(error("ack_p99"), SloError::Comparison(_)));
-    assert!(error("ack_p999<5ms").to_string().starts_with("there is no figure `ack_p999`; the nearest is `ack_p99`"));
-    assert!(error("colour<5ms").to_string().starts_with("there is no figure `colour`. All of them: "));
+    assert!(error("ack_p999<5ms").to_string().starts_with("unknown figure `ack_p999`; the nearest is `ack_p99`"));
+    assert!(error("colour<5ms").to_string().starts_with("unknown figure `colour`. Valid figures: "));
     assert!(error("delivry_p99<5ms").to_string().contains("nearest is `delivery_p99`"));
     assert!(error("delivry_p99<5ms").to_string().ends_with("pause_{p50,p90,p95,p99,p99.9,max,mean}"));
     let value = error("ack_p99<50kg").to_string();

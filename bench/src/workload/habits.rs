@@ -47,13 +47,13 @@ impl Habits {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum DayClient {
-    /// One notice of typing for a message, and a read within two seconds.
+    /// One typing notification per message, and a read within two seconds.
     Plain,
-    /// As the chat page: it follows presence, and loads much at a login. Those who are not looking have a hidden tab.
+    /// Like the chat page: subscribes to presence, and loads a lot at login. Users not reading have a hidden tab.
     Page,
-    /// As the page of feature level 9, which also saves the draft while one types, and gets every notice of typing.
+    /// Like the page of feature level 9, which also saves drafts during typing and gets every typing notification.
     ReleasedPage,
-    /// As the phone core: its drafts stay on the device.
+    /// Like the phone core: its drafts stay on the device.
     Phone,
 }
 

@@ -102,7 +102,7 @@ impl YearsData {
     /// Adds messages to the stopped node until it has this many. The first fill takes nine of the ten years, and each
     /// later one a part of the time that is left.
     pub(super) fn fill(&mut self, messages: u64) -> Result<()> {
-        ensure!(!self.filled.is_filling, "a fill was interrupted: remove {}", self.dir.display());
+        ensure!(!self.filled.is_filling, "generating the history was interrupted: remove {}", self.dir.display());
         if messages <= self.filled.messages {
             return Ok(());
         }

@@ -152,7 +152,7 @@ async fn compaction(data: &YearsData, table: &mut YearsTable) -> Result<()> {
     node.stop().await?;
     data.campanile(&format!("node compact --config {CONFIG}")).await?;
     node.start().await?;
-    table.time("compaction, with the node away", begun.elapsed());
+    table.time("compaction, node stopped", begun.elapsed());
     requests::oldest_pages(data, &node, FIRST).await?;
     node.stop().await
 }

@@ -59,18 +59,20 @@ impl ClockStatus {
         Some(match self.state {
             ClockState::Right => return None,
             ClockState::Off => format!(
-                "the clock is {by} most other nodes': this node leads, deletes and judges nothing; set the clock right (NTP)"
+                "the clock is {by} most other nodes': this node does not lead shards, delete data or run \
+                 detection; correct the clock (NTP)"
             ),
             ClockState::Apart => format!(
-                "the clock is {by} another node's, and there is no majority for either: data is only deleted if it is old by \
-                 both of them; set the wrong one right (NTP)"
+                "the clock is {by} another node's, and there is no majority for either: data is only deleted once \
+                 it has expired by both clocks; correct the wrong clock (NTP)"
             ),
             ClockState::Jumped => {
                 let until =
                     self.settles_in_ms.map_or_else(String::new, |ms| format!(" within {} min", ms.div_ceil(60_000)));
                 format!(
-                    "the clock is {by} the newest confirmed time: detection is off, and data is only deleted if it was old by \
-                     then; if the clock is wrong, set it right{until}, if it is right, run campanile node confirm-time"
+                    "the clock is {by} the newest confirmed time: detection is off, and data is only deleted if \
+                     it had expired by then; if the clock is wrong, correct it{until}; if it is right, run \
+                     campanile node confirm-time"
                 )
             }
         })

@@ -108,7 +108,7 @@ impl Checks {
             voters.iter().copied().filter(|node| !linked(*node) && may_run(inner, reports, voters, *node)).collect();
         let could_have_majority = is_majority(voters, |node| linked(node) || running.contains(&node));
         (!has_majority && could_have_majority && self.since_start == CHECKS_TO_CONNECT)
-            .then(|| format!("calls do not work in both directions with {}", named(running)))
+            .then(|| format!("it has no two-way connection with {}", named(running)))
     }
 
     fn behind(&mut self, inner: &ClusterInner, reports: &Reports) -> Option<String> {
@@ -153,7 +153,9 @@ fn other_history(inner: &ClusterInner) -> Option<String> {
     older.retain(|_, is_younger| *is_younger);
     if !older.is_empty() {
         let older = named(older.into_keys());
-        return Some(format!("it has founded the cluster a second time, and the data of the first is on {older}"));
+        return Some(format!(
+            "it has initialized the cluster a second time, and the original cluster's data is on {older}"
+        ));
     }
     let shard = inner.peers.identity.first_kept_apart()?;
     Some(format!("it has committed entries of shard {shard} that other replicas lack, and keeps them"))
@@ -162,15 +164,17 @@ fn other_history(inner: &ClusterInner) -> Option<String> {
 fn refusal(inner: &ClusterInner) -> Option<String> {
     let why = |refusal| match refusal {
         HandshakeRefusal::Replaced => Some(format!("its peers refuse it, because {REPLACED}")),
-        HandshakeRefusal::Second(_) => Some("its peers refuse it while a copy of it runs".to_owned()),
-        HandshakeRefusal::OtherHistory => Some("it refuses its peers, which have another history".to_owned()),
+        HandshakeRefusal::Second(_) => {
+            Some("its peers refuse it while another instance of this node is running".to_owned())
+        }
+        HandshakeRefusal::OtherHistory => Some("it refuses its peers, whose data has a different history".to_owned()),
         HandshakeRefusal::NotAMember(_) | HandshakeRefusal::Other(_) => None,
     };
     inner.peers.all().iter().filter(|peer| !peer.connected()).find_map(|peer| why(peer.hello().refused?))
 }
 
 fn lost_data(inner: &ClusterInner) -> Option<String> {
-    let what = "its data directory is new or went back in time, and it does not vote until it has caught up from leaders \
+    let what = "its data directory is new or was rolled back, and it does not vote until it has caught up from leaders \
                 that were elected without it";
     inner.peers.identity.has_lost_data().then(|| what.to_owned())
 }

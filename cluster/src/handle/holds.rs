@@ -114,7 +114,7 @@ impl Cluster {
             if updated.is_ok() && holds::discard(&self.inner, shard).await.is_ok() {
                 settled.insert(shard);
             } else {
-                round.fail(&format_args!("the holds of shard {shard} cannot be updated"));
+                round.fail(&format_args!("cannot update the legal holds of shard {shard}"));
                 tracing::debug!(%shard, "cannot update the legal holds of the shard, will retry");
             }
         }

@@ -173,7 +173,7 @@ async fn identity(options: &ClusterOptions) -> Result<Identity, StartError> {
     let meta_log = options.engine.log(ShardId::META).map_err(StartError::Storage)?;
     let identity = Identity::new(options.node, options.engine.peer_record().as_deref(), Some(meta_log));
     let identity =
-        identity.map_err(|error| StartError::Damaged { what: format!("the record of the peers: {error}") })?;
+        identity.map_err(|error| StartError::Damaged { what: format!("the stored peer record: {error}") })?;
     remembering::store(&identity, &options.engine).await.map_err(StartError::Storage)?;
     Ok(identity)
 }

@@ -72,7 +72,7 @@ pub struct LinkFault {
 
 impl fmt::Display for LinkFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let fault = if self.is_slow { "gets slow answers from" } else { "does not reach" };
+        let fault = if self.is_slow { "gets slow answers from" } else { "cannot reach" };
         write!(f, "node {} {fault} node {}", self.from, self.to)
     }
 }
@@ -112,12 +112,12 @@ impl ClusterStatus {
         let count = stopped.len();
         let names = match count {
             0 => return None,
-            count if count == self.shards.len() => "no shard takes writes".to_owned(),
-            1 => format!("shard {} takes no writes", stopped[0]),
+            count if count == self.shards.len() => "no shard accepts writes".to_owned(),
+            1 => format!("shard {} accepts no writes", stopped[0]),
             count => {
                 let rest = if count > NAMED_SHARDS { ", …" } else { "" };
                 let named = stopped[..count.min(NAMED_SHARDS)].join(", ");
-                format!("{count} of {} shards take no writes ({named}{rest})", self.shards.len())
+                format!("{count} of {} shards accept no writes ({named}{rest})", self.shards.len())
             }
         };
         let away = self.peers.iter().filter(|peer| !peer.connected).map(|peer| format!("node {}", peer.node));
@@ -125,10 +125,10 @@ impl ClusterStatus {
         let has_leaders = self.stopped_shards().all(|shard| shard.leader.is_some());
         let cause = match (has_leaders, away.is_empty()) {
             _ if self.stopped_shards().all(|shard| shard.integrity.stalled) => "stored data is damaged".to_owned(),
-            (true, _) => "disks are nearly full, or do not answer".to_owned(),
+            (true, _) => "disks are nearly full or unresponsive".to_owned(),
             (false, true) => "a leader is being elected, or too few voters answer".to_owned(),
             (false, false) if !self.lacks_majority() => "a leader is being elected".to_owned(),
-            (false, false) => format!("too few voters are reached; away: {}", away.join(", ")),
+            (false, false) => format!("too few voters are reachable; unreachable: {}", away.join(", ")),
         };
         Some(format!("{names}: {cause}"))
     }
@@ -256,7 +256,7 @@ pub(super) fn peers(inner: &ClusterInner, reports: &Reports) -> Vec<PeerStatus> 
         let founded_again = (apart.get(&member.id) == Some(&false)).then(|| Unfit {
             cause: UnfitCause::OtherHistory,
             what: format!(
-                "it has founded the cluster a second time, and the data of the first is on node {}",
+                "it has initialized the cluster a second time, and the original cluster's data is on node {}",
                 inner.node
             ),
         });
@@ -428,13 +428,14 @@ mod tests {
         let good = (Some(1), true);
         let dead = (None, false);
         let few = status(&[good, dead, good, dead, good], &[4, 5]);
-        let expected = "2 of 5 shards take no writes (1, 3): too few voters are reached; away: node 4, node 5";
+        let expected =
+            "2 of 5 shards accept no writes (1, 3): too few voters are reachable; unreachable: node 4, node 5";
         assert_eq!((few.stopped_writes().as_deref(), few.is_mostly_stopped()), (Some(expected), false));
         let all = status(&[dead, dead], &[2, 3, 4]);
-        assert!(all.stopped_writes().unwrap().starts_with("no shard takes writes: ") && all.is_mostly_stopped());
+        assert!(all.stopped_writes().unwrap().starts_with("no shard accepts writes: ") && all.is_mostly_stopped());
         assert!(status(&[dead, good, good], &[]).is_mostly_stopped(), "no majority of the nodes");
         let full = status(&[good, (Some(2), false), good], &[]).stopped_writes().unwrap();
-        assert!(full.starts_with("shard 1 takes no writes: disks"), "{full}");
+        assert!(full.starts_with("shard 1 accepts no writes: disks"), "{full}");
         assert_eq!(status(&[good, good], &[5]).stopped_writes(), None);
     }
 

@@ -110,14 +110,15 @@ impl Identity {
         match known.lineage.meet(last_index(self.meta_log.as_ref()), other, is_informed.then_some(peer)) {
             Meeting::OtherHistory { is_younger } => {
                 if known.apart.insert(peer, is_younger).is_none() {
-                    let message = "the peer's data is of another founding of this cluster: the two refuse each other";
+                    let message = "the peer's data is from a separate initialization of this cluster: the two \
+                                   nodes refuse each other";
                     tracing::error!(event = "other_history", peer, is_younger, "{message}");
                 }
                 return false;
             }
             Meeting::LostData => {
-                let message = "this node's data directory is new or went back in time. It counts for no majority until it \
-                               has caught up from leaders that were elected without it";
+                let message = "this node's data directory is new or was rolled back. It does not count toward a \
+                               majority until it has caught up from leaders that were elected without it";
                 tracing::error!(event = "data_lost", peer, "{message}");
                 self.urgent.notify_one();
             }

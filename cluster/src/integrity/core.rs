@@ -178,13 +178,13 @@ fn check(known: &KnownRecord, held: &HeldRecord) -> RepairVerdict {
     let refuse =
         |what: &str| RepairVerdict::Refuse(format!("the record of term {} at {} {what}", found.term, found.index));
     if found.index != known.index {
-        return refuse("has another index than the damaged one");
+        return refuse("has a different index from the damaged one");
     }
     if known.exact.is_some_and(|exact| exact != found) {
         return refuse("is not the one that was applied");
     }
     if known.before.zip(held.before).is_some_and(|(ours, theirs)| ours != theirs) {
-        return refuse("follows another record than the damaged one");
+        return refuse("has a different predecessor from the damaged one");
     }
     if known.before.is_some_and(|before| before.term > found.term) {
         return refuse("is older than the one before it");

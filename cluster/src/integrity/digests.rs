@@ -36,7 +36,7 @@ impl Digests {
             Ok(Some(digest)) => digests.keep(index, digest),
             // Another state was installed, so there is no digest for this entry.
             Ok(None) => {}
-            Err(error) => tracing::error!(%error, index, "cannot make a digest of the state"),
+            Err(error) => tracing::error!(%error, index, "cannot compute a digest of the state"),
         });
     }
 

@@ -34,7 +34,7 @@ pub(crate) struct LogRepair {
 /// The reason why a log record was not repaired.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NotRepaired {
-    #[error("log record {index} of shard {shard} is damaged, and cannot be taken from other members: {why}")]
+    #[error("log record {index} of shard {shard} is damaged, and cannot be recovered from other members: {why}")]
     Undecided { shard: ShardId, index: u64, why: String },
     #[error(transparent)]
     Storage(#[from] StorageError),

@@ -105,7 +105,7 @@ fn log_status(status: &ClockStatus) {
     let ahead_ms = status.ahead_ms;
     let why = status.complaint().unwrap_or_default();
     match status.state {
-        ClockState::Right => tracing::info!(event = "clock_right", "the clock is right again"),
+        ClockState::Right => tracing::info!(event = "clock_right", "the clock is correct again"),
         ClockState::Off => tracing::error!(event = "clock_off", ahead_ms, "{why}"),
         ClockState::Apart => tracing::warn!(event = "clock_apart", ahead_ms, "{why}"),
         ClockState::Jumped => tracing::warn!(event = "clock_jumped", ahead_ms, "{why}"),

@@ -38,7 +38,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
             }
             if let Err(error) = polls::sweep(&inner, replica).await {
                 round.fail(&error);
-                tracing::warn!(shard = %replica.shard, %error, "cannot end polls, will retry");
+                tracing::warn!(shard = %replica.shard, %error, "cannot close polls, will retry");
             }
         }
     }

@@ -22,17 +22,17 @@ pub enum NotNow {
     Needed { shard: ShardId },
     #[error("node {node} cannot be reached")]
     Unreachable { node: NodeId },
-    #[error("node {node} rests or leaves")]
+    #[error("node {node} is stopping, or temporarily cannot lead shards")]
     Resting { node: NodeId },
     #[error("node {node} does not have all of shard {shard} yet")]
     Behind { shard: ShardId, node: NodeId },
     #[error("shard {shard} has no leader that answers, or its voters are being changed")]
     Unsettled { shard: ShardId },
-    #[error("it is the turn of node {node}")]
+    #[error("node {node} holds the maintenance slot")]
     Taken { node: NodeId },
-    #[error("the turn was not given: {}", code.name())]
+    #[error("the maintenance slot was not granted: {}", code.name())]
     Refused { code: ErrorCode },
-    #[error("the turn was not given: {0}")]
+    #[error("the maintenance slot was not granted: {0}")]
     Undecided(ProposeError),
 }
 

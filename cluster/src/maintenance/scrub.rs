@@ -150,7 +150,7 @@ async fn scrub_shard(
 
 /// Writes the engine's own records again, which are also in memory.
 async fn rewrite_own(engine: &Engine, error: &StorageError) -> Result<(), StorageError> {
-    tracing::error!(event = "record_damaged", %error, "damaged record of the storage engine found: writing it again");
+    tracing::error!(event = "record_damaged", %error, "damaged storage engine record found: rewriting it");
     let engine = engine.clone();
     tokio::task::spawn_blocking(move || engine.rewrite_engine_records()).await.map_err(|_| StorageError::Closed)?
 }

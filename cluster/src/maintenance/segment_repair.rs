@@ -35,7 +35,7 @@ pub(super) async fn repair(inner: &Arc<ClusterInner>, replica: &Replica, id: u12
     let records = pairs.len();
     let state = replica.state.clone();
     blocking(move || damaged.mend_with_pairs(pairs)?.install().and_then(|()| state.sweep_segments())).await?;
-    tracing::warn!(event = "segment_repaired", shard = %replica.shard, records, "a damaged segment was written again");
+    tracing::warn!(event = "segment_repaired", shard = %replica.shard, records, "a damaged segment was rewritten");
     Ok(())
 }
 

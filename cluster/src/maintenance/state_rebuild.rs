@@ -41,15 +41,15 @@ pub(super) enum RebuildError {
     Elected,
     #[error("node {node} did not send a copy of its state")]
     NoCopy { node: NodeId },
-    #[error("node {node} cannot give the damaged keys: {why}")]
+    #[error("node {node} cannot supply the damaged key range: {why}")]
     NoRange { node: NodeId, why: String },
-    #[error("the other replicas can give only their whole state")]
+    #[error("the other replicas can only supply their full state")]
     NeedsWholeState,
     #[error("the copy from node {node} does not match its digest")]
     Changed { node: NodeId },
     #[error("the replicas do not agree with node {node} after entry {index}")]
     NotTrusted { node: NodeId, index: u64 },
-    #[error("its log differs from that of the other replicas: they have two histories, and neither is overwritten")]
+    #[error("its log differs from that of the other replicas: the histories diverged, and neither is overwritten")]
     OtherHistory,
     #[error("the log does not have entry {index} yet")]
     LogBehind { index: u64 },

@@ -52,7 +52,7 @@ pub enum CallError {
     #[error("the peer is not connected")]
     Unreachable,
     /// Too many requests wait for the peer. The request was not sent.
-    #[error("too many requests wait for the peer")]
+    #[error("too many requests are queued for the peer")]
     Overloaded,
     /// The connection broke or the deadline passed. The request may or may not have been served.
     #[error("no response from the peer")]

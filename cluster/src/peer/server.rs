@@ -256,19 +256,19 @@ async fn serve<H: PeerHandler>(accepted: AcceptedPeer, options: &ServerOptions, 
         };
         // Peers that are still trusted reconnect at once.
         if options.trust.removals() != ended {
-            tracing::info!(peer, "an authority was removed: the peer must authenticate again");
+            tracing::info!(peer, "a certificate authority was removed: the peer must authenticate again");
             break;
         }
         let members = options.member_table.read().clone();
         if membership_problem(&members, peer, &*handler).is_some() || members.has_renewed(peer, since_s) {
-            tracing::info!(
-                peer,
-                "connection closed: the peer is no longer a member, or has another certificate since then"
-            );
+            tracing::info!(peer, "connection closed: the peer is no longer a member, or its certificate was replaced");
             break;
         }
         if !options.peers.identity.admits(peer, hello.process()) {
-            tracing::info!(peer, "connection closed: the peer has another process or another history");
+            tracing::info!(
+                peer,
+                "connection closed: the peer is now a different process, or its data has a different history"
+            );
             break;
         }
         let is_listed = members.non_member(peer).is_none();

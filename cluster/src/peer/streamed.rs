@@ -26,7 +26,7 @@ pub(crate) struct StreamedEvents {
 pub(crate) enum StreamError {
     #[error(transparent)]
     Events(#[from] CodecError),
-    #[error("the frames do not fit the events")]
+    #[error("the frames do not match the events")]
     Frames,
 }
 

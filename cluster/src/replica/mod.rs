@@ -437,8 +437,8 @@ impl Replica {
                 %shard,
                 last,
                 acknowledged = position.index,
-                "the disk went back in time: entries that this node has acknowledged are missing. It fetches them from the \
-                 others and does not vote before it has them"
+                "the disk was rolled back: entries that this node has acknowledged are missing. It fetches them from \
+                 the others and does not vote before it has them"
             );
         }
     }

@@ -50,15 +50,15 @@ pub enum LossRefusal {
     NothingLost,
     #[error("a majority works without this node, and accepting its loss would split the cluster")]
     MajorityWorks,
-    #[error("the nodes are still comparing their logs, or this node does not reach all that run")]
+    #[error("the nodes are still comparing their logs, or this node cannot reach all running nodes")]
     Unclear,
-    #[error("the running nodes that share this node's history of shard {0} are no majority")]
+    #[error("the running nodes that share this node's history of shard {0} are not a majority")]
     NoMajority(ShardId),
-    #[error("this node's log of shard {0} fits several histories: run the command on a node that has the one to keep")]
+    #[error("this node's log of shard {0} matches several histories: run the command on a node with the one to keep")]
     Ambiguous(ShardId),
-    #[error("some nodes have founded the cluster a second time")]
+    #[error("some nodes have initialized the cluster a second time")]
     OtherFounding,
-    #[error("node {0} did not take the decision, but other nodes may have: stop it or upgrade it")]
+    #[error("node {0} did not confirm the decision, but other nodes may have: stop it or upgrade it")]
     Unanswered(NodeId),
 }
 

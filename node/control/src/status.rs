@@ -364,7 +364,7 @@ mod tests {
     fn a_node_that_can_write_to_most_shards_stays_in_service_and_names_the_others() {
         let led = |dead: &[u16]| (0..5).map(|id| shard(id, (!dead.contains(&id)).then_some(2), 5, 5)).collect();
         let few = Assessment::of(&cluster(led(&[2, 4])), None).readiness;
-        assert!(few.ready && few.warnings[0].starts_with("2 of 5 shards take no writes (2, 4): "), "{few:?}");
+        assert!(few.ready && few.warnings[0].starts_with("2 of 5 shards accept no writes (2, 4): "), "{few:?}");
         let most = Assessment::of(&cluster(led(&[1, 2, 4])), None).readiness;
         assert!(!most.ready && most.warnings.is_empty() && most.reasons.len() == 1, "{most:?}");
     }
@@ -399,7 +399,7 @@ mod tests {
                 "shard 2 has applied nothing yet",
                 "shard 4 failed: disk",
                 "shard 5 differs from the other replicas since entry 40",
-                "shard meta takes no writes: a leader is being elected, or too few voters answer",
+                "shard meta accepts no writes: a leader is being elected, or too few voters answer",
             ]
         );
     }

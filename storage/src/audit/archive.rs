@@ -75,7 +75,7 @@ pub enum ArchiveError {
     #[error(transparent)]
     Note(#[from] NoteError),
     /// The file ends within a record.
-    #[error("it ends within record {sequence}")]
+    #[error("it is truncated in record {sequence}")]
     Torn { sequence: u64 },
 }
 
@@ -228,7 +228,7 @@ impl<'a> Segment<'a> {
         let mut reader = BufReader::with_capacity(BUFFER, archive.open(name)?);
         let mut header = [0; record::SEGMENT_HEADER];
         if read_full(&mut reader, &mut header)? < header.len() {
-            return Err(form("a segment is cut short"));
+            return Err(form("a segment is truncated"));
         }
         let first = record::segment_first(&header).ok_or_else(|| form("a segment has an invalid header"))?;
         let offset = header.len() as u64;
@@ -303,7 +303,7 @@ impl NoteReader<'_> {
                 return Ok(None);
             }
             if read == 0 || bytes.last() != Some(&b'\n') {
-                return Err(form("a note is cut short or too long"));
+                return Err(form("a note is truncated or too long"));
             }
             empty += u8::from(read == 1);
         }

@@ -173,7 +173,7 @@ fn generation_of(bytes: &[u8]) -> io::Result<u64> {
         }
         // The file was just created. A journal that is in use is replaced as a whole, by a rename.
         None if bytes.is_empty() => Ok(0),
-        None => Err(corrupt("the journal is cut short")),
+        None => Err(corrupt("the journal is truncated")),
     }
 }
 
@@ -188,7 +188,7 @@ pub(super) fn read_pending(bytes: &[u8], log: &str, files: &mut BTreeMap<String,
         let (len, behind) = files.entry(name.to_owned()).or_default();
         if touched.insert(name.to_owned()) {
             if *len < piece.offset {
-                return Err(corrupt(&format!("{} is shorter than it was", piece.path)));
+                return Err(corrupt(&format!("{} has been truncated", piece.path)));
             }
             *len = piece.offset;
         }
@@ -213,7 +213,7 @@ impl RestoredFiles {
         let file = OpenOptions::new().write(true).create(true).truncate(false).open(&path)?;
         // A file that ends before the piece has lost synced bytes. Filling it with zeros would hide that.
         if file.metadata()?.len() < piece.offset {
-            return Err(corrupt(&format!("{} is shorter than it was", piece.path)));
+            return Err(corrupt(&format!("{} has been truncated", piece.path)));
         }
         file.write_all_at(piece.bytes, piece.offset)?;
         let end = piece.offset + piece.bytes.len() as u64;

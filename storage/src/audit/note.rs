@@ -224,7 +224,7 @@ impl SignedNote {
                 .filter(|(name, _)| is_name(name))
                 .ok_or(form("a signature line has an invalid format"))?;
             let bytes = STANDARD.decode(encoded).map_err(|_| form("a signature is not base64"))?;
-            let (hash, rest) = bytes.split_first_chunk::<KEY_HASH>().ok_or(form("a signature is cut short"))?;
+            let (hash, rest) = bytes.split_first_chunk::<KEY_HASH>().ok_or(form("a signature is truncated"))?;
             if rest.len() != SIGNATURE && rest.len() != SIGNATURE + 8 {
                 return Err(form("a signature has an invalid length"));
             }

@@ -10,9 +10,9 @@ use crate::error::SealError;
 /// Errors of making and reading backups.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    #[error("{} exists already and is not empty", dir.display())]
+    #[error("{} already exists and is not empty", dir.display())]
     Exists { dir: PathBuf },
-    #[error("{} is being made by another process", dir.display())]
+    #[error("{} is being created by another process", dir.display())]
     Busy { dir: PathBuf },
     #[error("{what} {}", path.display())]
     Io { what: &'static str, path: PathBuf, source: io::Error },
@@ -20,7 +20,7 @@ pub enum BackupError {
     NotABackup { dir: PathBuf },
     #[error("{} is not a backup, and contains none", dir.display())]
     None { dir: PathBuf },
-    #[error("the manifest is of format {found}, this version reads formats up to {known}")]
+    #[error("the manifest has format {found}, this version reads formats up to {known}")]
     Format { found: u32, known: u32 },
     #[error("the manifest is damaged: {what}")]
     Manifest { what: String },

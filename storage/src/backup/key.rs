@@ -69,7 +69,7 @@ impl BackupKey {
         let why = match contents {
             Ok(Ok(contents)) => return Ok(contents),
             Ok(Err(error)) => error.to_string(),
-            Err(_) => format!("is damaged, was made with another backup key, or is of another cluster than {cluster}"),
+            Err(_) => format!("is damaged, was made with another backup key, or does not belong to cluster {cluster}"),
         };
         Err(secret::invalid(path, &why))
     }

@@ -237,14 +237,18 @@ impl ListedChunks {
             Err(BackupError::Damaged(found)) => {
                 let path = dir.join(file);
                 let other = std::fs::read(&path).ok().and_then(|bytes| self.by_hash.get(&blake3::hash(&bytes)));
-                return Ok(other.map_or(Some(found), |other| damage(format!("it is {other}"))));
+                return Ok(other.map_or(Some(found), |other| damage(format!("it has the contents of {other}"))));
             }
             Err(error) => return Err(error),
         };
         if found == hash {
             return Ok(None);
         }
-        Ok(damage(self.by_hash.get(&found).map_or_else(|| CHANGED.to_owned(), |other| format!("it is {other}"))))
+        Ok(damage(
+            self.by_hash
+                .get(&found)
+                .map_or_else(|| CHANGED.to_owned(), |other| format!("it has the contents of {other}")),
+        ))
     }
 }
 
@@ -270,7 +274,7 @@ impl ShardContent {
 
     pub(super) fn add(&mut self, chunk: &SnapshotChunk) -> Result<(), String> {
         match chunk {
-            SnapshotChunk::State(_) if self.log_records > 0 => Err("state behind log records".to_owned()),
+            SnapshotChunk::State(_) if self.log_records > 0 => Err("state records follow log records".to_owned()),
             SnapshotChunk::State(pairs) => pairs.iter().try_for_each(|(key, value)| {
                 if self.last_key.as_ref().is_some_and(|last| last >= key) {
                     return Err("state out of order".to_owned());
@@ -299,7 +303,7 @@ impl ShardContent {
             return Err(format!("shard {shard} has {} and {} records", found.records, self.log_records));
         }
         if has_digest && hex(&found.digest) != manifest.digest {
-            return Err(format!("the state of shard {shard} has another digest than in the manifest"));
+            return Err(format!("the state of shard {shard} does not match the digest in the manifest"));
         }
         Ok(())
     }

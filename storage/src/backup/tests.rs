@@ -147,8 +147,8 @@ fn every_damage_is_found_and_named() {
         (short, "shard-0001/000000.chunk", "it has 50 bytes"),
         (longer, "shard-0002/000000.chunk", "bytes"),
         (missing, "shard-0000/000002.chunk", "missing"),
-        (swapped, "shard-0000/000000.chunk", "it is shard-0000/000001.chunk"),
-        (of_other_shard, "shard-0002/000000.chunk", "it is shard-0001/000000.chunk"),
+        (swapped, "shard-0000/000000.chunk", "it has the contents of shard-0000/000001.chunk"),
+        (of_other_shard, "shard-0002/000000.chunk", "it has the contents of shard-0001/000000.chunk"),
     ];
     for (damage, file, what) in table {
         let temp = tempfile::tempdir().unwrap();

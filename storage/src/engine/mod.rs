@@ -298,7 +298,7 @@ impl Engine {
 impl Shards {
     fn log(&mut self, shared: &Arc<EngineShared>, shard: ShardId) -> Result<Arc<LogShared>, StorageError> {
         if shard.0 > SHARDS_MAX {
-            return Err(StorageError::OutOfOrder { shard, what: format!("shards go up to {SHARDS_MAX}") });
+            return Err(StorageError::OutOfOrder { shard, what: format!("the highest shard number is {SHARDS_MAX}") });
         }
         if let Some(log) = self.logs.get(&shard) {
             return Ok(log.clone());

@@ -137,7 +137,7 @@ fn check_marker(disk: &RecordDatabase, shard: ShardId, marker: &StateMarker) -> 
     };
     match found {
         Some(record) if record.position == applied => Ok(()),
-        Some(_) => Err(corrupt(&key, "the state was applied from another record".to_owned())),
-        None => Err(corrupt(&key, "it is missing, but the state has it applied".to_owned())),
+        Some(_) => Err(corrupt(&key, "it differs from the record that was applied to the state".to_owned())),
+        None => Err(corrupt(&key, "it is missing, but was already applied to the state".to_owned())),
     }
 }

@@ -75,7 +75,7 @@ pub enum Damage {
 pub(crate) const SEGMENT_SPACE: &str = "history";
 
 /// Follows the path of a segment in the description of its records' damage.
-pub(crate) const LOST_FILE: &str = " is missing, cut short or unreadable";
+pub(crate) const LOST_FILE: &str = " is missing, truncated or unreadable";
 
 impl StorageError {
     /// Returns the damaged record if the error reports one.
@@ -107,19 +107,19 @@ impl StorageError {
 /// Errors of creating or opening a data directory.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    #[error("{} holds a data directory already", dir.display())]
+    #[error("{} already contains a data directory", dir.display())]
     Exists { dir: PathBuf },
     #[error("{} has a database but no identity.toml: an interrupted creation, or the file was removed", dir.display())]
     Unfinished { dir: PathBuf },
     #[error("{} is not a data directory: identity.toml is missing", dir.display())]
     Missing { dir: PathBuf },
-    #[error("{} belongs to cluster {found}, this node is of cluster {expected}", dir.display())]
+    #[error("{} belongs to cluster {found}, this node belongs to cluster {expected}", dir.display())]
     OtherCluster { dir: PathBuf, found: String, expected: String },
     #[error("{} belongs to node {found}, this is node {expected}", dir.display())]
     OtherNode { dir: PathBuf, found: u64, expected: u64 },
-    #[error("{} was sealed with another node key than the one given", dir.display())]
+    #[error("{} was encrypted with a different node key", dir.display())]
     WrongKey { dir: PathBuf },
-    #[error("{} is in use: another process, or stores still held here", dir.display())]
+    #[error("{} is in use by another process, or still open in this one", dir.display())]
     InUse { dir: PathBuf },
     #[error("{} is corrupt: {what}", path.display())]
     Corrupt { path: PathBuf, what: String },
@@ -161,13 +161,13 @@ impl From<WriterError> for CompactError {
 /// A sealed value did not open: another key, another context or changed bytes. The cipher cannot tell which.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SealError {
-    #[error("{len} bytes are too few for a sealed value")]
+    #[error("{len} bytes are too few for an encrypted value")]
     Short { len: usize },
-    #[error("unknown seal format {found}")]
+    #[error("unknown encryption format {found}")]
     Format { found: u8 },
-    #[error("sealed with key {found}, this is key {expected}")]
+    #[error("encrypted with key {found}, this is key {expected}")]
     KeyId { found: u32, expected: u32 },
-    #[error("the seal does not open: changed bytes, another place or another key")]
+    #[error("decryption failed: the data was changed or moved, or the key is wrong")]
     Broken,
     /// The key belonged to an erased user.
     #[error("the key of this value was destroyed")]

@@ -86,7 +86,7 @@ impl LogSegment {
         // The span of a damaged key must not size a bitmap.
         let fits = |span: &Range<u64>| span.end.checked_sub(span.start).is_some_and(|len| u32::try_from(len).is_ok());
         let (Some(span), Some(name)) = (key::span_of(key).filter(fits), SegmentName::in_key(key)) else {
-            return Err(corrupt(key, "the key names no segment".to_owned()));
+            return Err(corrupt(key, "the key does not identify a segment".to_owned()));
         };
         let mut bitmap = match disk.open_value(key, sealed) {
             Ok(bitmap) => bitmap,

@@ -111,7 +111,8 @@ impl StateSegment {
         key: Vec<u8>,
         record: StateSegmentRecord,
     ) -> Result<Arc<Self>, StorageError> {
-        let id = SegmentName::in_key(&key).ok_or_else(|| corrupt(&key, "the key names no file".to_owned()))?.id;
+        let id =
+            SegmentName::in_key(&key).ok_or_else(|| corrupt(&key, "the key does not identify a file".to_owned()))?.id;
         let path = disk.segment_files.path(shard, id);
         let file = disk.segment_files.open(shard, id)?;
         let sealer = disk.sealer.clone();
@@ -271,7 +272,7 @@ impl StateSegment {
         if lines.chunks(LINE_BYTES).all(filter::is_intact) {
             Ok(lines)
         } else {
-            Err(self.damaged("a filter has changed"))
+            Err(self.damaged("a filter is damaged"))
         }
     }
 

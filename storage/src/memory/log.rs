@@ -282,7 +282,7 @@ impl LogMemory {
         let contents = self.contents.lock();
         let ends_log = contents.damaged_tail.first() == Some(&index);
         if !ends_log && contents.bounds.last.is_none_or(|last| index > last.index) {
-            let what = format!("cannot rewrite record {index} behind the end of the log");
+            let what = format!("cannot rewrite record {index} beyond the end of the log");
             return Err(StorageError::OutOfOrder { shard: self.shard, what });
         }
         Ok(ends_log)

@@ -137,7 +137,7 @@ impl Texts {
             Ok(plain) => plain,
             Err(SealError::Destroyed) => String::new(),
             Err(error) => {
-                tracing::error!(event = "text_unreadable", %error, ?kind, "cannot open a user's text");
+                tracing::error!(event = "text_unreadable", %error, ?kind, "cannot decrypt a user's text");
                 String::new()
             }
         }

@@ -66,7 +66,7 @@ impl Store {
     }
 
     fn require_lock(&self) -> io::Result<()> {
-        self.lock.as_ref().map(drop).ok_or_else(|| io::Error::other("this vault is only for reading"))
+        self.lock.as_ref().map(drop).ok_or_else(|| io::Error::other("this vault is read-only"))
     }
 
     /// Writes pages from now on. If their first write fails, the next change repeats it.

@@ -96,15 +96,15 @@ pub(super) fn describe_fault(bytes: &[u8]) -> String {
         return format!("a frame's first bytes {} were expected, {} are there", crate::hex(&MAGIC), crate::hex(magic));
     }
     let (Some(crc), Some(len)) = (number(4), number(32)) else {
-        return format!("a frame's head of {HEADER} bytes was expected, {} are left", bytes.len());
+        return format!("a frame header of {HEADER} bytes was expected, {} are left", bytes.len());
     };
     let end = HEADER + len as usize;
     let Some(whole) = bytes.get(8..end) else {
-        return format!("a frame of {end} bytes was expected, as its head says, {} are left", bytes.len());
+        return format!("a frame of {end} bytes was expected, according to its header, {} are left", bytes.len());
     };
     match crc32fast::hash(whole) {
         found if found != crc => format!("a frame with checksum {crc:08x} was expected, its bytes have {found:08x}"),
-        _ => "the frame there is of another time".to_owned(),
+        _ => "the frame there is out of sequence".to_owned(),
     }
 }
 

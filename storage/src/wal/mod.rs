@@ -81,7 +81,7 @@ impl Wal {
         let last = replay.last.map(|(head, _)| head);
         check_epoch(dir, disk, last)?;
         if last.is_some_and(|last| SyncedMark::is_before(disk, last.oldest)) {
-            let what = "it has lost writes that were synced: the file is damaged or cut short, or is an older copy";
+            let what = "it has lost writes that were synced: the file is damaged or truncated, or is an older copy";
             return Err(WalError::Corrupt { path: disk.path().to_owned(), what: what.to_owned() });
         }
         let replayed = replay.writes.len();
@@ -93,7 +93,7 @@ impl Wal {
             disk.write(writes)?;
         }
         if replayed > 0 {
-            tracing::info!(event = "wal_replayed", frames = replayed, "what was committed last is in sled again");
+            tracing::info!(event = "wal_replayed", frames = replayed, "replayed the write-ahead log into the database");
         }
         // The newest frames stay intact until the new epoch has begun.
         let active = replay.last.map_or(0, |(_, file)| 1 - file);
@@ -221,10 +221,12 @@ fn check_epoch(dir: &Path, disk: &RecordDatabase, last: Option<FrameHead>) -> Re
     let [this, other] = NAMES;
     match (begun, last.map(|last| last.epoch)) {
         (Some(begun), Some(found)) if found < begun => corrupt(format!(
-            "a frame of turn {begun} was expected in {this} or {other}, as the database knows; the newest is of turn {found}"
+            "a frame of turn {begun} was expected in {this} or {other}, according to the database; \
+             the newest is of turn {found}"
         )),
         (Some(begun), None) => corrupt(format!(
-            "a frame of turn {begun} was expected at byte 0 of {this} or {other}, as the database knows; neither holds one"
+            "a frame of turn {begun} was expected at byte 0 of {this} or {other}, according to the database; \
+             neither holds one"
         )),
         _ => Ok(()),
     }

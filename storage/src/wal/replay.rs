@@ -46,7 +46,7 @@ pub(super) fn read(files: [&[u8]; 2]) -> Result<WalReplay, WalDamage> {
     let newest_seq = newest.map_or(0, |(head, _)| head.seq);
     for wal_file in &wal_files {
         if let Some(later) = wal_file.later_than(newest_seq) {
-            return Err(wal_file.damage(&format!("frame {later} behind it is whole")));
+            return Err(wal_file.damage(&format!("frame {later} after it is intact")));
         }
     }
     let Some((last, _)) = newest else { return Ok(WalReplay { writes: Vec::new(), last: None }) };
@@ -75,7 +75,7 @@ pub(super) fn read(files: [&[u8]; 2]) -> Result<WalReplay, WalDamage> {
         wal_files.iter().flat_map(|wal_file| wal_file.frames.iter().map(move |frame| (wal_file.number, frame)));
     let writes = writes.filter(|(_, frame)| is_needed(frame)).map(|(file, frame)| {
         let WalFrame { head, offset, .. } = frame;
-        let what = || format!("at byte {offset}: frame {} is whole, and is not a list of writes", head.seq);
+        let what = || format!("at byte {offset}: frame {} is intact, but is not a list of writes", head.seq);
         frame::writes(frame.writes).ok_or_else(|| WalDamage { file, what: what() })
     });
     Ok(WalReplay { writes: writes.collect::<Result<_, _>>()?, last: newest })
@@ -211,7 +211,7 @@ mod tests {
                 let damage = replayed(files).unwrap_err();
                 assert_eq!(damage.file, file);
                 assert!(damage.what.starts_with(&wanted), "{damage:?}");
-                assert!(damage.what.ends_with("behind it is whole"), "{damage:?}");
+                assert!(damage.what.ends_with("after it is intact"), "{damage:?}");
             }
         }
     }

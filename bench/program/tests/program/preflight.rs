@@ -63,7 +63,11 @@ fn every_command_tries_the_places_of_its_results_first() {
 #[test]
 fn trying_a_directory_leaves_nothing_behind_and_finds_a_file_that_cannot_be_replaced() {
     let dir = tempfile::tempdir().unwrap();
-    assert_fails(&bench_command(["group", "--out"]).arg(dir.path().join("a/b")).output().unwrap(), 2, "name a cluster");
+    assert_fails(
+        &bench_command(["group", "--out"]).arg(dir.path().join("a/b")).output().unwrap(),
+        2,
+        "no cluster given",
+    );
     assert_eq!(dir.path().read_dir().unwrap().count(), 0);
     std::fs::create_dir(dir.path().join("timeline.csv")).unwrap();
     assert_fails(&bench_command(["group", "--out"]).arg(dir.path()).output().unwrap(), 2, "--out: cannot write to");

@@ -250,7 +250,7 @@ impl Traffic {
             MessageArrival::TooFar => self.broken.gaps += 1,
         }
         if text.len() != self.filler.len() || text[NUMBER_DIGITS..] != self.filler[NUMBER_DIGITS..] {
-            return self.phantom(number, "was changed on the way");
+            return self.phantom(number, "was altered in transit");
         }
         let members = self.groups[group as usize].members;
         let Some(slot) = lane.slot(number.place) else { return self.phantom(number, "arrived too late or too often") };

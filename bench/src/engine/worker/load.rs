@@ -218,7 +218,7 @@ impl<P: Protocol> LoadWorker<P> {
                 return;
             }
         }
-        self.traffic.error("no client to ask".to_owned());
+        self.traffic.error("no client available for the request".to_owned());
     }
 
     /// The next login that is due, with its due time.

@@ -41,7 +41,7 @@ pub(super) fn tiles(summary: &Summary) -> String {
     let broken = summary.checks.broken();
     let not_run = summary.checks.not_run.len() as u64;
     let unbroken = if not_run == 0 { " good" } else { "" };
-    tiles.push(("broken promises", count(broken), if broken == 0 { unbroken } else { " bad" }));
+    tiles.push(("guarantee violations", count(broken), if broken == 0 { unbroken } else { " bad" }));
     if not_run > 0 {
         tiles.push(("checks not run", count(not_run), " bad"));
     }
@@ -54,7 +54,7 @@ pub(super) fn tiles(summary: &Summary) -> String {
         let _ = writeln!(
             text,
             "<p class=\"note\">Medians of {} runs; curves and tables below show the run whose rate of acks is the median.\
-             \x20Promises and errors are counted over all runs.</p>",
+             \x20Violations and errors are counted over all runs.</p>",
             summary.runs.len()
         );
     }
@@ -216,8 +216,7 @@ pub(super) fn checks(summary: &Summary) -> String {
         };
         rows.push(vec![escape(what), shown]);
     }
-    let mut text =
-        format!("<section>\n<h2>Promises</h2>\n{}", table("How often each was broken", &["promise", ""], &rows));
+    let mut text = format!("<section>\n<h2>Guarantees</h2>\n{}", table("Violations of each", &["promise", ""], &rows));
     for check in &checks.not_run {
         let _ = writeln!(text, "<p>{} {}</p>", state(false, "Not run:".to_owned()), escape(check));
     }

@@ -122,7 +122,7 @@ impl<'a, 'd> ScenarioTable<'a, 'd> {
     pub(super) fn texts(&mut self, key: &'static str) -> Vec<(usize, String)> {
         let Some(value) = self.value(key) else { return Vec::new() };
         let DeValue::Array(list) = value.get_ref() else {
-            return self.wrong(key, value, "a list of texts").unwrap_or_default();
+            return self.wrong(key, value, "a list of strings").unwrap_or_default();
         };
         let mut texts = Vec::new();
         for entry in list.iter() {

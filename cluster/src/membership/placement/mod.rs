@@ -97,7 +97,7 @@ fn update_absences(inner: &ClusterInner, state: &mut PlacementState, replace_aft
         tracing::warn!(
             event = "node_away",
             node,
-            "no peer reaches the node: its votes go to other nodes, if there are enough"
+            "no peer can reach the node: other nodes replace it as a voter, if there are enough"
         );
     }
     state.away = away;

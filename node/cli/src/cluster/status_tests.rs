@@ -131,7 +131,7 @@ fn nodes_shards_and_lag_are_shown_and_a_silent_node_is_named() {
     let expected = "\
 cluster c, as node 1 sees it (campanile 1.0), feature level 1, 2 copies of each shard (3 with more nodes)
 
-NO WRITES: shard 1 takes no writes: too few voters are reached; away: node 2
+NO WRITES: shard 1 accepts no writes: too few voters are reachable; unreachable: node 2
 
 next: start a node that is down. If most are permanently lost, stop the others, and save their data: campanile backup rescue --help
 
@@ -223,8 +223,8 @@ fn a_wrong_clock_is_named_by_its_node_or_by_others() {
     };
     let expected = "\
 CLOCK of node 3: 2 h behind that of node 1
-CLOCK of node 2: the clock is 1 min 30 s ahead of most other nodes': this node leads, deletes and judges nothing; \
-set the clock right (NTP)";
+CLOCK of node 2: the clock is 1 min 30 s ahead of most other nodes': this node does not lead shards, delete data or \
+run detection; correct the clock (NTP)";
     assert_eq!(text(&[&first, &second]), expected);
     assert!(text(&[&first]).starts_with("CLOCK of node 2: 1 min 30 s ahead of that of node 1\n"));
     assert_eq!(text(&[&node(1, 10)]), "");
@@ -316,7 +316,7 @@ fn each_cause_of_unfitness_shows_everywhere() {
 #[test]
 fn faulty_links_and_a_node_that_catches_up_show_on_another_node() {
     let cases = [
-        (said(1, |peer| peer.unreached = vec![1]), "node 2 does not reach node 1", Severity::Problem, (true, true)),
+        (said(1, |peer| peer.unreached = vec![1]), "node 2 cannot reach node 1", Severity::Problem, (true, true)),
         (said(1, |peer| peer.slow = vec![1]), "node 2 gets slow answers from node 1", Severity::Warning, (true, false)),
         (said(1, |peer| peer.catching_up = true), "node 2 is catching up", Severity::Warning, (false, true)),
     ];

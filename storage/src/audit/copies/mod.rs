@@ -48,7 +48,7 @@ pub struct LogCopies {
 }
 
 fn invalid(name: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidInput, format!("{name:?} is no part of an audit log"))
+    io::Error::new(io::ErrorKind::InvalidInput, format!("{name:?} is not part of an audit log"))
 }
 
 /// Returns the names in a directory. There are none if it does not exist.

@@ -51,9 +51,9 @@ pub enum Fault {
     Twice,
     #[error("the log ends here, but {size} records were signed")]
     Truncated { size: u64 },
-    #[error("the log ends here, but {size} records were seen elsewhere: it was set back")]
+    #[error("the log ends here, but {size} records were seen elsewhere: it was rolled back")]
     RolledBack { size: u64 },
-    #[error("another history of the first {size} records was signed, too")]
+    #[error("a conflicting history of the first {size} records was also signed")]
     Fork { size: u64 },
     #[error("checkpoint {number}: {why}")]
     Checkpoint { number: u64, why: String },

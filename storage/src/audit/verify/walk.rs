@@ -37,7 +37,11 @@ impl<'a> Hashes<'a> {
         match filled {
             0 => Ok(None),
             32 => Ok(Some(hash)),
-            _ => Err(finding(&self.name, leaf, Fault::Unreadable { why: "it ends within a hash".to_owned() })),
+            _ => Err(finding(
+                &self.name,
+                leaf,
+                Fault::Unreadable { why: "it is truncated in the middle of a hash".to_owned() },
+            )),
         }
     }
 }
@@ -204,16 +208,18 @@ impl<'a> AuditWalk<'a> {
     fn check_entry(&mut self, record: &AuditRecord) -> Result<(), &'static str> {
         let opened = matches!(record.entry, RecordEntry::Opened { .. });
         if self.last == Some(RecordEntry::Goodbye) && !opened {
-            return Err("a record follows a goodbye");
+            return Err("a record follows the log's closing record, without a reopening");
         }
         let introduced = self.keys.get(self.next_key.wrapping_sub(1)).map(|(note, key)| (note, key.tree.size));
         let is_key = introduced.filter(|(_, size)| *size == record.sequence);
         match (&record.entry, is_key) {
             (RecordEntry::Key(bytes), Some((note, _))) if *bytes == note.encode().as_bytes() => {}
             (RecordEntry::Key(_), _) => {
-                return Err("the record introduces a key that the file of keys does not have here");
+                return Err("the record introduces a key that the key file does not have at this position");
             }
-            (_, Some(_)) => return Err("the file of keys has a key here, but the record does not introduce it"),
+            (_, Some(_)) => {
+                return Err("the key file has a key at this position, but the record does not introduce it");
+            }
             _ => {}
         }
         match &record.entry {
@@ -225,7 +231,7 @@ impl<'a> AuditWalk<'a> {
                     _ => Some(Before::Crash),
                 };
                 if expected.is_some_and(|expected| expected != *before) {
-                    return Err("the record about the opening does not match the record before it");
+                    return Err("the log's opening record does not match the record before it");
                 }
                 self.report.opened(*before);
                 self.opened_since_checkpoint = true;

@@ -82,7 +82,7 @@ async fn with_a_renewal_the_key_from_before_is_refused() -> Result<()> {
     let stolen: Vec<_> = ["node.pem", "node.key"].map(|name| (file(name), std::fs::read(file(name)))).into();
     done(&["node", "renew", "--config", &stage.config_file(3)]).await?;
     until("the others have heard of it", async || {
-        Ok(std::fs::read_to_string(stage.cluster.log(1))?.contains("has another certificate since"))
+        Ok(std::fs::read_to_string(stage.cluster.log(1))?.contains("its certificate was replaced"))
     })
     .await?;
     stage.equal_digests().await?;

@@ -246,7 +246,7 @@ async fn an_auditor_with_the_keys_alone_names_every_change() -> Result<()> {
     // The whole log set back to what it was: it holds by itself, and not beside what was seen since.
     let early = text(&early)?;
     done(&["audit", "verify", early, "--log-key", keys]).await?;
-    refused(&["audit", "verify", early, "--log-key", keys, "--seen", text(&seen)?], 1, "it was set back").await?;
+    refused(&["audit", "verify", early, "--log-key", keys, "--seen", text(&seen)?], 1, "it was rolled back").await?;
 
     // A whole log is gone. Without the journal, only keys or checkpoints tell that it was there.
     let partial = scratch.path().join("partial");
@@ -408,7 +408,7 @@ async fn the_other_nodes_cosign_and_know_a_log_that_is_set_back() -> Result<()> 
     fs::write(&seen, done(&["audit", "keys", "--checkpoints", text(&second)?]).await?)?;
     ensure!(fs::read_to_string(&seen)?.contains("/node-1/login\n"), "node 2 has not seen node 1's log");
     done(&["audit", "verify", text(&first)?, "--log-key", own, "--seen", text(&seen)?]).await?;
-    refused(&["audit", "verify", text(&early)?, "--log-key", own, "--seen", text(&seen)?], 1, "it was set back")
+    refused(&["audit", "verify", text(&early)?, "--log-key", own, "--seen", text(&seen)?], 1, "it was rolled back")
         .await?;
 
     // So does the cluster itself, whatever becomes of the node's disk.
@@ -421,7 +421,7 @@ async fn the_other_nodes_cosign_and_know_a_log_that_is_set_back() -> Result<()> 
     })
     .await?;
     done(&["audit", "verify", text(&first)?, "--log-key", own, "--seen", text(&kept)?]).await?;
-    refused(&["audit", "verify", text(&early)?, "--log-key", own, "--seen", text(&kept)?], 1, "it was set back")
+    refused(&["audit", "verify", text(&early)?, "--log-key", own, "--seen", text(&kept)?], 1, "it was rolled back")
         .await?;
 
     // Node 1 comes back with the log set back to what it was, and the others say so.

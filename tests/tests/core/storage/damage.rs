@@ -197,7 +197,7 @@ async fn damaged_records_are_repaired_under_load_and_no_wrong_byte_is_served() -
         let (found, repaired, _) = damage(&status);
         ensure!(found > 0 && found == repaired, "{what}: {found} found, {repaired} repaired");
         let log = std::fs::read_to_string(stage.cluster.log(DAMAGED))?;
-        ensure!(log.contains("record_damaged") && log.contains("the seal does not open"), "{what} is named in the log");
+        ensure!(log.contains("record_damaged") && log.contains("decryption failed"), "{what} is named in the log");
     }
     until("there is an incident", async || tests::has_incident(&stage, "K02").await).await?;
     load.goes_on(100).await?;

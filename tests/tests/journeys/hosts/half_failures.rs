@@ -83,7 +83,7 @@ impl StatusLine {
         match self {
             Self::Unfit(cause) => line.contains(&format!("node {node} is unfit ({cause})")),
             Self::Unreachable => words.first() == Some(&node.to_string().as_str()) && words.last() == Some(&"no"),
-            Self::BrokenLink => line.contains(&format!("node {node} does not reach")),
+            Self::BrokenLink => line.contains(&format!("node {node} cannot reach")),
         }
     }
 }

@@ -37,7 +37,7 @@ async fn a_silent_node_its_replaced_certificate_and_its_return_after_a_removal_a
     let old = [std::fs::read(&paths[0])?, std::fs::read(&paths[1])?];
     done(&["node", "renew", "--config", &stage.config_file(lost)]).await?;
     let has_heard =
-        async || Ok(std::fs::read_to_string(stage.cluster.log(1))?.contains("has another certificate since"));
+        async || Ok(std::fs::read_to_string(stage.cluster.log(1))?.contains("its certificate was replaced"));
     until("the others have heard of it", has_heard).await?;
     stage.equal_digests().await?;
     stage.cluster.kill(lost)?;
