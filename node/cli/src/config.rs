@@ -36,7 +36,7 @@ pub(super) fn check(file: &Path, text_only: bool, as_json: bool) -> Result<(), C
     warnings.iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
     let problems = if text_only { Vec::new() } else { config.check_files() };
     if !problems.is_empty() {
-        let message = format!("{} names {} thing(s) that cannot be used", file.display(), problems.len());
+        let message = format!("{} has {} problem(s) with the files that it names", file.display(), problems.len());
         let failure = CommandFailure::new(Code::ConfiguredFiles, Exit::Configuration, message);
         let failure = problems.iter().fold(failure, |failure, problem| match &problem.help {
             Some(help) => failure.detail(format!("{}\n  {help}", problem.message)),
@@ -51,7 +51,7 @@ pub(super) fn check(file: &Path, text_only: bool, as_json: bool) -> Result<(), C
     problems.iter().for_each(|problem| eprint(format_args!("warning: {problem}")));
     if !text_only && let Ok(tables) = Tables::open(&config.security.tables(), config.security.situation()) {
         for rule in &tables.rules.retired {
-            eprint(format_args!("warning: the rule {rule} is ignored: no node sees what it looks for"));
+            eprint(format_args!("warning: the rule {rule} is ignored: no node produces the signals that it needs"));
         }
         tables.unmatched().iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
     }

@@ -33,14 +33,14 @@ Examples:
         /// Only the work of this app
         #[arg(long)]
         app: Option<AppId>,
-        /// Only what this API key has ordered
+        /// Only work that this API key has scheduled
         #[arg(long, value_name = "ID", value_parser = parse_api_key_id)]
         api_key: Option<KeyId>,
-        /// Only what waits although its time has come
+        /// Only overdue work
         #[arg(long)]
         waiting: bool,
     },
-    /// Stop deferred work of an app for good
+    /// Stop deferred work of an app permanently
     #[command(after_help = "\
 Examples:
   campanile deferred stop --config chat/node-1/campanile.toml --user eve")]
@@ -53,7 +53,7 @@ Examples:
         #[command(flatten)]
         target: DeferredTarget,
     },
-    /// Let everything go out that waits since a restore
+    /// Resume all work that was paused by a restore
     #[command(after_help = "\
 Examples:
   campanile deferred resume --config chat/node-1/campanile.toml")]
@@ -69,13 +69,13 @@ pub(crate) struct DeferredTarget {
     /// One item, as `deferred list` shows it
     #[arg(long)]
     id: Option<Uuid>,
-    /// Everything that this API key has ordered
+    /// Everything that this API key has scheduled
     #[arg(long, value_name = "ID", value_parser = parse_api_key_id)]
     api_key: Option<KeyId>,
     /// Everything in this user's name; `system` is the app itself
     #[arg(long)]
     user: Option<UserId>,
-    /// Everything that waits although its time has come
+    /// Everything that is overdue
     #[arg(long)]
     waiting: bool,
 }
@@ -107,8 +107,8 @@ pub(super) async fn run(command: DeferredSubcommand) -> Result<(), CommandFailur
         DeferredSubcommand::Resume { at } => {
             let done = at.client()?.resume_deferred().await?;
             at.print(&done, || match done.changed {
-                true => "whatever has waited since the restore goes out now",
-                false => "nothing waits since a restore",
+                true => "work that was paused by the restore is now resumed",
+                false => "no work is paused by a restore",
             })
         }
     }
@@ -136,7 +136,7 @@ pub(super) fn explain_wait(wait: DeferredWait, items: u64, options: &str) -> (St
     let list = format!("campanile deferred list --waiting{options}");
     let next = match wait {
         DeferredWait::Restore => format!("look at {list}; then run campanile deferred resume{options}"),
-        DeferredWait::BlockedKey => format!("{list} names the key; revoke it, or end its block"),
+        DeferredWait::BlockedKey => format!("{list} names the key; revoke it, or unblock it"),
         DeferredWait::Clock => format!("if the clock is right, run campanile node confirm-time{options}"),
     };
     (format!("{} for {}", pluralize(items, "overdue item waits", "overdue items wait"), awaited(wait)), next)
@@ -150,8 +150,8 @@ pub(super) fn wait_lines(waiting: &BTreeMap<DeferredWait, u64>, options: &str) -
 fn awaited(wait: DeferredWait) -> &'static str {
     match wait {
         DeferredWait::Restore => "an operator, since the restore",
-        DeferredWait::BlockedKey => "the end of an API key's block",
-        DeferredWait::Clock => "a confirmed time",
+        DeferredWait::BlockedKey => "an API key to be unblocked",
+        DeferredWait::Clock => "the clock to be confirmed",
     }
 }
 
@@ -171,9 +171,9 @@ fn counted(list: &DeferredList) -> String {
         return found;
     }
     format!(
-        "{found}\nwarning: {} on, because an earlier release did not record the API key: look at campanile deferred \
+        "{found}\nwarning: {}, because an earlier release did not record the API key: look at campanile deferred \
          list, and use campanile deferred stop --id",
-        pluralize(list.of_unknown_keys, "item of a backend goes", "items of backends go")
+        pluralize(list.of_unknown_keys, "backend item is still active", "backend items are still active")
     )
 }
 
@@ -199,6 +199,6 @@ mod tests {
     #[test]
     fn work_without_a_recorded_key_is_a_warning() {
         let list = DeferredList { of_unknown_keys: 2, ..DeferredList::default() };
-        assert!(counted(&list).contains("warning: 2 items of backends go on"));
+        assert!(counted(&list).contains("warning: 2 backend items are still active on"));
     }
 }

@@ -54,7 +54,7 @@ Example:
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// Note in a folder which of its users this cluster has erased, so that no other cluster imports them
+    /// Record in a folder which of its users this cluster has erased, so that no other cluster imports them
     #[command(after_help = "\
 Adds the users to erased.txt in the folder. Run it just before the import, at the cluster that the folder came from.
 
@@ -97,7 +97,7 @@ pub(super) async fn run(command: ExportSubcommand) -> Result<(), CommandFailure>
             let number = info.number;
             at.print(&info, || {
                 format!(
-                    "export {number} waits for a second person to agree\n\
+                    "export {number} is waiting for a second person's approval\n\
                      next, by that person: campanile export agree --token-file FILE {number}"
                 )
             })

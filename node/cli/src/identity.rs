@@ -21,7 +21,7 @@ pub(crate) struct IdentityTarget {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum IdentitySubcommand {
-    /// Show or replace the domains in which a directory's verified addresses find existing accounts
+    /// Show or replace the domains in which a directory's verified email addresses match existing accounts
     #[command(
         after_help = "Example:\n  campanile identity domains --config chat/node-1/campanile.toml acme acme.example"
     )]
@@ -33,13 +33,13 @@ pub(crate) enum IdentitySubcommand {
         /// Domains whose addresses your company gives out
         #[arg(value_delimiter = ',')]
         domains: Vec<String>,
-        /// Name no domain
+        /// Remove all domains
         #[arg(long, conflicts_with = "domains")]
         none: bool,
     },
-    /// List who waits for a decision, people with two accounts, and links that today's rules would not have made
+    /// List people awaiting a decision, people with two accounts, and links that the current rules would not create
     Check(IdentityTarget),
-    /// Show an account's identities, and who waits for it
+    /// Show an account's identities, and who is waiting to be linked to it
     Show {
         #[command(flatten)]
         of: IdentityTarget,
@@ -64,17 +64,17 @@ pub(crate) enum IdentitySubcommand {
         /// The externalId with which SCIM will create the person, or else the userName
         #[arg(long, value_name = "ID", conflicts_with = "subject", allow_hyphen_values = true)]
         scim_id: Option<String>,
-        /// Make the account, for a person who has none
+        /// Create the account, for a person who has none
         #[arg(long)]
         new: bool,
     },
-    /// Take an account from the person who logs in to it by a directory, and end its sessions
+    /// Unlink an account from the person who logs in to it through a directory, and end its sessions
     Unlink {
         #[command(flatten)]
         of: IdentityTarget,
         /// Id of the user
         user: UserId,
-        /// Take it from SCIM as well, so that it is a local account
+        /// Unlink it from SCIM as well, so that it becomes a local account
         #[arg(long)]
         scim: bool,
     },
@@ -102,15 +102,17 @@ pub(super) async fn run(command: IdentitySubcommand) -> Result<(), CommandFailur
                 false => admin.set_domains(&of.app, &directory, &NamedDomains { domains }).await?,
             };
             of.at.print(&named, || match named.domains.join(", ") {
-                all if all.is_empty() => format!("no domain is named for {directory}, so no address finds an account"),
-                all => format!("people of {directory} find their accounts by verified addresses in {all}"),
+                all if all.is_empty() => {
+                    format!("no domain is set for {directory}, so accounts are not matched by email address")
+                }
+                all => format!("people of {directory} are matched to accounts by verified email addresses in {all}"),
             })
         }
         IdentitySubcommand::Check(of) => {
             let found = of.at.client()?.patient().check_identities(&of.app).await?;
             let rows: Vec<_> = found.iter().map(|one| vec![one.user.to_string(), one.concern.to_string()]).collect();
             of.at.print(&found, || match found.first() {
-                None => "no account is in doubt".to_owned(),
+                None => "no account needs a decision".to_owned(),
                 Some(first) => format!("{}\nnext: {} {}", table(&rows), of.command("show"), shell_quoted(&first.user)),
             })
         }
@@ -147,7 +149,7 @@ impl IdentityTarget {
         let state = if account.active { "active" } else { "deactivated" };
         let password = if account.has_password { "with" } else { "without" };
         let mut rows = vec![row("account", format!("{}, {state}, {password} a password", account.user))];
-        let counts = if account.is_address_vouched { "" } else { " (not confirmed: nobody gets the account by it)" };
+        let counts = if account.is_address_vouched { "" } else { " (not confirmed: not used to match the account)" };
         rows.extend(account.mail_address.iter().map(|address| row("address", format!("{address}{counts}"))));
         rows.push(row("directory", account.directory.as_ref().map_or("none", KeyId::as_str).to_owned()));
         for identity in &account.identities {
@@ -173,7 +175,7 @@ impl IdentityTarget {
         let id = shell_quoted(id.replace(char::is_control, "?"));
         let link = format!("{} --directory {directory} {option} {id}", self.command("link"));
         let same = match account.directory.as_ref().filter(|owner| *owner != directory) {
-            Some(owner) => format!("has to log in by {owner}, because an account has one directory"),
+            Some(owner) => format!("has to log in through {owner}, because an account belongs to one directory"),
             None => format!("{link} {}", shell_quoted(&account.user)),
         };
         format!(

@@ -30,7 +30,7 @@ Examples:
     Add {
         #[command(flatten)]
         to: InvitingApp,
-        /// Mail the link to this address, and let only it in
+        /// Email the link to this address, and accept only this address
         #[arg(long, value_name = "ADDRESS", conflicts_with = "uses")]
         mail: Option<String>,
         /// Number of accounts, up to 1000 [default: 1]
@@ -42,16 +42,17 @@ Examples:
         /// Name or id of a group that the newcomers join; may be given several times
         #[arg(long = "group", value_name = "GROUP")]
         groups: Vec<String>,
-        /// Time in which the link works, up to 90d [default: 7d]
+        /// How long the link is valid, up to 90d [default: 7d]
         #[arg(long, value_name = "TIME", value_parser = duration_ms)]
         valid: Option<u64>,
         /// A note for the list of invitations
         #[arg(long)]
         name: Option<String>,
     },
-    /// List the invitations that can still be used, with their makers and groups, and the accounts that came by any
+    /// List the invitations that can still be used, with their creators and groups, and the accounts created by
+    /// invitation
     List(InvitingApp),
-    /// End an invitation. The accounts that it has made stay
+    /// Revoke an invitation. Accounts created with it are kept
     Revoke {
         #[command(flatten)]
         to: InvitingApp,
@@ -76,10 +77,10 @@ pub(super) async fn run(command: InvitationSubcommand) -> Result<(), CommandFail
                 };
                 let accounts = match made["claims"].as_str() {
                     Some(user) => format!("opens the imported account {user}, which keeps its kind"),
-                    None => format!("makes {} accounts", if limited { "limited" } else { "ordinary" }),
+                    None => format!("creates {} accounts", if limited { "limited" } else { "ordinary" }),
                 };
                 format!(
-                    "{}\nthis link {fate}, and works until {}\nit {accounts}, and leads into {}\nnext: campanile invitation revoke{} --app {app} {} ends it",
+                    "{}\nthis link {fate}, and works until {}\nit {accounts}, and adds them to {}\nnext: campanile invitation revoke{} --app {app} {} revokes it",
                     text(&made["link"]),
                     until(&made),
                     groups_text(made.get("leads_into").unwrap_or(&new["groups"])),

@@ -101,7 +101,7 @@ impl TokenFileArgs {
     fn file(&self) -> Result<PathBuf, CommandFailure> {
         let usual = || Some(std::env::home_dir()?.join(".config/campanile/token"));
         let missing =
-            || CommandFailure::new(Code::Argument, Exit::Usage, "there is no home directory: name --token-file");
+            || CommandFailure::new(Code::Argument, Exit::Usage, "there is no home directory: specify --token-file");
         self.token_file.clone().or_else(usual).ok_or_else(missing)
     }
 
@@ -122,8 +122,10 @@ pub(super) async fn log_in(args: ProviderLoginArgs) -> Result<(), CommandFailure
     let file = args.node.file()?;
     // The root account's token must not be lost by a mistake.
     if file.exists() && !read_secret(&file)?.starts_with("cst_") {
-        let message = format!("{} has something else than a staff token", file.display());
-        return Err(CommandFailure::new(Code::File, Exit::Configuration, message).next("name another --token-file"));
+        let message = format!("{} contains something other than a staff token", file.display());
+        return Err(
+            CommandFailure::new(Code::File, Exit::Configuration, message).next("specify a different --token-file")
+        );
     }
     let client = args.node.client("")?;
     let made = match args.ldap {
@@ -179,7 +181,7 @@ pub(super) async fn log_out(args: TokenFileArgs) -> Result<(), CommandFailure> {
     }
     output::print_result(args.json, &json!({ "ended": done.ended }), || match done.ended {
         true => "you are logged out: no node accepts the token any more".to_owned(),
-        false => format!("{} has no login at a provider that is still valid", file.display()),
+        false => format!("{} contains no valid provider login", file.display()),
     })
 }
 
@@ -192,11 +194,11 @@ async fn only_provider(client: &AdminClient) -> Result<KeyId, CommandFailure> {
     let usage = |message: String| CommandFailure::new(Code::Argument, Exit::Usage, message);
     match providers.as_slice() {
         [only] => Ok(only.id.clone()),
-        [] => Err(usage("the staff has no provider".to_owned())
+        [] => Err(usage("no login provider is configured for staff".to_owned())
             .next("with an LDAP directory, add --ldap NAME; or see campanile provider add --help")),
         all => {
             let ids: Vec<&str> = all.iter().map(|provider| provider.id.as_str()).collect();
-            Err(usage(format!("name one of these with --provider: {}", ids.join(", "))))
+            Err(usage(format!("choose one of these with --provider: {}", ids.join(", "))))
         }
     }
 }
@@ -237,7 +239,7 @@ async fn get_ticket(
     // If this fails, the person opens the address.
     drop(opener.arg(&url).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn());
     let waited = timeout(Duration::from_millis(limits::PROVIDER_VISIT_MS), wait_for_browser(listener)).await;
-    waited.map_err(|_| failed("the browser did not come back in time"))?.map_err(failed)
+    waited.map_err(|_| failed("the login in the browser timed out"))?.map_err(failed)
 }
 
 /// Returns the ticket, or the reason of a refusal. Browsers also open connections on which they ask for nothing.

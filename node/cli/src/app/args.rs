@@ -143,13 +143,13 @@ pub(crate) struct AppSetArgs {
     /// Let users set their own mail address
     #[arg(long)]
     own_mail_address: Option<OnOff>,
-    /// Let ids that differ in capitals alone, such as `Alice` and `alice`, belong to different users
+    /// Let ids that differ only in case, such as `Alice` and `alice`, belong to different users
     #[arg(long)]
     case_sensitive_ids: Option<OnOff>,
     /// Mail a link to users who have forgotten their password
     #[arg(long)]
     password_reset: Option<OnOff>,
-    /// Require a second factor of users who log in with a password
+    /// Require a second factor for users who log in with a password
     #[arg(long)]
     require_factor: Option<OnOff>,
     /// The name on the chat page, which everybody can read. '' removes it, like the next values
@@ -164,7 +164,7 @@ pub(crate) struct AppSetArgs {
     /// Let accounts that are not limited call each other without a relay. They learn each other's IP addresses
     #[arg(long)]
     direct_calls: Option<OnOff>,
-    /// Let users who are no guests see the email addresses of the people whom they find
+    /// Let users who are not guests see the email addresses of the people whom they find
     #[arg(long)]
     show_emails: Option<OnOff>,
     /// Let ordinary members of a group add guests to it. Otherwise only its admins can
@@ -330,7 +330,7 @@ Examples:
         /// Key set (JWKS): its address, or a file
         #[arg(long, value_name = "ADDRESS_OR_FILE", conflicts_with = "public_key")]
         key_set: Option<String>,
-        /// Accept only tokens with exactly this `iss`. Name it if the keys also sign for others
+        /// Accept only tokens with exactly this `iss`. Set it if the keys also sign for other issuers
         #[arg(long)]
         issuer: Option<String>,
     },
@@ -402,7 +402,7 @@ Examples:
         /// Give the key all scopes
         #[arg(long, conflicts_with = "scopes")]
         all_scopes: bool,
-        /// Lifetime of the key: 12h, 90d [default: for ever]
+        /// Lifetime of the key: 12h, 90d [default: no expiry]
         #[arg(long, value_name = "TIME", value_parser = duration_ms)]
         valid: Option<u64>,
         /// Let the key copy all data of the app. Other keys raise an alert when they read that much. Without --scope,
@@ -439,7 +439,7 @@ Examples:
         /// Id of the key, as `api-key list` shows it
         #[arg(value_parser = parse_api_key_id)]
         key: KeyId,
-        /// Let its broadcasts and scheduled messages go on: for a key that was replaced, not stolen
+        /// Let its broadcasts and scheduled messages continue: for a key that was replaced, not stolen
         #[arg(long)]
         keep_deferred: bool,
     },

@@ -54,9 +54,9 @@ fn read_logo(file: String) -> Result<String, CommandFailure> {
     let wrong = |reason: String| wrong_argument(format!("--logo {file}: {reason}"));
     let bytes = std::fs::read(PathBuf::from(&file)).map_err(|error| wrong(error.to_string()))?;
     let (media_type, _) =
-        picture::type_and_pixels(&bytes).ok_or_else(|| wrong("it is no PNG, JPEG or WebP".to_owned()))?;
+        picture::type_and_pixels(&bytes).ok_or_else(|| wrong("it is not a PNG, JPEG or WebP image".to_owned()))?;
     picture::cleaned(&format!("data:{media_type};base64,{}", STANDARD.encode(bytes)))
-        .map_err(|error| wrong(error.to_string()).next("the console makes a logo smaller by itself"))
+        .map_err(|error| wrong(error.to_string()).next("the console scales a logo down automatically"))
 }
 
 /// The rows of `campanile app show`, for the settings that are chosen.

@@ -51,21 +51,21 @@ pub(super) fn of(mut matches: &ArgMatches) -> OutputRole {
             shows_once("the new token", "create another; --withdraw makes all unused tokens invalid")
         }
         "filter hook" => shows_once("the filter's secret", "remove the filter, and add it again"),
-        "hooks add" | "hooks rotate" => shows_once("the webhook's secret", "campanile hooks rotate makes another"),
+        "hooks add" | "hooks rotate" => shows_once("the webhook's secret", "campanile hooks rotate creates a new one"),
         "hooks incoming add" => {
             shows_once("the new address", "find it with campanile hooks incoming list, remove it, and add another")
         }
         "invitation add" => {
             shows_once("the new link", "find it with campanile invitation list, revoke it, and add another")
         }
-        "push backend" => shows_once("the backend's secret", "the same command makes another"),
+        "push backend" => shows_once("the backend's secret", "the same command creates a new one"),
         "staff add" if !has("to") => {
             shows_once("the account's token", "campanile staff revoke NAME, then add the account again with --to FILE")
         }
         "staff factor add" | "staff factor renew" => {
-            shows_once("the list of recovery codes", "campanile staff factor renew makes another")
+            shows_once("the list of recovery codes", "campanile staff factor renew creates a new one")
         }
-        "user reset" => shows_once("the temporary password", "the same command makes another"),
+        "user reset" => shows_once("the temporary password", "the same command creates a new one"),
         _ => OutputRole::Changes { command },
     }
 }

@@ -122,7 +122,7 @@ pub(crate) enum CliCommand {
     /// Decide which people of a directory get which accounts
     #[command(subcommand)]
     Identity(IdentitySubcommand),
-    /// Log in as staff by a provider or an LDAP directory, and get a token for other commands
+    /// Log in as staff through a provider or an LDAP directory, and get a token for other commands
     Login(ProviderLoginArgs),
     /// End a login of `campanile login`
     #[command(after_help = "Example:\n  campanile logout --admin https://chat.acme.example:7413 --ca ca.pem")]
@@ -130,7 +130,7 @@ pub(crate) enum CliCommand {
     /// Show which personal data is stored, and answer privacy requests
     #[command(subcommand)]
     Privacy(PrivacyCommand),
-    /// Publish an app's privacy policy, or verify that its promises are kept
+    /// Publish an app's privacy policy, or verify that its guarantees hold
     #[command(subcommand)]
     Policy(PolicyCommand),
     /// Check a configuration, or print the default one
@@ -142,10 +142,10 @@ pub(crate) enum CliCommand {
     /// Create groups, and manage their members
     #[command(subcommand)]
     Group(GroupSubcommand),
-    /// Invite people by a link or a mail
+    /// Invite people by link or email
     #[command(subcommand)]
     Invitation(InvitationSubcommand),
-    /// Bring users, groups and their history from another service
+    /// Import users, groups and their history from another service
     #[command(subcommand)]
     Import(ImportSubcommand),
     /// Export all data of an app, with the approval of two members of staff
@@ -160,7 +160,7 @@ pub(crate) enum CliCommand {
     /// Refuse, hold or change messages before they are sent
     #[command(subcommand)]
     Filter(FilterSubcommand),
-    /// Configure notifications to devices, and mail to absent users
+    /// Configure notifications to devices, and email to absent users
     #[command(subcommand)]
     Push(PushSubcommand),
     /// Show or set how long messages are kept

@@ -58,7 +58,7 @@ impl TerminalKeys {
         }
         let keys = Self { has_job_control: tcgetpgrp(io::stdin()).is_ok(), earlier: None, typed: Vec::new() };
         if !keys.is_in_foreground() {
-            print("runs in the background; after fg it takes keys");
+            print("running in the background; keys work again after fg");
         }
         Some(keys)
     }
@@ -119,7 +119,7 @@ impl Drop for TerminalKeys {
         if let Some(earlier) = self.earlier.as_ref().filter(|_| self.is_in_foreground())
             && let Err(error) = tcsetattr(io::stdin(), OptionalActions::Now, earlier)
         {
-            eprint(format_args!("the terminal is not as before ({error}); run: reset"));
+            eprint(format_args!("cannot restore the terminal settings ({error}); run: reset"));
         }
     }
 }

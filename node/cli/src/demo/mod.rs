@@ -94,9 +94,9 @@ impl DemoHome {
             Ok(()) => Ok(lock),
             Err(TryLockError::Error(error)) => Err(unusable(error)),
             Err(TryLockError::WouldBlock) => {
-                let message = format!("campanile demo runs already with the data in {dir}");
+                let message = format!("campanile demo is already running with the data in {dir}");
                 Err(CommandFailure::new(Code::Demo, Exit::Failed, message)
-                    .next("end that one first, or run another one with its own data: campanile demo"))
+                    .next("stop that one first, or run another one with its own data: campanile demo"))
             }
         }
     }

@@ -86,7 +86,9 @@ impl<'a> RunningDemo<'a> {
         let next = if self.dead.is_some() { "r restarts the dead node" } else { "k kills a node" };
         let report = report.map(|report| format!("{report}\n  next: {next} · q quits"));
         // The chat goes on in any case.
-        Ok(report.unwrap_or_else(|error| format!("the attack has no result: {error}\nnext: a tries again · q quits")))
+        Ok(report.unwrap_or_else(|error| {
+            format!("the simulated attack did not complete: {error}\nnext: a tries again · q quits")
+        }))
     }
 
     /// Restarts the killed node.

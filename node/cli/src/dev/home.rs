@@ -106,7 +106,7 @@ impl DevHome {
             Ok(()) => Ok(lock),
             Err(TryLockError::Error(error)) => Err(self.unusable(&error)),
             Err(TryLockError::WouldBlock) => {
-                let message = format!("campanile dev runs already with the data in {dir}");
+                let message = format!("campanile dev is already running with the data in {dir}");
                 let other = format!("to run another one: campanile dev --dir DIR --port {}", PORT + 100);
                 Err(CommandFailure::new(Code::Dev, Exit::Failed, message).next(other))
             }
@@ -159,7 +159,7 @@ impl DevHome {
         let port = address.port();
         let message = match error.kind() {
             io::ErrorKind::AddrInUse => format!("port {port} is taken by another program"),
-            _ => format!("port {port} cannot be used"),
+            _ => format!("cannot listen on port {port}"),
         };
         let mut failure = CommandFailure::new(Code::Dev, Exit::Failed, message);
         if port != wanted {
@@ -316,7 +316,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let home = DevHome::of(Some(&dir.path().join("new/dev"))).unwrap();
         let first = home.claim().unwrap();
-        assert!(home.claim().unwrap_err().to_string().contains("runs already"));
+        assert!(home.claim().unwrap_err().to_string().contains("is already running"));
         drop(first);
         home.claim().unwrap();
     }

@@ -74,7 +74,8 @@ pub(crate) struct DevArgs {
     /// Serve clients over TLS. Browsers and libraries must be told to trust the certificate
     #[arg(long)]
     tls: bool,
-    /// Open a second address that disturbs clients and reports their mistakes. Exit code 1 if there were any. The same seed gives the same order of faults [default: random]
+    /// Open a second address that injects faults into clients' connections and reports their mistakes. Exit code 1 if
+    /// there were any. The same seed gives the same order of faults [default: random]
     #[arg(long, value_name = "SEED", num_args = 0..=1, conflicts_with_all = ["tls", "token", "guest_token"])]
     #[expect(clippy::option_option, reason = "the option's value is optional")]
     faults: Option<Option<u32>>,
@@ -123,7 +124,7 @@ pub(crate) async fn run(args: DevArgs) -> Result<(), CommandFailure> {
     let verdict = relay.map_or(Ok(()), |relay| relay.finish(args.json));
     cluster.stop_all(STOP).await;
     if ended.is_ok() && !args.json {
-        print(format_args!("\nended; the data stays in {}", home.dir().display()));
+        print(format_args!("\nstopped; the data is kept in {}", home.dir().display()));
     }
     ended.and(verdict)
 }

@@ -108,8 +108,8 @@ impl DevFiles {
             {
                 let origin = shell_quoted(origin);
                 format!(
-                    "connection of a page at {origin} refused: the app does not know it; campanile app client add \
-                     --config {config} {MAIN_APP} {origin}"
+                    "connection of a page at {origin} refused: the app does not allow this origin; campanile app \
+                     client add --config {config} {MAIN_APP} {origin}"
                 )
             }
             LoggedRefusal::ConnectionRefused { reason, .. } => format!("connection refused: {reason}"),
@@ -121,7 +121,8 @@ impl DevFiles {
             }
             LoggedRefusal::WebhookOff { app, webhook } => {
                 format!(
-                    "webhook {webhook} of app {app} is off now; campanile hooks on --config {config} {app} {webhook}"
+                    "webhook {webhook} of app {app} is now disabled; campanile hooks on --config {config} {app} \
+                     {webhook}"
                 )
             }
             LoggedRefusal::MessageHookSilent { app, filter, why } => {

@@ -91,7 +91,7 @@ pub(crate) struct AskArgs {
     /// Public key that the copy is encrypted for, as age-keygen prints it; may be given several times
     #[arg(long = "for-reader", value_name = "age1…")]
     pub(crate) readers: Vec<String>,
-    /// Time in which copies can be fetched after the second person has agreed: 30m, at most 8h
+    /// How long copies can be fetched after the second person has agreed: 30m, at most 8h
     #[arg(long = "for", value_name = "TIME", default_value = "1h", value_parser = duration_ms)]
     pub(crate) for_ms: u64,
 }

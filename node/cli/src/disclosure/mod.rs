@@ -42,7 +42,7 @@ fn show(at: &AdminTarget, info: &DisclosureInfo) -> Result<(), CommandFailure> {
     let number = info.number;
     at.print(info, || match info.stage {
         DisclosureStage::Waits => format!(
-            "disclosure {number} waits for a second person to agree\n\
+            "disclosure {number} is waiting for a second person's approval\n\
              next, by that person: campanile disclosure agree --token-file FILE {number}"
         ),
         DisclosureStage::Open => {

@@ -14,7 +14,7 @@ const PARTS: [&str; 3] = ["messages", "files", "keys"];
 /// which it sent data itself.
 pub(super) fn judge(page: &MetricsPage, uptime_ms: u64, config: &str, now_ms: u64) -> Finding {
     let age_ms = |at_s: f64| now_ms.saturating_sub((at_s * 1e3) as u64);
-    let next = format!("campanile backup run --config {config} --key backup.key --to DIR makes one with everything");
+    let next = format!("campanile backup run --config {config} --key backup.key --to DIR creates a full backup");
     let shards = page.by_label("campanile_backup_timestamp_seconds").map(|(_, at_s)| age_ms(at_s)).max();
     let known: Vec<(&str, f64)> = page.by_label("campanile_backup_part_timestamp_seconds").collect();
     let part = |name: &str| known.iter().find(|(part, _)| *part == name).map(|(_, at_s)| age_ms(*at_s));
@@ -47,7 +47,7 @@ pub(super) fn judge(page: &MetricsPage, uptime_ms: u64, config: &str, now_ms: u6
         age => {
             let last = age.map_or_else(String::new, |age| format!(" since {} ago", span(age)));
             let next = "mount another disk for the backups, or copy them off site: campanile backup run --copy-with";
-            Finding::warning(BACKUPS, format!("{found}, but not off the node's own disk{last}"), next)
+            Finding::warning(BACKUPS, format!("{found}, but only to the node's own disk{last}"), next)
         }
     }
 }

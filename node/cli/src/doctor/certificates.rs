@@ -46,7 +46,7 @@ pub(super) fn judge(config: &NodeConfig, now_ms: i64, renew: &str) -> Vec<Findin
         let name = peer_name(&config.cluster.id, config.node.id);
         // An expired certificate is reported only once.
         if ends_ms > now_ms && matches!(verified(&peer.certificate, &cluster_authorities, &name), Some(Err(_))) {
-            let found = "the other nodes do not trust it: it belongs to another authority or another node";
+            let found = "the other nodes do not trust it: it belongs to another certificate authority or another node";
             findings.push(Finding::problem(CHECK, found, renew).about(about(&peer.certificate)));
         }
     }
@@ -86,25 +86,27 @@ fn judge_end(ends_ms: i64, now_ms: i64, next: &str) -> Finding {
     let by = span(left.unsigned_abs());
     let date = day(u64::try_from(ends_ms).unwrap_or(0));
     match left {
-        past if past <= 0 => Finding::problem(CHECK, format!("ended {by} ago, on {date}"), next),
-        days if days < PROBLEM_DAYS * DAY_MS => Finding::problem(CHECK, format!("ends in {by}, on {date}"), next),
-        days if days < WARNING_DAYS * DAY_MS => Finding::warning(CHECK, format!("ends in {by}, on {date}"), next),
-        _ => Finding::ok(CHECK, format!("ends on {date}")),
+        past if past <= 0 => Finding::problem(CHECK, format!("expired {by} ago, on {date}"), next),
+        days if days < PROBLEM_DAYS * DAY_MS => Finding::problem(CHECK, format!("expires in {by}, on {date}"), next),
+        days if days < WARNING_DAYS * DAY_MS => Finding::warning(CHECK, format!("expires in {by}, on {date}"), next),
+        _ => Finding::ok(CHECK, format!("expires on {date}")),
     }
 }
 
 /// The node renews the certificate of a public authority by itself, so only a failed attempt needs the operator.
 fn judge_public(name: &str, facts: Option<&CertificateFacts>, failure: Option<String>, now_ms: i64) -> Finding {
-    let next = "let port 443 of the name in [acme] lead to the clients' port, then restart the node: it tries at once";
+    let next = "forward port 443 of the name in [acme] to the client port, then restart the node to retry at once";
     let ends_ms = facts.map(|facts| facts.ends_s.saturating_mul(1_000)).filter(|ends_ms| *ends_ms > now_ms);
     let finding = match (ends_ms.map(|ends_ms| day(ends_ms.unsigned_abs())), &failure) {
         (Some(date), None) => {
-            Finding::ok(CHECK, format!("the public certificate ends on {date}, and is renewed before"))
+            Finding::ok(CHECK, format!("the public certificate expires on {date}, and is renewed before then"))
         }
-        (Some(date), Some(_)) => {
-            Finding::warning(CHECK, format!("the public certificate ends on {date}, and its renewal fails"), next)
-        }
-        (None, Some(_)) => Finding::problem(CHECK, "the node gets no public certificate", next),
+        (Some(date), Some(_)) => Finding::warning(
+            CHECK,
+            format!("the public certificate expires on {date}, and its renewal is failing"),
+            next,
+        ),
+        (None, Some(_)) => Finding::problem(CHECK, "the node cannot obtain a public certificate", next),
         (None, None) => {
             Finding::warning(CHECK, "the node has no public certificate yet", "start the node, and give it a minute")
         }
@@ -117,10 +119,12 @@ fn judge_authority(facts: &CertificateFacts, now_ms: i64) -> Option<Finding> {
     let left_ms = facts.ends_s.saturating_mul(1_000).saturating_sub(now_ms);
     let date = day(u64::try_from(facts.ends_s).unwrap_or(0).saturating_mul(1_000));
     let found = match left_ms {
-        past if past <= 0 => format!("the cluster's authority ended on {date}: browsers and most apps refuse it"),
-        left => format!("the cluster's authority ends in {}, on {date}", span(left.unsigned_abs())),
+        past if past <= 0 => {
+            format!("the cluster's certificate authority expired on {date}: browsers and most apps refuse it")
+        }
+        left => format!("the cluster's certificate authority expires in {}, on {date}", span(left.unsigned_abs())),
     };
-    let next = "give the cluster another authority, and clients its ca.pem: campanile cluster authority --help";
+    let next = "replace the certificate authority, and give clients the new ca.pem: campanile cluster authority --help";
     match left_ms {
         left if left < AUTHORITY_PROBLEM_DAYS * DAY_MS => Some(Finding::problem(CHECK, found, next)),
         left if left < AUTHORITY_WARNING_DAYS * DAY_MS => Some(Finding::warning(CHECK, found, next)),
@@ -131,7 +135,8 @@ fn judge_authority(facts: &CertificateFacts, now_ms: i64) -> Option<Finding> {
 /// Apple's devices refuse certificates that are valid for too long.
 fn judge_length(facts: &CertificateFacts, next: &str) -> Option<Finding> {
     let days = (facts.ends_s - facts.since_s) / (DAY_MS / 1_000);
-    let found = format!("Apple's devices refuse it: it is valid for {days} days, and they take {LONGEST_DAYS} at most");
+    let found =
+        format!("Apple's devices refuse it: it is valid for {days} days, and they accept {LONGEST_DAYS} at most");
     (days > LONGEST_DAYS.cast_signed()).then(|| Finding::warning(CHECK, found, next))
 }
 
@@ -173,7 +178,7 @@ fn trust(judged: [Option<Result<(), Error>>; 2], file: &Path, host: &str, renew:
     if matches!(own, Some(Ok(()))) {
         return Some(Finding::ok(
             CHECK,
-            "the cluster's own authority signed it: apps and browsers have to trust ca.pem",
+            "the cluster's own certificate authority signed it: apps and browsers have to trust ca.pem",
         ));
     }
     let about = format!("{}, for {host}", file.display());
@@ -190,7 +195,10 @@ fn trust(judged: [Option<Result<(), Error>>; 2], file: &Path, host: &str, renew:
     own.or(public)?.err()?;
     let next =
         "put the whole chain into the file, the server's own certificate first, or have clients trust its authority";
-    Some(Finding::warning(CHECK, "this machine trusts no authority that signed it", next).about(about))
+    Some(
+        Finding::warning(CHECK, "this machine does not trust the certificate authority that signed it", next)
+            .about(about),
+    )
 }
 
 #[cfg(test)]

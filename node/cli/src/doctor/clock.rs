@@ -57,7 +57,7 @@ pub(super) fn judge(source: TimeSource, clock: Option<&ClockStatus>) -> Vec<Find
             }
             ClockState::Jumped => {
                 let next = "if the clock is right, run campanile node confirm-time; otherwise correct it";
-                findings.push(Finding::warning(CHECK, format!("{by} from the last time that was certain"), next));
+                findings.push(Finding::warning(CHECK, format!("{by} from the last confirmed time"), next));
             }
         }
     }
@@ -67,11 +67,11 @@ pub(super) fn judge(source: TimeSource, clock: Option<&ClockStatus>) -> Vec<Find
         largest_difference.map_or_else(String::new, |ms| format!(", {} from the other nodes' at most", span(ms)));
     findings.push(match source {
         TimeSource::Synchronized => Finding::ok(CHECK, format!("synchronized{difference_text}")),
-        TimeSource::Program(program) => Finding::ok(CHECK, format!("{program} keeps it right{difference_text}")),
-        TimeSource::Host => Finding::ok(CHECK, format!("the host of this container keeps it right{difference_text}")),
+        TimeSource::Program(program) => Finding::ok(CHECK, format!("synchronized by {program}{difference_text}")),
+        TimeSource::Host => Finding::ok(CHECK, format!("managed by the host of this container{difference_text}")),
         TimeSource::Missing => {
             let next = "timedatectl set-ntp true, or install chrony";
-            Finding::warning(CHECK, format!("nothing on this machine keeps it right{difference_text}"), next)
+            Finding::warning(CHECK, format!("nothing on this machine synchronizes it{difference_text}"), next)
         }
     });
     findings
@@ -95,6 +95,6 @@ mod tests {
         assert_eq!(judge(TimeSource::Missing, Some(&off))[0].found, "1 min 30 s from the other nodes' clocks");
         let right = ClockStatus { others: vec![OtherClock { node: 2, ahead_ms: -3 }], ..ClockStatus::default() };
         let found = &judge(TimeSource::Program("chronyd"), Some(&right))[0].found;
-        assert_eq!(found, "chronyd keeps it right, 3 ms from the other nodes' at most");
+        assert_eq!(found, "synchronized by chronyd, 3 ms from the other nodes' at most");
     }
 }

@@ -27,7 +27,7 @@ pub(super) fn judge_leaving(peers: &[PeerStatus], config: &str) -> Vec<Finding> 
             "start it, or check what would be lost with it: campanile node remove {} --config {config}",
             peer.node
         );
-        Finding::warning(PEERS, format!("node {} is leaving, but is not reached", peer.node), next)
+        Finding::warning(PEERS, format!("node {} is leaving, but is unreachable", peer.node), next)
     };
     lost.map(finding).collect()
 }
@@ -52,6 +52,6 @@ mod tests {
         let peers =
             [peer(1, "active", true), peer(2, "leaving", true), peer(3, "leaving", false), peer(4, "active", false)];
         let found: Vec<String> = judge_leaving(&peers, "c").into_iter().map(|finding| finding.found).collect();
-        assert_eq!(found, ["node 3 is leaving, but is not reached"]);
+        assert_eq!(found, ["node 3 is leaving, but is unreachable"]);
     }
 }

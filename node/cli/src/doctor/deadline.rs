@@ -17,7 +17,7 @@ pub(super) async fn within<T>(
 ) -> Result<T, Finding> {
     tokio::time::timeout(limit, Box::pin(work)).await.map_err(|_| {
         let next = "look for a disk or a service that hangs, and for a frozen file system: dmesg, iostat -x 1";
-        Finding::problem(check, format!("the check did not end within {} s", limit.as_secs()), next)
+        Finding::problem(check, format!("the check did not finish within {} s", limit.as_secs()), next)
     })
 }
 

@@ -59,7 +59,7 @@ const REQUESTS_DEADLINE: Duration = Duration::from_secs(100);
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Checks the machine and the node's files, and asks the node if it is running. Changes nothing. Contacts other machines only with --outbound.
-Exit code 1 if there is a problem. Warnings do not count. A check that does not end in time is a problem.
+Exit code 1 if there is a problem. Warnings do not count. A check that does not finish in time is a problem.
 
 Examples:
   campanile doctor --config chat/node-1/campanile.toml
@@ -69,13 +69,14 @@ pub(crate) struct DoctorArgs {
     /// The node's configuration
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
-    /// Instead of the other checks, try each service that the node calls: mail, webhooks, push services, S3. Users get nothing from this
+    /// Instead of the other checks, try each service that the node calls: mail, webhooks, push services, S3. Nothing is
+    /// sent to users
     #[arg(long)]
     pub(crate) outbound: bool,
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,
-    /// Only time writes in this directory, for the doctor that has started this process
+    /// Only time writes in this directory, for the doctor command that started this process
     #[arg(long, value_name = "DIR", hide = true)]
     time_writes_in: Option<PathBuf>,
 }

@@ -19,15 +19,15 @@ pub(super) fn judge(config: &NodeConfig, shared: Option<&SharedAddress>) -> Opti
     let finding = if *names_clients {
         let mut proxies: Vec<String> = config.client.proxies.iter().map(|net| net.trunc().to_string()).collect();
         proxies.push(address.to_string());
-        let found = "clients come through a proxy that is not configured: limits and rules take them for one client";
+        let found = "clients come through a proxy that is not configured: limits and rules treat them as one client";
         let next = format!("if it is yours, set [client] proxies = {proxies:?}, and restart the node");
         Finding::warning(CLIENTS, found, next)
     } else {
         let found = format!(
-            "{users} of {of_users} users come from one private address: a gateway hides their own, and limits take them for one client"
+            "{users} of {of_users} users come from one private address: a gateway hides their own, and limits treat them as one client"
         );
-        let next =
-            "let the gateway keep them (containers: --network host), or put a proxy in front: docs/operate/proxy.md";
+        let next = "make the gateway preserve client addresses (containers: --network host), or put a proxy in \
+                    front: docs/operate/proxy.md";
         Finding::warning(CLIENTS, found, next)
     };
     Some(finding.about(address.to_string()))

@@ -18,7 +18,7 @@ pub(super) async fn examine(admin: &AdminClient, config: &str) -> Vec<Finding> {
     if !sources.is_empty() {
         let next = format!(
             "campanile security blocks{options} lists them; campanile security unblock{options} --net ADDRESS, or --user \
-             USER --how muted, frees one that is innocent"
+             USER --how muted, lifts a false positive"
         );
         let found = format!("playbooks restrict {} addresses or users", sources.len());
         findings.push(Finding::warning("restrictions", found, next));
@@ -26,7 +26,8 @@ pub(super) async fn examine(admin: &AdminClient, config: &str) -> Vec<Finding> {
     for app in admin.list_apps().await.unwrap_or_default() {
         let stopped = app.api_keys.iter().filter(|key| key.is_stopped).count();
         if stopped > 0 {
-            let found = format!("{stopped} incoming webhooks have stopped, because their makers have lost the right");
+            let found =
+                format!("{stopped} incoming webhooks have stopped, because their creators no longer have permission");
             let next = format!("campanile hooks incoming list{options} APP shows them: add them again, or remove them");
             findings.push(Finding::warning("restrictions", found, next).about(format!("app {}", app.app)));
         }

@@ -82,10 +82,10 @@ fn waiting_shards(status: &NodeStatus, config: &str) -> Option<Finding> {
 }
 
 fn writes(status: &NodeStatus, config: &str) -> Finding {
-    let next = format!("start the nodes that are away; then run campanile cluster status --config {config}");
+    let next = format!("start the nodes that are down; then run campanile cluster status --config {config}");
     match status.cluster.stopped_writes() {
         Some(why) => Finding::problem(WRITES, why, next),
-        None => Finding::ok(WRITES, format!("all {} shards take them", status.cluster.shards.len())),
+        None => Finding::ok(WRITES, format!("all {} shards accept writes", status.cluster.shards.len())),
     }
 }
 
@@ -94,7 +94,7 @@ fn peers(status: &NodeStatus, config: &str) -> Vec<Finding> {
     let away = |peer: &PeerStatus| {
         let next =
             format!("check whether it is running, and its log; then run campanile cluster status --config {config}");
-        let finding = Finding::problem(PEERS, format!("node {} is not reached", peer.node), next);
+        let finding = Finding::problem(PEERS, format!("node {} is unreachable", peer.node), next);
         match &peer.refused {
             Some(why) => finding.about(why),
             None => finding,
@@ -106,7 +106,7 @@ fn peers(status: &NodeStatus, config: &str) -> Vec<Finding> {
             PEERS,
             match others().count() {
                 0 => "none: a failure of this node stops the service".to_owned(),
-                count => format!("{count} of {count} are reached"),
+                count => format!("{count} of {count} are reachable"),
             },
         ));
     }
@@ -114,13 +114,13 @@ fn peers(status: &NodeStatus, config: &str) -> Vec<Finding> {
 }
 
 fn jobs(status: &NodeStatus) -> Vec<Finding> {
-    let next = "remove that cause, or restart the node if a round hangs; the node's log has more under job_stuck";
+    let next = "fix the cause, or restart the node if the job hangs; the node's log has more under job_stuck";
     let stuck = status.jobs.iter().filter_map(|job| {
         Some(Finding::problem(JOBS, format!("{} makes no progress", job.name), next).about(job.trouble.as_ref()?))
     });
     let mut findings: Vec<Finding> = stuck.collect();
     if findings.is_empty() && !status.jobs.is_empty() {
-        findings.push(Finding::ok(JOBS, "none fails or hangs"));
+        findings.push(Finding::ok(JOBS, "none is failing or stuck"));
     }
     findings
 }
@@ -166,7 +166,7 @@ mod tests {
             serde_json::from_value::<NodeStatus>(json).unwrap()
         };
         let judge = |others: Vec<PeerStatus>| peers(&status(others), "c")[0].clone();
-        assert_eq!(judge(vec![peer(1, true), peer(2, true)]).found, "1 of 1 are reached");
+        assert_eq!(judge(vec![peer(1, true), peer(2, true)]).found, "1 of 1 are reachable");
         assert_eq!(judge(vec![peer(1, true), peer(2, false)]).severity, Severity::Problem);
     }
 }

@@ -22,7 +22,7 @@ pub(super) fn judge_guard(config: &NodeConfig) -> Option<Finding> {
 
 /// Clusters from before this setting keep their apps working until an operator sets it.
 pub(super) fn judge_guard_of_users(config: &NodeConfig) -> Option<Finding> {
-    let found = "a phone that was handed on may get its former user's notifications, and an app's setting for \
+    let found = "a phone that changed hands may get its former user's notifications, and an app's setting for \
                  strangers does not apply to groups";
     let next =
         "check your apps, set [client] guard_users = true on all nodes, and restart them (docs/operate/upgrade.md)";
@@ -84,7 +84,7 @@ pub(super) fn judge(config: &NodeConfig, check_command: &str, is_node_user: bool
         .into_iter()
         .map(|problem| {
             let next = problem.help.unwrap_or_else(|| check_command.to_owned());
-            Finding::problem(FILES, "cannot be used", next).about(problem.message)
+            Finding::problem(FILES, "missing, unreadable or invalid", next).about(problem.message)
         })
         .collect();
     if all == 0 && exposed.is_empty() {

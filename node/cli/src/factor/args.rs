@@ -12,7 +12,7 @@ use crate::shared::at::AdminTarget;
 pub(crate) struct OwnFactorArgs {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
-    /// One-time code or recovery code of your present second factor [default: asked for if it is needed]
+    /// One-time code or recovery code of your current second factor [default: asked for if it is needed]
     #[arg(long)]
     pub(crate) code: Option<String>,
 }
@@ -24,7 +24,7 @@ pub(crate) enum FactorSubcommand {
         #[command(flatten)]
         at: AdminTarget,
     },
-    /// Set up an authenticator app for your own account, or replace it by that of a new phone
+    /// Set up an authenticator app for your own account, or replace it with one on a new phone
     #[command(after_help = "\
 Shows a QR code for the app, and asks for the app's first code. Passkeys are added in the console.
 
@@ -64,7 +64,7 @@ Examples:
     Require {
         #[command(flatten)]
         at: AdminTarget,
-        /// A role; may be given several times. The roles replace the present ones
+        /// A role; may be given several times. The roles replace the current ones
         #[arg(long = "role", value_name = "ROLE", required_unless_present = "none", value_parser = parse_staff_role)]
         roles: Vec<StaffRole>,
         /// Require it for no role

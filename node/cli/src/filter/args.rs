@@ -24,7 +24,7 @@ pub(crate) struct FilterTarget {
 pub(crate) enum FilterSubcommand {
     /// Filter messages by a list of words
     #[command(after_help = "\
-FILE has one word or phrase a line, or several between commas, semicolons or tabs. Put a phrase with a comma in quotes. Capitals and
+FILE has one word or phrase a line, or several between commas, semicolons or tabs. Put a phrase with a comma in quotes. Case and
 other forms of a letter do not matter. A word matches only whole words, unless it has a *: \"spam*\" also matches \"spammer\".
 
 Example:

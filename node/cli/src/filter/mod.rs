@@ -137,13 +137,13 @@ fn list(all: &[FilterInfo]) -> String {
                 ("links".to_owned(), name(*action).to_owned())
             }
             FilterConfig::Links { allowed, action } => {
-                (format!("links, but to {}", allowed.join(", ")), name(*action).to_owned())
+                (format!("links, except to {}", allowed.join(", ")), name(*action).to_owned())
             }
             FilterConfig::Hook { url, action, .. } if *off => {
                 (url.clone(), format!("{} all: not asked since the cluster was restored", name(*action)))
             }
             FilterConfig::Hook { url, timeout_ms, action } => {
-                (url.clone(), format!("as it says; {} after {timeout_ms} ms", name(*action)))
+                (url.clone(), format!("as the hook decides; {} after {timeout_ms} ms", name(*action)))
             }
         };
         vec![id.to_string(), what, action]

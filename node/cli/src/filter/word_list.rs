@@ -51,7 +51,7 @@ impl WordList {
             if let Some(entry) = entries.iter().find(|entry| entry.contains('"')) {
                 marked.get_or_insert_with(|| format!("line {number}: {entry} matches only with its quotation marks"));
             } else if let Some(entry) = entries.iter().find(|entry| has_list_syntax(entry)) {
-                marked.get_or_insert_with(|| format!("line {number}: {entry:?} matches only with all its signs"));
+                marked.get_or_insert_with(|| format!("line {number}: {entry:?} matches only with all its symbols"));
             }
             words.extend(entries);
         }
@@ -157,7 +157,7 @@ mod tests {
         assert_eq!(list.warnings, expected);
         assert_eq!(WordList::parse("\"darn").warnings, ["line 1: \"darn matches only with its quotation marks"]);
         for line in ["darn # mild", "darn|heck", "- darn", "['darn']"] {
-            assert_eq!(WordList::parse(line).warnings, [format!("line 1: {line:?} matches only with all its signs")]);
+            assert_eq!(WordList::parse(line).warnings, [format!("line 1: {line:?} matches only with all its symbols")]);
         }
         assert_eq!(WordList::parse("# later").warnings, ["it has no words"]);
         assert!(list.summary().starts_with("11 words: \"darn\", \"well\", ") && list.summary().ends_with("\"ij\", …"));

@@ -98,12 +98,12 @@ pub(crate) enum GroupSubcommand {
         #[arg(value_parser = ["member", "admin", "owner"])]
         role: String,
     },
-    /// List a group's invitation links, and the invitations of new people that lead into it
+    /// List a group's invitation links, and the invitations that add new people to it
     Invites {
         #[command(flatten)]
         target: GroupTarget,
     },
-    /// Revoke an invitation link. Those who have joined by it stay
+    /// Revoke an invitation link. Members who joined through it stay
     Revoke {
         #[command(flatten)]
         target: GroupTarget,
@@ -121,11 +121,12 @@ pub(crate) enum GroupSubcommand {
     Access {
         #[command(flatten)]
         target: GroupTarget,
-        /// Invited users, also those whom an admin of the group approves, all who know its id, or all, who then see it
+        /// Invited users only; also users approved by a group admin; anyone who knows its id; or anyone, with the group
+        /// listed
         #[arg(value_parser = ["invite", "approval", "open", "listed"])]
         join: String,
     },
-    /// End a group for good. Its members can still read its messages
+    /// Dissolve a group permanently. Its members can still read its messages
     Dissolve {
         #[command(flatten)]
         target: GroupTarget,

@@ -23,14 +23,17 @@ pub(super) async fn list(target: &GroupTarget) -> Result<(), CommandFailure> {
         if !invitations.is_empty() {
             let links = if items(&page["invites"]).next().is_some() { format!("{shown}\n\n") } else { String::new() };
             let revoke = format!("campanile invitation revoke{} --app {app} INVITATION", at.options());
-            shown = format!("{links}{}\nnext: {revoke} ends an invitation", invitation_table(&invitations));
+            shown = format!("{links}{}\nnext: {revoke} revokes an invitation", invitation_table(&invitations));
         }
         page["invitations"] = invitations.into();
     } else {
         eprint("warning: invitations of new people are left out, because this account cannot list them");
     }
     if items(&page["joined"]).next().is_some() {
-        shown += &format!("\n\nmembers who came by a link:\n{}", page_text(&page, "joined", &["user", "by", "invite"]));
+        shown += &format!(
+            "\n\nmembers who joined through a link:\n{}",
+            page_text(&page, "joined", &["user", "by", "invite"])
+        );
     }
     at.print(&page, || shown)
 }

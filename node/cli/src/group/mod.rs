@@ -75,7 +75,7 @@ pub(super) async fn run(command: GroupSubcommand) -> Result<(), CommandFailure> 
         GroupSubcommand::Dissolve { target, yes } => {
             let (admin, group) = find(&target).await?;
             if !yes && !confirm(&format!("This cannot be undone. Dissolve {}? (yes) ", target.group), "yes") {
-                return Err(wrong_argument("nothing was changed".to_owned()).next("--yes dissolves without a question"));
+                return Err(wrong_argument("nothing was changed".to_owned()).next("--yes dissolves without asking"));
             }
             admin.dissolve_group(&target.app, &group).await?;
             done(&target, &group, "is dissolved")
@@ -118,7 +118,7 @@ pub(super) async fn group_ids(
     let mut ids = Vec::new();
     for group in groups {
         let (_, id) = find(&GroupTarget { at: at.clone(), app: app.clone(), group: group.clone() }).await?;
-        ids.push(GroupId(id.parse().map_err(|_| wrong_argument(format!("{id} is no id of a group")))?));
+        ids.push(GroupId(id.parse().map_err(|_| wrong_argument(format!("{id} is not a valid group id")))?));
     }
     Ok(ids)
 }
@@ -134,7 +134,7 @@ async fn find(GroupTarget { at, app, group }: &GroupTarget) -> Result<(AdminClie
     let message = match named(&page, &wanted).as_slice() {
         [one] if page["more"] == false => return Ok((admin, text(&one["group"]))),
         [] if page["more"] == false => format!("app {app} has no active group {group:?}"),
-        _ => format!("several groups fit {group:?}: name one by its id"),
+        _ => format!("several groups match {group:?}: specify one by its id"),
     };
     let list = format!("campanile group list{} --app {app} --search {}", at.options(), shell_quoted(group));
     Err(wrong_argument(message).next(list))

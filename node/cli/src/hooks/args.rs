@@ -44,7 +44,7 @@ Example:
         /// Id of the app
         app: AppId,
     },
-    /// End an address. Its messages stay
+    /// Remove an incoming webhook. Its messages are kept
     Remove {
         #[command(flatten)]
         at: AdminTarget,
@@ -113,7 +113,7 @@ Examples:
         #[arg(long, requires = "conversation")]
         seq: Option<u64>,
     },
-    /// Change the address of a webhook. It keeps its secret, and events that wait go to the new one
+    /// Change the address of a webhook. It keeps its secret, and pending events go to the new one
     Move {
         #[command(flatten)]
         hook: HookTarget,

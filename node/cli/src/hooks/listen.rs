@@ -183,7 +183,7 @@ impl Forward {
         let secret = match secret {
             Some(secret) => Zeroizing::new(secret.trim().to_owned()),
             None => {
-                let made = make_secret().ok_or_else(|| failed("the system gives no random bytes"))?;
+                let made = make_secret().ok_or_else(|| failed("cannot get random bytes from the system"))?;
                 let text = format!("secret that signs the calls: {}", *made);
                 if quiet {
                     eprint(text)
@@ -193,8 +193,8 @@ impl Forward {
                 made
             }
         };
-        let key =
-            SigningKey::read(&secret).map_err(|_| failed("--secret: whsec_ and the base64 of 24 bytes or more"))?;
+        let key = SigningKey::read(&secret)
+            .map_err(|_| failed("--secret: expected whsec_ followed by the base64 of 24 bytes or more"))?;
         let client = Client::builder()
             .user_agent(node_base::net::outbound::PROGRAM)
             .timeout(REQUEST_TIMEOUT)

@@ -110,7 +110,7 @@ async fn incoming(command: IncomingSubcommand) -> Result<(), CommandFailure> {
             at.print(&made, || {
                 format!(
                     "{}\nincoming webhook {}: the address is shown only once, and anyone who has it can post\n\
-                     next: paste it where a tool asks for the webhook of Slack",
+                     next: paste it where a tool asks for a Slack webhook URL",
                     *made.url, made.id
                 )
             })

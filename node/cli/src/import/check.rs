@@ -18,8 +18,8 @@ const PROGRESS_LINES: u64 = 20_000;
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Each reason to leave out or change a line is counted, with the first places.
-The exit code is 1 if lines with a fault would be left out, or if nobody could read the history of a group.
+Each reason to leave out or change a line is counted, with its first occurrences.
+The exit code is 1 if invalid lines would be left out, or if nobody could read the history of a group.
 
 Example:
   campanile import check history")]

@@ -15,9 +15,10 @@ use run::ImportRunArgs;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ImportSubcommand {
-    /// Show what a folder would import, and what not. It needs no node
+    /// Show what a folder would import, and what it would skip. It needs no node
     Check(ImportCheckArgs),
-    /// Make such a folder from the history of Slack, Mattermost, Matrix, Telegram, WhatsApp or Discord. It needs no node
+    /// Create an import folder from the history of Slack, Mattermost, Matrix, Telegram, WhatsApp or Discord. It needs
+    /// no node
     #[command(subcommand)]
     Convert(Box<ConvertSubcommand>),
     /// Import a folder. Run it again after an interruption, or with a newer folder: it adds only what is new

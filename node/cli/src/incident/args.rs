@@ -26,7 +26,7 @@ Example:
         #[arg(long)]
         app: Option<AppId>,
     },
-    /// Report a vulnerable component. The report gets a level and a deadline for the repair
+    /// Report a vulnerable component. The report gets a level and a deadline for the fix
     #[command(after_help = "\
 Example:
   campanile incident vulnerability --config chat/node-1/campanile.toml CVE-2026-1234 --score 9.8 --exploited")]

@@ -117,7 +117,7 @@ async fn all_playbooks(admin: &AdminClient) -> Result<Vec<String>, CommandFailur
 async fn start_attack(nodes: &[AdminClient], playbook: String) -> Result<SimulatedAttack, CommandFailure> {
     let mut random = [0; 4];
     getrandom::fill(&mut random).map_err(|error| {
-        CommandFailure::new(Code::Drill, Exit::Failed, "the system gives no random bytes").because(&error)
+        CommandFailure::new(Code::Drill, Exit::Failed, "cannot get random bytes from the system").because(&error)
     })?;
     let drill = storage::hex(&random);
     let parts = u16::try_from(nodes.len()).unwrap_or(u16::MAX);

@@ -64,7 +64,7 @@ pub(super) async fn run(command: IncidentSubcommand) -> Result<(), CommandFailur
             ensure_confirmed(
                 &confirmation,
                 incident,
-                format_args!("incident {incident} becomes part of {into}, for good"),
+                format_args!("incident {incident} is permanently merged into {into}"),
             )?;
             show_change(&at, at.client()?.merge_incident(&incident, &MergeRequest { into, reason }).await?)
         }
@@ -165,8 +165,8 @@ async fn answer_step(args: StepArgs, approve: bool) -> Result<(), CommandFailure
         ([], _) if step.is_some() && run.is_some() => (run.unwrap_or_default(), step.unwrap_or_default()),
         (found, _) => {
             let message = match found {
-                [] => "no such thing waits for approval",
-                _ => "several things wait for approval: name one of them",
+                [] => "no such approval is pending",
+                _ => "several approvals are pending: specify one of them",
             };
             let failure = CommandFailure::new(Code::Argument, Exit::Usage, message);
             return Err(options.iter().fold(failure, CommandFailure::detail));

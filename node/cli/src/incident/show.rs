@@ -114,13 +114,13 @@ fn section(text: &mut String, title: &str, body: &str) {
 }
 
 fn head(incident: &IncidentInfo, now_ms: u64) -> String {
-    let drill = if incident.drill { "DRILL: no real user is concerned\n" } else { "" };
+    let drill = if incident.drill { "DRILL: no real user is affected\n" } else { "" };
     let grave = level(incident).to_uppercase();
     let law = incident.statutory.map_or(String::new(), |level: Level| format!(", level {level} by law"));
     let people = match incident.subjects {
-        0 => "no people known to be concerned".to_owned(),
-        1 => "1 person concerned".to_owned(),
-        many => format!("{many} people concerned"),
+        0 => "no people known to be affected".to_owned(),
+        1 => "1 person affected".to_owned(),
+        many => format!("{many} people affected"),
     };
     let opened = clock(incident.opened_ms);
     let ago = span(now_ms.saturating_sub(incident.opened_ms));
@@ -170,7 +170,7 @@ fn asking(info: &IncidentInfo, runs: &[RunInfo], now_ms: u64, at: &AdminTarget) 
     let lower = info.lowering.as_ref().map(|lowering| {
         let approve = command("approve", LEVEL);
         let refuse = command("refuse", LEVEL);
-        format!("  {}: another officer agrees\n{approve}\n{refuse}", describe_lowering(lowering))
+        format!("  {}: a second person must agree\n{approve}\n{refuse}", describe_lowering(lowering))
     });
     let waits = steps(runs).filter(|(_, step)| step.status == StepStatus::Asking);
     let one = |(run, step): (&RunInfo, &StepInfo)| {
@@ -178,7 +178,7 @@ fn asking(info: &IncidentInfo, runs: &[RunInfo], now_ms: u64, at: &AdminTarget) 
         let have = step.approved.len();
         let needed = step.approvers;
         let by = if have == 0 { String::new() } else { format!(" ({})", step.approved.join(", ")) };
-        let heading = format!("  {}: {have} of {needed} approve{by}; {left} left", step_name(run, step));
+        let heading = format!("  {}: {have} of {needed} approvals{by}; {left} left", step_name(run, step));
         let (insist, locks) = match &step.locks_out {
             Some(why) => (" --insist", format!("\n    LOCKS OUT AN APP: {why}")),
             None => ("", String::new()),
@@ -199,7 +199,7 @@ fn notice_text(incident: u64, notice: &StepNotice, at: &AdminTarget) -> String {
         let TextToApprove { draft, subject, body, gaps, .. } = text;
         let whole = format!("{subject}\n\n{}", body.trim_end());
         let lines: String = whole.lines().map(|line| format!("\n    | {line}")).collect();
-        let missing: String = gaps.iter().map(|gap| format!("\n    WORDS ARE MISSING: {gap}")).collect();
+        let missing: String = gaps.iter().map(|gap| format!("\n    TEXT IS MISSING: {gap}")).collect();
         let edit = format!("campanile incident drafts{} {incident} {draft} --edit FILE", at.options());
         format!("\n    the text ({draft}):{lines}{missing}\n    to change it: {edit}")
     };
@@ -215,10 +215,10 @@ fn effects(incident: u64, step: &StepInfo, at: &AdminTarget) -> String {
     }
     let targets = if targets.is_empty() { "no named target".to_owned() } else { targets };
     let people = match step.people {
-        None => "it is unknown how many people are concerned".to_owned(),
-        Some(0) => "no user is concerned".to_owned(),
-        Some(1) => "1 person is concerned today".to_owned(),
-        Some(people) => format!("{people} people are concerned today"),
+        None => "it is unknown how many people are affected".to_owned(),
+        Some(0) => "no user is affected".to_owned(),
+        Some(1) => "1 person is currently affected".to_owned(),
+        Some(people) => format!("{people} people are currently affected"),
     };
     let end = step.ttl_ms.map_or_else(
         || "it does not end automatically".to_owned(),
@@ -252,7 +252,7 @@ fn is_repeated(step: &StepInfo) -> bool {
 }
 
 fn step_status(step: &StepInfo) -> &'static str {
-    if is_repeated(step) { "failed, and is tried again" } else { status_text(step.status) }
+    if is_repeated(step) { "failed, and will be retried" } else { status_text(step.status) }
 }
 
 /// The playbook and the number of the step that a line is about.
@@ -312,7 +312,7 @@ fn describe_text(words: &IncidentText) -> String {
         IncidentText::Text(text) => text.clone(),
         IncidentText::Given(given) => given.note.clone(),
         IncidentText::Muted { reason, .. } => reason.clone(),
-        IncidentText::Paged { level } => format!("staff on call was told that the level is {level} now"),
+        IncidentText::Paged { level } => format!("on-call staff were notified that the level is now {level}"),
         IncidentText::Alert(alert) => {
             let key: Vec<String> = alert.key.iter().map(|(field, value)| format!("{} {value}", field.name())).collect();
             let more =
@@ -341,7 +341,7 @@ fn describe_line(line: &Line, runs: &[RunInfo]) -> String {
         Line::Took { from } => format!("incident {from} was merged into this one"),
         Line::Merged { into } => format!("merged into incident {into}"),
         Line::Note => "note".to_owned(),
-        Line::Owes { duty, due_ms } => format!("owes {duty} by {}", time(*due_ms)),
+        Line::Owes { duty, due_ms } => format!("{duty} is due by {}", time(*due_ms)),
         Line::Warned { duty, percent: 100 } => format!("{duty} is LATE"),
         Line::Warned { duty, percent } => format!("{percent} % of the time for {duty} has passed"),
         Line::Fulfilled { duty } => format!("{duty} is done"),

@@ -15,7 +15,7 @@ use crate::shared::at::AdminTarget;
 pub(crate) struct LdapTarget {
     #[command(flatten)]
     pub(super) at: AdminTarget,
-    /// App whose users log in by the directory
+    /// App whose users log in through the directory
     #[arg(long, required_unless_present = "staff")]
     pub(super) app: Option<AppId>,
     /// Use the directory of the staff
@@ -46,11 +46,11 @@ Examples:
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
     },
-    /// Disable and enable accounts as the directory says now. A node does this by itself every 15 seconds
+    /// Disable and enable accounts to match the directory now. A node does this automatically every 15 seconds
     Sync {
         #[command(flatten)]
         target: LdapTarget,
-        /// Disable people who are missing in the directory, even if they are most of all
+        /// Disable people who are missing in the directory, even if they are the majority
         #[arg(long)]
         accept_missing: bool,
     },
@@ -91,7 +91,7 @@ pub(crate) struct LdapSetArgs {
     /// Attribute with the login name [default: uid, or sAMAccountName]
     #[arg(long, value_name = "NAME")]
     pub(super) user_attribute: Option<String>,
-    /// Attribute that identifies a person for good [default: entryUUID, or objectGUID]
+    /// Attribute that permanently identifies a person [default: entryUUID, or objectGUID]
     #[arg(long, value_name = "NAME")]
     pub(super) id_attribute: Option<String>,
     /// Attribute with the name that others see [default: displayName, else cn]

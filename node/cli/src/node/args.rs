@@ -14,7 +14,7 @@ use crate::shared::at::AdminTarget;
 pub(crate) enum NodeCommand {
     /// Create the directory of a new node that joins a cluster
     Join(NodeJoinArgs),
-    /// Remove a node from its cluster for good
+    /// Remove a node from its cluster permanently
     Remove(NodeRemoveArgs),
     /// Move a node to another address of its machine, so that other machines reach it
     Listen(NodeListenArgs),
@@ -85,9 +85,9 @@ Example:
         #[arg(long)]
         yes: bool,
     },
-    /// Empty a stopped node that has another history, so that it fetches the cluster's
+    /// Reset a stopped node whose history has diverged, so that it fetches the cluster's data
     Reset(ResetArgs),
-    /// Issue a new certificate and key for a node, signed by the cluster's authority
+    /// Issue a new certificate and key for a node, signed by the cluster's certificate authority
     #[command(after_help = "\
 A running node uses them for new connections within seconds. To use a certificate of another authority, write it into the files
 that [client] certificate and private_key name. The node loads it in the same way.
@@ -98,7 +98,7 @@ Example:
         /// The node's configuration
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
-        /// Renew although another node does not trust the new authority yet
+        /// Renew even if another node does not trust the new authority yet
         #[arg(long)]
         insist: bool,
         /// Print JSON
@@ -222,7 +222,7 @@ pub(crate) struct TrustArgs {
     /// The node's configuration
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
-    /// Certificate of a further authority to trust
+    /// Certificate of an additional certificate authority to trust
     #[arg(long, value_name = "FILE", requires = "key", required_unless_present = "newest_alone")]
     pub(crate) authority: Option<PathBuf>,
     /// Key of that authority. This node signs with it from now on
@@ -272,7 +272,7 @@ pub(crate) struct NodeRemoveArgs {
 For damage that no other node can repair, as on a single node. It reads all of the node's data, and takes damaged history and files from
 the backup. Newer messages stay. If the backup lacks something, it lists the lost messages and ends with exit code 1.
 
-With --accept-loss, lost messages appear as recalled, and everything else goes on. The node's next start records that in the audit log.
+With --accept-loss, lost messages appear as recalled, and everything else keeps working. The node's next start records that in the audit log.
 
 Examples:
   campanile node repair --config chat/node-1/campanile.toml --backup /mnt/disk/backups --key backup.key
@@ -287,7 +287,7 @@ pub(crate) struct RepairArgs {
     /// The backup key
     #[arg(long, value_name = "FILE", requires = "backup")]
     pub(crate) key: Option<PathBuf>,
-    /// Give up what cannot be repaired. This cannot be undone
+    /// Discard what cannot be repaired. This cannot be undone
     #[arg(long)]
     pub(crate) accept_loss: bool,
     /// Print JSON

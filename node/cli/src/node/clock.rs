@@ -28,7 +28,7 @@ pub(crate) async fn confirm_time(at: &AdminTarget, yes: bool) -> Result<(), Comm
     );
     if !yes && !confirm(&question, "yes") {
         let failure = CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed");
-        return Err(failure.next("--yes confirms without a question"));
+        return Err(failure.next("--yes confirms without asking"));
     }
     let confirmed = admin.confirm_time().await?;
     at.print(&json!({ "node": node, "unix_ms": confirmed.unix_ms }), || {

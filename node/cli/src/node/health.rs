@@ -15,7 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Succeeds if the node is ready for clients, like /readyz. Otherwise exit code 4. Problems of a node that is ready are on standard
-error, such as single shards that take no writes. With --alive, it succeeds as soon as the process answers, like /healthz.
+error, such as single shards that accept no writes. With --alive, it succeeds as soon as the process answers, like /healthz.
 
 Examples:
   campanile node health --config chat/node-1/campanile.toml

@@ -150,8 +150,8 @@ fn join_failure(error: &NodeJoinError) -> CommandFailure {
         NodeJoinError::Refused(error) => admin_failure(error).next("campanile cluster join-token creates a new token"),
         NodeJoinError::Unreachable(_) => {
             CommandFailure::new(Code::AdminUnreachable, Exit::Unreachable, error.to_string()).because(error).next(
-                "the token names the admin listeners: are they reachable from this machine? A cluster on a loopback \
-                     address is not, before: campanile node listen",
+                "the token names the admin listeners: are they reachable from this machine? If the cluster is on a \
+                 loopback address, first run campanile node listen",
             )
         }
         NodeJoinError::Answer(_) => CommandFailure::new(Code::AdminForm, Exit::Failed, error.to_string())

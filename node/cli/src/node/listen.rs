@@ -25,7 +25,11 @@ fn report(config: &Path, listening: &Listening) -> String {
     let Listening { addresses, clients_before, .. } = listening;
     let peer = addresses.peer;
     if !listening.changed {
-        return format!("the node listens on {} already\nif it was not started since: {}", peer.ip(), restart(config));
+        return format!(
+            "the node is already configured to listen on {}\nif it was not restarted since: {}",
+            peer.ip(),
+            restart(config)
+        );
     }
     let mut text = format!(
         "once it is started again, the node serves clients at {}, other nodes at {peer} and operators at {}",

@@ -11,8 +11,8 @@ use crate::shared::recovery::losses;
 use crate::{Code, CommandFailure, Exit};
 
 /// A node that has lost its metadata does not know the level yet.
-const BEFORE_EPOCHS: &str = "warning: if the cluster is below feature level 10, clients may go on showing the lost messages \
-                             until you run campanile cluster upgrade";
+const BEFORE_EPOCHS: &str = "warning: if the cluster is below feature level 10, clients may keep showing the lost \
+                             messages until you run campanile cluster upgrade";
 
 pub(crate) async fn accept(at: &AdminTarget, yes: bool) -> Result<(), CommandFailure> {
     let admin = at.client()?;
@@ -30,7 +30,7 @@ pub(crate) async fn accept(at: &AdminTarget, yes: bool) -> Result<(), CommandFai
         // An earlier release has neither a preview nor checks.
         Err(error) if error.is_unknown_request() => match status.own().and_then(|own| own.unfit.as_ref()) {
             Some(unfit) if unfit.cause == UnfitCause::LostData => Vec::new(),
-            _ => return Err(refusal(format!("node {node} does not wait for lost data: nothing was changed"))),
+            _ => return Err(refusal(format!("node {node} is not waiting for lost data: nothing was changed"))),
         },
         plan => plan.map_err(|error| refused(error, "nothing was changed"))?,
     };
@@ -53,5 +53,5 @@ pub(super) fn require_yes(yes: bool, question: &str) -> Result<(), CommandFailur
         return Ok(());
     }
     let failure = CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed");
-    Err(failure.next("--yes confirms without a question"))
+    Err(failure.next("--yes confirms without asking"))
 }

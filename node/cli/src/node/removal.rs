@@ -34,7 +34,7 @@ impl Loss {
     fn of(leaving: Option<&LeavingNode>) -> Self {
         let Some(leaving) = leaving else {
             return Self::Unknown(
-                "the asked node runs an earlier release, which removes nodes without saving their files",
+                "the queried node runs an earlier release, which removes nodes without saving their files",
             );
         };
         match (leaving.files.reached, leaving.files.only_there) {
@@ -70,12 +70,14 @@ fn consent(args: &NodeRemoveArgs, loss: &Loss) -> Consent {
     match (loss, args.accept_loss, args.yes) {
         (Loss::Nothing, _, true) | (_, true, true) => Consent::Given,
         (Loss::Nothing, _, false) | (_, true, false) => {
-            let question = format!("node {node} leaves the cluster for good; type its number to continue: ");
+            let question =
+                format!("node {node} will be permanently removed from the cluster; type its number to continue: ");
             Consent::Ask { question, answer: node.to_string() }
         }
         (_, false, true) => Consent::Missing,
         (_, false, false) => {
-            let question = format!("node {node} leaves the cluster for good; type \"{ACCEPTED}\" to continue: ");
+            let question =
+                format!("node {node} will be permanently removed from the cluster; type \"{ACCEPTED}\" to continue: ");
             Consent::Ask { question, answer: ACCEPTED.to_owned() }
         }
     }
@@ -112,7 +114,7 @@ pub(crate) async fn run(args: NodeRemoveArgs) -> Result<(), CommandFailure> {
 
 /// `logs_left` says why the node could not hand over its audit logs.
 fn removed(node: NodeId, loss: &Loss, logs_left: Option<&str>) -> String {
-    let removed = format!("node {node} is no member of the cluster any more");
+    let removed = format!("node {node} is no longer a member of the cluster");
     match (loss, logs_left) {
         (Loss::Nothing, None) => {
             format!("{removed}; its directory can be deleted, once you have saved any packages in data/evidence")
@@ -147,8 +149,8 @@ fn ensure_consent(args: &NodeRemoveArgs, loss: &Loss, cluster: &ClusterStatus) -
                 return Ok(());
             }
             let flags = if *loss == Loss::Nothing { "--yes" } else { "--yes --accept-loss" };
-            Err(CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed: the answer was another one")
-                .next(format!("{flags} confirms without a question")))
+            Err(CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed: the confirmation did not match")
+                .next(format!("{flags} confirms without asking")))
         }
     }
 }
@@ -165,8 +167,8 @@ fn stuck_shards(cluster: &ClusterStatus, node: NodeId) -> Option<String> {
     let names: Vec<String> = shards.map(|shard| shard_name(shard.shard)).collect();
     match names.as_slice() {
         [] => None,
-        [name] => Some(format!("most voters of {name} are not reached")),
-        names => Some(format!("most voters of {} shards are not reached", names.len())),
+        [name] => Some(format!("most voters of {name} are unreachable")),
+        names => Some(format!("most voters of {} shards are unreachable", names.len())),
     }
 }
 
@@ -246,7 +248,7 @@ impl Removal<'_> {
         let message = format!("no progress for {waited}; node {} continues to leave", self.args.id);
         CommandFailure::new(Code::Node, Exit::Unreachable, message)
             .detail(text)
-            .detail("its audit logs are handed over last; other nodes log audit_copy_failed if they cannot take them")
+            .detail("its audit logs are handed over last; other nodes log audit_copy_failed if they cannot store them")
             .next(format!("{} continues to wait", removal_command(self.args)))
     }
 
@@ -288,10 +290,10 @@ fn waits_for(node: NodeId, cluster: &ClusterStatus, leaving: Option<&LeavingNode
         Some(only) if files.reached && only > 0 => Some(format!("{} on node {node} alone", count_files(only))),
         _ if files.reached && !files.known => Some("nodes compare their files".to_owned()),
         Some(only) if !files.reached && only > 0 && !loss_accepted => {
-            Some(format!("node {node} is not reached, and {} there alone", count_files(only)))
+            Some(format!("node {node} is unreachable, and {} there alone", count_files(only)))
         }
         None if !files.reached && !loss_accepted => {
-            Some(format!("node {node} is not reached, and may have files that no other node has"))
+            Some(format!("node {node} is unreachable, and may have files that no other node has"))
         }
         _ => stuck_shards(cluster, node),
     }

@@ -82,7 +82,7 @@ fn a_refusal_says_what_is_lost_and_names_the_flag() {
     let expected = "\
 error[C2004]: nothing was changed: files may be lost with node 3
   8 files are on no other node
-  most voters of shard 2 are not reached
+  most voters of shard 2 are unreachable
   if node 3 can be started, start it first: then it hands over everything
 next: campanile node remove 3 --dir chat --yes --accept-loss removes it anyway";
     assert_eq!((refused.to_string().as_str(), refused.exit), (expected, Exit::Refused));
@@ -94,7 +94,7 @@ fn progress_says_how_far_it_is_and_what_it_waits_for() {
     let text = |leaving: &LeavingNode| RemovalStatus::of(3, &status, Some(leaving), 2).text;
     let reached = text(&leaving(true, Some(8)));
     assert_eq!(reached, "12 of 20 files copied, 1 of 2 shards moved; 8 files are on node 3 alone");
-    assert!(text(&leaving(false, Some(1))).ends_with("node 3 is not reached, and 1 file is there alone"));
+    assert!(text(&leaving(false, Some(1))).ends_with("node 3 is unreachable, and 1 file is there alone"));
     assert!(text(&leaving(false, None)).ends_with("may have files that no other node has"));
     assert_eq!(text(&leaving(false, Some(0))), "20 of 20 files copied, 1 of 2 shards moved");
     let accepted = LeavingNode { loss_accepted: true, ..leaving(false, Some(8)) };

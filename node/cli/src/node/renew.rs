@@ -41,7 +41,8 @@ pub(crate) async fn require_trusted(path: &Path) -> Result<(), CommandFailure> {
         if trusted.is_empty() {
             unknown(&format!("node {node} trusts"));
         } else if !trusted.contains(&newest) {
-            let message = format!("node {node} does not trust the new authority yet: it would shut this node out");
+            let message =
+                format!("node {node} does not trust the new authority yet: it would reject this node's connections");
             return Err(CommandFailure::new(Code::Argument, Exit::Refused, message)
                 .next("run campanile node trust for it first; campanile node renew --insist renews anyway"));
         }

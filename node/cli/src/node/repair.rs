@@ -97,7 +97,10 @@ fn loss_lines(report: &RepairReport) -> Vec<String> {
     let files = (!report.lost_files.is_empty())
         .then(|| format!("{} files; campanile backup run names their messages", report.lost_files.len()));
     let logs = report.lost_logs.iter().map(|(why, dir)| {
-        format!("the audit logs so far, which stay in {} but are in no answer and no backup: {why}", dir.display())
+        format!(
+            "the audit logs so far, which stay in {} but are excluded from queries and backups: {why}",
+            dir.display()
+        )
     });
     let events = lacks::event_lines(&report.lost_events);
     segments.chain(records).chain(unapplied).chain(events).chain(files).chain(logs).collect()
@@ -115,7 +118,7 @@ fn describe(report: &RepairReport, args: &RepairArgs) -> String {
             .map(|shard| format!("shard {shard} is damaged: the node repairs it from the others. If they have the same damage, name a backup with --backup and --key")),
     );
     if report.has_loss() && args.accept_loss {
-        lines.push("lost for good; tell those concerned:".to_owned());
+        lines.push("permanently lost; notify those affected:".to_owned());
         lines.extend(loss_lines(report).iter().map(|line| format!("  {line}")));
     }
     if verdict(report, args).is_ok() {
@@ -148,7 +151,7 @@ fn verdict(report: &RepairReport, args: &RepairArgs) -> Result<(), CommandFailur
         return Ok(());
     }
     Err(failure("this cannot be repaired, and was left as it is", &loss_lines(report)).next(match args.backup {
-        Some(_) => "put missing files back, or name another backup. --accept-loss gives this up, and keeps the rest",
-        None => "put missing files back, or name a backup with --backup and --key. --accept-loss gives this up, and keeps the rest",
+        Some(_) => "put missing files back, or name another backup. --accept-loss discards this, and keeps the rest",
+        None => "put missing files back, or name a backup with --backup and --key. --accept-loss discards this, and keeps the rest",
     }))
 }

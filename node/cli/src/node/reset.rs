@@ -36,7 +36,8 @@ pub(crate) fn run(args: &ResetArgs) -> Result<(), CommandFailure> {
         return Err(failure.next("stop the node first"));
     };
     let question = format!(
-        "node {node} will begin without data, and fetch that of the other nodes. Messages that only it has are undone.\n\
+        "node {node} will begin without data, and fetch that of the other nodes. Messages that only it has are \
+         discarded.\n\
          Type yes to reset it: "
     );
     require_yes(args.yes, &question)?;

@@ -22,7 +22,7 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
     config.file = Some(path.to_owned());
     let problems = config.check_files();
     if !problems.is_empty() {
-        let message = format!("{} names things that cannot be used", path.display());
+        let message = format!("{} has problems with the files that it names", path.display());
         let failure = CommandFailure::new(Code::ConfiguredFiles, Exit::Configuration, message);
         if problems.iter().any(|problem| problem.message.contains(DENIED)) {
             return Err(denied(problems.iter().map(|it| &it.message).fold(failure, CommandFailure::detail), &config));
@@ -71,7 +71,7 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
                 (exit, Code::Disk, next)
             }
             None if is_unfit(&error) => {
-                let next = "see that this node's own data directory is mounted; if it is damaged: docs/operate/verify-data.md";
+                let next = "check that this node's own data directory is mounted; if it is damaged: docs/operate/verify-data.md";
                 (Exit::Unfit, Code::Node, next.to_owned())
             }
             None => {
@@ -101,7 +101,7 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
             )
         } else if is_removed(&error) {
             "campanile cluster join-token (on another node) and campanile node join make this machine a new node; the \
-             directory of the old one is of no further use, unless it had another history"
+             directory of the old one is of no further use, unless its history had diverged"
                 .to_owned()
         } else if is_outgrown(&error) {
             format!("install the release that the other nodes run (campanile --version), then {restart_command}")
@@ -124,7 +124,7 @@ fn denied(failure: CommandFailure, config: &NodeConfig) -> CommandFailure {
 
 fn runs_already(node: u64, data_dir: &Path, config: &Path) -> CommandFailure {
     let dir = data_dir.display();
-    CommandFailure::new(Code::Node, Exit::Failed, format!("node {node} runs already"))
+    CommandFailure::new(Code::Node, Exit::Failed, format!("node {node} is already running"))
         .detail(format_args!("another process uses {dir}: the node, or a command that compacts or repairs it"))
         .next(format!("campanile node health --config {}", shell_quoted(config.display())))
 }
@@ -183,7 +183,7 @@ fn end_with_stdin() {
     let mut input = std::io::stdin().lock();
     let mut buffer = [0; 256];
     while input.read(&mut buffer).is_ok_and(|bytes| bytes > 0) {}
-    tracing::info!(target: "campanile::cli::node_start", "standard input has ended: exiting");
+    tracing::info!(target: "campanile::cli::node_start", "standard input was closed: exiting");
     let own = rustix::process::getpid();
     if let Err(error) = rustix::process::kill_process(own, rustix::process::Signal::TERM) {
         tracing::warn!(target: "campanile::cli::node_start", %error, "cannot send SIGTERM to this process");

@@ -39,7 +39,8 @@ async fn ensure_all_renewed(path: &Path, config: &NodeConfig) -> Result<(), Comm
     let peers = status.cluster.peers.iter().map(|peer| (peer.node, format!("https://{}", peer.admin)));
     for (node, url) in peers.chain([(status.cluster.node, own_url)]) {
         if let Err(error) = admin_client(&url, newest.as_bytes(), &token)?.ready().await {
-            let message = format!("node {node} shows no certificate of the newest authority: it would be shut out");
+            let message =
+                format!("node {node} presents no certificate from the newest authority: it would be locked out");
             return Err(CommandFailure::new(Code::Argument, Exit::Refused, message)
                 .because(&error)
                 .next("campanile node renew creates one; --insist removes the other authorities anyway"));

@@ -43,7 +43,7 @@ Example:
     /// Verify the certificate of an erasure. Needs no server and no network
     #[command(after_help = "\
 The key is that of the service, from /v1/privacy/key of any node. Exit code 1 if it did not sign the certificate. Nodes that are named
-as pending were away: fetch the certificate again once they are back.
+as pending were unreachable: fetch the certificate again once they are back.
 
 Example:
   campanile privacy verify-certificate certificate.jwt --key service.jwk")]
@@ -171,9 +171,9 @@ pub(crate) struct ReadersArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum PolicyCommand {
-    /// Verify on every given node that the promises of the privacy policy are kept
+    /// Verify on every given node that the guarantees of the privacy policy hold
     #[command(after_help = "\
-Prints every promise with the evidence that the node just found. Exit code 1 if a promise is broken.
+Prints every guarantee with the evidence that the node just found. Exit code 1 if a guarantee is violated.
 
 Examples:
   campanile policy verify --config chat/node-1/campanile.toml

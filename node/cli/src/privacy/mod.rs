@@ -70,7 +70,7 @@ fn describe_certificate(claims: &ErasureClaims) -> String {
     if claims.group_messages == GroupMessages::Unattributed {
         rows.push([
             "messages in groups".to_owned(),
-            "some may stay, without a name, as the app is or was set".to_owned(),
+            "some may stay, without a name, because of the app's current or earlier setting".to_owned(),
         ]);
     }
     if !claims.left.is_empty() {
@@ -84,9 +84,9 @@ fn describe_certificate(claims: &ErasureClaims) -> String {
     rows.extend(labels.zip(remains).map(|(label, what)| [label.to_owned(), what.to_owned()]));
     let rows: Vec<_> = rows.into_iter().map(|row| row.to_vec()).collect();
     let verdict = match claims.pending.as_slice() {
-        [] => "the certificate is good, and complete".to_owned(),
+        [] => "the certificate is valid, and complete".to_owned(),
         pending => {
-            format!("the certificate is good; nodes {pending:?} are unreachable: fetch it again once they are back")
+            format!("the certificate is valid; nodes {pending:?} are unreachable: fetch it again once they are back")
         }
     };
     format!("{}\n{verdict}", table(&rows))
@@ -167,7 +167,8 @@ pub(super) async fn policy(command: PolicyCommand) -> Result<(), CommandFailure>
             })?;
             let all = answers.iter().flat_map(|(_, verdicts)| verdicts);
             let broken: Vec<_> = all.filter(|verdict| verdict.holds == Some(false)).collect();
-            let failure = CommandFailure::new(Code::Audit, Exit::Failed, "promises of the privacy policy are broken");
+            let failure =
+                CommandFailure::new(Code::Audit, Exit::Failed, "guarantees of the privacy policy are violated");
             if broken.is_empty() {
                 return Ok(());
             }

@@ -30,7 +30,7 @@ pub(super) async fn list(RequestsArgs { at, app }: RequestsArgs) -> Result<(), C
 }
 
 fn overview(open: &[OpenRequest], options: &str) -> String {
-    let Some(first) = open.first() else { return "no request waits for an answer".to_owned() };
+    let Some(first) = open.first() else { return "no request is waiting for an answer".to_owned() };
     let now_ms = unix_ms();
     let mut rows = vec![["APP", "USER", "WANTS", "STATE", "DUE", "REQUEST"].map(str::to_owned).to_vec()];
     rows.extend(open.iter().map(|OpenRequest { app, user, item }| {
@@ -158,7 +158,7 @@ fn describe_right(right: &Right) -> String {
         Right::Correction(words) => format!("correction: {words}"),
         Right::Scope(_) => "less collected".to_owned(),
         Right::Restriction(_) => "nothing optional collected".to_owned(),
-        Right::Review(words) => format!("a person's look: {words}"),
+        Right::Review(words) => format!("human review: {words}"),
         Right::Deletion => "to be erased".to_owned(),
     }
 }

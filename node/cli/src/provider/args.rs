@@ -55,7 +55,7 @@ pub(crate) struct ProviderOwnerArgs {
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Default claims: user=preferred_username, name=name, mail=email, picture=picture, groups=groups. A dot leads into an object, as in
+Default claims: user=preferred_username, name=name, mail=email, picture=picture, groups=groups. A dot selects a nested field, as in
 groups=realm_access.roles. Without a claim, as in picture=, the fact is left out.
 
 Examples:
@@ -94,10 +94,11 @@ pub(crate) struct AddProviderArgs {
     /// Give people their local accounts, which lose their passwords. It needs `campanile identity domains`
     #[arg(long)]
     pub(crate) take_over: bool,
-    /// Let only people in whose claim has this value, as in hd=acme.example. Of several values of one claim, one is enough
+    /// Admit only people whose claim has this value, as in hd=acme.example. Of several values of one claim, one is
+    /// enough
     #[arg(long, value_name = "CLAIM=VALUE", value_parser = requirement)]
     pub(crate) require: Vec<(String, String)>,
-    /// Claim that identifies a person for good, such as oid [default: sub]
+    /// Claim that permanently identifies a person, such as oid [default: sub]
     #[arg(long, value_name = "CLAIM")]
     pub(crate) subject_claim: Option<String>,
     /// Make only this group a group of the app. A * at the end stands for any text; may be given several times

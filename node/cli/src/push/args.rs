@@ -98,7 +98,7 @@ For devices without keys, the text goes only to your own backend (campanile push
         #[arg(value_enum)]
         texts: OnOff,
     },
-    /// Send mail to users who were away and missed messages
+    /// Send email to users who were away and missed messages
     #[command(after_help = "\
 Your backend sets the address of each user (PUT /v1/users/USER/mail-address). [notify.mail] names the mail server. Users get one mail
 for each absence.
@@ -117,7 +117,7 @@ Examples:
         /// URL of your app, for the mail
         #[arg(long, default_value = "", hide_default_value = true)]
         link: String,
-        /// Send no more mail
+        /// Stop sending email
         #[arg(long, conflicts_with = "after")]
         off: bool,
     },

@@ -39,7 +39,8 @@ pub(super) async fn run(command: PushSubcommand) -> Result<(), CommandFailure> {
             show(&at, &app, at.client()?.set_push(&app, &credentials).await)
         }
         PushSubcommand::Backend { at, app, url } => {
-            let no_random_bytes = || CommandFailure::new(Code::File, Exit::Failed, "the system gives no random bytes");
+            let no_random_bytes =
+                || CommandFailure::new(Code::File, Exit::Failed, "cannot get random bytes from the system");
             let secret = make_secret().ok_or_else(no_random_bytes)?;
             let credentials = PushCredentials::Backend { url, secret: secret.to_string() };
             at.client()?.set_push(&app, &credentials).await?;

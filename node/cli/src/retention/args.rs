@@ -19,7 +19,7 @@ Examples:
     },
     /// Set the retention policy of an app, or of one of its conversations
     #[command(after_help = "\
-Events that are older than --max-age, or not among the newest --max-count, are deleted for good on all nodes within minutes.
+Events that are older than --max-age, or not among the newest --max-count, are permanently deleted on all nodes within minutes.
 
 Examples:
   campanile retention set --config chat/node-1/campanile.toml --app main --max-age 30d --yes

@@ -71,10 +71,10 @@ fn confirm(subject: &RetentionTarget, policy: &RetentionLimits) -> Result<(), Co
             .next("--yes confirms, --dry-run only shows what would change")
     };
     if !std::io::stdin().is_terminal() {
-        return Err(refused("messages are deleted for good: this needs --yes".to_owned()));
+        return Err(refused("messages are permanently deleted: this needs --yes".to_owned()));
     }
     print(format_args!(
-        "events of {name} will be kept {}; all others are deleted for good. Type {name} to confirm:",
+        "events of {name} will be kept {}; all others are permanently deleted. Type {name} to confirm:",
         describe_policy(policy)
     ));
     let mut typed = String::new();

@@ -29,7 +29,7 @@ Examples:
   campanile security block --config chat/node-1/campanile.toml --user eve --how kept --reason case-17
   campanile security block --config chat/node-1/campanile.toml --node 3 --reason tampered")]
     Block(BlockArgs),
-    /// Lift a block, and all that playbooks hold against the same address or user
+    /// Lift a block, and all playbook restrictions on the same address or user
     #[command(after_help = "\
 Examples:
   campanile security unblock --config chat/node-1/campanile.toml --net 203.0.113.0/24
@@ -39,11 +39,11 @@ Examples:
         at: AdminTarget,
         #[command(flatten)]
         target: BlockTarget,
-        /// End a legal hold without the question on a terminal
+        /// End a legal hold without asking for confirmation
         #[arg(long)]
         yes: bool,
     },
-    /// List all blocks with their author, reason and end
+    /// List all blocks with their author, reason and expiry
     #[command(after_help = "\
 Example:
   campanile security blocks --config chat/node-1/campanile.toml")]

@@ -21,8 +21,8 @@ use node_control::containments::{ActiveContainment, NewContainment, Release, Unb
 
 const PARTIAL_HOLD: &str =
     "\nrecalled and replaced texts are only kept from feature level 7 on: run campanile cluster upgrade";
-const HOLD_END: &str = "the end of a hold deletes the recalled and replaced texts and files that only it has kept, \
-                        and lets erasures and retention go on";
+const HOLD_END: &str = "ending a hold deletes the recalled and replaced texts and files that only it has kept, \
+                        and lets erasures and retention resume";
 
 pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailure> {
     match command {
@@ -56,7 +56,7 @@ pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailur
                 && admin.status().await.is_ok_and(|status| status.cluster.level < level::PROMISES);
             let remark = match &new.what {
                 Contained::ApiKeyDisabled { app, key } => format!(
-                    "\nstopped until the block ends, or for good if you revoke the key: {}",
+                    "\nstopped until the block ends, or permanently if you revoke the key: {}",
                     work_of_key(&admin, app, key).await
                 ),
                 _ if is_partial => PARTIAL_HOLD.to_owned(),
@@ -83,7 +83,7 @@ pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailur
             let admin = at.client()?;
             let containments = admin.list_containments().await?;
             at.print(&containments, || match containments.is_empty() {
-                true => "nothing is held back".to_owned(),
+                true => "no blocks are active".to_owned(),
                 false => overview(&containments),
             })
         }
@@ -103,7 +103,7 @@ async fn unblock(at: &AdminTarget, what: Contained, yes: bool) -> Result<(), Com
         let question = format!("{}\n{HOLD_END}\nif no case needs them any more, type yes: ", overview(&holds));
         if !holds.is_empty() && !confirm(&question, "yes") {
             return Err(CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed")
-                .next("--yes confirms without a question"));
+                .next("--yes confirms without asking"));
         }
     }
     let done = admin.call(&Release { what: what.clone() }).await?;
@@ -121,7 +121,8 @@ async fn unblock(at: &AdminTarget, what: Contained, yes: bool) -> Result<(), Com
 pub(crate) fn describe_undone(undone: &Unblocked, at: &AdminTarget) -> String {
     let options = at.options();
     let mut lines: Vec<String> = undone.ended.iter().map(|what| format!("ended: {}", describe(what))).collect();
-    lines.extend(undone.kept.iter().map(|what| format!("stays, against another address: {}", describe(what))));
+    lines
+        .extend(undone.kept.iter().map(|what| format!("still active, because of another address: {}", describe(what))));
     if undone.trusted.is_empty() && undone.ended.iter().any(|what| matches!(what, Contained::AccountLocked { .. })) {
         lines.push(format!("if a stranger may know the password, replace it: campanile user reset{options} USER"));
     }
@@ -133,11 +134,11 @@ pub(crate) fn describe_undone(undone: &Unblocked, at: &AdminTarget) -> String {
         "trusted for 30 days",
         format!("campanile security rules{options} lists it, and unmute ends it"),
     );
-    list(&undone.not_trusted, "not trusted", "rules go on watching".to_owned());
+    list(&undone.not_trusted, "not trusted", "detection rules still apply".to_owned());
     let reset = format!("set a new one, or run campanile security unblock{options} --user USER --how password-reset");
-    list(&undone.void_passwords, "password stays void", reset);
+    list(&undone.void_passwords, "password remains invalid", reset);
     if undone.corrected > 0 {
-        lines.push(format!("{} users are told that their notice was a false alarm", undone.corrected));
+        lines.push(format!("{} users are notified that their notice was a false alarm", undone.corrected));
     }
     lines.join("\n")
 }
@@ -162,10 +163,10 @@ fn nothing_ended(what: &Contained, mut others: Vec<ActiveContainment>) -> String
         other.what.app() == what.app() && subject(what).is_some() && subject(&other.what) == subject(what)
     });
     if others.is_empty() {
-        return "nothing to end: there is no such block\nnext: campanile security blocks".to_owned();
+        return "nothing to unblock: there is no such block\nnext: campanile security blocks".to_owned();
     }
     format!(
-        "nothing to end: there is no block of this kind, but these are in force:\n{}\n\
+        "nothing to unblock: there is no block of this kind, but these are in force:\n{}\n\
          next: name the kind with --how; a legal hold is --how kept",
         overview(&others)
     )
@@ -199,13 +200,13 @@ pub(crate) fn describe(what: &Contained) -> String {
     match what {
         Contained::AccountLocked { app, user } => format!("user {user} of {app} is locked"),
         Contained::AccountMuted { app, user } => format!("user {user} of {app} is muted"),
-        Contained::AccountReadOnly { app, user } => format!("user {user} of {app} changes nothing"),
+        Contained::AccountReadOnly { app, user } => format!("user {user} of {app} is read-only"),
         Contained::PasswordReset { app, user } => format!("user {user} of {app} has to set a new password"),
-        Contained::AccountChallenged { app, user } => format!("user {user} of {app} logs in with a proof of work"),
-        Contained::AccountThrottled { app, user } => format!("user {user} of {app} is slowed down"),
+        Contained::AccountChallenged { app, user } => format!("user {user} of {app} needs a proof of work to log in"),
+        Contained::AccountThrottled { app, user } => format!("user {user} of {app} is rate limited"),
         Contained::NetBlocked { net } => format!("{net} is blocked"),
         Contained::NetChallenged { net } => format!("logins from {net} need a proof of work"),
-        Contained::NetThrottled { net } => format!("{net} is slowed down"),
+        Contained::NetThrottled { net } => format!("{net} is rate limited"),
         Contained::GroupQuarantined { app, conversation } => format!("group {conversation} of {app} is quarantined"),
         Contained::GroupSlowed { app, conversation, interval_ms } => {
             format!(
@@ -225,18 +226,18 @@ pub(crate) fn describe(what: &Contained) -> String {
         Contained::AppReadOnly { app } => format!("app {app} is read-only"),
         Contained::AppClosed { app } => format!("app {app} refuses all logins"),
         Contained::NodeIsolated { node } => format!("node {node} does not lead, vote or serve clients"),
-        Contained::NodeResting { node } => format!("node {node} leads nothing"),
+        Contained::NodeResting { node } => format!("node {node} leads no shard"),
         Contained::LogRaised { part } => format!("nodes log more about {}", json!(part).as_str().unwrap_or_default()),
         Contained::UserKept { app, user } => format!("user {user} of {app} is on legal hold"),
         Contained::ConversationKept { app, conversation } => {
             format!("conversation {conversation} of {app} is on legal hold")
         }
-        Contained::LinkBlocked { app, host } => format!("no user of app {app} names {host}"),
+        Contained::LinkBlocked { app, host } => format!("users of app {app} cannot mention {host}"),
         Contained::ExportsPaused { app, user: None } => format!("data copies are paused in app {app}"),
         Contained::ExportsPaused { app, user: Some(user) } => {
             format!("data copies are paused for user {user} of {app}")
         }
-        Contained::StaffSuspended { name } => format!("the account {name} of staff cannot log in"),
+        Contained::StaffSuspended { name } => format!("the staff account {name} cannot log in"),
     }
 }
 

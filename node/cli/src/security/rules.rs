@@ -25,7 +25,7 @@ pub(super) async fn list(at: &AdminTarget) -> Result<(), CommandFailure> {
     })
 }
 
-const RULES_HELP: &str = "counts are those of the asked node since it started; RIGHT is the share of correct findings \
+const RULES_HELP: &str = "counts are those of the queried node since it started; RIGHT is the share of correct findings \
                           among incidents that people judged, in the whole cluster\nnext: campanile security mute --help";
 
 fn rules(all: &[JudgedRule]) -> String {
@@ -85,7 +85,7 @@ pub(super) async fn unmute(at: &AdminTarget, rule: String, value: Option<String>
             .await;
     }
     at.print(&done, || match done.changed {
-        true => format!("{} is heard again", end.rule),
+        true => format!("{} is no longer muted", end.rule),
         false => format!("{} has no such mute; end mutes of the rules file in that file", end.rule),
     })
 }

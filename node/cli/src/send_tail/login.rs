@@ -16,7 +16,7 @@ use node_auth::signer::TokenSigner;
 pub(super) async fn connect(args: &LoginArgs) -> Result<(Client, Events), CommandFailure> {
     let tls = match &args.ca {
         Some(file) => Tls::from_ca_pem(&read_file(file)?).map_err(|error| {
-            let message = format!("{} cannot be used as a certificate authority", file.display());
+            let message = format!("{} is not a valid CA certificate (PEM)", file.display());
             CommandFailure::new(Code::File, Exit::Configuration, message).because(&error)
         })?,
         None if args.url.iter().any(|url| !url.starts_with("ws://")) => {
@@ -48,7 +48,7 @@ fn credentials(args: &LoginArgs) -> Result<Credentials, CommandFailure> {
         return Ok(Credentials::Password { app: args.app.clone(), user: args.user.clone(), password });
     }
     let Some(file) = &args.app_key else {
-        return Err(CommandFailure::new(Code::Argument, Exit::Usage, "name --password-file or --app-key"));
+        return Err(CommandFailure::new(Code::Argument, Exit::Usage, "specify --password-file or --app-key"));
     };
     let key = read_secret(file)?;
     TokenSigner::new(args.app.clone(), &key).and_then(|signer| signer.credentials(&args.user)).map_err(|error| {

@@ -23,7 +23,7 @@ pub(super) async fn send(args: SendArgs) -> Result<(), CommandFailure> {
     let target = match (args.to, args.group) {
         (Some(user), _) => Target::User(user),
         (None, Some(group)) => Target::Group(GroupId(group)),
-        (None, None) => return Err(CommandFailure::new(Code::Argument, Exit::Usage, "name --to or --group")),
+        (None, None) => return Err(CommandFailure::new(Code::Argument, Exit::Usage, "specify --to or --group")),
     };
     let text = if args.text == "-" { piped_text()? } else { args.text };
     let (client, _events) = login::connect(&args.login).await?;
@@ -83,7 +83,7 @@ pub(super) async fn tail(args: TailArgs) -> Result<(), CommandFailure> {
             last.map_err(|error| request_failure(&error))?.iter().for_each(|event| show(event, args.json));
         }
     }
-    eprint("following; Ctrl-C ends");
+    eprint("following; Ctrl-C stops");
     loop {
         tokio::select! {
             event = events.next() => match event {

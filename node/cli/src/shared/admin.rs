@@ -114,7 +114,7 @@ impl From<AdminError> for CommandFailure {
     }
 }
 
-pub(crate) const TOKEN_ADVICE: &str = "name this cluster's admin.token, or a staff token that is neither revoked nor expired; \
+pub(crate) const TOKEN_ADVICE: &str = "use this cluster's admin.token, or a staff token that is neither revoked nor expired; \
     if the root token was replaced on another node: campanile cluster root-token --from FILE";
 
 /// Explains an error of the admin listener to the operator.

@@ -54,7 +54,7 @@ fn unsettled_reason(peer: &PeerStatus) -> Option<String> {
         ("joining", false) => Some(format!("node {node} has joined, but is not running")),
         ("joining", true) => Some(format!("node {node} copies the cluster's metadata")),
         ("leaving", _) => Some(format!("node {node} is leaving")),
-        (_, false) => Some(format!("node {node} is not reached")),
+        (_, false) => Some(format!("node {node} is unreachable")),
         _ => None,
     }
 }
@@ -157,7 +157,7 @@ mod tests {
         let peers = vec![peer(1, "leaving", true), peer(2, "active", false), peer(3, "joining", false)];
         let expected = [
             "node 1 is leaving",
-            "node 2 is not reached",
+            "node 2 is unreachable",
             "node 3 has joined, but is not running",
             "1 shard is to move",
             "8 files lack a copy, of 20",

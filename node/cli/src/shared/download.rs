@@ -35,7 +35,7 @@ pub(crate) async fn download<T>(
 fn download_failure(error: AdminError, to: &Path, repeat: &str) -> CommandFailure {
     match error {
         AdminError::Write(error) => CommandFailure::unwritable(to, &error)
-            .next(format!("make room on that disk or choose another; then {repeat}")),
+            .next(format!("free space on that disk or choose another; then {repeat}")),
         // A node closes the connection if it cannot read the rest, so it is usually still running.
         AdminError::Http { address, .. } => {
             let message = format!("the download is incomplete: the connection to {address} ended early");

@@ -29,10 +29,10 @@ pub(crate) async fn find_user(at: &AdminTarget, app: &AppId, named: UserId) -> R
                 .map_err(|error| CommandFailure::new(Code::Argument, Exit::Failed, error.to_string()));
         }
         [] if found.iter().any(|user| user["whole"] == true) => {
-            format!("it is not certain who has the address {address}: name the user by id")
+            format!("it is not certain who has the address {address}: specify the user by id")
         }
         [] => format!("no user of app {app} has the address {address}"),
-        _ => format!("several users have the address {address}: name one by its id ({})", holders.join(", ")),
+        _ => format!("several users have the address {address}: specify one by id ({})", holders.join(", ")),
     };
     let list = format!("campanile user list{} --app {app} --search {}", at.options(), shell_quoted(address));
     Err(CommandFailure::new(Code::Argument, Exit::Usage, message).next(list))

@@ -156,7 +156,7 @@ pub(crate) fn print_usage(usage: &clap::Error) -> u8 {
 fn note_loss(written: io::Result<()>) {
     let Err(error) = written else { return };
     if *role() == OutputRole::Serves && LOSS.get().is_none() && !is_closed(&error) {
-        eprint(format_args!("warning: cannot write to standard output, and going on without it: {error}"));
+        eprint(format_args!("warning: cannot write to standard output, continuing without it: {error}"));
     }
     LOSS.get_or_init(|| error);
     if *role() == OutputRole::Follows {

@@ -27,7 +27,7 @@ pub(crate) fn read_password(file: Option<&Path>) -> Result<Zeroizing<String>, Co
     let password = read_any_password(file)?;
     let allowed = limits::PASSWORD_BYTES_MIN..=limits::PASSWORD_BYTES_MAX;
     if !allowed.contains(&password.len()) {
-        let message = format!("a password has {} to {} bytes", allowed.start(), allowed.end());
+        let message = format!("a password must have {} to {} bytes", allowed.start(), allowed.end());
         return Err(CommandFailure::new(Code::Argument, Exit::Usage, message));
     }
     Ok(password)

@@ -115,8 +115,8 @@ pub(crate) fn losses(plan: &[ContinuedShard]) -> Vec<String> {
             None => format!("continues from node {}, and loses all changes that it lacks", kept.head),
         }];
         let only_there = |it: &History| History { nodes: &it.nodes - &kept.nodes, ..it.clone() };
-        facts.extend(undone.iter().map(|it| format!("gives up the history of {}", history(&only_there(it)))));
-        facts.extend((!down.is_empty()).then(|| format!("gives up what is only on {}", nodes(down))));
+        facts.extend(undone.iter().map(|it| format!("discards the history of {}", history(&only_there(it)))));
+        facts.extend((!down.is_empty()).then(|| format!("discards what is only on {}", nodes(down))));
         (*shard, facts.join("; "))
     };
     by_text(plan.iter().map(describe))

@@ -10,6 +10,8 @@ use crate::{Code, CommandFailure};
 pub(crate) fn block_on(command: impl Future<Output = Result<(), CommandFailure>>) -> Result<(), CommandFailure> {
     match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime.block_on(command),
-        Err(error) => Err(CommandFailure::new(Code::Node, Exit::Failed, "the runtime does not start").because(&error)),
+        Err(error) => {
+            Err(CommandFailure::new(Code::Node, Exit::Failed, "cannot start the async runtime").because(&error))
+        }
     }
 }

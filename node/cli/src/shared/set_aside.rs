@@ -35,7 +35,7 @@ impl EarlierNode {
         if !replace && let Some(reason) = reason_to_stay(config).await? {
             return Err(CommandFailure::new(Code::DirectoryExists, Exit::Failed, reason)
                 .detail("nothing was changed")
-                .next("--replace puts it aside: its data stays on the disk, but no client reaches it any more"));
+                .next("--replace moves it aside: its data stays on the disk, but no client reaches it any more"));
         }
         let data_dir = load_config(config).ok().map(|config| config.node.data_dir);
         let aside = free_name(config, "earlier");
@@ -79,18 +79,18 @@ async fn reason_to_stay(path: &Path) -> Result<Option<String>, CommandFailure> {
         return Ok(None);
     }
     if config.cluster.joined || config.members().len() > 1 {
-        return Ok(Some(format!("this machine is node {node} of a cluster of several nodes already")));
+        return Ok(Some(format!("this machine is already node {node} of a multi-node cluster")));
     }
     let (_, admin) = client_from_config(path, None)?;
     let unknown = |error: &dyn std::error::Error| {
         let message = "it is not known whether anybody uses this machine's own node: it does not answer";
         CommandFailure::new(Code::AdminUnreachable, Exit::Unreachable, message)
             .because(error)
-            .next("start it (sudo systemctl start campanile), or --replace puts it aside whatever it has")
+            .next("start it (sudo systemctl start campanile), or --replace moves it aside regardless of its data")
     };
     let status = admin.status().await.map_err(|error| unknown(&error))?;
     if status.cluster.peers.len() > 1 {
-        return Ok(Some("this machine's node has been joined by others".to_owned()));
+        return Ok(Some("other nodes have joined this machine's node".to_owned()));
     }
     let in_use = has_users(&admin).await?;
     Ok(in_use.then(|| "people have accounts on this machine's own node".to_owned()))

@@ -78,7 +78,7 @@ Example:
         #[command(flatten)]
         at: AdminTarget,
     },
-    /// Let a revoked person log in again by the provider or LDAP directory
+    /// Let a revoked person log in again through the provider or LDAP directory
     Allow {
         #[command(flatten)]
         at: AdminTarget,

@@ -26,7 +26,7 @@ pub(super) async fn run(command: StaffSubcommand) -> Result<(), CommandFailure> 
             let all = at.client()?.list_staff().await?;
             at.print(&all, || match all.is_empty() {
                 true => format!(
-                    "there is no account but the root account\nnext: campanile staff add{} NAME --role security",
+                    "only the root account exists\nnext: campanile staff add{} NAME --role security",
                     at.options()
                 ),
                 false => overview(&all),
@@ -41,8 +41,8 @@ pub(super) async fn run(command: StaffSubcommand) -> Result<(), CommandFailure> 
             let done = at.client()?.revoke_staff(&name).await?;
             at.print(&done, || match done.changed {
                 true => format!(
-                    "{name} can no longer log in on any node\nthe invitations and incoming webhooks that {name} has made stop: \
-                     campanile doctor counts such webhooks"
+                    "{name} can no longer log in on any node\nthe invitations and incoming webhooks that {name} \
+                     created stop working: campanile doctor counts such webhooks"
                 ),
                 false => format!("there was no account {name}, so nothing was revoked: see campanile staff list"),
             })
@@ -107,14 +107,14 @@ async fn add(at: &AdminTarget, wanted: &AddStaff, to: Option<&Path>) -> Result<(
         Some(file) => at.print(&json!({ "name": name, "file": file, "expires_ms": made.expires_ms }), || {
             format!(
                 "the token of {name}, valid until {end}, is in {}\n\
-                 next: give it to {name} alone, who names it with --token-file",
+                 next: give it only to {name}, who passes it with --token-file",
                 file.display()
             )
         }),
         None => at.print(&json!({ "name": name, "token": *made.token, "expires_ms": made.expires_ms }), || {
             format!(
                 "{}\nthe token of {name}, valid until {end}: it is shown only once\n\
-                 next: put it into a file that only its owner may read, and name that with --token-file",
+                 next: put it into a file that only its owner may read, and pass that with --token-file",
                 *made.token
             )
         }),

@@ -90,7 +90,7 @@ pub(crate) async fn run(command: SupportCommand) -> Result<(), CommandFailure> {
     }
     if !args.yes && !confirm(&format!("\nWrite this into {}? (yes) ", to.display()), "yes") {
         return Err(CommandFailure::new(Code::Support, Exit::Failed, "nothing was written")
-            .next("answer yes on a terminal, or use --yes to write it without a question"));
+            .next("answer yes on a terminal, or use --yes to write it without asking"));
     }
     let bytes = write(&to, &name, &listing, &files, now.as_secs()).map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => exists(&to),

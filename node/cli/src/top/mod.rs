@@ -64,7 +64,7 @@ pub(crate) async fn run(args: TopArgs) -> Result<(), CommandFailure> {
 }
 
 fn no_terminal(error: &io::Error) -> CommandFailure {
-    CommandFailure::new(Code::Argument, Exit::Failed, "this terminal cannot be used")
+    CommandFailure::new(Code::Argument, Exit::Failed, "cannot set up this terminal for the live view")
         .because(error)
         .next("campanile top --once prints one table")
 }

@@ -94,7 +94,7 @@ impl Drop for LiveTerminal {
         let restored =
             execute!(io::stdout(), EnableLineWrap, Show, LeaveAlternateScreen).and_then(|()| disable_raw_mode());
         if let Err(error) = restored {
-            eprint(format_args!("the terminal is not as before ({error}); run: reset"));
+            eprint(format_args!("cannot restore the terminal settings ({error}); run: reset"));
         }
     }
 }
@@ -106,7 +106,7 @@ fn fit_lines(lines: &[ScreenLine], height: usize) -> Vec<ScreenLine> {
     }
     let shown = height.saturating_sub(1);
     let more =
-        ScreenLine { tone: Tone::Warning, text: format!("{} more lines: make the window higher", lines.len() - shown) };
+        ScreenLine { tone: Tone::Warning, text: format!("{} more lines: make the window taller", lines.len() - shown) };
     lines.iter().take(shown).cloned().chain([more]).take(height).collect()
 }
 
@@ -149,7 +149,7 @@ mod tests {
         let lines: Vec<ScreenLine> =
             (0..9).map(|number| ScreenLine { tone: Tone::Plain, text: number.to_string() }).collect();
         let shown = fit_lines(&lines, 4);
-        assert_eq!((shown.len(), shown[3].text.as_str()), (4, "6 more lines: make the window higher"));
+        assert_eq!((shown.len(), shown[3].text.as_str()), (4, "6 more lines: make the window taller"));
         assert_eq!((fit_lines(&lines, 9).len(), fit_lines(&lines, 0).len()), (9, 0));
         assert_eq!("a\u{1b}[2J\u{202e}é".chars().map(replace_control).collect::<String>(), "a?[2J?é");
     }

@@ -236,7 +236,7 @@ impl Change<'_> {
         let ends = page.by_label("campanile_certificate_end_timestamp_seconds").map(|(_, ends_s)| ends_s);
         let days = ends.fold(f64::INFINITY, f64::min) / DAY_S - self.now_s as f64 / DAY_S;
         if days < CERTIFICATE_DAYS {
-            found.push(format!("a certificate ends in {} day(s)", days.max(0.0).floor()));
+            found.push(format!("a certificate expires in {} day(s)", days.max(0.0).floor()));
         }
         let before = self.before.and_then(|before| before.node(status.cluster.node));
         // Errors that clients caused are not counted.

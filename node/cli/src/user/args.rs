@@ -135,7 +135,7 @@ Make sure first that it is the user who asks. All sessions of the user end, and 
 Example:
   campanile user reset-factors --config chat/node-1/campanile.toml alice")]
     ResetFactors(NamedUser),
-    /// Mark an account as that of a person, staff, a bot, or a client who is limited to own groups
+    /// Mark an account as that of a person, staff, a bot, or a client who is limited to their own groups
     #[command(after_help = "\
 Example:
   campanile user kind --config chat/node-1/campanile.toml carol limited")]

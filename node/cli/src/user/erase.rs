@@ -24,7 +24,7 @@ pub(crate) async fn erase(EraseArgs { target, yes, dry_run }: EraseArgs) -> Resu
     let question = format!("user {user} of app {app} will be erased; type the user's id to continue: ");
     if !yes && !confirm(&question, user.as_str()) {
         return Err(CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed")
-            .next("--yes confirms without a question"));
+            .next("--yes confirms without asking"));
     }
     show(&target, &admin.erase_user(app, user).await?)
 }

@@ -51,8 +51,8 @@ pub(crate) async fn reset(target: &UserTarget, mail: bool) -> Result<(), Command
     at.print(&first, || {
         let mut lines = vec![format!("user {user} has a new password, and is logged out everywhere")];
         match &first.mail_problem {
-            _ if first.mailed => lines.push("the link was sent by mail".to_owned()),
-            Some(problem) => lines.push(format!("the link was not sent by mail: {problem}")),
+            _ if first.mailed => lines.push("the link was sent by email".to_owned()),
+            Some(problem) => lines.push(format!("the link was not sent by email: {problem}")),
             None => {}
         }
         // The caller's role may not see it.
@@ -62,7 +62,7 @@ pub(crate) async fn reset(target: &UserTarget, mail: bool) -> Result<(), Command
         lines.push(format!("password: {}", first.password));
         lines.push(format!("link:     {}", first.link));
         lines.push(format!(
-            "next: give {user} one of them. {user} chooses an own password with it, until {}",
+            "next: give {user} one of them. {user} can use it to choose a password until {}",
             day(first.until_ms)
         ));
         lines.join("\n")

@@ -124,8 +124,8 @@ pub(super) async fn find(at: &AdminTarget, app: &AppId, text: &str) -> Result<()
     let query = json!({ "limit": limits::API_USERS, "search": text });
     let page: UserInfoPage = at.client()?.list_users(app, &query).read_as().await?;
     at.print(&json!({ "users": page.users, "more": page.more }), || match page.users.is_empty() {
-        true => format!("no user of app {app} fits {text:?}"),
-        false if page.more => format!("{}\nThere are more users like this: add more of the name", rows(&page.users)),
+        true => format!("no user of app {app} matches {text:?}"),
+        false if page.more => format!("{}\nMore users match: give more of the name", rows(&page.users)),
         false => rows(&page.users),
     })
 }

@@ -154,9 +154,9 @@ async fn staff_sees_the_groups_of_each_invitation_and_the_invitations_of_each_gr
     let of_client = r#""Acme" (with all earlier messages)"#;
     let of_colleague = r#""Birch" (without earlier messages), "All" (with all earlier messages)"#;
     let made = says("invitation add --name client --limited --group Acme").await?;
-    ensure!(made.contains(&format!("limited accounts, and leads into {of_client}\n")), "{made}");
+    ensure!(made.contains(&format!("limited accounts, and adds them to {of_client}\n")), "{made}");
     let made = says("invitation add --name colleague --group Birch").await?;
-    ensure!(made.contains(&format!("ordinary accounts, and leads into {of_colleague}\n")), "{made}");
+    ensure!(made.contains(&format!("ordinary accounts, and adds them to {of_colleague}\n")), "{made}");
     let list = says("invitation list").await?;
     for (name, groups) in [("client", of_client), ("colleague", of_colleague)] {
         ensure!(list.lines().any(|line| line.contains(name) && line.ends_with(groups)), "{list}");

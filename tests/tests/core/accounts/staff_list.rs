@@ -77,7 +77,7 @@ async fn an_office_imports_its_staff_and_next_month_the_new_colleagues() -> Resu
     // A look first: it changes nothing, and says what is wrong with one row.
     let look = campanile(&[&import[..], &["--dry-run"]].concat()).await?;
     ensure!(look.code == Some(1) && look.out.contains("joerg.mueller  Jörg Müller"), "{look:?}");
-    ensure!(look.err.contains("row 6: \"eve.example.de\" is not a mail address"), "{look:?}");
+    ensure!(look.err.contains("row 6: \"eve.example.de\" is not an email address"), "{look:?}");
     let shown: Value = serde_json::from_str(&done(&["app", "show", "--config", &config, "main", "--json"]).await?)?;
     assert_eq!(shown["users"], 0);
     let imported = campanile(&with_passwords).await?;
@@ -164,5 +164,5 @@ async fn who_was_imported_without_a_password_gets_one_by_the_same_command() -> R
     let notes = file(&stage, "notes.csv");
     secret(&notes, "name\nmine\n")?;
     let other = [&import[..], &["--passwords", notes.to_str().context("a path")?]].concat();
-    refused(&other, 2, "is no file of first passwords").await
+    refused(&other, 2, "is not a file of first passwords").await
 }

@@ -35,7 +35,7 @@ async fn the_slot_changes_only_after_a_success_and_a_failure_is_reported() -> Re
         ensure!((ended.code, report["copied_to"].as_str()) == expected, "{ended:?}");
     }
     let found = doctor().await?;
-    ensure!(!found.contains("off-site copy has failed") && !found.contains("not off the node's own disk"), "{found}");
+    ensure!(!found.contains("off-site copy has failed") && !found.contains("only to the node's own disk"), "{found}");
     let switched_off = site.run(&site.backups(), &["--copy-with", ""]).await?;
     ensure!(switched_off.code == Some(0) && json_of(&switched_off)?["copied_to"].is_null(), "{switched_off:?}");
     Ok(())

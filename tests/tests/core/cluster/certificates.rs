@@ -163,7 +163,7 @@ async fn an_authority_is_followed_by_another_while_people_talk_and_its_nodes_are
             .collect::<Vec<_>>()
     };
     let words: Vec<String> = alone(1);
-    refused(&words.iter().map(String::as_str).collect::<Vec<_>>(), 5, "would be shut out").await?;
+    refused(&words.iter().map(String::as_str).collect::<Vec<_>>(), 5, "would be locked out").await?;
     for node in 1..=3 {
         done(&["node", "renew", "--config", &stage.config_file(node)]).await?;
     }

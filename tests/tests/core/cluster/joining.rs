@@ -122,7 +122,7 @@ async fn a_removed_node_is_refused_and_its_id_is_not_given_again() -> Result<()>
     let needed = admin.remove_node(2, false).await.err().context("the majority needs node 2")?;
     ensure!(needed.to_string().contains("first start or remove node 3"), "{needed}");
     let removed = done(&["node", "remove", "3", "--config", &stage.config_file(1), "--yes"]).await?;
-    ensure!(removed.starts_with("node 3 is no member") && !removed.contains("files"), "{removed}");
+    ensure!(removed.starts_with("node 3 is no longer a member") && !removed.contains("files"), "{removed}");
     let newcomer = stage.cluster.join("", None).await?;
     assert_eq!(newcomer, 4, "an id is given once");
     stage.cluster.start(4)?;

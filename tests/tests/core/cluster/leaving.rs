@@ -66,7 +66,7 @@ async fn a_new_node_gets_everything_and_the_old_one_takes_nothing_along() -> Res
     ensure!(removed.code == Some(0) && removed.err.contains(" of 4 shards moved"), "{removed:?}");
     assert_eq!(
         removed.out,
-        "node 1 is no member of the cluster any more; its directory can be deleted, once you have saved any packages in data/evidence\n"
+        "node 1 is no longer a member of the cluster; its directory can be deleted, once you have saved any packages in data/evidence\n"
     );
     stage.cluster.forget(1);
     std::fs::remove_dir_all(stage.cluster.dir().join("node-1"))?;
@@ -94,7 +94,7 @@ async fn what_only_a_lost_node_may_have_is_not_given_up_unasked() -> Result<()> 
     let peers = stage.cluster.admin(1)?.status().await?.cluster.peers;
     ensure!(peers.iter().all(|peer| peer.state == "active"), "{peers:?}");
     let removed = done(&[&remove[..], &["--accept-loss"]].concat()).await?;
-    ensure!(removed.starts_with("node 3 is no member") && !removed.contains("can be deleted"), "{removed}");
+    ensure!(removed.starts_with("node 3 is no longer a member") && !removed.contains("can be deleted"), "{removed}");
     has_pictures(&stage, 2, &pictures).await
 }
 

@@ -252,7 +252,7 @@ async fn accepted_loss_keeps_the_history_of_the_majority() -> Result<()> {
     let TwoHistories { mut stage, epoch, mut of_majority, mut of_third } = two_histories().await?;
     refused(&["node", "accept-loss", "--config", &stage.config_file(3), "--yes"], 5, "not a majority").await?;
     let accepted = campanile(&["node", "accept-loss", "--config", &stage.config_file(1), "--yes"]).await?;
-    ensure!(accepted.code == Some(0) && accepted.err.contains("gives up the history of node 3"), "{accepted:?}");
+    ensure!(accepted.code == Some(0) && accepted.err.contains("discards the history of node 3"), "{accepted:?}");
     until_advised(&stage, &[], "next, for node 3: stop node 3, run campanile node reset").await?;
     reset(&mut stage, 3).await?;
     let mut texts = of_majority.texts.clone();

@@ -73,7 +73,7 @@ async fn a_key_is_stolen(stage: &TestStage, backend: &HttpBackend, readers_ms: u
     refused(&["deferred", "stop", "--config", &config, "--id", &Uuid::nil().to_string()], 5, "no open item").await?;
     let block = format!("security block --api-key cak_{key}_secret --for 1h --reason stolen");
     says(stage, &block, "1 broadcast, 1 scheduled message").await?;
-    says(stage, "cluster status", "the end of an API key's block").await?;
+    says(stage, "cluster status", "an API key to be unblocked").await?;
     says(stage, &format!("app api-key revoke main {key}"), "stopped: 1 broadcast, 1 scheduled message").await?;
     says(stage, &format!("app api-key revoke main {key}"), "nothing was revoked").await?;
     until("the broadcast stops", async || Ok(backend.get(&path).await?["state"] == "stopped")).await?;
@@ -137,7 +137,7 @@ async fn the_operator_decides(stage: &TestStage, [wanted, withdrawn]: [Uuid; 2],
     says(stage, "cluster status", "3 overdue items wait for an operator").await?;
     says(stage, &format!("deferred stop --id {withdrawn}"), "1 scheduled message").await?;
     assert_eq!(backend.get(path).await?["checked"], checked);
-    says(stage, "deferred resume", "goes out now").await?;
+    says(stage, "deferred resume", "is now resumed").await?;
     until("the message is sent", async || Ok(item(&backend, wanted).await?.is_null())).await?;
     until("the broadcast goes on", async || Ok(backend.get(path).await?["checked"] != checked)).await?;
     assert_eq!(item(&backend, withdrawn).await?["error"], "forbidden");
@@ -145,7 +145,7 @@ async fn the_operator_decides(stage: &TestStage, [wanted, withdrawn]: [Uuid; 2],
     let history = bob.history(ConversationId::private(user("bob"), user("system")), Range::After(0)).await?;
     assert_eq!(history.head, 3, "two new messages, and the one that has waited");
     says(stage, "deferred stop --user system", "1 broadcast").await?;
-    says(stage, "deferred resume", "nothing waits").await
+    says(stage, "deferred resume", "no work is paused").await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

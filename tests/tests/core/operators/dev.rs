@@ -42,7 +42,7 @@ async fn an_app_goes_on_in_the_morning_where_it_was_in_the_evening() -> Result<(
     assert_eq!((&sent["re"], &sent["seq"]), (&json!(2), &json!(1)), "{sent}");
     let key = text(&evening, "/token_key_file")?;
     done(&["send", "--url", url, "--user", "carol", "--app-key", key, "--to", "bob", "from a terminal"]).await?;
-    refused(&["dev", "--dir", &dir], 1, "runs already").await?;
+    refused(&["dev", "--dir", &dir], 1, "is already running").await?;
     ensure!(dev.end()?.success());
 
     let (dev, morning) = Dev::for_programs(&dir, &["--tls"])?;

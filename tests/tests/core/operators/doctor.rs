@@ -50,7 +50,7 @@ fn short_lived(key_file: &str, certificate_file: &str) -> Result<()> {
 fn neglect(stage: &TestStage, node: NodeId) -> Result<Vec<&'static str>> {
     let dir = stage.cluster.dir().join(format!("node-{node}"));
     let file = |name: &str| dir.join(name).display().to_string();
-    let wanted = vec!["certificates: ends in 2 d", "disk space: ", "secret files: others can read it (mode 644)"];
+    let wanted = vec!["certificates: expires in 2 d", "disk space: ", "secret files: others can read it (mode 644)"];
     std::fs::set_permissions(dir.join("keys/node.secret"), std::fs::Permissions::from_mode(0o644))?;
     let mut config = std::fs::read_to_string(file("campanile.toml"))?;
     config += "\n[storage]\nwarn_below = \"900000 GiB\"\nstop_below = \"800000 GiB\"\n";

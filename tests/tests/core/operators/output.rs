@@ -346,7 +346,7 @@ async fn the_demo_serves_without_its_output_and_refuses_a_second_one() -> Result
         if !stores_a_message(&home).await? {
             return Ok(false);
         }
-        refused(&demo, 1, "campanile demo runs already").await.map(|()| true)
+        refused(&demo, 1, "campanile demo is already running").await.map(|()| true)
     };
     serves_and_stops(&demo, is_serving).await
 }
@@ -357,6 +357,6 @@ async fn a_second_start_of_a_node_is_not_taken_for_the_first() -> Result<()> {
     let mut second = LocalCluster::open(stage.cluster.dir())?;
     second.start(1)?;
     let error = second.wait_ready(1, DEADLINE).await.err().context("the first one has answered for it")?;
-    ensure!(error.to_string().contains("node 1 runs already"), "{error}");
+    ensure!(error.to_string().contains("node 1 is already running"), "{error}");
     Ok(())
 }

@@ -239,7 +239,7 @@ async fn verify_offline(backend: &HttpBackend, dir: &Path, text: &str, commitmen
     std::fs::write(&jwt, text)?;
     std::fs::write(&jwk, backend.get("/v1/privacy/key").await?.to_string())?;
     let shown = done(&["privacy", "verify-certificate", &jwt, "--key", &jwk]).await?;
-    ensure!(shown.contains("good, and complete") && shown.contains(commitment), "{shown}");
+    ensure!(shown.contains("valid, and complete") && shown.contains(commitment), "{shown}");
     std::fs::write(&jwt, text.replace(&text[40..44], "AAAA"))?;
     refused(&["privacy", "verify-certificate", &jwt, "--key", &jwk], 1, "").await
 }

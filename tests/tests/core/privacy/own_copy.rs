@@ -90,7 +90,7 @@ async fn a_user_opens_the_copy_of_her_data_and_finds_who_looked_at_it() -> Resul
     // A copy that waits for her is no duty of the office, and it is still there after a restart.
     let request = Uuid::now_v7();
     alice.ask_right(request, Right::Access, stage.credentials("alice")?).await?;
-    ensure!(pia.does(&["privacy", "requests"]).await?.contains("no request waits"));
+    ensure!(pia.does(&["privacy", "requests"]).await?.contains("no request is waiting"));
     drop((alice, phone));
     stage.cluster.stop(1, tests::DEADLINE).await?;
     stage.cluster.start(1)?;

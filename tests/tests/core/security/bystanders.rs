@@ -216,7 +216,7 @@ async fn one_command_frees_an_office_and_corrects_its_notices() -> Result<()> {
     let doctor = campanile(&["doctor", "--config", &office.stage.config_file(1)]).await?;
     ensure!(doctor.out.contains("security unblock"), "{doctor:?}");
     let freed = office.officer.does(&["security", "unblock", "--net", "127.0.0.30"]).await?;
-    ensure!(freed.contains("trusted for 30 days: 127.0.0.30 ") && freed.contains("1 users are told"), "{freed}");
+    ensure!(freed.contains("trusted for 30 days: 127.0.0.30 ") && freed.contains("1 users are notified"), "{freed}");
     for kind in ["net_blocked", "net_challenged", "net_throttled", "account_locked"] {
         ensure!(office.held(kind).await?.is_empty(), "{kind}");
     }

@@ -32,7 +32,7 @@ async fn a_message_with_a_blocked_link_is_refused_and_others_are_not() -> Result
     let phishing = "your parcel: https://www.evil.example/track?id=7";
     assert_eq!(says(&ann, phishing).await?, "sent");
     let for_a_while = ["block", "--link", "Evil.example", "--for", "1h", "--reason", "phishing"];
-    ensure!(security(&stage, &for_a_while).await?.contains("no user of app main names"));
+    ensure!(security(&stage, &for_a_while).await?.contains("users of app main cannot mention"));
     until("the link is refused", async || Ok(says(&ann, phishing).await? == "link_blocked")).await?;
     assert_eq!(says(&ann, "is evil.example.org the same?").await?, "sent");
     security(&stage, &["unblock", "--link", "evil.example"]).await?;
@@ -82,7 +82,7 @@ async fn staff_that_is_suspended_is_let_in_by_no_node_until_it_is_over() -> Resu
     let root = stage.config_file(1);
     let nowhere = format!("{file}/missing");
     refused(&["staff", "add", "--config", &root, "ann", "--role", "security", "--to", &nowhere], 3, &nowhere).await?;
-    ensure!(done(&["staff", "list", "--config", &root]).await?.contains("no account but the root account"));
+    ensure!(done(&["staff", "list", "--config", &root]).await?.contains("only the root account exists"));
     done(&["staff", "add", "--config", &root, "ann", "--role", "security", "--to", &file]).await?;
     let other = stage.config_file(3);
     let looks = ["incident", "list", "--config", &other, "--token-file", &file];

@@ -55,7 +55,7 @@ async fn a_drill_plays_every_playbook_and_reaches_no_real_user() -> Result<()> {
     ensure!(table.iter().any(|row| row["what"] != "found"), "something is done about them: {table:?}");
 
     assert_eq!(people(&backend).await?, before, "nothing of people has changed");
-    ensure!(ann.does(&["security", "blocks"]).await?.contains("nothing is held back"));
+    ensure!(ann.does(&["security", "blocks"]).await?.contains("no blocks are active"));
     alice.send_text(Target::User(user("bob")), "after").await?;
     assert_eq!(only_messages(&mut bobs, "after").await?, ["after"]);
     let all = ann.asks(&["incident", "list", "--all"]).await?;

@@ -74,7 +74,7 @@ async fn an_incident_goes_from_its_declaration_to_its_end_by_what_the_screen_say
     let owes = async || Ok(ann.does(&["incident", "show", "1"]).await?.contains("OWED"));
     until("what is owed is on record", owes).await?;
     let shown = ann.does(&["incident", "show", "1"]).await?;
-    for said in ["DECLARED", "3 people concerned", "a laptop with an export was stolen", "  in "] {
+    for said in ["DECLARED", "3 people affected", "a laptop with an export was stolen", "  in "] {
         ensure!(shown.contains(said), "{said:?} in {shown}");
     }
 
@@ -147,10 +147,10 @@ async fn a_level_falls_by_two_people_and_two_incidents_become_one_by_people_with
     let agree = ["incident", "approve", "2", "--reason", "I looked them up"];
     ann.is_refused(&agree, 5, "another person has to").await?;
     ben.does(&["incident", "refuse", "2", "level", "--reason", "one is real"]).await?;
-    ben.is_refused(&agree, 2, "no such thing waits").await?;
+    ben.is_refused(&agree, 2, "no such approval is pending").await?;
     ann.does(&lower).await?;
     let shown = ben.does(&["incident", "show", "2"]).await?;
-    ensure!(shown.contains("ann wants level IV: another officer agrees"), "{shown}");
+    ensure!(shown.contains("ann wants level IV: a second person must agree"), "{shown}");
     let graded = ben.does(&agree).await?;
     ensure!(graded.contains("level IV (blue)"), "{graded}");
     let history = ben.does(&["incident", "show", "2"]).await?;
@@ -158,7 +158,7 @@ async fn a_level_falls_by_two_people_and_two_incidents_become_one_by_people_with
         ensure!(history.contains(said), "{said:?} in {history}");
     }
     let merge = ["incident", "merge", "1", "2", "--reason", "the same attacker"];
-    ann.is_refused(&merge, 2, "for good").await?;
+    ann.is_refused(&merge, 2, "permanently merged").await?;
     ann.does(&[&merge[..], &["--yes"]].concat()).await?;
     let one = ann.asks(&["incident", "show", "1"]).await?;
     let two = ann.asks(&["incident", "show", "2"]).await?;
@@ -179,7 +179,7 @@ async fn a_step_that_waits_is_approved_by_two_people_and_not_by_root() -> Result
     let waits = async || Ok(ann.does(&["incident", "show", "1"]).await?.contains("WAITS FOR APPROVAL"));
     until("a step waits for people", waits).await?;
     let shown = ann.does(&["incident", "show", "1"]).await?;
-    ensure!(shown.contains("DRILL: no real user") && shown.contains("0 of 2 approve"), "{shown}");
+    ensure!(shown.contains("DRILL: no real user") && shown.contains("0 of 2 approvals"), "{shown}");
     let approve = ["incident", "approve", "1", "--reason", "seen the log"];
     let config = stage.config_file(1);
     let root = [&approve[..], &["--config", &config]].concat();
@@ -187,7 +187,7 @@ async fn a_step_that_waits_is_approved_by_two_people_and_not_by_root() -> Result
     obeys(&shown, "incident approve").await?;
     let again = ann.does(&approve).await?;
     ensure!(again.contains("as it was"), "no officer approves twice: {again}");
-    ensure!(ann.does(&["incident", "show", "1"]).await?.contains("1 of 2 approve (ann)"));
+    ensure!(ann.does(&["incident", "show", "1"]).await?.contains("1 of 2 approvals (ann)"));
     ben.does(&approve).await?;
     let goes_on = async || Ok(!ben.does(&["incident", "show", "1"]).await?.contains("WAITS FOR APPROVAL"));
     until("it goes on", goes_on).await
@@ -209,6 +209,6 @@ async fn a_muted_rule_is_heard_on_no_node_until_it_is_unmuted() -> Result<()> {
         Ok(rows[0]["took_ms"].is_u64())
     };
     until("it is muted on every node", async || Ok(!found().await?)).await?;
-    ensure!(ben.does(&["security", "unmute", "A03"]).await?.contains("heard again"));
+    ensure!(ben.does(&["security", "unmute", "A03"]).await?.contains("no longer muted"));
     until("it is heard again", found).await
 }

@@ -66,7 +66,7 @@ async fn a_leak_that_an_officer_declares_has_a_plan_and_people_are_told_what_was
     let asks = |text: &str| text.contains("tell (notify.user)") && text.contains("announce (notify.announce)");
     until("notices wait for approval", async || Ok(asks(&shown().await?))).await?;
     let text = shown().await?;
-    ensure!(text.contains("acts on alice; 1 person is concerned today"), "{text}");
+    ensure!(text.contains("acts on alice; 1 person is currently affected"), "{text}");
     ensure!(ann.does(&["incident", "drafts", "1"]).await?.contains("cac_initial.zh"));
 
     // As it is printed, and with the ends of lines that other systems have.
@@ -89,7 +89,7 @@ async fn a_leak_that_an_officer_declares_has_a_plan_and_people_are_told_what_was
 async fn what_a_user_asks_about_their_data_is_answered_by_those_who_look_after_it() -> Result<()> {
     let stage = TestStage::start(1, 2).await?;
     let pia = Operator::hired(&stage, "pia", "privacy", 1).await?;
-    ensure!(pia.does(&["privacy", "requests"]).await?.contains("no request waits"));
+    ensure!(pia.does(&["privacy", "requests"]).await?.contains("no request is waiting"));
     let (alice, _) = stage.connect("alice", &[1]).await?;
     let id = Uuid::now_v7();
     let wish = Right::Correction("my name is spelt wrong".to_owned());
@@ -103,7 +103,7 @@ async fn what_a_user_asks_about_their_data_is_answered_by_those_who_look_after_i
     for state in ["running", "delivered"] {
         pia.does(&[&answer[..], &[&id, state, "--reason", "it is right now"]].concat()).await?;
     }
-    ensure!(pia.does(&["privacy", "requests"]).await?.contains("no request waits"));
+    ensure!(pia.does(&["privacy", "requests"]).await?.contains("no request is waiting"));
     let rights = alice.rights().await?;
     ensure!(rights[0].steps.iter().any(|step| step.reason == "it is right now"), "{rights:?}");
     Ok(())

@@ -277,7 +277,7 @@ async fn let_a_year_pass(proxy: &mut Machine, mut nodes: [&mut Machine; 3]) -> R
         node.set_environment(&clock)?;
     }
     let doctor = nodes[0].shell("campanile doctor || true")?;
-    ensure!(doctor.lines().any(|line| line.contains("certificates") && line.contains("ends in")), "{doctor}");
+    ensure!(doctor.lines().any(|line| line.contains("certificates") && line.contains("expires in")), "{doctor}");
     for node in &nodes {
         node.shell("systemctl start --no-block campanile")?;
     }

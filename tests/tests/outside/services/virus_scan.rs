@@ -55,7 +55,7 @@ async fn only_files_that_were_scanned_whole_and_are_clean_are_sent() -> Result<(
     let mut clamd = start_clamd(dir.path(), limits).await?;
     let settings = format!("\n[scan]\nclamd = {:?}\nmax_size = \"1 MiB\"\n", dir.path().join("clamd.sock"));
     let stage = TestStage::configured(3, 1, &settings).await?;
-    doctor_says(&stage, "clamd finds the test virus").await?;
+    doctor_says(&stage, "clamd detects the test virus").await?;
     stage.logged_in("ann", "phone", 1).await?;
     let mut eve = stage.logged_in("eve", "phone", 1).await?;
     let files = client(&stage, 1)?;

@@ -35,7 +35,7 @@ pub(crate) struct ConvertOutputArgs {
     /// Folder for the result: a new one, or that of an earlier conversion, whose files and user ids are kept
     #[arg(long, value_name = "FOLDER")]
     pub(super) to: PathBuf,
-    /// Name of a further server or workspace of this service, whose people and groups stay apart from those of the
+    /// Name of an additional server or workspace of this service, whose people and groups stay apart from those of the
     /// first. The folder keeps it
     #[arg(long, value_name = "NAME")]
     pub(super) source: Option<KeyId>,

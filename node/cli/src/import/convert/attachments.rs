@@ -131,7 +131,7 @@ async fn download_all(
     let mut results = futures_util::stream::iter(downloads).buffer_unordered(DOWNLOADS_AT_ONCE).enumerate();
     while let Some((number, (file, result))) = results.next().await {
         let title = &file.title;
-        progress.write(&format!("{} of {} downloads have ended", number + 1, wanted.len()), Instant::now());
+        progress.write(&format!("{} of {} downloads have finished", number + 1, wanted.len()), Instant::now());
         match result {
             Ok(()) => {}
             Err(FetchError::Write(error)) => return Err(error),
@@ -153,7 +153,7 @@ async fn download<'a>(
 ) -> (&'a WantedFile, Result<(), FetchError>) {
     let WantedFile { file, target, .. } = wanted;
     if unreached.get() >= UNREACHED_DOWNLOADS {
-        return (wanted, Err(FetchError::Unreachable("not tried, because the server is not reached".to_owned())));
+        return (wanted, Err(FetchError::Unreachable("not tried, because the server is unreachable".to_owned())));
     }
     let is_html = file.media_type.contains("html") || file.name.to_lowercase().contains(".htm");
     let result = client.download(file.url.as_deref().unwrap_or_default(), is_html, target, max_bytes).await;

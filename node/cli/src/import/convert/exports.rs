@@ -174,9 +174,10 @@ pub(super) async fn convert_whatsapp(args: &ConvertWhatsappArgs) -> Result<Conve
                     format!("the dates in {path} do not show whether the day or the month comes first"),
                     "add --date-order dmy or --date-order mdy",
                 ),
-                DateProblem::Contradicts(date) => {
-                    (format!("{path} has the date {date:?}, which does not fit --date-order"), "leave --date-order out")
-                }
+                DateProblem::Contradicts(date) => (
+                    format!("{path} has the date {date:?}, which does not match --date-order"),
+                    "leave --date-order out",
+                ),
             };
             CommandFailure::new(Code::Argument, Exit::Usage, message).next(next)
         })?);

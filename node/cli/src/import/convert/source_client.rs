@@ -40,11 +40,11 @@ pub(super) enum FetchError {
     ForeignHost(String),
     #[error("the server does not have it")]
     Missing,
-    #[error("the server refuses it: the token is missing or wrong, or lacks a right")]
+    #[error("the server refuses it: the token is missing or wrong, or lacks a permission")]
     Refused,
     #[error("it is too large")]
     TooLarge,
-    #[error("the server asks for fewer requests")]
+    #[error("the server is rate limiting requests")]
     RateLimited(Duration),
     #[error("{0}")]
     Unreachable(String),

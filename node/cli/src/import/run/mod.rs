@@ -65,7 +65,8 @@ pub(crate) struct ImportRunArgs {
     /// or an administrator. Can be repeated
     #[arg(long = "domain", value_name = "DOMAIN", value_parser = read_domain)]
     domains: Vec<String>,
-    /// Give the people in doubt the accounts that the import names without this option. The audit log records each
+    /// Accept the uncertain matches with existing accounts that the import lists without this option. The audit log
+    /// records each
     #[arg(long)]
     accept_existing: bool,
     /// Give the person with this id in the folder a new account, although another has the mail address. Can be repeated
@@ -119,8 +120,8 @@ async fn import_folder(
     let people = PeopleImport::new(target.clone(), args, rules.clone())?;
     let other_ids = Box::pin(survey::check(args, &target, &rules)).await?;
     let written = Box::pin(write_folder(reader, people, target.clone(), percent)).await;
-    let folder =
-        written.map_err(|failure| failure.detail("what was imported so far stays, and the same command goes on"))?;
+    let folder = written
+        .map_err(|failure| failure.detail("what was imported so far stays, and the same command resumes the import"))?;
     Ok(RunReport { counts: target.counts(), folder, other_ids })
 }
 

@@ -79,7 +79,7 @@ impl PeopleImport {
             return Ok(());
         }
         let message = "these accounts were made or changed during the import, and may be those of other people";
-        let next = "run the command again: it says what is in doubt";
+        let next = "run the command again: it lists the uncertain matches";
         let failure = CommandFailure::new(Code::Import, Exit::Failed, message).next(next);
         Err(conflicts.into_iter().fold(failure, CommandFailure::detail))
     }

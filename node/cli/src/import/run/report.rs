@@ -26,7 +26,7 @@ pub(super) fn progress(percent: u64, counts: &ImportCounts, is_waiting: bool) ->
     let AddedCounts { messages, files, .. } = counts.added;
     let waiting = if is_waiting { "; waiting for the node" } else { "" };
     format!(
-        "{percent} % read: {messages} messages and {files} files added, {} were there{waiting}",
+        "{percent} % read: {messages} messages and {files} files added, {} already present{waiting}",
         counts.known_messages
     )
 }
@@ -56,7 +56,7 @@ impl RunReport {
             ("messages that have expired, or are older than the retention", expired),
             ("beyond a limit of the service, such as 20 pins", refused),
             ("files that the app does not allow; their messages have their names", files_left_out),
-            ("lines with a fault; campanile import check names them", self.folder.left_out()),
+            ("invalid lines; campanile import check lists them", self.folder.left_out()),
         ];
         let others: Vec<Vec<String>> = others.into_iter().filter(|(_, count)| *count > 0).map(row).collect();
         if !others.is_empty() {

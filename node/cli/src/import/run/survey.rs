@@ -206,7 +206,7 @@ impl FolderSurvey<'_> {
                 self.fates.insert(person.user.clone(), forecast.fate);
             }
         }
-        stop_for(doubts, "it is not certain whether these people are those of existing accounts", PEOPLE_NEXT)
+        stop_for(doubts, "it is not certain whether these people own the existing accounts", PEOPLE_NEXT)
     }
 
     /// `None` for a person who is left out.

@@ -9,7 +9,7 @@ use crate::shared::at::AdminTarget;
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-The list is a spreadsheet (.xlsx, .xls, .ods) or a text with commas, semicolons or tabs (.csv). Its columns are found by their titles,
+The list is a spreadsheet (.xlsx, .xls, .ods) or a text with commas, semicolons or tabs (.csv). Its columns are found by their headers,
 such as user, name, first name, last name, mail address and password. Without a column of user ids, these are made of the mail addresses
 or the names.
 

@@ -34,7 +34,7 @@ impl PasswordFile {
         }
         let text = read_secret(path)?;
         Self::parse(path, &text).ok_or_else(|| {
-            let message = format!("{} exists, and is no file of first passwords", path.display());
+            let message = format!("{} exists, and is not a file of first passwords", path.display());
             CommandFailure::new(Code::Argument, Exit::Usage, message).next("name another file with --passwords")
         })
     }

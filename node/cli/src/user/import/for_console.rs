@@ -22,7 +22,7 @@ fn read(sheet: Option<String>) -> Result<ReadList, String> {
     let list = read.map_err(|error| error.to_string())?.map_err(|error| format!("{error}: {}", advice(&error)))?;
     let PeopleList { form, columns, unused, people, problems, remarks } = list;
     if (people.len() + problems.len()).max(remarks.len()) > ROWS {
-        return Err(format!("the list has more than {ROWS} rows: divide it, or use campanile user import"));
+        return Err(format!("the list has more than {ROWS} rows: split it, or use campanile user import"));
     }
     let (separator, sheets) = match form {
         ListForm::Text { separator, .. } => (separator, Vec::new()),

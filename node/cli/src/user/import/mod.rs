@@ -60,7 +60,7 @@ pub(crate) async fn run(args: UserImportArgs) -> Result<(), CommandFailure> {
     }
     if !args.yes && !args.at.json && std::io::stdin().is_terminal() && !confirm(&report.question(), "yes") {
         return Err(CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed")
-            .next("--yes imports without a question, --dry-run only shows the list"));
+            .next("--yes imports without asking, --dry-run only shows the list"));
     }
     import(&admin, &mut report, passwords.as_mut()).await?;
     // It is only a hint, so the import succeeds without it.
@@ -81,10 +81,10 @@ fn advice(error: &ListError) -> &'static str {
         ListError::NoSheet { .. } => "name one of these sheets with --sheet",
         ListError::OpenQuote { .. } => "remove the quotation mark, or save the list as an Excel workbook (.xlsx)",
         ListError::Protected => "save the list without a password",
-        ListError::NoPeople => "add people below the titles",
+        ListError::NoPeople => "add people below the header row",
         ListError::TooManyCells { .. } => "delete the cells that are far outside the table, or copy it to a new file",
         ListError::TooLarge { .. } | ListError::TooMuchMemory { .. } | ListError::TooSlow { .. } => {
-            "copy the columns with people to a new file, and divide a long list into several"
+            "copy the columns with people to a new file, and split a long list into several"
         }
         ListError::Empty | ListError::Kind(_) | ListError::Workbook(_) | ListError::Damaged(_) => {
             "open the list in your spreadsheet program, and save it as CSV UTF-8 (.csv)"

@@ -179,7 +179,7 @@ impl Draft {
 
     pub(super) fn lose_admin(&mut self, user: &UserLine) {
         if !user.deactivated {
-            self.omit(Omitted::ChangedRight, &format!("{} is no administrator here", user.name));
+            self.omit(Omitted::ChangedRight, &format!("{} is not an administrator here", user.name));
         }
     }
 

@@ -14,7 +14,7 @@ pub(super) const RECORD_BYTES: usize = 16 << 20;
 /// The reason why the rest of a text cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum JsonDamage {
-    #[error("it ends too early")]
+    #[error("it is truncated")]
     CutShort,
     #[error("it is not JSON")]
     NotJson,
@@ -209,8 +209,8 @@ mod tests {
     fn a_text_is_read_in_pieces_up_to_its_damage() {
         let whole = pieces(br#"{"id": 7, "list": [{"a": "}\"]"}, {"b" 1}, 5]}"#);
         assert_eq!(whole, ["/id 7", r#"/list/ {"a":"}\"]"}"#, "/list/ Unreadable", "/list/ 5", "/list End", " End"]);
-        assert_eq!(pieces(br#"[[{"a": 1}, {"a": "#), [r#"// {"a":1}"#, "it ends too early"]);
-        assert_eq!(pieces(b""), ["it ends too early"]);
+        assert_eq!(pieces(br#"[[{"a": 1}, {"a": "#), [r#"// {"a":1}"#, "it is truncated"]);
+        assert_eq!(pieces(b""), ["it is truncated"]);
         assert_eq!(pieces(b"<html>"), ["it is not JSON"]);
         assert_eq!(pieces(b"[}"), ["it is not JSON"]);
     }

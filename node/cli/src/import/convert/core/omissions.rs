@@ -63,11 +63,14 @@ impl Omitted {
             Self::OwnMessagesOnly => "Groups in which only the exporting account writes. Export each from its own menu",
             Self::TypedLine => "Lines that look like messages, and stay in the one above. If they are: --trust-lines",
             Self::DisorderedLine => {
-                "Messages that go back in time, and make no member. If one was pasted, put a blank before its line"
+                "Messages dated before earlier ones, which add no member. If one was pasted, put a space before its \
+                 line"
             }
             Self::DoubtfulNotice => "Texts that are left out as the app's own. If people wrote them: --trust-lines",
             Self::UnknownNotice => "Notices about two people that are not understood. Each may have joined or left",
-            Self::Namesakes => "People with one name, who stay apart. If they are one: --same-person",
+            Self::Namesakes => {
+                "People with the same name, who are kept separate. If they are one person: --same-person"
+            }
             Self::SharedName => "Names that may be those of several people, who become one. Rename them in the file",
             Self::UnknownYou => "Notices about the phone's user, whose name is not known. Give it with --me",
             Self::SilentMember => "Members who never wrote, and are left out. --silent-members adds them",
@@ -85,31 +88,29 @@ impl Omitted {
             Self::ThirdAuthor => "Messages of a third author, such as a bot, in a private chat of two",
             Self::DeletedMessage => "Messages that were deleted",
             Self::SystemMessage => "Notices of the service, for example that a user has joined",
-            Self::RepeatedMessage => "Repetitions of a message",
+            Self::RepeatedMessage => "Duplicates of a message",
             Self::ChangeWithoutMessage => "Edits, reactions and pins of messages that are deleted or not in the export",
             Self::Simplified => "Messages that become plain text",
             Self::FailedDownload => "Files whose download failed. Run the command again to repeat it",
             Self::DownloadsOff => "Files that were not downloaded because of --no-downloads",
             Self::ForeignHost => "Files on other hosts than those of the source. --file-host allows a host",
-            Self::MissingFile => "Files that the source does not have or does not give",
+            Self::MissingFile => "Files that the source does not have or refuses to serve",
             Self::LargeFile => "Files that are larger than --max-file-mib",
             Self::UnlistedUser => {
                 "Users that the export does not list. Their messages are kept, with deactivated accounts"
             }
-            Self::EarlierHistory => {
-                "Groups that once hid earlier messages from new members. Here they go on hiding them"
-            }
+            Self::EarlierHistory => "Groups that once hid earlier messages from new members. They still hide them here",
             Self::AnonymousReaction => "Reactions whose users the export does not name",
             Self::CustomEmoji => "Reactions with custom emoji. They show the name of the emoji, if it has one",
             Self::LostReaction => "Reactions to messages that are left out",
             Self::LostPart => "Fields, blocks and formats that are left out of records which are kept",
-            Self::ThreadWithoutStart => "Threads whose first message is missing. Their first answer takes its place",
+            Self::ThreadWithoutStart => "Threads whose first message is missing. Their first reply takes its place",
             Self::ReplyWithoutMessage => "Replies to messages that are not converted. They stand alone",
             Self::OtherReaders => "Groups whose readers may differ from those at the source. readers.txt has both",
             Self::DeactivatedReaders => "Conversations whose members are all deactivated",
             Self::AppointedOwner => "Admins who become owners, because the export has no active owner of the group",
             Self::NoOwner => "Groups without an owner, because no member manages them. campanile group role names one",
-            Self::ChangedRight => "Other rights that change",
+            Self::ChangedRight => "Other permissions that change",
         }
     }
 }

@@ -65,7 +65,7 @@ pub(super) enum ListError {
     Damaged(String),
     #[error("there is no sheet {wanted:?}: the file has {}", quoted_list(.names))]
     NoSheet { wanted: String, names: Vec<String> },
-    #[error("the table has titles, but no people")]
+    #[error("the table has a header row, but no people")]
     NoPeople,
     #[error("row {row} has a quotation mark that is never closed")]
     OpenQuote { row: u64 },

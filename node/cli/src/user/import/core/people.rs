@@ -158,7 +158,7 @@ impl PersonReader<'_> {
         if row.filled().any(|cell| cell.contains(char::REPLACEMENT_CHARACTER)) {
             return Err(NoPerson::Problem("has a character that cannot be read".to_owned()));
         }
-        let left_out = |cell: &str| NoPerson::Other(format!("{} is no person", quotable(cell)));
+        let left_out = |cell: &str| NoPerson::Other(format!("{} is not a person", quotable(cell)));
         let mut filled = row.filled();
         let first = filled.next().unwrap_or_default();
         let other_cells: Vec<&str> = filled.collect();
@@ -224,7 +224,7 @@ fn mail_address(cell: &str) -> Result<String, String> {
     let words = cell.split(is_between).map(|word| word.strip_prefix("mailto:").unwrap_or(word));
     let mut addresses = words.filter(|word| word.contains('@'));
     let found = addresses.find(|word| mail_address::is_valid(word));
-    found.map(str::to_owned).ok_or_else(|| format!("{} is not a mail address", quotable(cell)))
+    found.map(str::to_owned).ok_or_else(|| format!("{} is not an email address", quotable(cell)))
 }
 
 fn listed_user(id: &str) -> Result<(UserId, IdSource), String> {
@@ -248,10 +248,10 @@ fn derived_user(mail_address: Option<&str>, name: Option<&str>) -> Result<(UserI
 }
 
 fn made_user(text: &str) -> Result<UserId, String> {
-    let no_id = || format!("no user id can be made of {}: add one in a column \"user\"", quotable(text));
+    let no_id = || format!("no user id can be derived from {}: add one in a column \"user\"", quotable(text));
     let user = UserId::new(ids::from_text(text).ok_or_else(no_id)?).map_err(|error| match error {
         IdError::TooLong { max, .. } => {
-            format!("the user id made of {} is longer than {max} characters", quotable(text))
+            format!("the user id derived from {} is longer than {max} characters", quotable(text))
         }
         _ => no_id(),
     })?;

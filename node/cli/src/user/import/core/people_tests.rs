@@ -57,8 +57,8 @@ fn totals_notes_and_repeated_titles_are_no_people() {
         "Name,E-Mail,Phone\nAnna,anna@example.org,1\nName,E-Mail,Phone\nBob,bob@example.org,\n,,\nTotal,,2\nas of 24.12.2026,,\n",
     );
     assert_eq!((found.people.len(), found.problems.len()), (2, 0));
-    assert_eq!(notes(&found.remarks), ["6: \"Total\" is no person", "7: \"as of 24.12.2026\" is no person"]);
-    assert_eq!(notes(&list("user,name\nanna,Anna\n----,----\n").remarks), ["3: \"----\" is no person"]);
+    assert_eq!(notes(&found.remarks), ["6: \"Total\" is not a person", "7: \"as of 24.12.2026\" is not a person"]);
+    assert_eq!(notes(&list("user,name\nanna,Anna\n----,----\n").remarks), ["3: \"----\" is not a person"]);
     // This is a person with such a name.
     assert_eq!(people("login,name\nsum,Sum Ting\n"), ["2 sum|Sum Ting|"]);
 }
@@ -77,7 +77,7 @@ fn a_bad_row_says_why_and_stops_no_other() {
     assert_eq!(found.people.iter().map(|person| person.user.as_str()).collect::<Vec<_>>(), ["flo"]);
     let problems = notes(&found.problems);
     for (problem, wanted) in problems.iter().zip([
-        "2: \"anna.example.org\" is not a mail address",
+        "2: \"anna.example.org\" is not an email address",
         "3: the password is too short",
         "4: this password is too common",
         "5: the spreadsheet has rounded",
@@ -113,7 +113,7 @@ fn a_file_without_people_says_what_it_is() {
     let error = |text: &str| read(text.as_bytes(), None).unwrap_err().to_string();
     assert_eq!(error(" \n"), "the file is empty");
     assert_eq!(error("%PDF-1.7"), "the file is a PDF document, not a table");
-    assert_eq!(error("Name;E-Mail\n"), "the table has titles, but no people");
+    assert_eq!(error("Name;E-Mail\n"), "the table has a header row, but no people");
     assert!(error("Department,Phone\nSales,12\n").ends_with("the first row is \"Department\", \"Phone\""));
 }
 

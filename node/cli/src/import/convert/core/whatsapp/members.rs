@@ -249,7 +249,7 @@ impl<'a> ChatMembers<'a> {
         for (name, _) in self.signs.iter().filter(|(_, sign)| **sign != LastSign::Left) {
             let is_creator = self.creator.as_ref() == Some(name);
             if self.doubted_ms.contains_key(name) {
-                draft.omit(Omitted::ChangedRight, &format!("{chat}: {name} may have left, and is no member"));
+                draft.omit(Omitted::ChangedRight, &format!("{chat}: {name} may have left, and is not made a member"));
             } else if is_creator || self.choices.silent_members || authors.contains(name) {
                 let id = self.add_user(name, draft);
                 late.extend(self.reads_from_ms.get(name).map(|time_ms| (id.clone(), *time_ms)));

@@ -49,7 +49,7 @@ pub(crate) struct WhatsappChoices {
     /// All who have this name, with or without a tilde, are one person. Can be repeated
     #[arg(long, value_name = "NAME")]
     pub(crate) same_person: Vec<String>,
-    /// In this chat, each line that looks like a message is one. Can be repeated
+    /// In this chat, treat each line that looks like a message as one. Can be repeated
     #[arg(long, value_name = "CHAT")]
     pub(crate) trust_lines: Vec<String>,
     /// Also make members of those who have joined a group and never written in it
