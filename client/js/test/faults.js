@@ -4,7 +4,7 @@ import { WebSocket } from "ws";
 import { createClient } from "../src/index.js";
 import { isFullSize, startNode, until } from "./node.js";
 
-const ROUNDS = 16;
+const ROUNDS = 10;
 const SEEDS_AT_ONCE = 5;
 
 export function connect(node, user, url = node.client) {

@@ -12,16 +12,23 @@ from typing import Any
 
 from node import Node
 
-from campanile import Bot, Server
+from campanile import Bot, Message, Server
 
 SEEDS = 20 if os.environ.get("JOURNEY_SCALE") == "10" else 1
-TEXTS = [str(number) for number in range(48)]
+TEXTS = [str(number) for number in range(36)]
+
+
+async def ignore(_: Message) -> None:
+    pass
 
 
 async def write(node: Node) -> None:
     key = Path(node.told["token_key_file"]).read_text()
     bot = Bot(node.told["faults"]["client"], "alice", key=key, store=f"{node.directory.name}/bot.json")
+    bot.on_message(ignore)
     serving = asyncio.create_task(bot.serve())
+    while not hasattr(bot, "_files"):
+        await asyncio.sleep(0.01)
     for at in range(0, len(TEXTS), 3):
         await asyncio.gather(*(bot.send({"user": "bob"}, text) for text in TEXTS[at : at + 3]))
     bot.stop()

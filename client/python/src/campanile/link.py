@@ -10,6 +10,7 @@ import random
 import ssl
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
+from weakref import WeakValueDictionary
 
 from .connection import Connection, Frame
 from .errors import ServiceError
@@ -45,6 +46,7 @@ class Link:
         self._login, self._resume, self._on_push = login, resume, on_push
         self._online: asyncio.Future[Connection] = asyncio.get_running_loop().create_future()
         self._listeners: set[Callable[[Frame], None]] = set()
+        self._turns: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._clock_offset_ms = 0.0
         self.user = user
 
@@ -77,8 +79,15 @@ class Link:
 
     async def request(self, frame: Frame) -> Frame:
         """Waits for the connection, and repeats what can succeed later."""
-        attempt = 1
         frame = with_ids(frame)
+        if frame.get("type") != "send":
+            return await self._repeat(frame)
+        # A later message would overtake one that is being repeated.
+        async with self._turns.setdefault(str(frame.get("to")), asyncio.Lock()):
+            return await self._repeat(frame)
+
+    async def _repeat(self, frame: Frame) -> Frame:
+        attempt = 1
         while True:
             connection = await asyncio.shield(self._online)
             try:
