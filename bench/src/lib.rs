@@ -15,6 +15,7 @@ pub mod day;
 pub mod desk;
 pub mod engine;
 pub mod files;
+pub mod habits;
 pub mod idle;
 pub mod interrupt;
 pub mod ledger;

@@ -11,10 +11,10 @@ use super::args;
 use super::common::{CommonArgs, LoadArgs};
 use super::outcome::{BenchFailure, print};
 use crate::day::{self, DayComparison, DayFigures, DayOptions, EmptyCluster, IdleConnections};
+use crate::habits::{DayClient, Habits};
 use crate::run::RunPlan;
 use crate::run::subject::SystemUnderTest;
 use crate::summary::Summary;
-use crate::workload::habits::{DayClient, Habits};
 
 const NODES: u16 = 3;
 /// Runs of each build in a comparison.

@@ -11,9 +11,9 @@ use serde::Serialize;
 pub use self::comparison::DayComparison;
 pub use self::idle::{EmptyCluster, IdleConnections};
 use crate::engine::{Load, Loop};
+use crate::habits::Habits;
 use crate::summary::{NodeCounters, Summary};
 use crate::workload::Shape;
-use crate::workload::habits::Habits;
 
 /// After the first message, until reads come at their usual rate.
 const WARMUP: Duration = Duration::from_secs(3);

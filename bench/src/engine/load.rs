@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::connector::LoadConnector;
-use crate::workload::habits::Habits;
+use crate::habits::Habits;
 use crate::workload::{Loop, Shape};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

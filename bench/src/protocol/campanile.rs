@@ -13,8 +13,8 @@ use chat::wire::{Body, EventContent, PATH, SUBPROTOCOL, ServerFrame, WireError, 
 use serde_json::json;
 
 use crate::check::marks::AHEAD;
+use crate::habits::{DayClient, Habits};
 use crate::target::unix_ms;
-use crate::workload::habits::{DayClient, Habits};
 
 use super::{DriverEvent, DriverRequest, Handshake, MemberOrder, MessageNumber, Outbox, Protocol};
 

@@ -26,8 +26,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::engine::Load;
+use crate::habits::Habits;
 use crate::workload::Shape;
-use crate::workload::habits::Habits;
 pub use stage::MeasuredLoad;
 pub(crate) use stage::{RunStage, open_gate};
 

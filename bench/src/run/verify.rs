@@ -217,7 +217,7 @@ mod tests {
 
     fn judged(acked: u64, sent: u64, nodes: &[&[u64]]) -> (bool, u64, u64, u64) {
         let event = |seq: &u64| {
-            let event = serde_json::json!({"conversation": "p:a:b", "seq": seq, "time_ms": 1, "kind": "other"});
+            let event = serde_json::json!({"conversation": "p:a:b", "seq": seq, "time_ms": 1, "event": "other"});
             serde_json::from_value(event).unwrap()
         };
         let history = |seqs: &&[u64]| GroupHistory {

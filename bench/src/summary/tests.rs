@@ -34,7 +34,7 @@ fn the_golden_file_holds_the_layout() {
 fn later_fields_are_ignored_and_later_versions_are_refused() {
     let later = GOLDEN.replacen("\"tool\": {", "\"weather\": [1, {}],\n\"tool\": {\"mood\": \"good\",", 1);
     let later = later.replacen("\"kill\"", "\"earthquake\"", 1);
-    assert_eq!(parse(&later).unwrap().counts, sample::summary().counts);
+    assert_eq!(parse(&later).unwrap().counts, super::WindowCounts { outcomes: None, ..sample::summary().counts });
     let error = parse(&GOLDEN.replacen("\"schema_version\": 1", "\"schema_version\": 2", 1)).unwrap_err();
     assert_eq!(error.to_string(), "summary.json has schema version 2; this program reads version 1");
     assert_eq!(parse("{}").unwrap_err().to_string(), "summary.json is not a summary");

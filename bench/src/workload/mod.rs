@@ -1,6 +1,5 @@
 //! Workloads: users and groups, and the rate of their messages.
 
-pub mod habits;
 mod pace;
 pub mod scenario;
 pub mod shape;

@@ -199,6 +199,6 @@ mod tests {
     #[test]
     fn work_without_a_recorded_key_is_a_warning() {
         let list = DeferredList { of_unknown_keys: 2, ..DeferredList::default() };
-        assert!(counted(&list).contains("warning: 2 backend items are still active on"));
+        assert!(counted(&list).contains("warning: 2 backend items are still active"));
     }
 }

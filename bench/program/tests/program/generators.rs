@@ -14,7 +14,8 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_campanile-bench");
 
 fn day(node: &OneNode, dir: &Path, more: &str) -> Command {
     let admin = LocalCluster::open(&node.spawned.dir()).unwrap().admin_url(1).unwrap();
-    let mut command = bench_command("day --people 40 --members 5 --rate 20 --workers 1".split(' ').chain(more.split(' ')));
+    let mut command =
+        bench_command("day --people 40 --members 5 --rate 20 --workers 1".split(' ').chain(more.split(' ')));
     command.args(["--target", &node.url, "--ca", &node.ca, "--app-key", &node.app_key, "--admin", &admin]);
     command.arg("--admin-token").arg(node.spawned.dir().join("admin.token")).args(["--out", "."]).current_dir(dir);
     for name in ["one", "other"] {

@@ -83,7 +83,7 @@ fn a_lane_does_not_run_far_ahead_of_a_message_without_an_answer() {
         ack(&mut traffic, number, seq, 0);
         seq += 1;
     }
-    assert_eq!((traffic.sent(0), traffic.backlog()), (64, 136));
+    assert_eq!((traffic.sent(0).0, traffic.backlog()), (64, 136));
     ack(&mut traffic, first, seq, 0);
     assert_eq!(send(&mut traffic, 0, 0).place, 65);
 }

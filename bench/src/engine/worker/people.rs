@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::LoadWorker;
 use super::running::LoadStage;
+use crate::habits::{Habits, WritingStep};
 use crate::protocol::{DriverRequest, Protocol};
 use crate::random::random_below;
-use crate::workload::habits::{Habits, WritingStep};
 
 /// Before the load, people open their groups only while fewer requests than this are unanswered.
 const REQUESTS_AT_ONCE: usize = 32;

@@ -63,9 +63,9 @@ impl LaterSearch<'_> {
             let cluster = &other.manifest.cluster;
             if *cluster != self.found.manifest.cluster {
                 let dir = other.dir.display();
-                later
-                    .warnings
-                    .push(format!("{dir} belongs to another cluster, {cluster}: its admin actions and erasures were not read"));
+                later.warnings.push(format!(
+                    "{dir} belongs to another cluster, {cluster}: its admin actions and erasures were not read"
+                ));
             }
         }
         let parent = self.found.dir.canonicalize().ok().and_then(|dir| Catalog::within(dir.parent()?).ok());

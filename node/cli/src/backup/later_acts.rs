@@ -61,7 +61,10 @@ pub(super) fn read_acts(
         }
     }
     if acts.sealed > 0 {
-        warnings.push(format!("{} records of admin actions cannot be decrypted: specify newer user keys with --people", acts.sealed));
+        warnings.push(format!(
+            "{} records of admin actions cannot be decrypted: specify newer user keys with --people",
+            acts.sealed
+        ));
     }
     let mut found: Vec<LaterAct> = acts.found.into_values().flatten().collect();
     found.sort();

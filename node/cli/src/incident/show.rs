@@ -46,7 +46,7 @@ fn about(incident: &IncidentInfo) -> String {
 
 pub(super) fn overview(all: &[IncidentInfo]) -> String {
     let now_ms = unix_ms();
-    let mut rows = vec![["", "LEVEL", "STAGE", "SINCE", "OWED", "WAITS", "WHAT"].map(str::to_owned).to_vec()];
+    let mut rows = vec![["", "LEVEL", "STAGE", "SINCE", "DUTIES", "WAITS", "WHAT"].map(str::to_owned).to_vec()];
     rows.extend(all.iter().map(|incident| {
         let grave = format!("{} {}", incident.level, incident.level.colour());
         let owed = open_duties(&incident.duties).map(|duty| due_text(duty, now_ms)).next().unwrap_or_default();
@@ -78,9 +78,9 @@ pub(super) fn show(view: &IncidentView, measures: &[ActiveContainment], at: &Adm
     let IncidentView { incident, runs, lines, .. } = view;
     let now_ms = unix_ms();
     let mut text = head(incident, now_ms);
-    section(&mut text, "OWED", &duties(incident, now_ms, at));
+    section(&mut text, "DUTIES", &duties(incident, now_ms, at));
     section(&mut text, "WAITS FOR APPROVAL", &asking(incident, runs, now_ms, at));
-    section(&mut text, "HELD BACK", &held_back(view, measures, at));
+    section(&mut text, "RESTRICTIONS", &held_back(view, measures, at));
     section(&mut text, "FAILED", &failed(runs, lines));
     section(&mut text, "PLAYBOOKS", &run_steps(runs, now_ms));
     section(&mut text, "HISTORY (UTC)", &history(lines, runs));

@@ -5,7 +5,6 @@ use std::path::Path;
 
 use node_base::clock::display_utc;
 use node_base::quoting::shell_quoted;
-use storage::audit::Day;
 
 use super::args::EvidenceArgs;
 use crate::CommandFailure;

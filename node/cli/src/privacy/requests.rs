@@ -4,14 +4,13 @@
 use chat::ids::NodeId;
 use chat::privacy::{RequestState, Right};
 use chat::wire::privacy::RightItem;
-use storage::audit::Day;
 use storage::audit::copies::LogGap;
 
 use super::args::{AnswerArgs, CorrectArgs, InstructionsArgs, ReadersArgs, RequestsArgs};
+use crate::CommandFailure;
 use crate::shared::admin::warn_unknown_app;
 use crate::shared::output::table;
 use crate::shared::when;
-use crate::{Code, CommandFailure, Exit};
 use node_base::clock::unix_ms;
 use node_base::quoting::shell_quoted;
 use node_control::privacy::Correction;

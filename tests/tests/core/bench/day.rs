@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use bench::day::{DayFigures, DayOptions};
+use bench::habits::{DayClient, Habits};
 use bench::progress::Progress;
 use bench::run::RunPlan;
 use bench::run::subject::SystemUnderTest;
 use bench::run::summarize::summarize;
 use bench::spawn::SpawnOptions;
-use bench::workload::habits::{DayClient, Habits};
 
 #[test]
 fn each_member_gets_each_message_and_each_read_is_answered() -> Result<()> {

@@ -1,13 +1,12 @@
 //! `campanile dev --faults` with real connections. The referee's own tests try each mistake.
 
-use std::process::Command;
-
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use campanile_client::{Client, ClientOptions, Range, Tls};
 use chat::ids::DeviceId;
 use chat::wire::{Credentials, Target};
 use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt};
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use tests::dev_node::{Dev, text};
 use tests::raw::Raw;
@@ -55,15 +54,16 @@ async fn client_without_after_is_told_so_and_fails_the_run() -> Result<()> {
     ensure!(raw.login(text(&card, "/users/alice/token")?, "desk").await?["type"] == "hello");
     // The node cannot answer meanwhile.
     let node = std::fs::read_to_string(format!("/proc/{0}/task/{0}/children", dev.process.id()))?;
-    let signal = |name| Command::new("kill").args([name, node.trim()]).status();
-    ensure!(signal("-STOP")?.success());
+    let node = Pid::from_raw(node.trim().parse()?).context("the node runs")?;
+    kill_process(node, Signal::STOP)?;
     for id in [2, 3] {
         let body = json!({"kind": "text", "text": "hi"});
-        let send = json!({"id": id, "type": "send", "to": {"user": "bob"}, "client_msg_id": Uuid::now_v7(), "body": body});
+        let send =
+            json!({"id": id, "type": "send", "to": {"user": "bob"}, "client_msg_id": Uuid::now_v7(), "body": body});
         raw.text(send.to_string()).await?;
     }
     let said = dev.says("MISTAKE alice (desk): a message was sent without `after`").await;
-    ensure!(signal("-CONT")?.success());
+    kill_process(node, Signal::CONT)?;
     said?;
     let (verdict, code) = finish(dev)?;
     ensure!(verdict["remarks"][0]["mistake"] == "missing_after" && code == Some(1), "{verdict}");

@@ -71,7 +71,7 @@ async fn an_incident_goes_from_its_declaration_to_its_end_by_what_the_screen_say
     let declare = ["incident", "declare", "--category", "DS", "--level", "III", "--subjects", "3", "--reason", why];
     let declared = ann.does(&declare).await?;
     ensure!(declared.starts_with("incident 1: level III (yellow), declared"), "{declared}");
-    let owes = async || Ok(ann.does(&["incident", "show", "1"]).await?.contains("OWED"));
+    let owes = async || Ok(ann.does(&["incident", "show", "1"]).await?.contains("DUTIES"));
     until("what is owed is on record", owes).await?;
     let shown = ann.does(&["incident", "show", "1"]).await?;
     for said in ["DECLARED", "3 people affected", "a laptop with an export was stolen", "  in "] {

@@ -295,10 +295,7 @@ async fn let_a_year_pass(proxy: &mut Machine, mut nodes: [&mut Machine; 3]) -> R
 fn restore(machine: &Machine, office: &mut Office) -> Result<()> {
     machine.follow(INSTALL, INSTALL_LATER)?;
     let printed = machine.follow(RESTORE, "sudo campanile backup restore")?;
-    ensure!(
-        printed.contains("left to do by hand") && printed.contains(&format!("point wss://{NAME} to")),
-        "{printed}"
-    );
+    ensure!(printed.contains("left to do by hand") && printed.contains(&format!("point wss://{NAME} to")), "{printed}");
     machine.shell("until campanile cluster open; do sleep 1; done; campanile cluster allow-deletion")?;
     machine.shell(&format!(
         "grep -q 10.0.0.10 {CONFIG}; cp $(sed -n 's/^ca = \"\\(.*\\)\"/\\1/p' {CONFIG}) trusted.pem"

@@ -105,7 +105,8 @@ async fn nodes_share_one_certificate_of_a_public_authority_and_say_why_they_get_
     let files = AcmeFiles::new(&config.node.data_dir, config.acme.as_ref().context("it has a name")?);
     until("the attempt has failed", async || Ok(files.last_failure().is_some())).await?;
     let found = doctor(&stage, 1).await?;
-    let reason = "the node cannot obtain a public certificate: chat.example.org: the certificate authority could not validate";
+    let reason =
+        "the node cannot obtain a public certificate: chat.example.org: the certificate authority could not validate";
     ensure!(found.contains(reason), "{found}");
     restart(&mut stage, 3, &settings).await?;
     restart(&mut stage, 1, "").await?;

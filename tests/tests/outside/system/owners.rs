@@ -51,9 +51,11 @@ impl Site {
         let path = |name: &str| site.dir.path().join(name);
         std::fs::copy(find_binary().context("cargo build -p campanile")?, path("campanile"))?;
         output(Command::new("chmod").arg("755").arg(path("")))?;
-        output(Command::new("install").args(["-d", "-o", &OWNER.to_string(), "-g", &OWNER.to_string()]).arg(path("home")))?;
+        output(
+            Command::new("install").args(["-d", "-o", &OWNER.to_string(), "-g", &OWNER.to_string()]).arg(path("owned")),
+        )?;
         let port = LocalCluster::free_port(1)?;
-        output(&mut site.command(&format!("cluster init --nodes 1 --shards 2 --port {port} --dir {{}}/home/chat")))?;
+        output(&mut site.command(&format!("cluster init --nodes 1 --shards 2 --port {port} --dir {{}}/owned/chat")))?;
         output(&mut site.command("backup key new {}/backup.key"))?;
         Ok(site)
     }
@@ -65,7 +67,7 @@ impl Site {
     }
 
     fn on_node(&self, name: &str, more: &str) -> Command {
-        self.command(&format!("{name} {more} --config {{}}/home/chat/node-1/campanile.toml"))
+        self.command(&format!("{name} {more} --config {{}}/owned/chat/node-1/campanile.toml"))
     }
 
     fn run_as_root(&self, name: &str, more: &str) -> Result<()> {
@@ -76,7 +78,7 @@ impl Site {
     }
 
     fn has_no_file_of_root(&self) -> Result<()> {
-        let found = output(Command::new("find").arg(self.dir.path().join("home")).args(["-uid", "0"]))?;
+        let found = output(Command::new("find").arg(self.dir.path().join("owned")).args(["-uid", "0"]))?;
         ensure!(found.is_empty(), "these belong to root:\n{found}");
         Ok(())
     }
@@ -135,7 +137,7 @@ async fn start_and_doctor_name_a_file_of_root_and_the_command_that_corrects_it()
     let site = Site::new()?;
     stop(site.start(OWNER).await?)?;
     for part in ["data/db", "data/audit", "keys/vault"] {
-        let dir = site.dir.path().join("home/chat/node-1").join(part);
+        let dir = site.dir.path().join("owned/chat/node-1").join(part);
         output(Command::new("chown").args(["-R", "0:0"]).arg(&dir))?;
         let doctor = site.on_node("doctor", "").output()?;
         let start = site.on_node("node start", "").uid(OWNER).gid(OWNER).output()?;

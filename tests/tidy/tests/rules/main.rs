@@ -214,6 +214,8 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("bench/floor/src/actors.rs", ".do_send(", "the client's window bounds all mailboxes"),
     ("node/security/src/message.rs", ".do_send(", "only while the node stops: its sessions bound their last records"),
     ("bench/src/day/idle.rs", "thread::sleep", "the time itself is what it measures"),
+    ("bench/src/run/generator.rs", "thread::sleep", "a thread of its own that sends a line each second"),
+    ("bench/src/run/processes.rs", "thread::sleep", "it waits for the end of a program it started, with a deadline"),
     ("bench/src/replay/drive.rs", "unbounded_channel(", "a window of permits bounds all its queues together"),
     (
         "bench/src/usage.rs",

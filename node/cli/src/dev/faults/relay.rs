@@ -48,12 +48,16 @@ fn parse_request(received: &[u8]) -> Result<Option<(Request, usize)>, httparse::
     Ok(Some((parsed, length)))
 }
 
-/// Returns the head, and whether it opens a WebSocket.
-fn parse_response(received: &[u8]) -> Result<Option<((Vec<u8>, bool), usize)>, httparse::Error> {
+struct Response {
+    head: Vec<u8>,
+    opens_socket: bool,
+}
+
+fn parse_response(received: &[u8]) -> Result<Option<(Response, usize)>, httparse::Error> {
     let mut headers = [httparse::EMPTY_HEADER; HEADERS];
     let mut response = httparse::Response::new(&mut headers);
     let httparse::Status::Complete(length) = response.parse(received)? else { return Ok(None) };
-    Ok(Some(((received[..length].to_vec(), response.code == Some(101)), length)))
+    Ok(Some((Response { head: received[..length].to_vec(), opens_socket: response.code == Some(101) }, length)))
 }
 
 pub(super) async fn serve(mut client: TcpStream, node: SocketAddr, referee: SharedReferee) -> io::Result<()> {
@@ -68,9 +72,9 @@ pub(super) async fn serve(mut client: TcpStream, node: SocketAddr, referee: Shar
     let origin = if from.ip().is_loopback() { String::new() } else { proxy_header(from, client.local_addr()?) };
     node.write_all(&[origin.as_bytes(), head].concat()).await?;
     if matches!(request, Request::Upgrade(_)) {
-        let ((response, is_open), from_node) = read_head(&mut node, parse_response).await?;
-        client.write_all(&response).await?;
-        if is_open {
+        let (response, from_node) = read_head(&mut node, parse_response).await?;
+        client.write_all(&response.head).await?;
+        if response.opens_socket {
             let client =
                 Socket::from_partially_read(client, std::mem::take(&mut from_client), Role::Server, None).await;
             let node = Socket::from_partially_read(node, from_node, Role::Client, None).await;

@@ -146,7 +146,7 @@ mod tests {
 
     #[test]
     fn page_writes_as_the_browser_test_counts() {
-        let habits: Value = serde_json::from_str(include_str!("../../../client/js/test/habits.json")).unwrap();
+        let habits: Value = serde_json::from_str(include_str!("../../client/js/test/habits.json")).unwrap();
         let mut sent = json!({});
         for (_, step) in DayClient::Page.writing() {
             let kind = match step {
