@@ -137,11 +137,13 @@ pub struct UsageSpan {
     pub seconds: Vec<Option<(f64, u64)>>,
     /// Samples, one per second, in which the process was stopped.
     pub stopped: u32,
+    /// CPU time of its earlier processes, if it was restarted.
+    pub earlier_cpu_us: Option<u64>,
 }
 
 impl UsageSpan {
     pub fn cpu_us(&self) -> u64 {
-        self.last.cpu_us.saturating_sub(self.first.cpu_us)
+        self.last.cpu_us.saturating_sub(self.first.cpu_us) + self.earlier_cpu_us.unwrap_or(0)
     }
 
     pub fn written_bytes(&self) -> Option<u64> {
@@ -173,6 +175,7 @@ impl ProcessWatch {
                 peak_resident_bytes: first.resident_bytes,
                 seconds: Vec::new(),
                 stopped: 0,
+                earlier_cpu_us: None,
             });
         }
         watch
@@ -191,6 +194,7 @@ impl ProcessWatch {
         for (usage, span) in self.sample().into_iter().zip(&mut self.spans) {
             span.first = usage.unwrap_or(span.last);
             span.last = span.first;
+            span.earlier_cpu_us = None;
         }
     }
 
@@ -205,6 +209,11 @@ impl ProcessWatch {
             let elapsed_us = now.saturating_duration_since(looked).as_micros().max(1) as f64;
             let cpu_us = usage.cpu_us.saturating_sub(earlier.cpu_us) as f64;
             span.seconds.push(Some((cpu_us / elapsed_us, usage.resident_bytes)));
+            // Only a new process has used less.
+            if usage.cpu_us < span.last.cpu_us {
+                span.earlier_cpu_us = Some(span.cpu_us());
+                span.first.cpu_us = 0;
+            }
             span.last = usage;
             span.stopped += u32::from(usage.stopped);
             span.peak_resident_bytes = span.peak_resident_bytes.max(usage.resident_bytes);
@@ -216,10 +225,10 @@ impl ProcessWatch {
         let Some(at) = self.spans.iter().position(|span| span.name == process.name) else { return };
         let span = &mut self.spans[at];
         // The usage of the old process stays counted.
-        let used_us = span.cpu_us();
+        span.earlier_cpu_us = Some(span.cpu_us());
         let written = span.written_bytes();
         let usage = process.usage().unwrap_or_default();
-        span.first.cpu_us = usage.cpu_us.saturating_sub(used_us);
+        span.first.cpu_us = usage.cpu_us;
         span.first.written_bytes = usage.written_bytes.zip(written).map(|(now, before)| now.saturating_sub(before));
         span.last = usage;
         self.before[at] = (usage, Instant::now());

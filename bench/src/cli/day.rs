@@ -72,6 +72,8 @@ impl DayArgs {
         anyhow::ensure!((0.0..=f64::from(people)).contains(&logins), "--logins must be between 0 and --people");
         let is_long = !self.idle || duration >= IDLE_DURATION_MIN;
         anyhow::ensure!(is_long, "--idle needs a --duration of at least 20s, in which every client pings");
+        let has_message = self.idle || self.rate * duration.as_secs_f64() >= 1.0;
+        anyhow::ensure!(has_message, "no message would be sent: choose a higher --rate or a longer --duration");
         let habits = Habits { members, looking: f64::from(self.looking) / 100.0, group_receipts, client };
         Ok(DayOptions { people, rate: if self.idle { 0.0 } else { self.rate }, habits, logins, duration })
     }

@@ -233,6 +233,10 @@ fn start(
     let options = &cluster.options;
     let machines = generators.commands.len().max(1);
     let plans = plans(plan, machines * generators.processes);
+    if plans.len() < machines {
+        let groups = plans.len();
+        return Err(RunError::Usage(format!("{machines} generators need a group each, but this load has {groups}")));
+    }
     let neighbours = plans.len().div_ceil(machines);
     let (sender, replies) = sync_channel(plans.len());
     let mut members = Vec::new();

@@ -27,7 +27,7 @@ const REMEDIES: [(&[&str], &str); 7] = [
     (
         &[TIMEOUT],
         "Some answers or deliveries had not arrived when the wait ended. They may be late, and do not count as lost. \
-         Check that all nodes run, and lower the load or raise --drain.",
+         Check that all nodes run, and lower the load. Loads that have --drain can wait longer.",
     ),
     (
         &["assign requested address"],

@@ -18,6 +18,8 @@ use crate::workload::Loop;
 const TRIES: u64 = 8;
 /// However short `--drain` is, a missing delivery is lost only after this long without any.
 const SILENCE_US: u64 = 5_000_000;
+/// The time for a pong, and for the deliveries of a node that has just resumed.
+const PROBE_US: u64 = 3_000_000;
 
 /// CPU time of this thread.
 fn cpu_us() -> u64 {
@@ -66,6 +68,7 @@ impl<P: Protocol> LoadWorker<P> {
             drained_us: 0,
             arrivals: 0,
             arrived_us: 0,
+            probe: None,
             load,
         });
     }
@@ -114,6 +117,7 @@ impl<P: Protocol> LoadWorker<P> {
         let arrivals = traffic.counters.acked + traffic.counters.delivered + traffic.finished;
         if std::mem::replace(&mut running.arrivals, arrivals) != arrivals || running.arrived_us == 0 {
             running.arrived_us = now_us;
+            running.probe = None;
         }
         let is_skipped = self.channels.shared.skips_drain.load(Ordering::Relaxed);
         traffic.last_send_us = running.until_us + drain_us;
@@ -125,15 +129,32 @@ impl<P: Protocol> LoadWorker<P> {
         if !(is_skipped || is_silent || is_complete) {
             return;
         }
+        let are_connected = self.ready as usize + running.late.len() == self.users.len();
+        let may_have_lost = is_silent && are_connected && !traffic.has_unanswered() && !is_complete && !is_skipped;
+        if may_have_lost && !self.has_probed(running, now_us) {
+            return;
+        }
         running.stage = LoadStage::Ended;
         running.drained_us = now_us;
-        let are_connected = self.ready as usize + running.late.len() == self.users.len();
-        traffic.count_losses(is_silent && are_connected && !traffic.has_unanswered());
+        self.traffic.count_losses(may_have_lost && self.asked.is_empty());
         // The window's last second is not over yet, or was not reported yet.
         while running.next_second_us < running.until_us + 1_000_000 {
             self.report_second(running, now_us);
         }
         self.channels.shared.ended.fetch_add(1, Ordering::Release);
+    }
+
+    /// A stalled node is silent too, so every connection gets a ping. Returns true once no more answers come.
+    fn has_probed(&mut self, running: &mut RunningLoad, now_us: u64) -> bool {
+        if running.probe.is_none() {
+            for user in self.users.clone() {
+                self.ask(user, DriverRequest::Ping, now_us);
+            }
+        }
+        let waiting = self.asked.len();
+        let (_, since_us) =
+            *running.probe.insert(running.probe.filter(|it| it.0 == waiting).unwrap_or((waiting, now_us)));
+        now_us >= since_us + PROBE_US
     }
 
     /// Begins the phases that are due.

@@ -60,6 +60,8 @@ pub(super) struct RunningLoad {
     /// While draining: the number of answers and deliveries, and the time of the last one.
     pub(super) arrivals: u64,
     pub(super) arrived_us: u64,
+    /// After a silence: the number of pings without an answer, and since when.
+    pub(super) probe: Option<(usize, u64)>,
 }
 
 impl RunningLoad {
