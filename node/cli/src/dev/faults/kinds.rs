@@ -64,13 +64,16 @@ pub(super) enum Mistake {
     NewIdForRetry,
     SendNotRepeated,
     MissingAfter,
+    OutOfOrder,
+    NewDeviceId,
+    NoReconnect,
     ResumeSkipsEvents,
     ReconnectWithoutPause,
     StaysOnSilentConnection,
 }
 
 impl Mistake {
-    /// A person may send one text twice, so a new id proves nothing.
+    /// A person may send one text twice, so one new id proves nothing.
     pub(super) fn is_warning(self) -> bool {
         self == Self::NewIdForRetry
     }
@@ -92,6 +95,18 @@ impl Mistake {
                 "a message was sent without `after` while an earlier one had no ack, so it can overtake that one. Set \
                  `after`, or wait for each ack",
                 "docs/build/send.md#send-without-waiting",
+            ),
+            Self::OutOfOrder => (
+                "a message was stored after a later one. Set `after`, and repeat messages in their original order",
+                "docs/build/send.md#send-without-waiting",
+            ),
+            Self::NewDeviceId => (
+                "a message was repeated under another device id. Create the id once, and use it for every login",
+                "docs/build/log-in.md",
+            ),
+            Self::NoReconnect => (
+                "the connection was closed and the client did not come back, so it misses messages. Reconnect and resume",
+                "docs/build/receive.md",
             ),
             Self::ResumeSkipsEvents => (
                 "`resume` skipped events that the client never received. In `have`, name the last received event of each \
@@ -139,7 +154,7 @@ impl fmt::Display for Remark {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Verdict {
     pub(super) seed: u32,
-    /// No remark is more than a warning.
+    /// There was a fault, and no remark is more than a warning.
     pub(super) passed: bool,
     /// The number of each kind that was injected.
     pub(super) faults: BTreeMap<Fault, u64>,

@@ -88,6 +88,10 @@ impl FaultRelay {
         if verdict.passed {
             return Ok(());
         }
+        if verdict.remarks.is_empty() {
+            let failure = CommandFailure::new(Code::Dev, Exit::Failed, "no client was tested");
+            return Err(failure.next(format!("connect it to {}, and send 30 messages or more", self.url())));
+        }
         let failure = CommandFailure::new(Code::Dev, Exit::Failed, "a client has made mistakes");
         Err(failure.next(format!("correct them, and run campanile dev --faults={} again", self.seed)))
     }

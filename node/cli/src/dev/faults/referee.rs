@@ -19,6 +19,10 @@ const LAST_PATIENCE: Duration = Duration::from_secs(5);
 const OUTAGE: Duration = Duration::from_secs(2);
 /// More logins during an outage are too many.
 const LOGINS_IN_OUTAGE: u32 = 12;
+/// So many repeated texts are no longer a person's doing.
+const TWINS_OF_A_MISTAKE: u64 = 3;
+/// A client that reads so many events leaves the older ones for its user to scroll to.
+const PAGE_EVENTS: usize = 20;
 
 /// What the relay does with a frame, and after it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,6 +56,8 @@ pub(super) struct Link {
 struct OpenMessage {
     to: Value,
     body: Value,
+    /// Its place in the order of first attempts.
+    number: u64,
     /// The connection of its last attempt.
     link: u64,
     failed_at: Option<Instant>,
@@ -71,8 +77,12 @@ struct Client {
     messages: BTreeMap<String, OpenMessage>,
     /// For each conversation, the seq up to which the client has all events since it first connected.
     positions: BTreeMap<String, u64>,
-    /// The conversations in which a `resume` has skipped events, with its time.
-    gaps: BTreeMap<String, Instant>,
+    /// The conversations in which a `resume` has skipped events, with its time and the position before it.
+    gaps: BTreeMap<String, (Instant, u64)>,
+    /// For each conversation, the number and the seq of the newest message that is stored.
+    newest: BTreeMap<String, (u64, u64)>,
+    /// A fault has taken an event and the connection away, and the user has not logged in since.
+    away_since: Option<Instant>,
     /// A fault has ended its connection. Otherwise it may have started anew, without stored events.
     was_cut_off: bool,
 }
@@ -88,6 +98,7 @@ struct Outage {
 #[derive(Debug, Default)]
 pub(super) struct Referee {
     links: u64,
+    sends: u64,
     clients: BTreeMap<String, Client>,
     /// By device, because a login does not always show its user.
     outages: BTreeMap<String, Outage>,
@@ -134,7 +145,10 @@ impl Referee {
 
     fn remark(&mut self, client: &str, mistake: Mistake) {
         match self.verdict.remarks.iter_mut().find(|remark| remark.client == client && remark.mistake == mistake) {
-            Some(remark) => remark.count += 1,
+            Some(remark) => {
+                remark.count += 1;
+                remark.is_warning &= remark.count < TWINS_OF_A_MISTAKE;
+            }
             None => {
                 let remark = Remark::new(client, mistake);
                 self.lines.push(remark.to_string());
@@ -170,8 +184,15 @@ impl Referee {
         if id.is_empty() {
             return vec![Action::Pass];
         }
+        let earlier =
+            self.clients.iter_mut().find_map(|(name, it)| Some((it.messages.remove(&id)?, *name != link.client)));
+        if earlier.as_ref().is_some_and(|(_, is_other_device)| *is_other_device) {
+            self.remark(&link.client, Mistake::NewDeviceId);
+        }
+        let earlier = earlier.map(|(message, _)| message);
+        self.sends += 1;
+        let number = earlier.as_ref().map_or(self.sends, |it| it.number);
         let messages = &mut self.client(link).messages;
-        let earlier = messages.remove(&id);
         let is_ahead = |it: &OpenMessage| it.link == link.number && it.failed_at.is_none() && !it.was_seen;
         let overtakes = frame["after"].is_null() && messages.values().any(|it| is_ahead(it) && it.to == frame["to"]);
         let is_twin =
@@ -181,6 +202,7 @@ impl Referee {
         let message = OpenMessage {
             to: frame["to"].clone(),
             body: frame["body"].clone(),
+            number,
             link: link.number,
             failed_at: None,
             may_exist: earlier.as_ref().is_some_and(|it| it.may_exist),
@@ -254,7 +276,12 @@ impl Referee {
         let answered = frame["re"].as_u64().and_then(|re| link.sends.remove(&re));
         let mut actions = match (frame["type"].as_str(), answered) {
             (Some("hello"), _) => {
-                link.client = format!("{} ({})", text(&frame["user"]), link.device.escape_debug());
+                let user = format!("{} (", text(&frame["user"]));
+                link.client = format!("{user}{})", link.device.escape_debug());
+                self.clients
+                    .iter_mut()
+                    .filter(|(name, _)| name.starts_with(&user))
+                    .for_each(|(_, it)| it.away_since = None);
                 vec![Action::Pass]
             }
             (_, Some((id, fault))) => self.on_answer(link, &frame, &id, fault, now),
@@ -273,6 +300,9 @@ impl Referee {
     }
 
     fn on_answer(&mut self, link: &Link, frame: &Value, id: &str, fault: Option<Fault>, now: Instant) -> Vec<Action> {
+        if self.client(link).is_out_of_order(id, frame) {
+            self.remark(&link.client, Mistake::OutOfOrder);
+        }
         let client = self.client(link);
         let actions = match fault.filter(|_| frame["type"] == "ack") {
             Some(Fault::LostAck) => vec![Action::Cut],
@@ -297,6 +327,8 @@ impl Referee {
         let actions = self.disturb(link, fault, now);
         if actions.contains(&Action::Pass) {
             self.client(link).note_event(frame);
+        } else if fault != Some(Fault::Silence) {
+            self.client(link).away_since = Some(now);
         }
         actions
     }
@@ -318,7 +350,8 @@ impl Referee {
         self.judge(now, LAST_PATIENCE);
         // The verdict has them.
         self.lines.clear();
-        Verdict { passed: self.verdict.remarks.iter().all(|remark| remark.is_warning), ..self.verdict.clone() }
+        let passed = !self.verdict.faults.is_empty() && self.verdict.remarks.iter().all(|remark| remark.is_warning);
+        Verdict { passed, ..self.verdict.clone() }
     }
 
     fn judge(&mut self, now: Instant, patience: Duration) {
@@ -329,8 +362,10 @@ impl Referee {
                 OpenMessage { has_twin: true, may_exist, .. } => may_exist.then_some(Mistake::NewIdForRetry),
                 OpenMessage { was_seen, .. } => (!was_seen).then_some(Mistake::SendNotRepeated),
             });
-            let gaps = client.gaps.extract_if(.., |_, at| now >= *at + patience).map(|_| Mistake::ResumeSkipsEvents);
-            found.extend(mistakes.chain(gaps).map(|mistake| (name.clone(), mistake)));
+            let gaps =
+                client.gaps.extract_if(.., |_, (at, _)| now >= *at + patience).map(|_| Mistake::ResumeSkipsEvents);
+            let away = client.away_since.take_if(|at| now >= *at + OUTAGE + patience).map(|_| Mistake::NoReconnect);
+            found.extend(mistakes.chain(gaps).chain(away).map(|mistake| (name.clone(), mistake)));
         }
         found.into_iter().for_each(|(client, mistake)| self.remark(&client, mistake));
     }
@@ -344,6 +379,15 @@ impl OpenMessage {
 }
 
 impl Client {
+    /// Returns true if the answer shows that a later message was stored before this one.
+    fn is_out_of_order(&mut self, id: &str, answer: &Value) -> bool {
+        let (Some(message), Some(seq)) = (self.messages.get(id), answer["seq"].as_u64()) else { return false };
+        let newest = self.newest.entry(text(&answer["conversation"])).or_default();
+        let is_out_of_order = message.number < newest.0 && seq > newest.1;
+        *newest = (*newest).max((message.number, seq));
+        is_out_of_order
+    }
+
     fn note_event(&mut self, event: &Value) {
         self.advance(&event["conversation"], &event["seq"]);
         self.messages.get_mut(&text(&event["client_msg_id"])).into_iter().for_each(|message| message.was_seen = true);
@@ -361,20 +405,21 @@ impl Client {
                 for resumed in frame["conversations"].as_array().into_iter().flatten() {
                     let conversation = text(&resumed["conversation"]);
                     let known = self.positions.get(&conversation).copied();
-                    if was_cut_off
-                        && resumed["gone"] != true
-                        && known.is_some()
-                        && known < resumed["live_after"].as_u64()
-                    {
-                        self.gaps.entry(conversation).or_insert(now);
+                    let skipped_after = known.filter(|known| Some(*known) < resumed["live_after"].as_u64());
+                    if let Some(known) = skipped_after.filter(|_| was_cut_off && resumed["gone"] != true) {
+                        self.gaps.entry(conversation).or_insert((now, known));
                     }
                     self.advance(&resumed["conversation"], &resumed["live_after"]);
                 }
             }
             Some("conversation_added") => self.advance(&frame["conversation"], &frame["live_after"]),
             Some("history" | "main_history" | "must_resync") => {
-                self.gaps.remove(&text(&frame["conversation"]));
-                frame["events"].as_array().into_iter().flatten().for_each(|event| self.note_event(event));
+                let events = frame["events"].as_array().map_or(&[][..], Vec::as_slice);
+                let oldest = events.iter().filter_map(|event| event["seq"].as_u64()).min();
+                self.gaps.retain(|conversation, (_, known)| {
+                    frame["conversation"] != **conversation || events.len() < PAGE_EVENTS && oldest > Some(*known + 1)
+                });
+                events.iter().for_each(|event| self.note_event(event));
             }
             _ => {}
         }

@@ -141,6 +141,45 @@ fn each_mistake_is_named_within_a_minute() {
     }
 }
 
+fn connected() -> Scene {
+    let referee = Referee::new(1);
+    let mut scene = Scene { mistake: None, referee, link: None, now: Instant::now(), stored: Vec::new(), position: 0 };
+    scene.connect();
+    scene
+}
+
+fn mistakes(mut scene: Scene) -> Vec<Mistake> {
+    let verdict = scene.referee.finish(scene.now + Duration::from_secs(10));
+    assert!(!verdict.passed);
+    verdict.remarks.iter().map(|remark| remark.mistake).collect()
+}
+
+#[test]
+fn run_without_a_fault_fails() {
+    assert_eq!(mistakes(connected()), []);
+}
+
+#[test]
+fn repeating_in_reverse_order_is_a_mistake() {
+    let mut scene = connected();
+    let ids = [Uuid::now_v7(), Uuid::now_v7()];
+    for id in ids {
+        scene.carry(json!({"id": 3, "type": "send", "client_msg_id": id, "after": Uuid::nil()}), true);
+    }
+    scene.referee.on_end(&scene.link.take().unwrap(), false, scene.now);
+    scene.connect();
+    assert!(ids.iter().rev().all(|id| scene.request(3, *id, 0) && scene.is_acked(3)));
+    assert_eq!(mistakes(scene), [Mistake::OutOfOrder]);
+}
+
+#[test]
+fn listener_that_stays_away_makes_a_mistake() {
+    let mut scene = connected();
+    scene.stored.resize(40, Value::Null);
+    scene.deliver();
+    assert_eq!(mistakes(scene), [Mistake::NoReconnect]);
+}
+
 #[test]
 fn seed_decides_the_order_of_faults() {
     let order = |seed| (0..14).map(|number| Fault::at(seed, number)).collect::<Vec<_>>();
