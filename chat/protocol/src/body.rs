@@ -264,7 +264,7 @@ fn check_button(id: &str, text: &str) -> Result<(), BodyRefused> {
         _ => Ok(()),
     };
     in_part("button", id)?;
-    in_part("text", text::check_name(text))
+    in_part("text of a button", text::check_name(text))
 }
 
 fn check_attachment(attachment: &Attachment) -> Result<(), BodyRefused> {

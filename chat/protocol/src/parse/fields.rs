@@ -58,6 +58,9 @@ fn invalid_field<T: DeserializeOwned + 'static>(field: &'static str, Mismatch { 
         (None, Some(example)) if value.is_array() && example.starts_with('{') => {
             format!("expected an object, not a list; for example {example}")
         }
+        (None, Some(example)) if field == "to" && value.get("user").is_some() && value.get("group").is_some() => {
+            format!("expected exactly one of `user` and `group`; for example {example}")
+        }
         (None, Some(example)) => format!("{}; for example {example}", describe(value)),
         (None, None) => describe(value),
     };

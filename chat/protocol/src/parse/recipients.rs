@@ -9,6 +9,7 @@ use crate::wire::{Request, Target};
 
 const FIELD: &str = "only_to";
 const MISSPELLED: &str = "the field must be spelled exactly so";
+const MISPLACED: &str = "it has no effect inside another field: put it beside `body` in a new message";
 
 /// The message of the error for [`is_empty_list`].
 pub const EMPTY_LIST: &str = "only_to: the list is empty: name a user, or leave the field out to reach all members";
@@ -49,9 +50,13 @@ fn may_have_field(json: &[u8]) -> bool {
 fn check_message(message: &Map<String, Value>) -> Result<(), Problem> {
     for (field, letters) in [("expires_in_ms", "expiresinms"), ("burn", "burn")] {
         let is_set = |value: &Value| !value.is_null() && value != false && value != 0;
-        if !message.get(field).is_some_and(is_set) && spelled(message, letters).any(|(_, value)| is_set(value)) {
-            return Err(Problem::Field { field, message: MISSPELLED.to_owned() });
-        }
+        let is_in = |fields| spelled(fields, letters).any(|(_, value)| is_set(value));
+        let message = match message.get(field).is_some_and(is_set) {
+            false if is_in(message) => MISSPELLED,
+            false if inner_objects(message).any(is_in) => MISPLACED,
+            _ => continue,
+        };
+        return Err(Problem::Field { field, message: message.to_owned() });
     }
     // Beside the real list, a copy does no harm.
     if message.get(FIELD).is_some_and(names_somebody) {
@@ -61,8 +66,7 @@ fn check_message(message: &Map<String, Value>) -> Result<(), Problem> {
 }
 
 fn check_body(request: &Map<String, Value>) -> Result<(), Problem> {
-    let message = "it has no effect inside another field: put it beside `body` in a new message";
-    inner_objects(request).try_for_each(|fields| refuse_in(fields, None, message))
+    inner_objects(request).try_for_each(|fields| refuse_in(fields, None, MISPLACED))
 }
 
 /// Such as `body` and `mentions`. An app's own data lies deeper.

@@ -157,6 +157,8 @@ fn errors_name_the_path_and_misspelled_lifetimes_are_refused() {
         (buttons(json!({"id": "b"})), "`body.buttons[1].text` is missing"),
         (json!({"body": {"kind": "txt", "text": "a"}}), "at `body.kind`: expected one of"),
         (json!({"to": {"usr": "bob"}}), "`to` is not valid: expected `user` or `group`"),
+        (json!({"body": {"kind": "text", "text": "x", "burn": true}}), "`burn` is not valid: it has no effect"),
+        (json!({"to": {"user": "bob", "group": ""}}), "`to` is not valid: expected exactly one of `user` and"),
         (json!({"expiresInMs": 5_000}), "`expires_in_ms` is not valid: the field must be spelled"),
         (json!({"Burn": true}), "`burn` is not valid: the field must be spelled"),
     ] {
