@@ -133,6 +133,7 @@ pub(crate) struct PeerHello {
     pub(crate) version: Option<u16>,
     pub(crate) release: Option<String>,
     pub(crate) refused: Option<HandshakeRefusal>,
+    pub(crate) refused_at: Option<Instant>,
     /// The process that has answered, and its address.
     pub(crate) process: Option<u64>,
     pub(crate) address: String,
@@ -359,10 +360,13 @@ async fn connect(
             version: Some(*version),
             release: Some(peer.release.clone()),
             refused: None,
+            refused_at: None,
             process: peer.process(),
             address: address.to_owned(),
         },
-        Err(reason) => PeerHello { refused: Some(reason.clone()), ..PeerHello::default() },
+        Err(reason) => {
+            PeerHello { refused: Some(reason.clone()), refused_at: Some(Instant::now()), ..PeerHello::default() }
+        }
     };
     negotiated.map(|_| stream).map_err(io::Error::other)
 }

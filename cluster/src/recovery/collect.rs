@@ -28,8 +28,11 @@ pub(super) async fn survey(inner: &ClusterInner) -> Survey {
     join_all(replicas.iter().map(|replica| compare_logs(inner, replica, &nodes))).await;
     nodes.insert(inner.node, own_survey(inner));
     let refuses = |node: &NodeId| {
-        let refusal = inner.peer_connection(*node).and_then(|connection| connection.hello().refused);
-        matches!(refusal, Some(HandshakeRefusal::NotAMember(_)))
+        // A node that runs repeats its refusal. One that has died since may only have lagged.
+        inner.peer_connection(*node).map(|connection| connection.hello()).is_some_and(|hello| {
+            matches!(hello.refused, Some(HandshakeRefusal::NotAMember(_)))
+                && hello.refused_at.is_some_and(|at| at.elapsed() < PEER_TIMEOUT)
+        })
     };
     Survey { own: inner.node, shards: inner.shards, nodes, refused_by: table.ids().filter(refuses).collect() }
 }
