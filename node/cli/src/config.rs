@@ -56,7 +56,10 @@ pub(super) fn check(file: &Path, text_only: bool, as_json: bool) -> Result<(), C
         tables.unmatched().iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
     }
     let members = config.members().len();
-    let result = json!({ "ok": true, "node": config.node.id, "cluster": config.cluster.id, "members": members });
+    let mut result = json!({ "ok": true, "node": config.node.id, "cluster": config.cluster.id, "members": members });
+    if !problems.is_empty() {
+        result["warnings"] = json!(problems);
+    }
     print_result(as_json, &result, || {
         if !problems.is_empty() {
             return format!("{} is valid, but its files have the problems above", file.display());

@@ -150,6 +150,12 @@ impl CertificateFiles {
             (Validity::NotYet, Validity::Valid) => return Err(TlsFileError::NotYetValid { path: path() }),
             _ => {}
         }
+        let [mut hosts, kept] = [&self.live, &next].map(|it| it.facts().map(|it| it.hosts.clone()).unwrap_or_default());
+        hosts.retain(|host| !kept.contains(host));
+        // A move to another name is no mistake, so the certificate is used.
+        if !hosts.is_empty() {
+            tracing::warn!(target: "node::tls", event = "certificate_names_lost", path = %self.certificate.display(), names = hosts.join(", "), "the new certificate lacks these names: clients that use them will refuse it");
+        }
         self.live.replace_with(&next);
         self.hash = read.hash;
         Ok(true)

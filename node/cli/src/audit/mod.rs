@@ -292,16 +292,17 @@ impl RecordFilter {
         if self.indexes.is_empty() && self.event.is_none() {
             return true;
         }
-        let skeleton = match &record.entry {
-            RecordEntry::Event(bytes) => RecordSkeleton::decode(bytes).ok(),
-            _ => None,
-        };
-        let Some(skeleton) = skeleton else {
+        let Some(skeleton) = skeleton(record) else {
             return self.indexes.is_empty() && self.event.as_deref() == Some(ocsf::log_record_code(&record.entry));
         };
         self.indexes.iter().all(|index| skeleton.indexes.contains(index))
             && self.event.as_deref().is_none_or(|event| event == ocsf::code(&skeleton.what))
     }
+}
+
+fn skeleton(record: &AuditRecord) -> Option<RecordSkeleton> {
+    let RecordEntry::Event(bytes) = &record.entry else { return None };
+    RecordSkeleton::decode(bytes).ok()
 }
 
 /// Calls `on_record` for each matching record of a log, oldest first, until it returns false.
@@ -326,14 +327,14 @@ fn for_each_record(
 
 fn search(args: &SearchArgs) -> Result<(), CommandFailure> {
     unmatched::warnings(args).iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
-    let mut found = print_records(args)?;
+    let Printed { all: mut found, searches } = print_records(args)?;
     // The node records each look at an account, so it is asked only if the name may be no id.
-    let unsure = args.user.as_deref().filter(|name| found < args.limit && (found == 0 || name.contains('@')));
+    let unsure = args.user.as_deref().filter(|name| found < args.limit && (found == searches || name.contains('@')));
     if let Some(name) = unsure
         && let Some(user) = block_on(async { Ok(reads::other_id(args, name).await) })?
     {
         eprint(format_args!("{name} is the user {user}"));
-        found += print_records(&SearchArgs { user: Some(user), limit: args.limit - found, ..args.clone() })?;
+        found += print_records(&SearchArgs { user: Some(user), limit: args.limit - found, ..args.clone() })?.all;
     }
     if found == args.limit {
         eprint(format_args!("these are the oldest {found} records. For more, use --since or raise --limit"));
@@ -341,12 +342,18 @@ fn search(args: &SearchArgs) -> Result<(), CommandFailure> {
     Ok(())
 }
 
-/// Returns their number.
-fn print_records(args: &SearchArgs) -> Result<u64, CommandFailure> {
+struct Printed {
+    all: u64,
+    /// Each search leaves a record under the name that it was given, also if no user has that name.
+    searches: u64,
+}
+
+fn print_records(args: &SearchArgs) -> Result<Printed, CommandFailure> {
     let config = load_config(&args.config)?;
     let filter = RecordFilter::new(args, &BlindIndex::new(&load_keys(&config)?.cluster))?;
     block_on(reads::record_search(args))?;
     let mut remaining = args.limit;
+    let mut searches = 0;
     let logs = selected_logs(args.log.as_deref())?;
     let mut gaps = Vec::new();
     let mut search_node = |source: &LogSource, dir: &Path| {
@@ -359,6 +366,7 @@ fn print_records(args: &SearchArgs) -> Result<u64, CommandFailure> {
                     return Ok(false);
                 }
                 remaining -= 1;
+                searches += u64::from(skeleton(record).is_some_and(|it| ocsf::code(&it.what) == "log.read"));
                 print_json_line(&ocsf::event(log, &origin, record));
                 Ok(true)
             });
@@ -377,7 +385,7 @@ fn print_records(args: &SearchArgs) -> Result<u64, CommandFailure> {
     }
     let failure = audit_failure("some records are damaged");
     if gaps.is_empty() {
-        Ok(args.limit - remaining)
+        Ok(Printed { all: args.limit - remaining, searches })
     } else {
         Err(gaps.into_iter().fold(failure, CommandFailure::detail))
     }

@@ -9,10 +9,11 @@ use cluster::CertificateFacts;
 use node_base::config::NodeConfig;
 use node_base::tls::{CertificateFiles, LONGEST_DAYS};
 use node_control::acme_files::AcmeFiles;
-use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier;
+use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, Error, RootCertStore};
 use security::addresses::local_address;
 use security::text_files::read_pem;
@@ -22,6 +23,7 @@ use super::network::host_of;
 use crate::shared::when::{day, span};
 
 const CHECK: &str = "certificates";
+pub(super) const OTHER_HOST: &str = "it is for another host: clients refuse it, unless a proxy has its own certificate";
 const DAY_MS: i64 = 24 * 3_600 * 1_000;
 /// The node itself starts to warn at the same time.
 const WARNING_DAYS: i64 = 30;
@@ -162,7 +164,9 @@ fn verified(certificate: &Path, authorities: &[CertificateDer<'static>], host: &
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build().ok()?;
     let host = ServerName::try_from(host.to_owned()).ok()?;
-    Some(verifier.verify_server_cert(first, others, &host, &[], UnixTime::now()).map(drop))
+    // The name comes first, because an unknown authority would hide that it is wrong.
+    let named = ParsedCertificate::try_from(first).and_then(|parsed| verify_server_name(&parsed, &host));
+    Some(named.and_then(|()| verifier.verify_server_cert(first, others, &host, &[], UnixTime::now()).map(drop)))
 }
 
 /// `judged` has two results: with the cluster's own authority, and with the authorities that this machine trusts.
@@ -186,9 +190,8 @@ fn trust(judged: [Option<Result<(), Error>>; 2], file: &Path, host: &str, renew:
         // A name is usually a proxy's, which has its own certificate.
         let renew = renew.filter(|_| host.parse::<IpAddr>().is_ok());
         let Some(renew) = renew else {
-            let found = "it is for another host: clients refuse it, unless a proxy has its own certificate";
             let next = "get a certificate for that host into the files of [client] certificate and private_key";
-            return Some(Finding::warning(CHECK, found, next).about(about));
+            return Some(Finding::warning(CHECK, OTHER_HOST, next).about(about));
         };
         return Some(Finding::problem(CHECK, "it is for another host: clients refuse it", renew).about(about));
     }

@@ -125,8 +125,10 @@ pub(crate) async fn run(args: DoctorArgs, server: crate::Server) -> Result<(), C
 pub(super) fn warnings_about_files(config: &NodeConfig, path: &Path) -> Vec<String> {
     let renew = format!("campanile node renew --config {}", shell_quoted(path.display()));
     let now_ms = i64::try_from(node_base::clock::unix_ms()).unwrap_or(i64::MAX);
-    let problems =
-        certificates::judge(config, now_ms, &renew).into_iter().filter(|it| it.severity == Severity::Problem);
+    let is_own_choice = config.client.certificate != config.peer.certificate;
+    let problems = certificates::judge(config, now_ms, &renew)
+        .into_iter()
+        .filter(|it| it.severity == Severity::Problem || is_own_choice && it.text().contains(certificates::OTHER_HOST));
     let certificates = problems.map(|it| (format!("certificate {}", it.text()), it.next.unwrap_or_default()));
     let foreign = find_foreign_file(config).map(|file| (file.description, file.remedy));
     certificates.chain(foreign).map(|(problem, remedy)| format!("{problem}\n  {remedy}")).collect()

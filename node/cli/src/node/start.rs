@@ -63,6 +63,11 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
             return runs_already(node, &dir, path);
         }
         if error.chain().any(|cause| cause.to_string().contains(DENIED)) {
+            if error.chain().any(|cause| cause.to_string().starts_with("cannot listen")) {
+                return CommandFailure::new(Code::Node, Exit::Failed, format!("node {node}: {error:#}")).next(
+                    "set AmbientCapabilities=CAP_NET_BIND_SERVICE in the systemd unit, or use a port from 1024 on",
+                );
+            }
             return denied(CommandFailure::new(Code::File, Exit::Configuration, format!("node {node}: {error:#}")), &settings);
         }
         let (exit, code, next) = match disk::fault_of(&error) {

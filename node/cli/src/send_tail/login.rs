@@ -76,6 +76,10 @@ fn failure(error: &ConnectError) -> CommandFailure {
             CommandFailure::new(Code::Connect, Exit::Unreachable, error.to_string())
                 .next("the server or its proxy does not offer TLS 1.3. In nginx, set ssl_protocols TLSv1.3")
         }
+        _ if error.to_string().contains("not valid for name") => {
+            CommandFailure::new(Code::Connect, Exit::Unreachable, error.to_string())
+                .next("connect by a name that the certificate has, or give the node a certificate for this name")
+        }
         _ => CommandFailure::new(Code::Connect, Exit::Unreachable, error.to_string())
             .next("is the node running, and --ca the one that signed its certificate? campanile cluster status --help"),
     }

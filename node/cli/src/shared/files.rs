@@ -16,6 +16,9 @@ pub(crate) fn load_config(path: &Path) -> Result<NodeConfig, CommandFailure> {
 /// For the commands that check or start a node. In all others, the warnings would only be in the way.
 pub(crate) fn load_config_with_warnings(path: &Path) -> Result<(NodeConfig, Vec<ConfigProblem>), CommandFailure> {
     NodeConfig::load_with_warnings(path).map_err(|error| match &error {
+        ConfigError::Read { source, .. } if source.kind() == std::io::ErrorKind::PermissionDenied => {
+            CommandFailure::of_file(&error).next("run this as the node's user, or check the file's owner with ls -l")
+        }
         ConfigError::Read { .. } => CommandFailure::new(Code::File, Exit::Configuration, error.to_string())
             .because(&error)
             .next("campanile cluster init --dir DIR --nodes 3 makes complete configurations"),

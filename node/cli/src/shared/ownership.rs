@@ -38,12 +38,37 @@ pub(crate) struct ForeignFile {
 /// Finds nothing in a directory of root: there the node runs as root, or its group has access.
 pub(crate) fn find_foreign_file(config: &NodeConfig) -> Option<ForeignFile> {
     let owner = fs::metadata(&config.node.data_dir).ok().filter(|owner| owner.uid() != 0)?;
-    let (file, uid) = directories(config).into_iter().find_map(|dir| find_foreign(dir, owner.uid(), DEPTH))?;
+    let directories = directories(config).map(resolved);
+    let in_directories = directories.iter().find_map(|dir| find_foreign(dir, owner.uid(), DEPTH));
+    let ((file, uid), to_change) = match in_directories {
+        Some(found) => (found, directories.to_vec()),
+        None => {
+            key_files(config).into_iter().find_map(|file| closed_to(&owner, file)).map(|it| (it.clone(), vec![it.0]))?
+        }
+    };
     let name = if uid == 0 { "root".to_owned() } else { format!("user {uid}") };
-    let [data, vault] = directories(config).map(|dir| shell_quoted(dir.display()));
+    let paths: Vec<String> = to_change.iter().map(|path| shell_quoted(path.display())).collect();
     Some(ForeignFile {
         description: format!("{} belongs to {name}, but the node belongs to user {}", file.display(), owner.uid()),
-        remedy: format!("sudo chown -R {}:{} {data} {vault}", owner.uid(), owner.gid()),
+        remedy: format!("sudo chown -R {}:{} {}", owner.uid(), owner.gid(), paths.join(" ")),
+    })
+}
+
+/// `chown -R` does not follow a link.
+fn resolved(path: &Path) -> PathBuf {
+    fs::canonicalize(path).unwrap_or_else(|_| path.to_owned())
+}
+
+fn key_files(config: &NodeConfig) -> [&Path; 5] {
+    let NodeConfig { keys, peer, client, admin, .. } = config;
+    [&keys.node_key, &keys.cluster_key, &peer.private_key, &client.private_key, &admin.token_file]
+}
+
+/// Returns the file or its directory, if it is private to another user. Root may own keys that the node's group can read.
+fn closed_to(owner: &fs::Metadata, file: &Path) -> Option<(PathBuf, u32)> {
+    file.parent().into_iter().chain([file]).find_map(|path| {
+        let found = fs::metadata(path).ok().filter(|it| it.uid() != owner.uid() && it.mode() & 0o055 == 0)?;
+        Some((resolved(path), found.uid()))
     })
 }
 
@@ -66,7 +91,10 @@ pub(crate) fn explain_denial(config: &NodeConfig) -> (String, String) {
     match fs::metadata(dir).map(|dir| dir.uid()) {
         Ok(owner) if owner != own => (
             format!("{} belongs to user {owner}, but this is user {own}", dir.display()),
-            format!("start the node as its owner, or run sudo chown -R {own} {}", shell_quoted(dir.display())),
+            format!(
+                "start the node as its owner, or run sudo chown -R {own} {}",
+                shell_quoted(resolved(dir).display())
+            ),
         ),
         _ => (format!("user {own} has no access"), "check the file's owner and mode with ls -l".to_owned()),
     }

@@ -17,7 +17,11 @@ pub(crate) fn parse_period(since: Option<&str>, until: Option<&str>) -> Result<(
             format!("{text:?} is not a time such as 2026-11-30, '2026-11-30 14:03', 14:03 (today, UTC) or 1h (ago)");
         parse_moment(text.trim(), now_ms).ok_or_else(|| CommandFailure::new(Code::Argument, Exit::Usage, message))
     };
-    Ok((since.map(parse).transpose()?.map_or(0, |span| span.start), until.map(parse).transpose()?.map(|span| span.end)))
+    let since_ms = since.map(parse).transpose()?.map_or(0, |span| span.start);
+    if since_ms > now_ms {
+        super::output::eprint(format_args!("warning: --since is in the future: it is {} UTC now", time(now_ms)));
+    }
+    Ok((since_ms, until.map(parse).transpose()?.map(|span| span.end)))
 }
 
 /// The milliseconds of the day, minute or second that the text names.
@@ -29,11 +33,10 @@ fn parse_moment(text: &str, now_ms: u64) -> Option<Range<u64>> {
         let at_ms = now_ms.saturating_sub(super::arguments::duration_ms(text).ok()?);
         return Some(at_ms..at_ms);
     };
-    let text = if before.len() <= 2 {
-        format!("{} {}{text}", day(now_ms), "0".repeat(2 - before.len()))
-    } else {
-        text.to_owned()
-    };
+    let date = before.trim_end_matches(|it: char| it.is_ascii_digit());
+    let padding = "0".repeat(2_usize.saturating_sub(before.len() - date.len()));
+    let today = if date.is_empty() { format!("{} ", day(now_ms)) } else { String::new() };
+    let text = format!("{today}{date}{padding}{}", &text[date.len()..]);
     let in_utc = || Some(text.parse::<civil::DateTime>().ok()?.to_zoned(TimeZone::UTC).ok()?.timestamp());
     let at_ms = u64::try_from(text.parse::<Timestamp>().ok().or_else(in_utc)?.as_millisecond()).ok()?;
     let has_seconds = text.split_once(':').is_some_and(|(_, rest)| rest.get(2..3) == Some(":"));
@@ -85,6 +88,7 @@ mod tests {
             ("2026-11-30T14:03:05Z", "2026-11-30 14:03:05", 1),
             ("2026-11-30T14:03+01:00", "2026-11-30 13:03:00", 60),
             ("9:03", "2026-12-31 09:03:00", 60),
+            ("2026-11-30 9:03", "2026-11-30 09:03:00", 60),
             ("1h", "2026-12-31 22:59:59", 0),
         ] {
             assert_eq!(span(text), Some((start.to_owned(), seconds)), "{text}");

@@ -6,6 +6,7 @@ mod erase_args;
 pub(crate) mod import;
 pub(crate) mod logins;
 
+use chat::containment::Contained;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
 use chat::limits;
@@ -134,12 +135,17 @@ async fn read_page(admin: &AdminClient, app: &AppId, after: Option<&UserId>) -> 
     Ok(admin.list_users(app, &json!({ "limit": limits::API_USERS, "after": after })).read_as().await?)
 }
 
+fn concerns(what: &Contained, app: &AppId, user: &UserId) -> bool {
+    let is_whole_app = matches!(what, Contained::AppFrozen { .. } | Contained::AppReadOnly { .. });
+    what.app() == Some(app) && (is_whole_app || what.user() == Some(user)) && !what.is_legal_hold()
+}
+
 pub(super) async fn show(UserTarget { at, app, user }: &UserTarget) -> Result<(), CommandFailure> {
     let admin = at.client()?;
     let info: UserInfo = admin.user(app, user).read_as().await?;
     // Not every role may list them.
     let mut restrictions = if at.json { Vec::new() } else { admin.list_containments().await.unwrap_or_default() };
-    restrictions.retain(|it| it.what.app() == Some(app) && it.what.user() == Some(user) && !it.what.is_legal_hold());
+    restrictions.retain(|it| concerns(&it.what, app, user));
     at.print(&info, || {
         if !restrictions.is_empty() {
             let lift = restrictions.iter().find_map(|it| unblock_command(&it.what, &at.options()));

@@ -136,7 +136,7 @@ async fn node_starts_as_its_owner_after_each_command_of_root() -> Result<()> {
 async fn start_and_doctor_name_a_file_of_root_and_the_command_that_corrects_it() -> Result<()> {
     let site = Site::new()?;
     stop(site.start(OWNER).await?)?;
-    for part in ["data/db", "data/audit", "keys/vault"] {
+    for part in ["data/db", "data/audit", "keys/vault", "keys/node.secret", "keys"] {
         let dir = site.dir.path().join("owned/chat/node-1").join(part);
         output(Command::new("chown").args(["-R", "0:0"]).arg(&dir))?;
         let doctor = site.on_node("doctor", "").output()?;
