@@ -290,8 +290,11 @@ impl Connection {
                         self.signal_readers.pass_on(&SeatSignal { conversation, seq, seat, body });
                     }
                     Ok(frame) => self.core.on_frame(frame, now_ms, self.random.draw()),
-                    // Frames of a later version are ignored.
-                    Err(error) => tracing::debug!(%error, "ignored an unknown frame"),
+                    Err(error) => match unreadable_response(&text, &error) {
+                        Some(failure) => self.core.on_frame(failure, now_ms, self.random.draw()),
+                        // Frames of a later version are ignored.
+                        None => tracing::debug!(%error, "ignored an unknown frame"),
+                    },
                 }
             }
             Incoming::Alive => self.core.on_input(now_ms),
@@ -434,4 +437,24 @@ fn millis(since: Instant) -> u64 {
 
 fn millis_of(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Turns a response that cannot be parsed into an error for its request, which would wait and retry otherwise.
+fn unreadable_response(text: &str, error: &dyn std::error::Error) -> Option<ServerFrame> {
+    let re = ServerFrame::re_in_json(text)?;
+    let error = WireError::new(ErrorCode::MalformedFrame, format!("cannot read the node's response: {error}"), "");
+    Some(ServerFrame::Error { re: Some(re), error })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn too_deep_response_fails_its_request_and_unknown_notice_is_ignored() {
+        let failure = |text: &str| unreadable_response(text, &ServerFrame::from_json(text).unwrap_err());
+        let deep = format!(r#"{{"type":"history","events":{}{},"re":7}}"#, "[".repeat(200), "]".repeat(200));
+        assert!(matches!(failure(&deep), Some(ServerFrame::Error { re: Some(7), error }) if !error.retryable));
+        assert!(failure(r#"{"type":"added_later"}"#).is_none());
+    }
 }

@@ -223,7 +223,7 @@ impl Socket {
 fn incoming(item: Option<Result<Message, WsError>>) -> Incoming {
     match item {
         Some(Ok(Message::Text(text))) => Incoming::Text(text),
-        Some(Ok(Message::Binary(packed))) => match protocol::packed::unpack(&packed) {
+        Some(Ok(Message::Binary(packed))) => match protocol::packed::unpack_response(&packed) {
             Ok(text) => Incoming::Text(text.into()),
             Err(error) => Incoming::Closed { code: None, why: error.to_string() },
         },

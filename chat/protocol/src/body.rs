@@ -106,6 +106,9 @@ pub enum BodyRefused {
     TooLong { len: usize, max: usize },
     #[error(transparent)]
     Poll(#[from] PollRefused),
+    #[cfg(feature = "latest")]
+    #[error("it is nested more than {max} levels deep")]
+    TooDeep { max: usize },
 }
 
 pub fn kind_of(body: &Body) -> BodyKind {
@@ -201,8 +204,34 @@ pub fn check_body(body: &Body) -> Result<(), BodyRefused> {
         _ => {
             let len = json(body).len();
             let max = limits::BODY_BYTES;
-            if len > max { Err(BodyRefused::TooLong { len, max }) } else { check_parts(body) }
+            if len > max {
+                return Err(BodyRefused::TooLong { len, max });
+            }
+            #[cfg(feature = "latest")]
+            if depth(body) > limits::BODY_DEPTH {
+                return Err(BodyRefused::TooDeep { max: limits::BODY_DEPTH });
+            }
+            check_parts(body)
         }
+    }
+}
+
+/// The levels of objects and lists in the body's JSON.
+#[cfg(feature = "latest")]
+fn depth(body: &Body) -> usize {
+    use serde_json::Value;
+    fn of_value(value: &Value) -> usize {
+        match value {
+            Value::Array(items) => 1 + items.iter().map(of_value).max().unwrap_or(0),
+            Value::Object(fields) => 1 + fields.values().map(of_value).max().unwrap_or(0),
+            _ => 0,
+        }
+    }
+    match body {
+        Body::Custom { data } => 1 + of_value(data),
+        Body::Merged { items, .. } => 3 + items.iter().map(|item| depth(&item.body)).max().unwrap_or(0),
+        // A list of buttons is the deepest of the other kinds.
+        _ => 3,
     }
 }
 

@@ -84,6 +84,8 @@ pub const FRAME_BYTES: usize = 64 * 1024;
 pub const FRAME_FRAGMENTS: usize = 64;
 /// Nesting depth of a client frame's JSON.
 pub const FRAME_DEPTH: usize = 32;
+/// Levels of a message's body from a backend or an import. serde_json reads 127, and a response adds its own.
+pub const BODY_DEPTH: usize = 120;
 /// Malformed frames that close a connection.
 pub const BAD_FRAMES: u32 = 8;
 /// Time from connecting to a successful login, in milliseconds.

@@ -43,6 +43,13 @@ pub fn unpack(mut packed: &[u8]) -> Result<String, PackError> {
     }
 }
 
+/// The same for a frame of a node, which may be deeper than a request: it contains whole messages.
+pub fn unpack_response(packed: &[u8]) -> Result<String, PackError> {
+    let mut deserializer = rmp_serde::Deserializer::new(packed);
+    deserializer.set_max_depth(2 * limits::BODY_DEPTH);
+    Ok(<Value as serde::Deserialize>::deserialize(&mut deserializer)?.to_string())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -71,6 +71,15 @@ impl ServerFrame {
         serde_json::from_str(text)
     }
 
+    /// The id of the request that a frame answers, also if [`Self::from_json`] cannot decode it.
+    pub fn re_in_json(text: &str) -> Option<u64> {
+        #[derive(serde::Deserialize)]
+        struct Response {
+            re: u64,
+        }
+        serde_json::from_str::<Response>(text).ok().map(|response| response.re)
+    }
+
     /// Encodes the frame.
     #[inline(never)]
     pub fn to_json(&self) -> String {
