@@ -81,16 +81,15 @@ pub(super) async fn add(
             }
             warning = result.warning;
         }
-    } else if let Err(error) = admin.add_user(&new).await {
-        let exists =
-            matches!(&error, AdminError::Refused { problem } if problem.name == ErrorCode::AccountExists.name());
-        let failure = CommandFailure::from(error);
-        let reset = format!("campanile user reset{} --app {app} {}", at.options(), shell_quoted(&user));
-        return Err(if exists {
-            failure.next(format!("{reset} gives an existing user a new password"))
-        } else {
-            failure
-        });
+    } else {
+        let added = admin.add_user(&new).await.map_err(|error| {
+            let exists =
+                matches!(&error, AdminError::Refused { problem } if problem.name == ErrorCode::AccountExists.name());
+            let failure = CommandFailure::from(error);
+            let reset = format!("campanile user reset{} --app {app} {}", at.options(), shell_quoted(&user));
+            if exists { failure.next(format!("{reset} gives an existing user a new password")) } else { failure }
+        })?;
+        warning = added["warning"].as_str().map(str::to_owned);
     }
     if let Some(warning) = warning {
         crate::shared::output::eprint(format!("warning: {warning}"));

@@ -219,7 +219,7 @@ endpoints! {
 
     "Webhooks":
     /// all [webhooks](../build/webhooks.md). Command: `hooks list`
-    GET "/v1/apps/{app}/webhooks" list_webhooks(app) => Vec<WebhookInfo>, [Operator, AppAdmin], None;
+    GET "/v1/apps/{app}/webhooks" list_webhooks(app) => Vec<WebhookInfo>, [Operator, Auditor, AppAdmin], None;
     // Even without texts, events and their deliveries show who writes to whom.
     /// adds one: `id`, `url`, `events`, `texts`, `own_messages`. Command: `hooks add`
     POST "/v1/apps/{app}/webhooks" add_webhook(app) body: AddWebhook => CreatedWebhook,
@@ -255,7 +255,7 @@ endpoints! {
 
     "Notifications":
     /// [push settings](../build/push.md). Command: `push show`
-    GET "/v1/apps/{app}/push" push(app) => PushInfo, [Operator, AppAdmin], None;
+    GET "/v1/apps/{app}/push" push(app) => PushInfo, [Operator, Auditor, AppAdmin], None;
     /// sets up a push service. Command: `push web`, `apns`, `fcm`, `backend`
     PUT "/v1/apps/{app}/push" set_push(app) body: PushCredentials => PushInfo,
         [Operator, AppAdmin], Change("push.set", "app={app} .carrier .url .server .token_uri");
@@ -277,7 +277,7 @@ endpoints! {
 
     "Filters":
     /// all [filters](../build/filters.md). Command: `filter list`
-    GET "/v1/apps/{app}/filters" list_filters(app) => Vec<FilterInfo>, [Operator, Security, AppAdmin], None;
+    GET "/v1/apps/{app}/filters" list_filters(app) => Vec<FilterInfo>, [Operator, Security, Auditor, AppAdmin], None;
     /// tests a `text`. Command: `filter test`
     POST "/v1/apps/{app}/filters" test_filters(app) body: FilterTest => FilterTested,
         [Operator, Security, AppAdmin], Change("filter.test", "app={app}");
@@ -293,7 +293,7 @@ endpoints! {
 
     "New users":
     /// adds one: `app`, `user`, and `password` unless only tokens are used. Command: `user add`
-    POST "/v1/users" add_user() body: NewUser => IgnoredAny, [Operator, AppAdmin], Change("user.add", ".app .user");
+    POST "/v1/users" add_user() body: NewUser => Value, [Operator, AppAdmin], Change("user.add", ".app .user");
     // Operators may add one user, but no list: an import gives passwords and mail addresses to accounts that exist.
     /// imports up to 100 `users`, each with `user`, `name`, `mail_address`, `password`. Ids in `must_change` must replace it within 7 days. Existing accounts only get what they lack. Command: `user import`
     POST "/v1/apps/{app}/users/import" import_users(app) body: UserList => ListedUserResults,
@@ -308,7 +308,7 @@ endpoints! {
         [AppAdmin], Change("invitation.add", "app={app} .limited .uses .groups");
     /// the open ones, with the groups that each `leads_into`. Command: `invitation list`
     GET "/v1/apps/{app}/invitations" list_invitations(app) => Value,
-        [Security, AppAdmin], Read("invitation.list", "app={app}");
+        [Security, Auditor, AppAdmin], Read("invitation.list", "app={app}");
     /// revokes one. Command: `invitation revoke`
     DELETE "/v1/apps/{app}/invitations/{invitation}" revoke_invitation(app, invitation) => Value,
         [Security, AppAdmin], Change("invitation.revoke", "app={app} invitation={invitation}");
@@ -411,9 +411,9 @@ endpoints! {
     /// held and reported messages
     GET "/v1/apps/{app}/reviews" list_reviews(app) query: Value => Value, [AppAdmin], Read("review.read", "app={app}");
     /// approves one
-    POST "/v1/apps/{app}/reviews/{review}/approve" approve_review(app, review) => Value, [AppAdmin], Change("review.approve", "app={app}");
+    POST "/v1/apps/{app}/reviews/{review}/approve" approve_review(app, review) => Value, [AppAdmin], Change("review.approve", "app={app} review={review}");
     /// ends its review
-    DELETE "/v1/apps/{app}/reviews/{review}" end_review(app, review) => Value, [AppAdmin], Change("review.end", "app={app}");
+    DELETE "/v1/apps/{app}/reviews/{review}" end_review(app, review) => Value, [AppAdmin], Change("review.end", "app={app} review={review}");
 
     "Incidents":
     /// open [incidents](../operate/incidents.md), without personal data. Query: `all=true`, `app`, `limit` (100, at most 1,000). Command: `incident list`

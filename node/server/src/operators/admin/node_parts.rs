@@ -7,8 +7,13 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use chat::app::{is_forbidden_for_new, is_reserved};
+use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{NodeId, ShardId};
+use chat::level;
+use chat::staff::StaffRole;
+use chat::team::AccountDetails;
+use chat::user::AccountKind;
 use cluster::{Cluster, ClusterStatus, Comparison, LiveAuthorities, LiveCertificate, ShardDigest};
 use node_auth::registration::{self, RegistrationError};
 use node_auth::{PasswordError, Passwords};
@@ -29,6 +34,7 @@ use uuid::Uuid;
 
 use super::apps;
 use super::metrics::{self, MetricsFormat, NodeReadings, ProcessUse};
+use super::staff::AdminCaller;
 use crate::backends::broadcasts::Broadcasts;
 use crate::clients::client_metrics::ClientMetrics;
 use crate::messaging::drain::DrainControl;
@@ -224,13 +230,19 @@ impl NodeParts {
         Ok(())
     }
 
-    pub(super) async fn add_user(&self, user: NewUser) -> Result<(), OperatorRefusal> {
+    pub(super) async fn add_user(&self, user: NewUser, caller: &AdminCaller) -> Result<AccountKind, OperatorRefusal> {
         let NewUser { app, user, password } = user;
         if is_forbidden_for_new(&user) && !is_reserved(&user) {
             let message = format!("user: {user} has a special meaning: choose another id");
             return Err(OperatorRefusal::new(ErrorCode::InvalidField, message));
         }
-        apps::show(&self.cluster, app.clone()).await?;
+        let settings = apps::show(&self.cluster, app.clone()).await?.settings;
+        let opens_team = settings.directory || !settings.team.chosen.welcome_groups.is_empty();
+        // Whoever chooses the password can log in.
+        let is_guest = opens_team
+            && password.is_some()
+            && !caller.is_allowed(&[StaffRole::AppAdmin], Some(&app))
+            && self.cluster.level() >= level::TEAMS;
         quota::check_user_limit(&self.cluster, &app).map_err(|full| match full {
             QuotaExceeded::Full => OperatorRefusal::new(ErrorCode::LimitReached, format!("app {app}: {full}")),
             QuotaExceeded::Unreadable(error) => error.into(),
@@ -249,8 +261,15 @@ impl NodeParts {
             }
         };
         let refused = |code, message| Err(OperatorRefusal::new(code, message));
-        match registration::create_account(&self.cluster, &app, &user, password).await {
-            Ok(_) => Ok(()),
+        let kind = if is_guest { AccountKind::Limited } else { AccountKind::Person };
+        let command = match is_guest {
+            true => {
+                UserCommand::CreateAccountWith { password, details: Box::new(AccountDetails::new(kind, None, None)) }
+            }
+            false => UserCommand::CreateAccount { password },
+        };
+        match registration::create_by(&self.cluster, &app, &user, command).await {
+            Ok(_) => Ok(kind),
             Err(RegistrationError::Exists(existing)) if existing == user => {
                 refused(ErrorCode::AccountExists, format!("user {user} of app {app} already exists"))
             }

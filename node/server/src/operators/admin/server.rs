@@ -400,8 +400,16 @@ pub(super) async fn resume(node: web::Data<NodeParts>) -> HttpResponse {
     HttpResponse::Ok().json(serde_json::json!({ "draining": false }))
 }
 
-pub(super) async fn add_user(node: web::Data<NodeParts>, user: web::Json<NewUser>) -> HttpResponse {
-    respond(node.add_user(user.into_inner()).await.map(|()| serde_json::json!({ "created": true })))
+pub(super) async fn add_user(
+    node: web::Data<NodeParts>,
+    caller: web::ReqData<super::staff::AdminCaller>,
+    user: web::Json<NewUser>,
+) -> HttpResponse {
+    let warning = "the account is a guest: only an app_admin adds users who see the team's groups and directory";
+    respond(node.add_user(user.into_inner(), &caller).await.map(|kind| match kind.is_outsider() {
+        true => serde_json::json!({ "created": true, "warning": warning }),
+        false => serde_json::json!({ "created": true }),
+    }))
 }
 
 /// The state of this node's audit logs.
