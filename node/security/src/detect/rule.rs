@@ -146,6 +146,11 @@ pub struct Rule {
 }
 
 impl Rule {
+    /// True for its id, its family, and its kind of attack.
+    pub fn has_name(&self, name: &str) -> bool {
+        name == &*self.id || name == self.family() || AttackKind::of(self.family()).map(AttackKind::name) == Some(name)
+    }
+
     /// Flags in the rule's conditions that none of its signals has: exceptions that never apply.
     #[cfg(test)]
     pub(super) fn unreachable_flags(&self) -> Vec<Flag> {
@@ -271,9 +276,7 @@ pub struct Mute {
 
 impl Mute {
     pub(super) fn covers(&self, rule: &Rule, key: &[(Field, String)], facts: &SignalFacts, now_ms: u64) -> bool {
-        let kind = AttackKind::of(rule.family()).map(AttackKind::name);
-        let names_rule = self.rule == *rule.id || self.rule == rule.family() || Some(self.rule.as_str()) == kind;
-        names_rule
+        rule.has_name(&self.rule)
             && now_ms < self.until_ms
             && self.value.as_ref().is_none_or(|value| is_about(rule, key, facts, value))
     }

@@ -6,16 +6,20 @@ use std::net::IpAddr;
 
 use actix_web::{HttpResponse, web};
 use chat::errors::ErrorCode;
-use chat::incident::Stage;
+use chat::ids::KeyId;
+use chat::incident::{Category, Level, Stage};
 use chat::limits;
-use chat::state::query;
+use chat::state::{apps, query};
 use node_base::clock::unix_ms;
 use node_base::operator_error::OperatorRefusal;
 use node_control::containments::ContainmentChanged;
+use node_control::incidents::NewIncident;
 use node_control::rules::{EndMute, EndTrial, JudgedRule, NewMute, NewTrial, Rules, Verdicts};
 use security::data::nearest::did_you_mean;
-use security::detect::Mute;
+use security::detect::{Field, Mute};
+use security::record::bounded;
 use security::response::{RuleView, Trial};
+use uuid::Uuid;
 
 use super::incidents::IncidentService;
 use super::server::respond;
@@ -38,7 +42,7 @@ pub(super) async fn mute(
     by: web::ReqData<AdminCaller>,
     new: web::Json<NewMute>,
 ) -> HttpResponse {
-    respond(service.mute(by.name(), new.into_inner()).await)
+    respond(service.mute(&by, new.into_inner()).await)
 }
 
 pub(super) async fn unmute(service: web::Data<IncidentService>, end: web::Json<EndMute>) -> HttpResponse {
@@ -51,7 +55,7 @@ pub(super) async fn start_trial(
     by: web::ReqData<AdminCaller>,
     new: web::Json<NewTrial>,
 ) -> HttpResponse {
-    respond(service.start_trial(by.name(), new.into_inner()).await)
+    respond(service.start_trial(&by, new.into_inner()).await)
 }
 
 pub(super) async fn end_trial(service: web::Data<IncidentService>, end: web::Json<EndTrial>) -> HttpResponse {
@@ -88,7 +92,41 @@ impl IncidentService {
         Ok(Rules { rules: self.security.rules(&settings).into_iter().map(view).collect(), mutes, trials })
     }
 
-    async fn start_trial(&self, owner: &str, new: NewTrial) -> Result<ContainmentChanged, OperatorRefusal> {
+    /// Opens an incident before a rule that watches staff is weakened. A second account would lock out an only
+    /// administrator.
+    async fn report_weakening(
+        &self,
+        caller: &AdminCaller,
+        name: &str,
+        act: &str,
+        reason: &str,
+    ) -> Result<(), OperatorRefusal> {
+        let mut rules = self.security.tables().rules.rules.iter();
+        if !rules.any(|rule| rule.has_name(name) && rule.group_by.contains(&Field::Staff)) {
+            return Ok(());
+        }
+        let reason = format!("{} {act}, which watches staff. Reason given: {reason}", caller.name());
+        let incident = NewIncident {
+            id: Uuid::now_v7(),
+            category: Category::Violation,
+            level: Level::III,
+            reason: bounded(&reason, limits::REASON_BYTES),
+            subjects: 0,
+            app: None,
+            users: Vec::new(),
+            drill: false,
+            playbook: None,
+        };
+        self.declare(caller, incident).await.map(drop)
+    }
+
+    /// A mute for a backend's key hides nothing that staff does.
+    async fn is_only_api_key(&self, value: Option<&str>) -> Result<bool, OperatorRefusal> {
+        let Some(id) = value.and_then(|value| KeyId::new(value).ok()) else { return Ok(false) };
+        Ok(apps::api_key(&self.metadata().await?, &id)?.is_some())
+    }
+
+    async fn start_trial(&self, caller: &AdminCaller, new: NewTrial) -> Result<ContainmentChanged, OperatorRefusal> {
         let NewTrial { rule, trial, reason } = new;
         if !self.security.has_rule(&rule) {
             let ids: Vec<&str> = self.security.tables().rules.rules.iter().map(|known| &*known.id).collect();
@@ -104,13 +142,16 @@ impl IncidentService {
             let message = format!("a trial needs a reason of at most {} bytes", limits::REASON_BYTES);
             return Err(OperatorRefusal::new(ErrorCode::InvalidField, message));
         }
-        let trial_setting = Trial { rule, trial, owner: owner.to_owned(), reason, since_ms: 0 };
+        if trial {
+            self.report_weakening(caller, &rule, &format!("put {rule} on trial"), &reason).await?;
+        }
+        let trial_setting = Trial { rule, trial, owner: caller.name().to_owned(), reason, since_ms: 0 };
         let changed =
             self.mutes.set_trial(trial_setting).await.map_err(|code| OperatorRefusal::new(code, code.name()))?;
         Ok(ContainmentChanged { changed })
     }
 
-    async fn mute(&self, owner: &str, new: NewMute) -> Result<ContainmentChanged, OperatorRefusal> {
+    async fn mute(&self, caller: &AdminCaller, new: NewMute) -> Result<ContainmentChanged, OperatorRefusal> {
         let NewMute { rule, value, for_ms, reason } = new;
         let refused = |code, message: String| Err(OperatorRefusal::new(code, message));
         if !self.security.is_rule(&rule) {
@@ -129,7 +170,11 @@ impl IncidentService {
                 format!("a mute needs a reason, and must expire within {days} days"),
             );
         }
-        let owner = owner.to_owned();
+        if !self.is_only_api_key(value.as_deref()).await? {
+            let whom = value.as_deref().unwrap_or("everybody");
+            self.report_weakening(caller, &rule, &format!("muted {rule} for {whom}"), &reason).await?;
+        }
+        let owner = caller.name().to_owned();
         let until_ms = unix_ms().saturating_add(for_ms);
         match self.mutes.mute(Mute { rule, value, owner, reason, until_ms }, for_ms).await {
             Ok(()) => Ok(ContainmentChanged { changed: true }),

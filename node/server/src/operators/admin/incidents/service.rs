@@ -205,7 +205,7 @@ impl IncidentService {
     }
 
     /// Raises and declares an incident. The deadlines of the law start now.
-    pub(super) async fn declare(
+    pub(crate) async fn declare(
         &self,
         caller: &AdminCaller,
         new: NewIncident,
