@@ -404,7 +404,7 @@ impl SecurityLog {
         self.record(SecurityEvent::Administration(administration));
     }
 
-    /// Returns once it is on disk that data of these users was read. The record is found by each of them.
+    /// Returns once it is on disk that data of these users was read or changed. The record is found by each of them.
     pub async fn data_read(
         &self,
         administration: Administration,

@@ -22,6 +22,7 @@ mod accounts {
 mod backends {
     mod apps;
     mod backend_week;
+    mod deep_bodies;
     mod filters;
     mod incoming_hooks;
     mod lock_screens;
@@ -171,6 +172,7 @@ mod security {
     mod places;
     pub(crate) mod side_doors;
     mod signals;
+    mod staff_reach;
 }
 
 mod sessions {

@@ -305,6 +305,11 @@ fn skeleton(record: &AuditRecord) -> Option<RecordSkeleton> {
     RecordSkeleton::decode(bytes).ok()
 }
 
+fn is_search(record: &AuditRecord) -> bool {
+    let what = skeleton(record).map(|skeleton| skeleton.what);
+    matches!(what, Some(security::envelope::RecordedEvent::Administration { verb, .. }) if verb.starts_with("log."))
+}
+
 /// Calls `on_record` for each matching record of a log, oldest first, until it returns false.
 fn for_each_record(
     directory: &LogDirectory,
@@ -366,7 +371,7 @@ fn print_records(args: &SearchArgs) -> Result<Printed, CommandFailure> {
                     return Ok(false);
                 }
                 remaining -= 1;
-                searches += u64::from(skeleton(record).is_some_and(|it| ocsf::code(&it.what) == "log.read"));
+                searches += u64::from(is_search(record));
                 print_json_line(&ocsf::event(log, &origin, record));
                 Ok(true)
             });

@@ -33,7 +33,7 @@ use node_base::clock::unix_ms;
 use node_base::fair_limit::{FairLimit, FairSlot};
 use node_base::net::http::{bearer, replayed};
 use parking_lot::Mutex;
-use security::backend_reads::BackendUse;
+use security::backend_reads::{BackendUse, by_record};
 use security::detect::{Kind, Signal, SignalFacts};
 use security::record::{Administration, AdministrationResult, bounded};
 use security::watch::signals;
@@ -54,6 +54,7 @@ use crate::messaging::conversation::{ActionDone, ActionFailure, RequestOrder, ne
 use crate::messaging::router::ConversationRequest;
 use crate::people::access::{StaffActor, Takeover};
 use crate::people::privacy::readers::PeopleRead;
+use crate::people::privacy::subject::people_in;
 
 /// Number of sessions in the [`RequestOrder`]s of a node's backends. A conversation actor remembers a limited number of
 /// sessions, so backends share a few rather than displace those of clients.
@@ -638,6 +639,18 @@ impl ApiCall {
     /// Writes an operation on accounts to the audit log before it is carried out. If that fails, the operation is
     /// refused.
     pub(super) async fn write_audit_record(&self, verb: &str, subject: &str) -> Result<(), ApiProblem> {
+        // Staff's requests have another record, by which the user is found.
+        let named = if self.staff.is_none() || verb == "group.member" { subject } else { "" };
+        self.record_change(verb, subject, people_in(&format!("app={} {named}", self.app.as_str()))).await
+    }
+
+    /// The same with the users by whom a search finds it.
+    pub(super) async fn record_change(
+        &self,
+        verb: &str,
+        subject: &str,
+        people: Vec<(AppId, UserId)>,
+    ) -> Result<(), ApiProblem> {
         let administration = Administration {
             act: Uuid::now_v7(),
             by: self.staff.as_ref().map_or_else(|| self.reader().name(), |staff| staff.by.to_string()),
@@ -648,10 +661,9 @@ impl ApiCall {
             subject: bounded(subject, limits::ACT_SUBJECT_BYTES),
             result: AdministrationResult::Asked,
         };
-        self.services()
-            .security
-            .administration(administration)
-            .await
-            .map_err(|_| ApiProblem::new(ErrorCode::Unavailable, "the audit log cannot be written, nothing was done"))
+        let records =
+            by_record(&people).map(|people| self.services().security.data_read(administration.clone(), people));
+        let failed = |_| ApiProblem::new(ErrorCode::Unavailable, "the audit log cannot be written, nothing was done");
+        try_join_all(records).await.map(drop).map_err(failed)
     }
 }

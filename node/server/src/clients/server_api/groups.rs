@@ -20,6 +20,7 @@ use node_base::apps::group_info::group_info;
 use node_base::clock::unix_ms;
 use node_base::names::{NamedBy, display_name};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use storage::StorageError;
 use utoipa::{IntoParams, ToSchema};
 use uuid::Uuid;
@@ -142,12 +143,14 @@ pub(super) async fn create_group(
     Ok(web::Json(CreatedGroup { group, conversation, duplicate: done.duplicate }))
 }
 
-/// Records each user to whom staff is about to open a group. The request's own record has the result, but no room for names.
+/// Records the users to whom a group is about to be opened. Staff's request has a record with the result, but without names.
 async fn record_new_members(call: &ApiCall, group: GroupId, users: &[UserId]) -> Result<(), ApiProblem> {
-    if call.staff.is_none() {
-        return Ok(());
-    }
     let app: &AppId = &call.app;
+    if call.staff.is_none() {
+        let people: Vec<_> = users.iter().map(|user| (app.clone(), user.clone())).collect();
+        let subject = format!("group={} users={}", group.0, users.len());
+        return if users.is_empty() { Ok(()) } else { call.record_change("api.group.add", &subject, people).await };
+    }
     let subjects: Vec<String> = users.iter().map(|user| format!("app={app} group={} user={user}", group.0)).collect();
     for subjects in subjects.chunks(RECORDS_AT_ONCE) {
         try_join_all(subjects.iter().map(|subject| call.write_audit_record("group.member", subject))).await?;
@@ -389,6 +392,10 @@ pub(super) async fn run_as_app(
     group: GroupId,
     action: ConversationAction,
 ) -> Result<web::Json<Done>, ApiProblem> {
+    if let Some((verb, user, details)) = change_of_access(&action).filter(|_| call.staff.is_none()) {
+        let people = user.map(|user| (AppId::clone(&call.app), user.clone())).into_iter().collect();
+        call.record_change(verb, format!("group={} {details}", group.0).trim_end(), people).await?;
+    }
     match call.run_action(group.into(), system_user(), action).await {
         Ok(done) => Ok(web::Json(done.into())),
         // The app has the rights of an owner, and an owner cannot be moderated.
@@ -398,6 +405,27 @@ pub(super) async fn run_as_app(
         }
         Err(problem) => Err(problem),
     }
+}
+
+/// The name, the user and the details of a backend's record. The user is only a search key, so that no id outlasts an
+/// erasure. Other changes may hold texts, and new members have their own record.
+fn change_of_access(action: &ConversationAction) -> Option<(&'static str, Option<&UserId>, String)> {
+    let of_user = |verb, user| (verb, Some(user), String::new());
+    Some(match action {
+        ConversationAction::Kick { user } => of_user("api.group.remove", user),
+        ConversationAction::Ban { user, .. } => of_user("api.group.ban", user),
+        ConversationAction::Unban { user } => of_user("api.group.unban", user),
+        ConversationAction::Mute { user, .. } => of_user("api.group.mute", user),
+        ConversationAction::Unmute { user } => of_user("api.group.unmute", user),
+        ConversationAction::SetRole { user, role } => {
+            ("api.group.role", Some(user), format!("role={}", json!(role).as_str()?))
+        }
+        ConversationAction::ChangeGroup { change: change @ (GroupChange::Join(_) | GroupChange::History(_)) } => {
+            ("api.group.change", None, format!("change={}", json!(change)))
+        }
+        ConversationAction::Dissolve => ("api.group.dissolve", None, String::new()),
+        _ => return None,
+    })
 }
 
 #[derive(Deserialize, ToSchema)]

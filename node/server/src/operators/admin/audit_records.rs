@@ -16,8 +16,8 @@ use actix_web::{Error, HttpMessage, HttpRequest, web};
 use chat::errors::ErrorCode;
 use chat::group::GroupChange;
 use chat::ids::{AppId, UserId};
-use chat::limits;
 use chat::wire::FactorChange;
+use chat::{level, limits};
 use node_auth::Identity;
 use node_base::apps::secret::without_api_secrets;
 use node_base::net::http::{replayed, user_in_path};
@@ -34,7 +34,8 @@ use uuid::Uuid;
 use super::node_parts::NodeParts;
 use super::server::{AdminShared, refusal_response};
 use super::staff::AdminCaller;
-use crate::people::privacy::readers::{PeopleRead, describe_people};
+use crate::people::privacy::readers::{PeopleRead, describe_people, is_only_change};
+use crate::people::privacy::subject::people_in;
 
 /// The error code of a refusal, attached to the response.
 #[derive(Debug, Clone, Copy)]
@@ -287,7 +288,8 @@ pub(crate) async fn record_requests(
     let act = change_action(&request, &form);
     let record = administration(request.request(), &act, &form);
     request.extensions_mut().insert(ReadBody(form));
-    if let Err(error) = shared.security.administration(record.clone()).await {
+    let people = changed_people(&request, &act);
+    if let Err(error) = shared.security.data_read(record.clone(), &people).await {
         return Ok(request.into_response(refusal_response(&not_recorded(error))));
     }
     if !is_upload {
@@ -296,7 +298,7 @@ pub(crate) async fn record_requests(
     let response = call_watched(request, next, endpoint).await?;
     let result = result_of(&response);
     // The action is done, and recorded as requested. An error response would only hide that.
-    if let Err(error) = shared.security.administration(Administration { result, ..record }).await {
+    if let Err(error) = shared.security.data_read(Administration { result, ..record }, &people).await {
         tracing::error!(event = "act_result_not_recorded", verb = act.verb, %error, "cannot record the result of an action");
     }
     if let Some(endpoint) = endpoint
@@ -306,6 +308,18 @@ pub(crate) async fn record_requests(
         return Ok(response.into_response(refusal_response(&OperatorRefusal::new(ErrorCode::OutcomeUnknown, message))));
     }
     Ok(response)
+}
+
+/// The users by whom a search finds a change. Below level 10, a node of an earlier release would list it as a read, and
+/// could tell a user of a legal hold.
+fn changed_people(request: &ServiceRequest, act: &AuditedAction) -> Vec<(AppId, UserId)> {
+    let node = request.app_data::<web::Data<NodeParts>>();
+    if node.is_none_or(|node| node.cluster.level() < level::AUDIENCES) || !is_only_change(&act.verb) {
+        return Vec::new();
+    }
+    // Ids in a path are percent-encoded, but `+` and `&` are themselves.
+    let query = format!("subject={}", act.subject.replace('+', "%2B").replace('&', "%26"));
+    form_urlencoded::parse(query.as_bytes()).flat_map(|(_, subject)| people_in(&subject)).collect()
 }
 
 fn result_of(response: &ServiceResponse) -> AdministrationResult {

@@ -11,7 +11,8 @@ use chat::app::is_reserved;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId, WrittenId, collect_written_ids};
 use node_auth::Identity;
-use node_control::privacy::{DataRead, DataReads};
+use node_control::endpoints::{Audit, ENDPOINTS};
+use node_control::privacy::{DataRead, DataReads, read_phrase};
 use parking_lot::Mutex;
 use serde_json::Value;
 use storage::audit::LogName;
@@ -90,11 +91,16 @@ pub(crate) fn describe_people(people: &[(AppId, UserId)]) -> String {
     format!("people={} of={names}", people.len())
 }
 
+/// True for a change by staff that shows no data. Some others, such as a copy, are recorded under the name of their read.
+pub(crate) fn is_only_change(verb: &str) -> bool {
+    read_phrase(verb) == verb && ENDPOINTS.iter().any(|row| matches!(row.audit, Audit::Change(name, _) if name == verb))
+}
+
 fn parse_read(found: &FoundRecord) -> Option<DataRead> {
     let record: Value = serde_json::from_str(&found.line).ok()?;
     let act = record["event"].get("administration")?;
     let text = |name: &str| act[name].as_str().unwrap_or_default();
-    if act["result"] != "done" {
+    if act["result"] != "done" || is_only_change(text("verb")) {
         return None;
     }
     // The reason comes last. It is free text, and may look like a field.
