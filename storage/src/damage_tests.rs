@@ -98,7 +98,7 @@ fn a_flipped_bit_is_never_served_and_the_error_says_where() {
     let state = engine.state(SHARD).unwrap();
     let error = state.get(b"one").unwrap_err().to_string();
     assert!(
-        error.starts_with("corrupt state record 0000000000000000") && error.contains(" of shard 2: the seal"),
+        error.starts_with("corrupt state record 0000000000000000") && error.contains(" of shard 2: decryption failed"),
         "{error}"
     );
     assert!(state.digest().is_err() && state.scan(b"", None, 9).is_err() && state.snapshot().next().is_err());
@@ -137,7 +137,7 @@ fn a_damaged_marker_or_a_state_ahead_of_its_log_is_refused_at_open() {
     let dir = tempfile::tempdir().unwrap();
     let marker = damaged(dir.path(), |db| flip_bit(db, &key::named(SHARD, meta::APPLIED)));
     let error = marker.err().unwrap().to_string();
-    assert!(error.contains("db is corrupt: corrupt meta record applied of shard 2: the seal"), "{error}");
+    assert!(error.contains("db is corrupt: corrupt meta record applied of shard 2: decryption failed"), "{error}");
 
     let dir = tempfile::tempdir().unwrap();
     let ahead = damaged(dir.path(), |db| {

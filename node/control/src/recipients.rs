@@ -113,7 +113,7 @@ fn of_notices(config: &NodeConfig) -> Vec<DataRecipient> {
     let everybody = |to: &Recipients| [hooks(to), to.mail.clone()].concat();
     vec![
         row(
-            "the app's backend, by webhook for notices",
+            "the app's backend, which gets security notices by webhook",
             "users and their notices, for push notifications",
             "users are notified of incidents",
             "[notify.apps] webhooks",

@@ -63,7 +63,7 @@ pub const STORED_ELSEWHERE: [StoredElsewhere; 7] = [
             purpose: "sending mails and notices after a restart of the node",
             impact: Impact {
                 basis: "legitimate interest: warnings and invitations arrive",
-                harm: "addresses, and links that open accounts, get out",
+                harm: "email addresses, and links that open accounts, are disclosed",
                 guard: "sealed, for each user who has an account, and in no backup",
             },
             retention: "until they are sent, at most a day while the node runs",
@@ -80,7 +80,7 @@ pub const STORED_ELSEWHERE: [StoredElsewhere; 7] = [
             purpose: "network logs that the law asks for, and finding attacks",
             impact: Impact {
                 basis: "legal duty: network logs are kept",
-                harm: "where a user was, and when, gets out",
+                harm: "where a user was, and when, is disclosed",
                 guard: "sealed for each person, every look recorded, gone when their days are over",
             },
             retention: "login_days, usage_days, admin_days of [security]",
@@ -104,7 +104,7 @@ pub const STORED_ELSEWHERE: [StoredElsewhere; 7] = [
             purpose: "proving what happened in an incident",
             impact: Impact {
                 basis: "legal duty: incidents are proved",
-                harm: "what happened to many people gets out at once",
+                harm: "what happened to many people is disclosed at once",
                 guard: "sealed to those who are to read it, who made one is on record",
             },
             retention: "until you remove it from data/evidence",
@@ -126,7 +126,7 @@ pub const STORED_ELSEWHERE: [StoredElsewhere; 7] = [
             purpose: "bringing the service back",
             impact: Impact {
                 basis: "legal duty: data is not lost",
-                harm: "everything gets out at once",
+                harm: "everything is disclosed at once",
                 guard: "sealed, and of erased people nothing opens",
             },
             retention: "as long as you keep them; erased people's keys end with [retention] keep_copies",

@@ -63,12 +63,7 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
             return runs_already(node, &dir, path);
         }
         if error.chain().any(|cause| cause.to_string().contains(DENIED)) {
-            if error.chain().any(|cause| cause.to_string().starts_with("cannot listen")) {
-                return CommandFailure::new(Code::Node, Exit::Failed, format!("node {node}: {error:#}")).next(
-                    "set AmbientCapabilities=CAP_NET_BIND_SERVICE in the systemd unit, or use a port from 1024 on",
-                );
-            }
-            return denied(CommandFailure::new(Code::File, Exit::Configuration, format!("node {node}: {error:#}")), &settings);
+            return denied_start(node, &error, &settings);
         }
         let (exit, code, next) = match disk::fault_of(&error) {
             Some(fault) => {
@@ -120,6 +115,15 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
         };
         causes.fold(CommandFailure::new(code, exit, format!("node {node}: {error}")), CommandFailure::detail).next(next)
     })
+}
+
+fn denied_start(node: u64, error: &anyhow::Error, config: &NodeConfig) -> CommandFailure {
+    let message = format!("node {node}: {error:#}");
+    if error.chain().any(|cause| cause.to_string().starts_with("cannot listen")) {
+        let next = "set AmbientCapabilities=CAP_NET_BIND_SERVICE in the systemd unit, or use a port from 1024 on";
+        return CommandFailure::new(Code::Node, Exit::Failed, message).next(next);
+    }
+    denied(CommandFailure::new(Code::File, Exit::Configuration, message), config)
 }
 
 fn denied(failure: CommandFailure, config: &NodeConfig) -> CommandFailure {

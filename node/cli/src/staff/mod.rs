@@ -73,7 +73,9 @@ pub(super) async fn run(command: StaffSubcommand) -> Result<(), CommandFailure> 
         StaffSubcommand::Assign { at, name, provider, subject } => {
             let person = AssignStaff { provider, subject };
             let done = at.client()?.assign_staff(&name, &person).await?;
-            at.print(&done, || format!("{name} now belongs to this person of {}", person.provider))
+            at.print(&done, || {
+                format!("the account {name} now belongs to this person at the provider {}", person.provider)
+            })
         }
         StaffSubcommand::Login(args) => factor::log_in(&args).await,
         StaffSubcommand::Factor(command) => Box::pin(factor::run(command)).await,

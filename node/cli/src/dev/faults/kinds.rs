@@ -167,7 +167,11 @@ impl fmt::Display for Verdict {
         let warnings = self.remarks.iter().filter(|remark| remark.is_warning).count();
         let mistakes = self.remarks.len() - warnings;
         let faults: u64 = self.faults.values().sum();
-        write!(f, "verdict for seed {}: faults {faults}, mistakes {mistakes}, warnings {warnings}", self.seed)?;
+        write!(
+            f,
+            "verdict for seed {}: injected faults {faults}, mistakes {mistakes}, warnings {warnings}",
+            self.seed
+        )?;
         match Fault::ALL.len() - self.faults.len() {
             0 => Ok(()),
             untried => {

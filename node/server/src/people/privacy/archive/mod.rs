@@ -258,7 +258,7 @@ fn response_stream(
 
 pub(crate) fn refusal(code: ErrorCode) -> HttpResponse {
     let message = match code {
-        ErrorCode::ExportsPaused => "copies of this user's data are paused: try again later",
+        ErrorCode::ExportsPaused => "downloads of this user's data are paused: try again later",
         _ => "no such archive: request a new address with ask_right",
     };
     let error = WireError::new(code, message, "");

@@ -259,7 +259,8 @@ impl<'a> ChatMembers<'a> {
             }
         }
         if !self.knows_language && self.last_join_ms > 0 {
-            let why = "its notices are not understood, so members may read less. Export it in English";
+            let why =
+                "its system messages are not understood, so members may see less of its history. Export it in English";
             draft.omit(Omitted::ChangedRight, &format!("{chat}: {why}"));
         }
         // No erasure changes the name of a group, so it must not be that of a person.
