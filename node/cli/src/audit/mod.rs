@@ -11,7 +11,7 @@ use std::io::{BufWriter, Write};
 use std::path::Path;
 
 use security::data::nearest::did_you_mean;
-use security::envelope::{Index, Indexed, RecordSkeleton, net_of};
+use security::envelope::{Index, Indexed, RecordSkeleton, RecordedEvent, net_of};
 use security::ocsf;
 use security::text_files::{decode_text, with_line_feeds};
 use serde_json::json;
@@ -307,7 +307,7 @@ fn skeleton(record: &AuditRecord) -> Option<RecordSkeleton> {
 
 fn is_search(record: &AuditRecord) -> bool {
     let what = skeleton(record).map(|skeleton| skeleton.what);
-    matches!(what, Some(security::envelope::RecordedEvent::Administration { verb, .. }) if verb.starts_with("log."))
+    matches!(what, Some(RecordedEvent::Administration { verb, .. }) if verb.starts_with("log."))
 }
 
 /// Calls `on_record` for each matching record of a log, oldest first, until it returns false.

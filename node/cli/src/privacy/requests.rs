@@ -75,7 +75,7 @@ pub(super) async fn correct(args: CorrectArgs) -> Result<(), CommandFailure> {
 
 pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -> Result<(), CommandFailure> {
     let (since_ms, _) = crate::shared::when::parse_period(since.as_deref(), None)?;
-    let user = crate::shared::named_user::find_subject(&at, &app, user).await?;
+    let user = crate::shared::named_user::find_user(&at, &app, user).await?;
     // The node waits for a peer that hangs as long as an ordinary request may take, and then reads a copy.
     let admin = at.client()?.patient();
     let mut all = DataReads { reads: Vec::new(), missing: Vec::new(), gaps: Vec::new(), more_until_ms: Some(u64::MAX) };

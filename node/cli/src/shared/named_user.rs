@@ -9,7 +9,6 @@ use serde::de::value::Error;
 use serde_json::{Value, json};
 
 use super::at::AdminTarget;
-use super::output::eprint;
 use crate::{Code, CommandFailure, Exit};
 
 /// Parses an argument that is an id or a mail address. [`find_user`] turns either into an id.
@@ -50,17 +49,6 @@ pub(crate) async fn find_login(at: &AdminTarget, app: &AppId, named: UserId) -> 
     let similar = ids.filter(|id| id.as_str().eq_ignore_ascii_case(named.as_str()));
     let found = similar.max_by_key(|id| *id == named);
     found.ok_or_else(|| CommandFailure::new(Code::Argument, Exit::Usage, format!("app {app} has no user {named}")))
-}
-
-/// For records, which outlive their user. A look at an account is itself recorded, so an id without capitals is taken as it is.
-pub(crate) async fn find_subject(at: &AdminTarget, app: &AppId, named: UserId) -> Result<UserId, CommandFailure> {
-    if named.as_mail_address().is_some() || !named.as_str().chars().any(char::is_uppercase) {
-        return find_user(at, app, named).await;
-    }
-    Ok(find_login(at, app, named.clone()).await.unwrap_or_else(|failure| {
-        eprint(format_args!("warning: only the exact name {named} was searched: {}", failure.message));
-        named
-    }))
 }
 
 pub(crate) async fn find_users(

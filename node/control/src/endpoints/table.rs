@@ -219,7 +219,7 @@ endpoints! {
 
     "Webhooks":
     /// all [webhooks](../build/webhooks.md). Command: `hooks list`
-    GET "/v1/apps/{app}/webhooks" list_webhooks(app) => Vec<WebhookInfo>, [Operator, Auditor, AppAdmin], None;
+    GET "/v1/apps/{app}/webhooks" list_webhooks(app) => Vec<WebhookInfo>, [Operator, AppAdmin], None;
     // Even without texts, events and their deliveries show who writes to whom.
     /// adds one: `id`, `url`, `events`, `texts`, `own_messages`. Command: `hooks add`
     POST "/v1/apps/{app}/webhooks" add_webhook(app) body: AddWebhook => CreatedWebhook,
@@ -255,7 +255,7 @@ endpoints! {
 
     "Notifications":
     /// [push settings](../build/push.md). Command: `push show`
-    GET "/v1/apps/{app}/push" push(app) => PushInfo, [Operator, Auditor, AppAdmin], None;
+    GET "/v1/apps/{app}/push" push(app) => PushInfo, [Operator, AppAdmin], None;
     /// sets up a push service. Command: `push web`, `apns`, `fcm`, `backend`
     PUT "/v1/apps/{app}/push" set_push(app) body: PushCredentials => PushInfo,
         [Operator, AppAdmin], Change("push.set", "app={app} .carrier .url .server .token_uri");
@@ -277,7 +277,7 @@ endpoints! {
 
     "Filters":
     /// all [filters](../build/filters.md). Command: `filter list`
-    GET "/v1/apps/{app}/filters" list_filters(app) => Vec<FilterInfo>, [Operator, Security, Auditor, AppAdmin], None;
+    GET "/v1/apps/{app}/filters" list_filters(app) => Vec<FilterInfo>, [Operator, Security, AppAdmin], None;
     /// tests a `text`. Command: `filter test`
     POST "/v1/apps/{app}/filters" test_filters(app) body: FilterTest => FilterTested,
         [Operator, Security, AppAdmin], Change("filter.test", "app={app}");
@@ -308,7 +308,7 @@ endpoints! {
         [AppAdmin], Change("invitation.add", "app={app} .limited .uses .groups");
     /// the open ones, with the groups that each `leads_into`. Command: `invitation list`
     GET "/v1/apps/{app}/invitations" list_invitations(app) => Value,
-        [Security, Auditor, AppAdmin], Read("invitation.list", "app={app}");
+        [Security, AppAdmin], Read("invitation.list", "app={app}");
     /// revokes one. Command: `invitation revoke`
     DELETE "/v1/apps/{app}/invitations/{invitation}" revoke_invitation(app, invitation) => Value,
         [Security, AppAdmin], Change("invitation.revoke", "app={app} invitation={invitation}");

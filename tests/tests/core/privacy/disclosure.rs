@@ -61,7 +61,7 @@ async fn two_people_open_what_somebody_said_and_the_ledger_has_each_copy() -> Re
     let root = [&["disclosure", "ask", "--config", &config, "eve"][..], &about].concat();
     refused(&root, 5, "a personal account").await?;
     let asked = run("ask", as_ann, &[&["eve"][..], &about].concat()).await?;
-    ensure!(asked.contains("disclosure 1 waits"), "{asked}");
+    ensure!(asked.contains("disclosure 1 is waiting"), "{asked}");
     let to = stage.cluster.dir().join("copy.tar");
     let to = to.to_str().context("a path")?;
     let fetch = ["disclosure", "fetch", "--config", &config, "--token-file", &ann, "1", "--to", to];
