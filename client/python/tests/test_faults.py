@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from node import Node
+from test_agents import until
 
 from campanile import Bot, Message, Server
 
@@ -22,13 +23,12 @@ async def ignore(_: Message) -> None:
     pass
 
 
-async def write(node: Node) -> None:
-    key = Path(node.told["token_key_file"]).read_text()
-    bot = Bot(node.told["faults"]["client"], "alice", key=key, store=f"{node.directory.name}/bot.json")
+async def write(node: Node, key: str) -> None:
+    store = Path(node.directory.name, "bot.json")
+    bot = Bot(node.told["faults"]["client"], "alice", key=key, store=store)
     bot.on_message(ignore)
     serving = asyncio.create_task(bot.serve())
-    while not hasattr(bot, "_files"):
-        await asyncio.sleep(0.01)
+    await until(store.exists)
     for at in range(0, len(TEXTS), 3):
         await asyncio.gather(*(bot.send({"user": "bob"}, text) for text in TEXTS[at : at + 3]))
     bot.stop()
@@ -38,7 +38,7 @@ async def write(node: Node) -> None:
 def chat(seed: int) -> tuple[list[str], Any, int]:
     node = Node(f"--faults={seed}")
     try:
-        asyncio.run(write(node))
+        asyncio.run(write(node, Path(node.told["token_key_file"]).read_text()))
         server = Server(node.told["api"], node.told["api_key"])
         page = server.request("GET /conversations/{conversation}/messages", conversation="p:alice:bob")
     finally:

@@ -39,12 +39,10 @@ pub(crate) struct ForeignFile {
 pub(crate) fn find_foreign_file(config: &NodeConfig) -> Option<ForeignFile> {
     let owner = fs::metadata(&config.node.data_dir).ok().filter(|owner| owner.uid() != 0)?;
     let directories = directories(config).map(resolved);
-    let in_directories = directories.iter().find_map(|dir| find_foreign(dir, owner.uid(), DEPTH));
-    let ((file, uid), to_change) = match in_directories {
-        Some(found) => (found, directories.to_vec()),
-        None => {
-            key_files(config).into_iter().find_map(|file| closed_to(&owner, file)).map(|it| (it.clone(), vec![it.0]))?
-        }
+    // A closed directory of keys comes first, because the vault may be in it.
+    let ((file, uid), to_change) = match key_files(config).into_iter().find_map(|file| closed_to(&owner, file)) {
+        Some(found) => (found.clone(), vec![found.0]),
+        None => (directories.iter().find_map(|dir| find_foreign(dir, owner.uid(), DEPTH))?, directories.to_vec()),
     };
     let name = if uid == 0 { "root".to_owned() } else { format!("user {uid}") };
     let paths: Vec<String> = to_change.iter().map(|path| shell_quoted(path.display())).collect();

@@ -14,29 +14,29 @@ const OWNER: u32 = 12_345;
 
 /// Each command that reads a node's configuration and cannot use `--admin` instead, with its other arguments. `{}` is a
 /// directory of root.
-const STOPPED: [(&str, &str); 14] = [
+const STOPPED: [(&str, &str); 13] = [
     ("node compact", ""),
     ("node repair", ""),
     ("node listen", "--on 127.0.0.1"),
     ("node renew", ""),
-    ("cluster root-token", "--to {}/root.token"),
     ("cluster authority", "--to {}/authority"),
     ("cluster metrics-token", ""),
     ("audit search", "--user alice"),
     ("audit export", "--to {}/audit"),
     ("backup rescue", "--key {}/backup.key --to {}/rescued"),
     ("privacy recipients", ""),
-    ("support bundle", "--to {}/bundle.tar.gz"),
+    ("support bundle", "--to {}/bundle.tar.gz --yes"),
     ("doctor", ""),
     ("node reset", "--yes"),
 ];
-const RUNNING: [(&str, &str); 6] = [
+const RUNNING: [(&str, &str); 7] = [
     ("node health", ""),
     ("backup create", "--key {}/backup.key --to {}/backups/1"),
     ("backup files", "--to {}/files"),
-    ("backup prune", "--to {}/files"),
+    ("backup prune", "--to {}/backups"),
     ("keys copy", "--key {}/backup.key {}/keys"),
-    ("node trust", "--authority {}/authority/ca.pem"),
+    ("node trust", "--authority {}/authority/ca.next.pem --key {}/authority/ca.next.key"),
+    ("cluster root-token", "--to {}/root.token"),
 ];
 /// `node start` has its own step. The others create a node, or need the package of an incident.
 const OTHERS: [&str; 4] = ["node start", "node join", "cluster init", "evidence open"];
@@ -54,6 +54,7 @@ impl Site {
         output(
             Command::new("install").args(["-d", "-o", &OWNER.to_string(), "-g", &OWNER.to_string()]).arg(path("owned")),
         )?;
+        output(Command::new("mkdir").args(["-m", "700"]).args(["rescued", "backups", "files"].map(path)))?;
         let port = LocalCluster::free_port(1)?;
         output(&mut site.command(&format!("cluster init --nodes 1 --shards 2 --port {port} --dir {{}}/owned/chat")))?;
         output(&mut site.command("backup key new {}/backup.key"))?;
