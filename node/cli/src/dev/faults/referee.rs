@@ -322,7 +322,8 @@ impl Referee {
     fn on_event(&mut self, link: &mut Link, frame: &Value, now: Instant) -> Vec<Action> {
         let client = self.client(link);
         client.events += 1;
-        let is_due = client.events >= EVENTS_PER_FAULT && client.sends == 0 && client.messages.is_empty();
+        // A sender would lose the faults that need a send.
+        let is_due = client.events >= EVENTS_PER_FAULT && client.newest.is_empty() && client.messages.is_empty();
         let fault = is_due.then(|| self.next_fault(link, false)).flatten();
         let actions = self.disturb(link, fault, now);
         if actions.contains(&Action::Pass) {
