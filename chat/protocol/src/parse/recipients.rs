@@ -53,7 +53,8 @@ fn check_message(message: &Map<String, Value>) -> Result<(), Problem> {
         let is_in = |fields| spelled(fields, letters).any(|(_, value)| is_set(value));
         let message = match message.get(field).is_some_and(is_set) {
             false if is_in(message) => MISSPELLED,
-            false if inner_objects(message).any(is_in) => MISPLACED,
+            // Other objects, such as a profile's fields, have an app's own keys.
+            false if message.get("body").and_then(Value::as_object).is_some_and(is_in) => MISPLACED,
             _ => continue,
         };
         return Err(Problem::Field { field, message: message.to_owned() });
@@ -121,6 +122,11 @@ pub fn has_empty_list(json: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::may_have_field;
+
+    #[test]
+    fn own_keys_of_an_app_may_be_named_like_a_lifetime() {
+        assert!(super::check_json(br#"{"fields": {"burn": "yes"}, "body": {"data": {"burn": true}}}"#).is_ok());
+    }
 
     #[test]
     fn second_parse_needs_a_key_with_the_word() {
