@@ -84,7 +84,10 @@ test("a company moves in from Slack with Entra ID, and everybody finds their own
   const guest = { id: "id-guest", login: "guest@freemail.example", mail: anna.mail, verified: false };
   assert.match((await entra.visit(guest)).message, /not verified.*Ask an administrator/);
   assert.deepEqual(await identity("check"), [{ user: "anna", concern: { kind: "waiting" } }]);
-  assert.match(JSON.stringify(await office.run("doctor").catch((failed) => failed.stdout)), /anna: a person is waiting/);
+  assert.match(
+    JSON.stringify(await office.run("doctor").catch((failed) => failed.stdout)),
+    /anna: a person is waiting/,
+  );
   await identity(
     "link",
     "guest",
