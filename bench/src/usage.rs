@@ -138,12 +138,12 @@ pub struct UsageSpan {
     /// Samples, one per second, in which the process was stopped.
     pub stopped: u32,
     /// CPU time of its earlier processes, if it was restarted.
-    pub earlier_cpu_us: Option<u64>,
+    pub earlier_cpu_us: u64,
 }
 
 impl UsageSpan {
     pub fn cpu_us(&self) -> u64 {
-        self.last.cpu_us.saturating_sub(self.first.cpu_us) + self.earlier_cpu_us.unwrap_or(0)
+        self.last.cpu_us.saturating_sub(self.first.cpu_us) + self.earlier_cpu_us
     }
 
     pub fn written_bytes(&self) -> Option<u64> {
@@ -175,7 +175,7 @@ impl ProcessWatch {
                 peak_resident_bytes: first.resident_bytes,
                 seconds: Vec::new(),
                 stopped: 0,
-                earlier_cpu_us: None,
+                earlier_cpu_us: 0,
             });
         }
         watch
@@ -194,7 +194,7 @@ impl ProcessWatch {
         for (usage, span) in self.sample().into_iter().zip(&mut self.spans) {
             span.first = usage.unwrap_or(span.last);
             span.last = span.first;
-            span.earlier_cpu_us = None;
+            span.earlier_cpu_us = 0;
         }
     }
 
@@ -211,7 +211,7 @@ impl ProcessWatch {
             span.seconds.push(Some((cpu_us / elapsed_us, usage.resident_bytes)));
             // Only a new process has used less.
             if usage.cpu_us < span.last.cpu_us {
-                span.earlier_cpu_us = Some(span.cpu_us());
+                span.earlier_cpu_us = span.cpu_us();
                 span.first.cpu_us = 0;
             }
             span.last = usage;
@@ -225,7 +225,7 @@ impl ProcessWatch {
         let Some(at) = self.spans.iter().position(|span| span.name == process.name) else { return };
         let span = &mut self.spans[at];
         // The usage of the old process stays counted.
-        span.earlier_cpu_us = Some(span.cpu_us());
+        span.earlier_cpu_us = span.cpu_us();
         let written = span.written_bytes();
         let usage = process.usage().unwrap_or_default();
         span.first.cpu_us = usage.cpu_us;

@@ -152,9 +152,13 @@ impl<P: Protocol> LoadWorker<P> {
             }
         }
         let waiting = self.asked.len();
-        let (_, since_us) =
-            *running.probe.insert(running.probe.filter(|it| it.0 == waiting).unwrap_or((waiting, now_us)));
-        now_us >= since_us + PROBE_US
+        match running.probe {
+            Some((before, since_us)) if before == waiting => now_us >= since_us + PROBE_US,
+            _ => {
+                running.probe = Some((waiting, now_us));
+                false
+            }
+        }
     }
 
     /// Begins the phases that are due.

@@ -121,7 +121,7 @@ pub(crate) async fn run(args: DoctorArgs, server: crate::Server) -> Result<(), C
     }
 }
 
-/// What `config check` warns of: problems that a node starts with, but that its clients or its next start will meet.
+/// Returns the warnings of `config check` about certificates and file owners.
 pub(super) fn warnings_about_files(config: &NodeConfig, path: &Path) -> Vec<String> {
     let renew = format!("campanile node renew --config {}", shell_quoted(path.display()));
     let now_ms = i64::try_from(node_base::clock::unix_ms()).unwrap_or(i64::MAX);

@@ -129,7 +129,7 @@ async fn node_starts_as_its_owner_after_each_command_of_root() -> Result<()> {
     let node = site.start(OWNER).await?;
     RUNNING.iter().try_for_each(|(name, more)| site.run_as_root(name, more))?;
     stop(node)?;
-    // An only node has nobody to fetch its data from, so it is not started again.
+    // A single node has no peer to restore its data from after a reset, so it is not started again.
     site.run_as_root(last.0, last.1)
 }
 

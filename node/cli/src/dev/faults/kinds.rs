@@ -78,7 +78,7 @@ impl Mistake {
         self == Self::NewIdForRetry
     }
 
-    /// What has happened and what to do, and the manual's page.
+    /// Returns the description of the mistake with its remedy, and the manual's page.
     fn explanation(self) -> (&'static str, &'static str) {
         match self {
             Self::NewIdForRetry => (

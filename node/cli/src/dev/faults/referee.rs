@@ -24,7 +24,7 @@ const TWINS_OF_A_MISTAKE: u64 = 3;
 /// A client that reads so many events leaves the older ones for its user to scroll to.
 const PAGE_EVENTS: usize = 20;
 
-/// What the relay does with a frame, and after it.
+/// An instruction to the relay about one frame or its connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Action {
     /// Forwards the frame as it is.

@@ -640,8 +640,11 @@ impl ApiCall {
     /// refused.
     pub(super) async fn write_audit_record(&self, verb: &str, subject: &str) -> Result<(), ApiProblem> {
         // Staff's requests have another record, by which the user is found.
-        let named = if self.staff.is_none() || verb == "group.member" { subject } else { "" };
-        self.record_change(verb, subject, people_in(&format!("app={} {named}", self.app.as_str()))).await
+        let people = match self.staff {
+            Some(_) => Vec::new(),
+            None => people_in(&format!("app={} {subject}", self.app.as_str())),
+        };
+        self.record_change(verb, subject, people).await
     }
 
     /// The same with the users by whom a search finds it.

@@ -32,6 +32,7 @@ use super::problem::{ApiProblem, Refusals};
 use super::users::{User, existing_accounts};
 use crate::messaging::history::{ErasedUsers, nickname};
 use crate::people::outsiders;
+use crate::people::privacy::subject::people_in;
 
 /// Number of groups that a search reads at once.
 const GROUPS_READ: usize = 500;
@@ -153,7 +154,8 @@ async fn record_new_members(call: &ApiCall, group: GroupId, users: &[UserId]) ->
     }
     let subjects: Vec<String> = users.iter().map(|user| format!("app={app} group={} user={user}", group.0)).collect();
     for subjects in subjects.chunks(RECORDS_AT_ONCE) {
-        try_join_all(subjects.iter().map(|subject| call.write_audit_record("group.member", subject))).await?;
+        try_join_all(subjects.iter().map(|subject| call.record_change("group.member", subject, people_in(subject))))
+            .await?;
     }
     Ok(())
 }
