@@ -60,7 +60,7 @@ impl WatchedProcess {
         let wrong = || io::Error::other(format!("/proc/{} has an unexpected format", self.pid));
         let cpu_us = cpu_us(&read("stat")?).ok_or_else(wrong)?;
         let status = read("status")?;
-        let bytes = |name: &str| kib(&status, name).map(|kib| kib * 1_024);
+        let bytes = |name: &str| proc_field(&status, name).map(|kib| kib * 1_024);
         Ok(ProcessUsage {
             cpu_us,
             resident_bytes: bytes("VmRSS:").ok_or_else(wrong)?,
@@ -121,7 +121,8 @@ fn cpu_us(stat: &str) -> Option<u64> {
     Some((user + system) * TICK_US)
 }
 
-fn kib(status: &str, name: &str) -> Option<u64> {
+/// The number after `name` in a file of /proc with one field on each line.
+pub(crate) fn proc_field(status: &str, name: &str) -> Option<u64> {
     let line = status.lines().find_map(|line| line.strip_prefix(name))?;
     line.split_whitespace().next()?.parse().ok()
 }
@@ -250,7 +251,7 @@ mod tests {
         assert_eq!(cpu_us(stat), Some(2_000_000));
         let status = "Name:\tx\nVmHWM:\t    2048 kB\nVmRSS:\t    1024 kB\n";
         assert_eq!(
-            (kib(status, "VmRSS:"), kib(status, "VmHWM:"), kib(status, "VmSwap:")),
+            (proc_field(status, "VmRSS:"), proc_field(status, "VmHWM:"), proc_field(status, "VmSwap:")),
             (Some(1_024), Some(2_048), None)
         );
         let own = WatchedProcess { name: "self".into(), pid: std::process::id() };

@@ -10,6 +10,7 @@ use super::machine::bytes_below;
 use super::watch::{Conductor, ConductorContext, TimeFromWindow};
 use crate::spawn::Spawned;
 use crate::summary::NodeCounters;
+use crate::usage::proc_field;
 
 pub(super) struct CounterWatch<'a> {
     cluster: &'a Spawned,
@@ -37,10 +38,11 @@ impl<'a> CounterWatch<'a> {
     fn read(&self) -> Option<NodeCounters> {
         let mut counters = NodeCounters::default();
         for (node, process) in (1..).zip(self.cluster.processes()) {
-            counters.write_calls += counter(&fs::read_to_string(format!("/proc/{}/io", process.pid)).ok()?, "syscw:");
+            let io = fs::read_to_string(format!("/proc/{}/io", process.pid)).ok()?;
+            counters.write_calls += proc_field(&io, "syscw:").unwrap_or(0);
             for thread in fs::read_dir(format!("/proc/{}/task", process.pid)).ok()?.flatten() {
                 let status = fs::read_to_string(thread.path().join("status")).unwrap_or_default();
-                counters.wake_ups += counter(&status, "voluntary_ctxt_switches:");
+                counters.wake_ups += proc_field(&status, "voluntary_ctxt_switches:").unwrap_or(0);
             }
             let data = self.cluster.dir().join(format!("node-{node}/data"));
             // The journal does not grow for long.
@@ -60,8 +62,4 @@ impl Conductor for CounterWatch<'_> {
             self.readings.push(self.read());
         }
     }
-}
-
-fn counter(text: &str, name: &str) -> u64 {
-    text.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok()).unwrap_or(0)
 }
