@@ -160,7 +160,7 @@ fn begin_removal(replica: &Replica, waiting: &mut WaitingRemovals) -> Option<Sha
         Instant::now()
     });
     if since.elapsed() >= COPY_TIMEOUT {
-        tracing::warn!(event = "copy_ended", %shard, "a shard copy timed out and is cancelled: removing the shard");
+        tracing::warn!(event = "copy_ended", %shard, "a backup of this shard timed out and is cancelled: removing this node's replica");
         replica.state.end_copies();
     }
     None

@@ -203,10 +203,10 @@ pub(crate) fn describe(what: &Contained) -> String {
         Contained::AccountReadOnly { app, user } => format!("user {user} of {app} is read-only"),
         Contained::PasswordReset { app, user } => format!("user {user} of {app} has to set a new password"),
         Contained::AccountChallenged { app, user } => format!("user {user} of {app} needs a proof of work to log in"),
-        Contained::AccountThrottled { app, user } => format!("user {user} of {app} is rate limited"),
+        Contained::AccountThrottled { app, user } => format!("user {user} of {app} is slowed by a rate limit"),
         Contained::NetBlocked { net } => format!("{net} is blocked"),
         Contained::NetChallenged { net } => format!("logins from {net} need a proof of work"),
-        Contained::NetThrottled { net } => format!("{net} is rate limited"),
+        Contained::NetThrottled { net } => format!("{net} is slowed by a rate limit"),
         Contained::GroupQuarantined { app, conversation } => format!("group {conversation} of {app} is quarantined"),
         Contained::GroupSlowed { app, conversation, interval_ms } => {
             format!(

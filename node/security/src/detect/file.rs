@@ -299,7 +299,7 @@ impl RuleFile {
             let test = test.check(bit)?;
             bit += u32::try_from(test.matches.len()).map_err(|_| "too many steps")?;
             if counted_field.is_some() && of.replace(counted_field).is_some_and(|before| before != counted_field) {
-                return Err("all tests of a rule must use the same `of`".to_owned());
+                return Err("tests that have `of` must use the same `of`".to_owned());
             }
             tests.push(test);
         }

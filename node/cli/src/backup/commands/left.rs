@@ -64,7 +64,7 @@ fn undone_acts(restored: &RestoredCluster, needs_sudo: bool) -> Vec<String> {
     let config = shell_quoted(restored.created.layout.config(1).display()).to_string();
     let mut left = vec![
         format!(
-            "the restore has undone all changes made after the backup, including any not listed above. Before people use this cluster:\n{acts}\n{OLD_COPY}"
+            "the restore has undone the changes made after the backup, including any not listed above, except the erasures and withdrawals that it repeated. Before people use this cluster:\n{acts}\n{OLD_COPY}"
         ),
         format!(
             "review the overdue scheduled messages, reminders and open broadcasts: they may have been sent or withdrawn since. \

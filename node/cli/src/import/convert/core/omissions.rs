@@ -63,7 +63,7 @@ impl Omitted {
             Self::OwnMessagesOnly => "Groups in which only the exporting account writes. Export each from its own menu",
             Self::TypedLine => "Lines that look like messages, and stay in the one above. If they are: --trust-lines",
             Self::DisorderedLine => {
-                "Messages dated before earlier ones, which add no member. If one was pasted, put a space before its \
+                "Messages dated earlier than the one above them. Their senders are not added as members. If one was pasted, put a space before its \
                  line"
             }
             Self::DoubtfulNotice => "Texts that are left out as the app's own. If people wrote them: --trust-lines",

@@ -66,7 +66,7 @@ impl StaffService {
         };
         let message = format!(
             "{} and {twin} may be one person, so neither can approve: revoke one of them, or, if they are two \
-             people, rename one with campanile staff assign. A request of the revoked one still needs another \
+             people, give one a free name with campanile staff assign. A request of the revoked one still needs another \
              person",
             caller.name()
         );
