@@ -75,7 +75,7 @@ export class Acts {
     for (const act of before) this.#put({ ...act, over: true });
   }
 
-  /** One that nobody waits for is quiet. @param {any} frame @param {(error?: ServiceError) => void} [done] */
+  /** Without `done`, the action is marked quiet. @param {any} frame @param {(error?: ServiceError) => void} [done] */
   add(frame, done) {
     const { makeId, now, epoch, online, outbox } = this.#store;
     const id = makeId();
