@@ -25,8 +25,13 @@ pub(crate) async fn backends(cluster: &Spawned, target: &ClusterAccess) -> Resul
 /// The same for any running cluster.
 pub(crate) async fn backends_at(options: &TargetOptions, app: &AppId) -> Result<Vec<AdminClient>> {
     let admin = options.admins.first().context("no admin listener is known")?;
-    let wanted =
-        AddApiKey { name: "bench".into(), scopes: vec![Scope::UsersWrite], lifetime_ms: None, reads_all: None };
+    let wanted = AddApiKey {
+        name: "bench".into(),
+        scopes: vec![Scope::UsersWrite],
+        lifetime_ms: None,
+        reads_all: None,
+        networks: Vec::new(),
+    };
     let key = admin.make_api_key(app, &wanted).await?.key;
     let backend = |url: &String| {
         let authority = url

@@ -203,7 +203,7 @@ impl SummaryComparison<'_> {
         let mut text = String::new();
         for (name, run) in [("A", self.first), ("B", self.second)] {
             text += &paragraph(name, &format!("{}: {}", terminal::title(run), terminal::verdict(run)));
-            text += &paragraph("promise", &run.system.promise);
+            text += &paragraph("guarantee", &run.system.promise);
         }
         text += &paragraph("workload", &terminal::parameters(self.first));
         for caution in &self.cautions {

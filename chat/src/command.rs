@@ -200,6 +200,9 @@ pub enum ClusterCommand {
     /// Feature level 10: changes the epoch after an accepted loss, so that clients drop their stored events.
     #[cfg(feature = "latest")]
     BeginEpoch { epoch: u32 },
+    /// Feature level 10: the owners of standing access, and the networks of API keys.
+    #[cfg(feature = "latest")]
+    Access { command: Box<crate::access::AccessCommand> },
 }
 
 /// A node's description of itself.
@@ -450,6 +453,8 @@ impl Command {
             Self::Cluster(ClusterCommand::Disclosure { command }) => command.size_bound(),
             Self::Cluster(ClusterCommand::KeepCheckpoint { checkpoint }) => 64 + checkpoint.note.len(),
             Self::Cluster(ClusterCommand::Provider { command }) => command.size_bound(),
+            #[cfg(feature = "latest")]
+            Self::Cluster(ClusterCommand::Access { .. }) => crate::access::AccessCommand::BYTES,
             Self::Cluster(_) => 64,
             Self::User { command, .. } => match command {
                 UserCommand::CreateAccount { password } | UserCommand::SetPassword { password } => {

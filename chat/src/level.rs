@@ -173,6 +173,9 @@ pub const ADDRESS_TIMES: u16 = 10;
 /// From this level on, an accepted loss begins a new epoch.
 pub const LOSS_EPOCHS: u16 = 10;
 
+/// From this level on, standing access has owners, API keys have networks, and audit records have former values.
+pub const ACCESS_RECORDS: u16 = 10;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -295,7 +298,10 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
         level: 10,
         description: "only the readers of a restricted message see its reactions, pins, recall and expiry; \
                  a shared email address logs in to the account that had it first, even if another account is older; \
-                 clients drop the undone messages after an accepted loss",
+                 clients drop the undone messages after an accepted loss; \
+                 keys, webhooks and providers record their creators (campanile access list); \
+                 API keys can be limited to networks; \
+                 audit records of changes have the former value, and are found by user",
     },
 ];
 
@@ -467,6 +473,8 @@ pub fn required_level(command: &Command) -> u16 {
             ClusterCommand::Deferred { .. } => PROMISES,
             #[cfg(feature = "latest")]
             ClusterCommand::BeginEpoch { .. } => LOSS_EPOCHS,
+            #[cfg(feature = "latest")]
+            ClusterCommand::Access { .. } => ACCESS_RECORDS,
             ClusterCommand::Disclosure { command } => command.required_level(),
             ClusterCommand::RenewCertificate { .. } => 5,
             ClusterCommand::Provider { command } => match **command {

@@ -31,6 +31,7 @@
 //! - [`user`]: profiles, settings, contacts and marks of users; [`arrangement`]: their archive and folders.
 //! - [`codec`]: the envelope of everything that is stored or sent between nodes. It is the only user of bincode.
 
+pub mod access;
 pub mod app;
 pub mod app_client;
 pub mod arrangement;

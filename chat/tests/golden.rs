@@ -2066,3 +2066,26 @@ fn loss_epochs() {
     let commands = vec![Command::Cluster(ClusterCommand::BeginEpoch { epoch: 300 })];
     golden(Kind::Entry, "entry_begin_epoch", &EntryBatch { time_ms: TIME_MS, commands });
 }
+
+#[test]
+fn standing_access() {
+    use chat::access::{AccessCommand, AccessId, AccessKind};
+    use chat::state::record::{AccessOwner, KeyNetworks};
+    let entry: AccessId = "main/webhook/orders".parse().unwrap();
+    let by = chat::ids::KeyId::new("eve").unwrap();
+    let networks = vec!["10.0.0.0/8".parse().unwrap(), "2001:db8::/32".parse().unwrap()];
+    let owner = serde_json::json!({ "entry": entry, "creator": "eve", "owner": "ann", "since_ms": TIME_MS });
+    state("access_owner", serde_json::from_value::<AccessOwner>(owner).unwrap());
+    let mut limited = KeyNetworks::default();
+    limited.networks.clone_from(&networks);
+    state("key_networks", limited);
+    let mut commands = vec![
+        AccessCommand::SetUp { entry: entry.clone(), by: by.clone() },
+        AccessCommand::TakeOver { entry, by: by.clone() },
+        AccessCommand::LimitKey { key: by, networks },
+    ];
+    commands.extend(AccessKind::ALL.map(|kind| AccessCommand::Forget { entry: AccessId::new(None, kind, "one") }));
+    let command = |command| Command::Cluster(ClusterCommand::Access { command: Box::new(command) });
+    let commands = commands.into_iter().map(command).collect();
+    golden(Kind::Entry, "entry_access", &EntryBatch { time_ms: TIME_MS, commands });
+}

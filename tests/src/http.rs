@@ -91,8 +91,13 @@ impl HttpBackend {
 
     /// A backend of the stage's app that may everything, asking this node.
     pub async fn of(stage: &TestStage, node: NodeId) -> Result<Self> {
-        let wanted =
-            AddApiKey { name: "backend".into(), scopes: Scope::ALL.to_vec(), lifetime_ms: None, reads_all: None };
+        let wanted = AddApiKey {
+            name: "backend".into(),
+            scopes: Scope::ALL.to_vec(),
+            lifetime_ms: None,
+            reads_all: None,
+            networks: Vec::new(),
+        };
         let made = stage.cluster.admin(node)?.make_api_key(&app(), &wanted).await?;
         Self::new(&stage.cluster.client_url(node)?, stage.cluster.ca_pem(), &made.key)
     }

@@ -51,7 +51,7 @@ const TOOLS: [&str; 3] = ["sizing", "compare", "report"];
 const OWN_CHECKS: [&str; 10] =
     ["soak", "years", "corpus", "bans", "retries", "simulate", "logins", "people", "crowds", "idle"];
 
-/// Loads a chat cluster, measures it, and checks every promise about what was sent.
+/// Loads a chat cluster, measures it, and checks its delivery guarantees.
 #[derive(Parser)]
 #[command(name = "campanile-bench", version, after_help = EXIT_CODES)]
 struct BenchCli {

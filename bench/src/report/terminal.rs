@@ -78,7 +78,7 @@ fn head(summary: &Summary) -> String {
     let room = WIDTH.saturating_sub(title.chars().count());
     let mut text =
         if verdict.len() < room { format!("{title}{verdict:>room$}\n") } else { format!("{title}\n{verdict}\n") };
-    text += &paragraph("promise", &summary.system.promise);
+    text += &paragraph("guarantee", &summary.system.promise);
     text += &paragraph("workload", &parameters(summary));
     let window = &summary.window;
     let warmup = window.warmup_s * 1e3;

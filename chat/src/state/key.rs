@@ -43,7 +43,7 @@ use space::{of_app, of_cluster};
 
 pub(crate) use app::{
     account_kind, accounts, api_key, api_keys, app_counts, app_files, app_inbox, app_logo, app_people, app_team,
-    deactivated, default_people, hook_maker, incoming_hook, invitation, invitations, profiles, reads_all,
+    deactivated, default_people, hook_maker, incoming_hook, invitation, invitations, key_networks, profiles, reads_all,
     waiting_newcomer,
 };
 pub(crate) use call::{call, call_due, calls, calls_due, calls_due_at, open_call, open_calls, parse_call};
@@ -84,7 +84,8 @@ pub(crate) use review::{
 };
 pub(crate) use space::{ConversationPart, StackKey, conversation_of};
 pub(crate) use staff::{
-    all_staff, closed_staff, mute, mutes, retired_root, root_secrets, staff, staff_logouts, trial, trials,
+    access_owner, access_owners, all_staff, closed_staff, mute, mutes, retired_root, root_secrets, staff,
+    staff_logouts, trial, trials,
 };
 pub(crate) use thread::{
     SeqOrder, followed_threads, last_thread_run, thread, thread_answer, thread_follower, thread_followers,

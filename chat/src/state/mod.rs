@@ -40,7 +40,7 @@ mod users;
 mod view;
 pub mod walk;
 
-pub use self::cluster::{checkpoint, closed_staff, ldap, outside, provider, root_token, staff, team};
+pub use self::cluster::{access, checkpoint, closed_staff, ldap, outside, provider, root_token, staff, team};
 pub use apply::apply;
 pub use groups::pair_repairs;
 pub use incidents::{containment, incident, muting, notice};

@@ -79,7 +79,8 @@ pub use messages::{
     seq_of_message, was_sent,
 };
 pub use nodes::{
-    builds, cluster_settings, epoch, has_join_token, level, node_certificates, nodes, placements, roster, turn,
+    builds, cluster_settings, epoch, has_join_token, join_tokens, level, node_certificates, nodes, placements, roster,
+    turn,
 };
 pub use poll::{ballot, open_ballots, poll, polls, polls_due};
 pub use privacy::{consent, consent_lines, known_conversations, policies, request, requests, requests_due};
@@ -193,6 +194,16 @@ pub fn join_requests<V: View>(
 ) -> Result<Page<(UserId, JoinRequest)>, V::Error> {
     let after = after.map(|user| key::join_request(app, conversation, user));
     page_by_user(view, &key::join_requests(app, conversation), after, limit)
+}
+
+/// A user's ban, also one that has expired.
+pub fn ban<V: View>(
+    view: &V,
+    app: &AppId,
+    conversation: &ConversationId,
+    user: &UserId,
+) -> Result<Option<Ban>, V::Error> {
+    load(view, &key::ban(app, conversation, user))
 }
 
 /// Banned users after `after`, in byte order of their ids. Expired bans are included.

@@ -20,6 +20,7 @@ use crate::state::key::Space;
 use crate::stored;
 use crate::stored::StoredType;
 
+mod access;
 mod app;
 mod authors;
 mod call;
@@ -53,6 +54,7 @@ mod user;
 
 pub use crate::stored::Record;
 pub use crate::user::Privacy;
+pub use access::{AccessOwner, KeyNetworks};
 pub use app::{
     ApiKey, App, AppCounts, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts,
     AppSpellings, Deactivated, KindOfAccount, Profiles, ReadsAll, TokenKey,
@@ -568,6 +570,7 @@ pub(crate) const fn maps() -> &'static [&'static [StoredType]] {
         review::MAPS,
         staff::MAPS,
         team::MAPS,
+        access::MAPS,
         thread::MAPS,
         user::MAPS,
         crate::files::MAPS,

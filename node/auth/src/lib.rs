@@ -43,6 +43,7 @@ pub mod ways_in;
 mod mangled;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use chat::ids::{AppId, DeviceId, UserId};
 use chat::limits;
@@ -105,7 +106,9 @@ impl From<PasswordError> for AuthError {
     fn from(error: PasswordError) -> Self {
         match error {
             PasswordError::Overloaded => Self::Overloaded,
-            PasswordError::Length | PasswordError::Common => Self::Refused(Refusal::PasswordLength),
+            PasswordError::Length | PasswordError::Common | PasswordError::Personal => {
+                Self::Refused(Refusal::PasswordLength)
+            }
             PasswordError::Internal => Self::Internal,
         }
     }
@@ -158,11 +161,24 @@ pub struct Authenticator {
     tickets: Option<TicketSealer>,
     key_sets: Option<Arc<dyn KeySets>>,
     directories: Option<Arc<dyn DirectoryPasswords>>,
+    max_login_age_ms: Option<u64>,
 }
 
 impl Authenticator {
     pub fn new(accounts: Arc<dyn Accounts>, passwords: Passwords) -> Self {
-        Self { accounts, passwords, tickets: None, key_sets: None, directories: None }
+        Self { accounts, passwords, tickets: None, key_sets: None, directories: None, max_login_age_ms: None }
+    }
+
+    /// Ends logins without a token at this age. Zero sets no limit.
+    pub fn with_max_login_age(self, age: Duration) -> Self {
+        Self { max_login_age_ms: u64::try_from(age.as_millis()).ok().filter(|ms| *ms > 0), ..self }
+    }
+
+    /// The time at which the user has to log in again, in Unix milliseconds. The secret of a device is not renewed while
+    /// there is a limit, so its time is that of the login that made it.
+    pub fn login_ends_ms(&self, login: &Login) -> Option<u64> {
+        let age_ms = self.max_login_age_ms.filter(|_| login.token.is_none())?;
+        Some(login.kept_ms.unwrap_or_else(unix_ms).saturating_add(age_ms))
     }
 
     /// Also accepts logins at providers, and tokens whose keys are at an address.
@@ -198,6 +214,9 @@ impl Authenticator {
             }
         };
         match verdict {
+            LoginVerdict::Accept(login) if self.login_ends_ms(&login).is_some_and(|at_ms| at_ms < unix_ms()) => {
+                Err(AuthError::Refused(Refusal::NotKept))
+            }
             LoginVerdict::Accept(login) => purpose.check_login(login),
             LoginVerdict::Provision(login) if matches!(purpose, LoginPurpose::NewSession) => {
                 self.accounts.provision(&login.identity.app, &login.identity.user).await?;

@@ -29,6 +29,8 @@ pub enum PasswordError {
     Length,
     #[error("this password is too common: choose another one")]
     Common,
+    #[error("the password must not be the user's id or email address: choose another one")]
+    Personal,
     #[error("too many passwords are being checked")]
     Overloaded,
     #[error("the password could not be hashed")]
@@ -157,6 +159,14 @@ impl Passwords {
 /// Checks whether a password may be set.
 pub fn check_new(password: &str) -> Result<(), PasswordError> {
     check_normalized(&normalize(password))
+}
+
+/// True if the password is the user's id or mail address, or the part of either before `@`, in any letter case.
+pub fn is_personal(password: &str, user: &str, address: Option<&str>) -> bool {
+    let folded = |text: &str| Zeroizing::new(normalize(text).trim().to_lowercase());
+    let password = folded(password);
+    let names = [user].into_iter().chain(address).flat_map(|name| [name, name.split('@').next().unwrap_or(name)]);
+    names.map(folded).any(|name| name == password)
 }
 
 fn check_normalized(password: &str) -> Result<(), PasswordError> {

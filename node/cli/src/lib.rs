@@ -3,6 +3,7 @@
 //!
 //! Each command has a module of its name. `command_line` lies above them, and `shared` below.
 
+mod access;
 mod app;
 mod audit;
 mod backup;
@@ -211,6 +212,7 @@ fn dispatch(command: CliCommand, server: Server) -> Result<(), CommandFailure> {
         CliCommand::Disclosure(command) => block_on(disclosure::run(command)),
         CliCommand::Keys(command) => block_on(keys::run(command)),
         CliCommand::Staff(command) => block_on(staff::run(command)),
+        CliCommand::Access(command) => block_on(access::run(command)),
         CliCommand::Provider(command) => block_on(provider::run(command)),
         CliCommand::Ldap(command) => block_on(ldap::run(command)),
         CliCommand::Identity(command) => block_on(identity::run(command)),

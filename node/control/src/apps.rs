@@ -51,6 +51,9 @@ pub struct AddApiKey {
     /// The reason why the key may copy all data of the app. Its reads are then not reported as an export.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reads_all: Option<String>,
+    /// The key works only from these networks. An empty list allows all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::access::networks")]
+    pub networks: Vec<ipnet::IpNet>,
 }
 
 /// A new key. The secret is only in this response. `Debug` does not show it.
@@ -156,6 +159,9 @@ pub struct ApiKeyInfo {
     /// The reason why the key may copy all data of the app.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reads_all: Option<String>,
+    /// The key works only from these networks. An empty list allows all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::access::networks")]
+    pub networks: Vec<ipnet::IpNet>,
     /// The directory of a key for SCIM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<KeyId>,
@@ -215,6 +221,9 @@ pub struct AddScimKey {
     /// Staff who log in by a provider with the directory's name are linked to its people.
     #[serde(default)]
     pub staff: bool,
+    /// The key works only from these networks. An empty list allows all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::access::networks")]
+    pub networks: Vec<ipnet::IpNet>,
     /// `None` if the key never expires.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lifetime_ms: Option<u64>,

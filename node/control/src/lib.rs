@@ -4,6 +4,7 @@
 //! The command line, the load generator and the tests use this crate instead of the server. Start with [`endpoints`]
 //! and [`client`]. [`init`] creates a node's directory, and [`local`] runs nodes for tests and demos.
 
+pub mod access;
 pub mod acme_files;
 pub mod apps;
 pub mod audit;

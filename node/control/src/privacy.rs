@@ -143,7 +143,7 @@ pub fn read_phrase(verb: &str) -> &str {
         "security.read_blocks" => "restrictions were read",
         "disclosure.read" => "the list of disclosures was read",
         "erasure.read" => "the state of an erasure was read",
-        "api.use" => "a backend read the account",
+        "api.use" => "a backend read the account or its messages",
         "webhook.texts" | "filter.texts" => "messages were sent to a backend",
         "response.read" => "the data was shown to staff",
         other => other,

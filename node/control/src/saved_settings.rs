@@ -66,7 +66,6 @@ const SYSTEM_BUNDLES: [&str; 5] = [
 ];
 /// A node does not start with a certificate and a key that do not belong together.
 const CLIENT_PAIR: [&str; 2] = ["client.certificate", "client.private_key"];
-const REFUSE_EMPTY_ONLY_TO: &str = "client.refuse_empty_only_to";
 const GUARD_USERS: &str = "client.guard_users";
 const GUARD_ACCOUNTS: &str = "admin.guard_accounts";
 /// The directory of the saved files, beside the configuration that names them.
@@ -241,8 +240,14 @@ impl SavedSettings {
         if fresh.client.guard_users && guard.and_then(Value::as_bool) != Some(true) {
             insert(&mut old, GUARD_USERS, Value::Boolean(false));
         }
-        if fresh.client.refuse_empty_only_to && value(&old, REFUSE_EMPTY_ONLY_TO).is_none() {
-            insert(&mut old, REFUSE_EMPTY_ONLY_TO, Value::Boolean(false));
+        for (key, is_on, off) in [
+            ("client.refuse_empty_only_to", fresh.client.refuse_empty_only_to, Value::from(false)),
+            ("client.refuse_personal_passwords", fresh.client.refuse_personal_passwords, Value::from(false)),
+            ("client.hsts", !fresh.client.hsts.is_zero(), Value::from("0s")),
+        ] {
+            if is_on && value(&old, key).is_none() {
+                insert(&mut old, key, off);
+            }
         }
         // Every new cluster guards accounts.
         for key in SettingScope::Node.keys().into_iter().chain([GUARD_ACCOUNTS]) {

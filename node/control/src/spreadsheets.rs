@@ -59,7 +59,7 @@ impl ReadPerson {
                 "user {user} was erased, and the id cannot be used again: add another one in a column \"user\""
             )),
             ListedAccount::OtherSpelling(existing) => Err(format!(
-                "user {user} exists as {existing}: ids that differ in capitals alone are one person. Write {existing}, or add another id in a column \"user\""
+                "user {user} exists as {existing}: ids that differ only in case are the same user. Write {existing}, or add another id in a column \"user\""
             )),
             // People change their names themselves, but not their mail addresses.
             ListedAccount::Exists { differs: true, .. } if self.has_id_of_address => Err(format!(

@@ -4,6 +4,8 @@
 //!
 //! A reader's window begins with its first use. That use is due at once, and so is each user whom the window has not
 //! named yet. Other counts wait for the end of the window.
+//!
+//! The users in whose names a key acts are gathered in the same way.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::net::{IpAddr, Ipv4Addr};
@@ -21,8 +23,17 @@ use crate::record::{Administration, AdministrationResult};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum BackendReaderKind {
     ApiKey,
+    /// An API key that sends, edits or reacts as a user.
+    ActingKey,
     Webhook,
     Filter,
+}
+
+impl BackendReaderKind {
+    fn window_ms(self) -> u64 {
+        // A backend that relays its users' messages names each once a day, so that the log does not grow with them.
+        if self == Self::ActingKey { 24 * 3_600_000 } else { limits::USAGE_WINDOW_MS }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -36,7 +47,7 @@ impl BackendReader {
     /// The name in the audit log.
     pub fn name(&self) -> String {
         let kind = match self.kind {
-            BackendReaderKind::ApiKey => "api key",
+            BackendReaderKind::ApiKey | BackendReaderKind::ActingKey => "api key",
             BackendReaderKind::Webhook => "webhook",
             BackendReaderKind::Filter => "filter",
         };
@@ -148,7 +159,7 @@ impl BackendReads {
         state.windows.retain(|reader, window| {
             let is_new = window.since_ms.is_none();
             let since_ms = *window.since_ms.get_or_insert(now_ms);
-            let ends = all_end || now_ms.saturating_sub(since_ms) >= limits::USAGE_WINDOW_MS;
+            let ends = all_end || now_ms.saturating_sub(since_ms) >= reader.kind.window_ms();
             if let Some(uses) = window.unrecorded.take_if(|uses| is_new || ends || !uses.people.is_empty()) {
                 window.named.extend(uses.people.iter().cloned());
                 records.extend(uses.into_records(reader));
@@ -183,6 +194,7 @@ impl UnrecordedUses {
         let Self { origin, requests, refused, rows, .. } = self;
         let (verb, counts) = match reader.kind {
             BackendReaderKind::ApiKey => ("api.use", format!("requests={requests} refused={refused} rows={rows}")),
+            BackendReaderKind::ActingKey => ("api.act_as", format!("actions={rows}")),
             BackendReaderKind::Webhook => ("webhook.texts", format!("texts={rows}")),
             BackendReaderKind::Filter => ("filter.texts", format!("texts={rows}")),
         };

@@ -375,7 +375,7 @@ impl Handler<RecordEvent> for SecurityActor {
 
     fn handle(&mut self, message: RecordEvent, context: &mut Self::Context) {
         self.append_gap();
-        self.append(message.time_ms, message.event, Vec::new());
+        self.append(message.time_ms, message.event, message.about);
         self.schedule_sync(context);
     }
 }

@@ -134,6 +134,7 @@ pub struct Close;
 pub struct RecordEvent {
     pub(super) time_ms: u64,
     pub(super) event: SecurityEvent,
+    pub(super) about: Vec<Index>,
 }
 
 /// A message about audit logs from another node.
@@ -404,6 +405,11 @@ impl SecurityLog {
         self.record(SecurityEvent::Administration(administration));
     }
 
+    /// The same for a record that is found by each of these users.
+    pub fn administered_for(&self, administration: Administration, people: &[(AppId, UserId)]) {
+        self.record_about(SecurityEvent::Administration(administration), self.shared.indexes(people));
+    }
+
     /// Returns once it is on disk that data of these users was read or changed. The record is found by each of them.
     pub async fn data_read(
         &self,
@@ -542,12 +548,16 @@ impl SecurityLog {
     }
 
     fn record(&self, event: SecurityEvent) {
+        self.record_about(event, Vec::new());
+    }
+
+    fn record_about(&self, event: SecurityEvent, about: Vec<Index>) {
         if is_off() {
             return;
         }
         let time_ms = unix_ms();
         let log = log_of(&event);
-        match self.actor.try_send(RecordEvent { time_ms, event }) {
+        match self.actor.try_send(RecordEvent { time_ms, event, about }) {
             Ok(()) => return,
             Err(SendError::Full(message)) if self.shared.is_stopping.load(Ordering::Relaxed) => {
                 return self.actor.do_send(message);

@@ -150,7 +150,9 @@ mod releases {
 }
 
 mod security {
+    mod access_changes;
     mod announcements;
+    mod assessment;
     mod audit;
     mod audit_copies;
     mod audit_proofs;

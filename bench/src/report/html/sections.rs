@@ -216,7 +216,8 @@ pub(super) fn checks(summary: &Summary) -> String {
         };
         rows.push(vec![escape(what), shown]);
     }
-    let mut text = format!("<section>\n<h2>Guarantees</h2>\n{}", table("Violations of each", &["promise", ""], &rows));
+    let mut text =
+        format!("<section>\n<h2>Guarantees</h2>\n{}", table("Violations of each", &["guarantee", ""], &rows));
     for check in &checks.not_run {
         let _ = writeln!(text, "<p>{} {}</p>", state(false, "Not run:".to_owned()), escape(check));
     }

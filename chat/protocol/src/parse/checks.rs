@@ -42,7 +42,7 @@ fn check_expiry(expires_in_ms: Option<u64>) -> Result<(), Problem> {
     if expires_in_ms.is_none_or(|ms| allowed.contains(&ms)) {
         return Ok(());
     }
-    let message = format!("it is between {} and {}", allowed.start(), allowed.end());
+    let message = format!("it must be between {} and {}", allowed.start(), allowed.end());
     Err(Problem::Field { field: "expires_in_ms", message })
 }
 

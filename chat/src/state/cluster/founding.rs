@@ -49,6 +49,8 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterComm
         | ClusterCommand::WithdrawJoinTokens => nodes::apply(overlay, command),
         ClusterCommand::Restored { cluster, stream_epoch, nodes } => restore(overlay, cluster, *stream_epoch, nodes),
         #[cfg(feature = "latest")]
+        ClusterCommand::Access { command } => super::access::apply(overlay, command),
+        #[cfg(feature = "latest")]
         ClusterCommand::BeginEpoch { epoch } => {
             overlay.store(key::loss_epoch(), &crate::state::record::LossEpoch { epoch: *epoch });
             Ok(done(false))

@@ -1,5 +1,6 @@
 //! The cluster: nodes, feature levels, apps and staff (metadata shard).
 
+pub mod access;
 pub(crate) mod app;
 pub(crate) mod broadcast;
 pub mod checkpoint;

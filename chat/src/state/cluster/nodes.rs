@@ -46,7 +46,9 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterComm
         | ClusterCommand::Disclosure { .. }
         | ClusterCommand::Restored { .. } => Err(ApplyError::Rejected(ErrorCode::Internal)),
         #[cfg(feature = "latest")]
-        ClusterCommand::BeginEpoch { .. } => Err(ApplyError::Rejected(ErrorCode::Internal)),
+        ClusterCommand::BeginEpoch { .. } | ClusterCommand::Access { .. } => {
+            Err(ApplyError::Rejected(ErrorCode::Internal))
+        }
     }
 }
 

@@ -18,6 +18,10 @@ pub(crate) fn api_key(id: &KeyId) -> Bytes {
     of_cluster(Space::ApiKey, id.as_str().as_bytes())
 }
 
+pub(crate) fn key_networks(id: &KeyId) -> Bytes {
+    of_cluster(Space::KeyNetworks, id.as_str().as_bytes())
+}
+
 pub(crate) fn reads_all(id: &KeyId) -> Bytes {
     of_cluster(Space::ReadsAll, id.as_str().as_bytes())
 }

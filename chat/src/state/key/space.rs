@@ -214,6 +214,8 @@ pub(crate) enum Space {
     ClaimedAccount = 87,
     AddressSince = 89,
     LossEpoch = 94,
+    AccessOwner = 95,
+    KeyNetworks = 96,
 }
 
 /// Passes the bytes of a key to `write`, in pieces. The pieces of `last` form one part.

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 
 use super::space::{Space, of_cluster};
+use crate::access::AccessId;
 use crate::ids::KeyId;
 
 pub(crate) fn all_staff() -> Bytes {
@@ -29,6 +30,14 @@ pub(crate) fn root_secrets() -> Bytes {
 /// An empty hash gives the prefix of all.
 pub(crate) fn retired_root(hash: &[u8]) -> Bytes {
     of_cluster(Space::RetiredRoot, hash)
+}
+
+pub(crate) fn access_owners() -> Bytes {
+    of_cluster(Space::AccessOwner, b"")
+}
+
+pub(crate) fn access_owner(entry: &AccessId) -> Bytes {
+    of_cluster(Space::AccessOwner, entry.to_string().as_bytes())
 }
 
 pub(crate) fn mutes() -> Bytes {

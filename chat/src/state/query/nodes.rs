@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::load::load;
 use crate::ids::{NodeId, ShardId};
 use crate::state::record::{
-    Build, ClusterLevel, ClusterSettings, LossEpoch, Node, NodeCertificate, Placement, Record, Roster, Turn,
+    Build, ClusterLevel, ClusterSettings, JoinToken, LossEpoch, Node, NodeCertificate, Placement, Record, Roster, Turn,
 };
 use crate::state::view::View;
 use crate::state::{key, roster};
@@ -21,6 +21,13 @@ pub fn epoch<V: View>(view: &V) -> Result<u32, V::Error> {
         Some(loss) => Ok(loss.epoch),
         None => Ok(cluster_settings(view)?.map_or(0, |settings| settings.stream_epoch)),
     }
+}
+
+/// The join tokens, also used and expired ones, each with the hash of its secret (metadata shard).
+pub fn join_tokens<V: View>(view: &V) -> Result<Vec<(Bytes, JoinToken)>, V::Error> {
+    let prefix = key::join_tokens();
+    let all = view.scan(&prefix, None, crate::limits::JOIN_TOKENS)?;
+    Ok(all.into_iter().map(|(key, value)| (key.slice(prefix.len()..), JoinToken::from_bytes(&value))).collect())
 }
 
 /// Returns true if a join token with this secret was created, even if it is used up (metadata shard).

@@ -10,7 +10,6 @@ import random
 import ssl
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
-from weakref import WeakValueDictionary
 
 from .connection import Connection, Frame
 from .errors import ServiceError
@@ -46,7 +45,8 @@ class Link:
         self._login, self._resume, self._on_push = login, resume, on_push
         self._online: asyncio.Future[Connection] = asyncio.get_running_loop().create_future()
         self._listeners: set[Callable[[Frame], None]] = set()
-        self._turns: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+        # For each conversation, the ids of the unacknowledged messages in their order, each with its end.
+        self._unsent: dict[str, list[tuple[object, asyncio.Event]]] = {}
         self._clock_offset_ms = 0.0
         self.user = user
 
@@ -82,16 +82,33 @@ class Link:
         frame = with_ids(frame)
         if frame.get("type") != "send":
             return await self._repeat(frame)
-        # A later message would overtake one that is being repeated.
-        async with self._turns.setdefault(str(frame.get("to")), asyncio.Lock()):
-            return await self._repeat(frame)
+        to = str(frame.get("to"))
+        queue = self._unsent.setdefault(to, [])
+        own = (frame.get("client_msg_id"), asyncio.Event())
+        queue.append(own)
 
-    async def _repeat(self, frame: Frame) -> Frame:
+        async def in_order(attempt: int) -> Frame:
+            # A repetition waits for its turn, because it would only be refused again.
+            while attempt > 1 and queue[0] is not own:
+                await queue[queue.index(own) - 1][1].wait()
+            earlier = [one for one, _ in queue[: queue.index(own)] if one != own[0]]
+            return {"after": earlier[-1], **frame} if earlier else frame
+
+        try:
+            return await self._repeat(frame, in_order)
+        finally:
+            queue.remove(own)
+            own[1].set()
+            if not queue:
+                del self._unsent[to]
+
+    async def _repeat(self, frame: Frame, prepare: Callable[[int], Awaitable[Frame]] | None = None) -> Frame:
         attempt = 1
         while True:
+            prepared = await prepare(attempt) if prepare else frame
             connection = await asyncio.shield(self._online)
             try:
-                return await connection.request(frame)
+                return await connection.request(prepared)
             except ServiceError as error:
                 if not error.retryable and error.name != "connection_lost":
                     raise

@@ -173,6 +173,14 @@ pub struct ListenerSection {
     pub guard_users: bool,
     /// It is a choice, because apps for earlier releases may send an empty list with each ordinary message.
     pub refuse_empty_only_to: bool,
+    /// It is a choice, because backends for earlier releases may import such passwords.
+    pub refuse_personal_passwords: bool,
+    /// Zero: a login without a token has no end.
+    #[serde(deserialize_with = "values::duration")]
+    pub max_login_age: Duration,
+    /// Zero: no `Strict-Transport-Security`.
+    #[serde(deserialize_with = "values::duration")]
+    pub hsts: Duration,
 }
 
 /// Whether a connection of a proxy begins with the client's address, in a header of the PROXY protocol.

@@ -77,6 +77,8 @@ fn check_listeners(config: &NodeConfig, report: &mut Report<'_>) {
     report.rule("client.tls", client.tls || is_local, message, help.clone());
     let message = "pages of any local address are only allowed if `listen` is a loopback address";
     report.rule("client.local_pages", !client.local_pages || is_local, message, help);
+    let is_short = client.max_login_age.as_millis() <= u128::from(chat::limits::STAY_MS);
+    report.rule("client.max_login_age", is_short, "it must be at most 90d, or 0s for no limit", None);
     let listeners = [client.listen, config.peer.listen, config.admin.listen];
     let fixed: Vec<_> = listeners.iter().filter(|address| address.port() != 0).collect();
     let fits = fixed.iter().collect::<BTreeSet<_>>().len() == fixed.len();

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-const DURATIONS: [(&str, u64); 4] = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000)];
+const DURATIONS: [(&str, u64); 5] = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000)];
 const SIZES: [(&str, u64); 7] = [
     ("B", 1),
     ("KiB", 1 << 10),
@@ -14,7 +14,7 @@ const SIZES: [(&str, u64); 7] = [
     ("GB", 1_000_000_000),
 ];
 
-/// `100ms`, `5s`, `2m`, `1h`.
+/// `100ms`, `5s`, `2m`, `1h`, `30d`.
 pub(super) fn duration(text: &str) -> Result<Duration, String> {
     scaled(text, &DURATIONS, "a duration such as \"250ms\", \"5s\", \"2m\" or \"1h\"").map(Duration::from_millis)
 }

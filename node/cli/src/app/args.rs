@@ -8,6 +8,8 @@ use chat::app_client::AppClient;
 use chat::ids::{AppId, KeyId};
 use chat::user::Strangers;
 use clap::{Args, Subcommand, ValueEnum};
+use ipnet::IpNet;
+use node_control::access::parse_network;
 
 use super::team_args::TeamOptions;
 use crate::shared::api_key_id::parse_api_key_id;
@@ -405,6 +407,9 @@ Examples:
         /// Lifetime of the key: 12h, 90d [default: no expiry]
         #[arg(long, value_name = "TIME", value_parser = duration_ms)]
         valid: Option<u64>,
+        /// Let the key work only from this address or network; may be given several times
+        #[arg(long = "network", value_name = "NETWORK", value_parser = parse_network)]
+        networks: Vec<IpNet>,
         /// Let the key copy all data of the app. Other keys raise an alert when they read that much. Without --scope,
         /// the key gets all scopes for reading
         #[arg(long, requires = "reason")]
@@ -429,6 +434,25 @@ Examples:
         at: AdminTarget,
         /// Id of the app
         app: AppId,
+    },
+    /// Set the networks from which a key works
+    #[command(after_help = "\
+Example:
+  campanile app api-key limit --config chat/node-1/campanile.toml shop ID --network 10.0.0.0/8")]
+    Limit {
+        #[command(flatten)]
+        at: AdminTarget,
+        /// Id of the app
+        app: AppId,
+        /// Id of the key, as `api-key list` shows it
+        #[arg(value_parser = parse_api_key_id)]
+        key: KeyId,
+        /// An address or a network; may be given several times
+        #[arg(long = "network", value_name = "NETWORK", value_parser = parse_network, required_unless_present = "anywhere")]
+        networks: Vec<IpNet>,
+        /// Remove the limit
+        #[arg(long, conflicts_with = "networks")]
+        anywhere: bool,
     },
     /// Revoke a key, on every node at once, and stop its broadcasts and scheduled messages
     Revoke {

@@ -6,6 +6,7 @@ mod usage;
 
 use chat::app::{AppChange, FileLimits, Scope};
 use node_base::app_key::{self, StoredKey};
+use node_control::access::KeyNetworks;
 use node_control::apps::{AddApiKey, AddScimKey, AppInfo, NamedClient, NewApp, NewTokenKey};
 use serde_json::json;
 
@@ -78,8 +79,10 @@ async fn token_key(command: AppKeyCommand) -> Result<(), CommandFailure> {
 
 async fn api_key(command: ApiKeyCommand) -> Result<(), CommandFailure> {
     match command {
-        ApiKeyCommand::Create { at, app, name, valid, directory: Some(directory), take_over, staff, .. } => {
-            let wanted = AddScimKey { name, directory, take_over, staff, lifetime_ms: valid };
+        ApiKeyCommand::Create {
+            at, app, name, valid, directory: Some(directory), take_over, staff, networks, ..
+        } => {
+            let wanted = AddScimKey { name, directory, take_over, staff, lifetime_ms: valid, networks };
             let made = at.client()?.make_scim_key(&app, &wanted).await?;
             at.print(&json!({ "id": made.id, "key": *made.key, "expires_ms": made.expires_ms }), || {
                 format!(
@@ -89,13 +92,13 @@ async fn api_key(command: ApiKeyCommand) -> Result<(), CommandFailure> {
                 )
             })
         }
-        ApiKeyCommand::Create { at, app, name, scopes, all_scopes, valid, reason, .. } => {
+        ApiKeyCommand::Create { at, app, name, scopes, all_scopes, valid, reason, networks, .. } => {
             let scopes = match scopes.is_empty() {
                 true if all_scopes => Scope::ALL.to_vec(),
                 true => Scope::ALL.into_iter().filter(|scope| scope.name().ends_with(":read")).collect(),
                 false => scopes,
             };
-            let wanted = AddApiKey { name, scopes, lifetime_ms: valid, reads_all: reason };
+            let wanted = AddApiKey { name, scopes, lifetime_ms: valid, reads_all: reason, networks };
             let made = at.client()?.make_api_key(&app, &wanted).await?;
             at.print(&json!({ "id": made.id, "key": *made.key, "expires_ms": made.expires_ms }), || {
                 format!(
@@ -107,6 +110,10 @@ async fn api_key(command: ApiKeyCommand) -> Result<(), CommandFailure> {
         }
         ApiKeyCommand::List { at, app } => {
             let app = at.client()?.app(&app).await?;
+            at.print(&app.api_keys, || api_keys(&app))
+        }
+        ApiKeyCommand::Limit { at, app, key, networks, .. } => {
+            let app = at.client()?.limit_api_key(&app, &key, &KeyNetworks { networks }).await?;
             at.print(&app.api_keys, || api_keys(&app))
         }
         ApiKeyCommand::Revoke { at, app, key, keep_deferred } => {
@@ -216,6 +223,8 @@ fn api_keys(app: &AppInfo) -> String {
         let reason = key.reads_all.clone().unwrap_or_default();
         let good_for = key.directory.as_ref().map_or_else(|| scopes.join(" "), |name| format!("SCIM of {name}"));
         let good_for = key.posts_to.map_or(good_for, |group| format!("posts to group {}", group.0));
+        let networks: Vec<String> = key.networks.iter().map(ToString::to_string).collect();
+        let good_for = if networks.is_empty() { good_for } else { format!("{good_for}, from {}", networks.join(" ")) };
         vec![key.id.to_string(), key.last4.clone(), key.name.clone(), good_for, reason]
     }));
     table(&rows)

@@ -44,12 +44,13 @@ Examples:
         #[arg(long)]
         json: bool,
     },
-    /// Find records by user, address, session, time or kind. Personal fields stay encrypted
+    /// Find records by user, address, session, time or kind. Personal fields stay encrypted without --decrypt
     #[command(after_help = "\
 Prints one OCSF event a line. Addresses and users are found by keyed hashes, which requires the cluster key of the configuration.
 
 Examples:
   campanile audit search --config chat/node-1/campanile.toml --user alice --since 2026-11-01
+  campanile audit search --config chat/node-1/campanile.toml --user alice --log admin --decrypt --reason 'ticket 77'
   campanile audit search --config chat/node-1/campanile.toml --ip 203.0.113.9 --event authn_login_fail")]
     Search(SearchArgs),
     /// Read the newest records of a running node, with personal fields decrypted: logins, addresses, actions of staff
@@ -134,6 +135,12 @@ pub(crate) struct SearchArgs {
     /// Only records of this session, by the id that the client knows
     #[arg(long)]
     pub(crate) session: Option<String>,
+    /// Only actions of this staff account
+    #[arg(long, value_name = "NAME")]
+    pub(crate) staff: Option<KeyId>,
+    /// Ask the running node for the newest records of all nodes, decrypted: with the old and new values of changes
+    #[arg(long, requires = "reason", conflicts_with_all = ["net", "session", "event"])]
+    pub(crate) decrypt: bool,
     /// Only records with this event code, such as authn_login_fail
     #[arg(long)]
     pub(crate) event: Option<String>,

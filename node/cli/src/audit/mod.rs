@@ -38,6 +38,7 @@ pub(super) fn run(command: AuditCommand) -> Result<(), CommandFailure> {
         AuditCommand::Verify(args) => verify_logs(&args),
         AuditCommand::Keys(args) => print_keys(&args),
         AuditCommand::Checkpoints { node, json } => block_on(checkpoints(node, json)),
+        AuditCommand::Search(args) if args.decrypt => block_on(reads::search_decrypted(args)),
         AuditCommand::Search(args) => search(&args),
         AuditCommand::Read(args) => block_on(reads::read(args)),
         AuditCommand::Agree(args) => block_on(reads::agree(args)),
@@ -275,6 +276,7 @@ impl RecordFilter {
         let mut indexes = Vec::new();
         indexes.extend(args.user.as_deref().map(|user| of(Indexed::User, &args.app, user)));
         indexes.extend(args.ip.map(|ip| of(Indexed::Ip, "", &ip.to_string())));
+        indexes.extend(args.staff.as_ref().map(|name| of(Indexed::By, "", &format!("staff {name}"))));
         indexes.extend(args.net.map(|ip| of(Indexed::Net, "", &net_of(ip))));
         indexes.extend(args.session.as_deref().map(|session| {
             let name = index.name_of(&args.app, "session", session);
@@ -331,6 +333,9 @@ fn for_each_record(
 }
 
 fn search(args: &SearchArgs) -> Result<(), CommandFailure> {
+    if args.staff.as_ref().is_some_and(|name| name.as_str() == chat::staff::ROOT_NAME) {
+        return Err(argument_failure("--staff root needs --decrypt: only the node knows the root account's tokens"));
+    }
     unmatched::warnings(args).iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
     let Printed { all: mut found, searches } = print_records(args)?;
     // The node records each look at an account, so it is asked only if the name may be no id.

@@ -9,11 +9,40 @@ use crate::shared::admin::{client_from_config, warn_unknown_app};
 use crate::shared::at::AdminTarget;
 use crate::shared::named_user::{find_login, id_or_address};
 use crate::shared::output::{eprint, print_json_line};
+use crate::shared::when::parse_period;
 use node_control::audit::{Agree, PersonSearch};
+
+/// The most records that a node returns for one search.
+const DECRYPTED_RECORDS: u64 = 500;
 
 pub(super) async fn read(ReadArgs { at, reason, limit }: ReadArgs) -> Result<(), CommandFailure> {
     let entries = at.client()?.security_log(&json!({ "limit": limit, "reason": reason })).await?;
     entries.iter().for_each(print_json_line);
+    Ok(())
+}
+
+/// Prints the oldest of the found records first, as a search in the files does.
+pub(super) async fn search_decrypted(args: SearchArgs) -> Result<(), CommandFailure> {
+    let (since_ms, until_ms) = parse_period(args.since.as_deref(), args.until.as_deref())?;
+    let (_, admin) = client_from_config(&args.config, args.token_file.as_deref())?;
+    let user = match &args.user {
+        Some(name) => Some(other_id(&args, name).await.unwrap_or_else(|| name.clone())),
+        None => None,
+    };
+    let found = admin
+        .security_records(&json!({
+            "app": args.app, "user": user, "ip": args.ip, "staff": args.staff, "log": args.log, "since_ms": since_ms,
+            "until_ms": until_ms, "limit": args.limit, "reason": args.reason,
+        }))
+        .await?;
+    let records = found["records"].as_array().map_or(&[][..], Vec::as_slice);
+    records.iter().rev().for_each(print_json_line);
+    if records.len() as u64 >= args.limit.min(DECRYPTED_RECORDS) {
+        eprint(format_args!("these are the newest {} records. For earlier ones, use --until", records.len()));
+    }
+    if found["gaps"].as_array().is_some_and(|gaps| !gaps.is_empty()) {
+        eprint(format_args!("warning: records may be missing: {}", found["gaps"]));
+    }
     Ok(())
 }
 

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 use clap_complete::Shell;
 
+use crate::access::AccessSubcommand;
 use crate::app::args::AppSubcommand;
 use crate::audit::args::AuditCommand;
 use crate::backup::commands::args::BackupCommand;
@@ -113,6 +114,9 @@ pub(crate) enum CliCommand {
     /// Manage the accounts of staff
     #[command(subcommand)]
     Staff(StaffSubcommand),
+    /// Review the keys, links, webhooks and providers that staff have set up
+    #[command(subcommand)]
+    Access(AccessSubcommand),
     /// Let users or staff log in with the company's account (OpenID Connect)
     #[command(subcommand)]
     Provider(ProviderSubcommand),

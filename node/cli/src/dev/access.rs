@@ -120,8 +120,13 @@ async fn api_key(admin: &AdminClient, app: &AppInfo, file: &Path) -> Result<Zero
     for old in app.api_keys.iter().filter(|known| known.name == KEY_NAME) {
         admin.revoke_api_key(&app.app, &old.id).await?;
     }
-    let wanted =
-        AddApiKey { name: KEY_NAME.to_owned(), scopes: Scope::ALL.to_vec(), lifetime_ms: None, reads_all: None };
+    let wanted = AddApiKey {
+        name: KEY_NAME.to_owned(),
+        scopes: Scope::ALL.to_vec(),
+        lifetime_ms: None,
+        reads_all: None,
+        networks: Vec::new(),
+    };
     let made = admin.make_api_key(&app.app, &wanted).await?;
     // An existing file has a lost key.
     drop(std::fs::remove_file(file));

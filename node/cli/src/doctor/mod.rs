@@ -1,6 +1,7 @@
 //! `campanile doctor`: finds problems early, and suggests the next command. Each module evaluates given facts. The
 //! facts are collected here and in `machine`.
 
+mod access;
 mod audit_logs;
 mod backups;
 mod certificates;
@@ -228,6 +229,7 @@ async fn ask_services(admin: Option<&AdminClient>, facts: &LocalFacts) -> Vec<Re
         checks.push(("identities", identities::examine(admin, shown).boxed_local()));
         checks.push(("deferred work", deferred::examine(admin, shown).boxed_local()));
         checks.push(("restrictions", restrictions::examine(admin, shown).boxed_local()));
+        checks.push(("access", access::examine(admin, shown).boxed_local()));
         checks.push(("other nodes", settings::compare_nodes(admin).boxed_local()));
         checks.push(("settings", settings::examine_apps(admin, config).boxed_local()));
     }

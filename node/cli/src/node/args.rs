@@ -68,7 +68,7 @@ Example:
     Repair(RepairArgs),
     /// Let the shards that have lost their majority continue with what the running nodes have
     #[command(after_help = "\
-A node whose data directory is new or went back in time does not vote until it has caught up from a majority of the others. That
+A node whose data directory is new or was rolled back does not vote until it has caught up from a majority of the others. That
 needs no command. If a shard has no such majority, it waits, and campanile cluster status names the node on which to run this.
 The shards then continue with that node's history. What it lacks is permanently lost, so first start every node that still has
 its data.

@@ -45,9 +45,16 @@ pub(crate) fn find_foreign_file(config: &NodeConfig) -> Option<ForeignFile> {
         None => (directories.iter().find_map(|dir| find_foreign(dir, owner.uid(), DEPTH))?, directories.to_vec()),
     };
     let name = if uid == 0 { "root".to_owned() } else { format!("user {uid}") };
+    let description = format!("{} belongs to {name}, but the node belongs to user {}", file.display(), owner.uid());
+    // Other programs may keep their keys there, as in /etc/letsencrypt/live.
+    if file.is_dir() && !directories.iter().any(|dir| file.starts_with(dir) || dir.starts_with(&file)) {
+        let remedy =
+            format!("copy the key into a directory of user {}, and name the copy in the configuration", owner.uid());
+        return Some(ForeignFile { description, remedy });
+    }
     let paths: Vec<String> = to_change.iter().map(|path| shell_quoted(path.display())).collect();
     Some(ForeignFile {
-        description: format!("{} belongs to {name}, but the node belongs to user {}", file.display(), owner.uid()),
+        description,
         remedy: format!("sudo chown -R {}:{} {}", owner.uid(), owner.gid(), paths.join(" ")),
     })
 }

@@ -66,7 +66,7 @@ Example:
         #[arg(long, default_value = "main")]
         app: AppId,
     },
-    /// Revoke an account on every node at once
+    /// Revoke an account on every node at once, and list the keys and webhooks that it has set up
     Revoke {
         #[command(flatten)]
         at: AdminTarget,

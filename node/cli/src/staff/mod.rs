@@ -9,7 +9,7 @@ use serde_json::json;
 use crate::shared::at::AdminTarget;
 use crate::shared::output::table;
 use crate::shared::when::{day, span};
-use crate::{Code, CommandFailure, Exit, factor};
+use crate::{Code, CommandFailure, Exit, access, factor};
 use args::StaffSubcommand;
 use node_base::clock::unix_ms;
 use node_base::quoting::shell_quoted;
@@ -38,11 +38,13 @@ pub(super) async fn run(command: StaffSubcommand) -> Result<(), CommandFailure> 
             at.print(&done, || format!("{name} is refused while {} is disabled in the directory", person.user))
         }
         StaffSubcommand::Revoke { at, name } => {
-            let done = at.client()?.revoke_staff(&name).await?;
-            at.print(&done, || match done.changed {
+            let admin = at.client()?;
+            let done = admin.revoke_staff(&name).await?;
+            let (left, remark) = access::left_by(&admin, name.as_str(), &at.options()).await;
+            at.print(&json!({ "changed": done.changed, "access": left }), || match done.changed {
                 true => format!(
-                    "{name} can no longer log in on any node\nthe invitations and incoming webhooks that {name} \
-                     created stop working: campanile doctor counts such webhooks"
+                    "{name} can no longer log in on any node, and the invitations and incoming webhooks of {name} have \
+                     stopped\n{remark}"
                 ),
                 false => format!("there was no account {name}, so nothing was revoked: see campanile staff list"),
             })

@@ -22,6 +22,7 @@ use serde_json::Value;
 use storage::LayerRequest;
 
 use super::{Access, Audit, Endpoint};
+use crate::access::{AccessEntry, AccessList, KeyNetworks};
 use crate::apps::{AddApiKey, AddScimKey, AppChanges, AppInfo, CreatedApiKey, NamedClient, NewApp, NewTokenKey};
 use crate::audit::{Agree, PersonSearch};
 use crate::backups::{AuditFilesQuery, BackupDone, CutIndexes, CutSteps};
@@ -199,12 +200,15 @@ endpoints! {
     /// removes a `client`. Command: `app client remove`
     DELETE "/v1/apps/{app}/clients" remove_client(app) body: NamedClient => AppInfo,
         [Operator, AppAdmin], Change("app.client.remove", "app={app} .client");
-    /// creates an API key: `name`, `scopes`, `lifetime_ms`. Only this answer has its secret. Command: `app api-key create`
+    /// creates an API key: `name`, `scopes`, `lifetime_ms`, `networks`. Only this answer has its secret. Command: `app api-key create`
     POST "/v1/apps/{app}/api-keys" make_api_key(app) body: AddApiKey => CreatedApiKey,
         [AppAdmin], Change("app.api_key.make", "app={app} .name .reads_all .scopes .lifetime_ms");
-    /// creates an API key for [SCIM](../operate/scim.md): `name`, `directory`, `take_over`, `staff`, `lifetime_ms`. Command: `app api-key create`
+    /// creates an API key for [SCIM](../operate/scim.md): `name`, `directory`, `take_over`, `staff`, `lifetime_ms`, `networks`. Command: `app api-key create`
     POST "/v1/apps/{app}/scim-keys" make_scim_key(app) body: AddScimKey => CreatedApiKey,
         [AppAdmin], Change("app.scim_key.make", "app={app} .name .directory .take_over .staff .lifetime_ms");
+    /// sets the `networks` from which it works. Command: `app api-key limit`
+    PUT "/v1/apps/{app}/api-keys/{key}/networks" limit_api_key(app, key) body: KeyNetworks => AppInfo,
+        [AppAdmin], Change("app.api_key.limit", "app={app} id={key}");
     /// revokes it. Command: `app api-key revoke`
     DELETE "/v1/apps/{app}/api-keys/{key}" revoke_api_key(app, key) => AppInfo,
         [Operator, Security, AppAdmin], Change("app.api_key.revoke", "app={app} id={key}");
@@ -219,7 +223,7 @@ endpoints! {
 
     "Webhooks":
     /// all [webhooks](../build/webhooks.md). Command: `hooks list`
-    GET "/v1/apps/{app}/webhooks" list_webhooks(app) => Vec<WebhookInfo>, [Operator, AppAdmin], None;
+    GET "/v1/apps/{app}/webhooks" list_webhooks(app) => Vec<WebhookInfo>, [Operator, Auditor, AppAdmin], None;
     // Even without texts, events and their deliveries show who writes to whom.
     /// adds one: `id`, `url`, `events`, `texts`, `own_messages`. Command: `hooks add`
     POST "/v1/apps/{app}/webhooks" add_webhook(app) body: AddWebhook => CreatedWebhook,
@@ -255,7 +259,7 @@ endpoints! {
 
     "Notifications":
     /// [push settings](../build/push.md). Command: `push show`
-    GET "/v1/apps/{app}/push" push(app) => PushInfo, [Operator, AppAdmin], None;
+    GET "/v1/apps/{app}/push" push(app) => PushInfo, [Operator, Auditor, AppAdmin], None;
     /// sets up a push service. Command: `push web`, `apns`, `fcm`, `backend`
     PUT "/v1/apps/{app}/push" set_push(app) body: PushCredentials => PushInfo,
         [Operator, AppAdmin], Change("push.set", "app={app} .carrier .url .server .token_uri");
@@ -277,7 +281,7 @@ endpoints! {
 
     "Filters":
     /// all [filters](../build/filters.md). Command: `filter list`
-    GET "/v1/apps/{app}/filters" list_filters(app) => Vec<FilterInfo>, [Operator, Security, AppAdmin], None;
+    GET "/v1/apps/{app}/filters" list_filters(app) => Vec<FilterInfo>, [Operator, Security, Auditor, AppAdmin], None;
     /// tests a `text`. Command: `filter test`
     POST "/v1/apps/{app}/filters" test_filters(app) body: FilterTest => FilterTested,
         [Operator, Security, AppAdmin], Change("filter.test", "app={app}");
@@ -308,7 +312,7 @@ endpoints! {
         [AppAdmin], Change("invitation.add", "app={app} .limited .uses .groups");
     /// the open ones, with the groups that each `leads_into`. Command: `invitation list`
     GET "/v1/apps/{app}/invitations" list_invitations(app) => Value,
-        [Security, AppAdmin], Read("invitation.list", "app={app}");
+        [Security, Auditor, AppAdmin], Read("invitation.list", "app={app}");
     /// revokes one. Command: `invitation revoke`
     DELETE "/v1/apps/{app}/invitations/{invitation}" revoke_invitation(app, invitation) => Value,
         [Security, AppAdmin], Change("invitation.revoke", "app={app} invitation={invitation}");
@@ -515,7 +519,7 @@ endpoints! {
     "Audit logs":
     /// this node's newest [records](../operate/audit-logs.md). Query: `limit` (at most 1,000), `reason`. Without a reason, users are left out. Command: `audit read`
     GET "/v1/security/log" security_log() query: Value => Vec<Value>, [Security, Auditor], ByHandler("log.read");
-    /// the same from all nodes, by `app`, `user`, `ip`, `staff`, `log`, `since_ms`, `until_ms`. `missing` names nodes that did not answer
+    /// the same from all nodes, by `app`, `user`, `ip`, `staff`, `log`, `since_ms`, `until_ms`. `missing` names nodes that did not answer. Command: `audit search --decrypt`
     GET "/v1/security/records" security_records() query: Value => Value, [Security, Auditor], ByHandler("log.read");
     /// lets a `reader` open many users' records for an hour, with a `reason`. Command: `audit agree`
     POST "/v1/security/log/agree" agree_to_read() body: Agree => Value,
@@ -585,6 +589,15 @@ endpoints! {
     GET "/v1/security/factors" factor_policy() => FactorPolicy, [Security, Auditor], None;
     /// sets them: `roles`. Command: `staff factor require`
     PUT "/v1/security/factors" require_factors() json: Value => FactorPolicy, [Security], Change("staff.factor.require", ".roles");
+
+    "Standing access":
+    /// all [keys, tokens, links, webhooks and providers](../operate/access.md). Command: `access list`
+    GET "/v1/access" list_access() => AccessList, [Security, Auditor], None;
+    /// those of one app
+    GET "/v1/apps/{app}/access" app_access(app) => AccessList, [Security, Auditor, AppAdmin], None;
+    /// makes you the owner of one. Command: `access take-over`
+    POST "/v1/apps/{app}/access/{kind}/{id}" take_over_access(app, kind, id) => AccessEntry,
+        [AppAdmin], Change("access.take_over", "app={app} kind={kind} id={id}");
 
     "Privacy requests and erasure":
     /// open [requests](../operate/privacy-requests.md), the most urgent first. Command: `privacy requests`

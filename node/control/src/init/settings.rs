@@ -58,9 +58,10 @@ pub(super) fn render(settings: &InitSettings<'_>) -> String {
     } else {
         format!("guard_users = {}\n", settings.guard_users)
     };
-    // Earlier releases refuse this key. A joining node gets it with the cluster's settings.
+    // Earlier releases refuse these keys. A joining node gets them with the cluster's settings.
     let is_new = settings.level.is_some_and(|level| level >= chat::level::AUDIENCES);
-    let refuse_empty = if is_new { "refuse_empty_only_to = true\n" } else { "" };
+    let new_guards =
+        if is_new { "refuse_empty_only_to = true\nrefuse_personal_passwords = true\nhsts = \"365d\"\n" } else { "" };
     let made_by = if settings.joined { "node join" } else { "cluster init" };
     let joined = if settings.joined { "joined = true\n" } else { "" };
     let level = settings.level.map_or_else(String::new, |level| format!("level = {level}\n"));
@@ -92,7 +93,7 @@ members = [
 listen = "{client}"
 {tls}certificate = {certificate}
 private_key = {private_key}
-{guard_users}{refuse_empty}
+{guard_users}{new_guards}
 [peer]
 listen = "{peer}"
 certificate = {certificate}

@@ -146,6 +146,10 @@ pub struct Rule {
 }
 
 impl Rule {
+    pub fn watches_staff(&self) -> bool {
+        self.group_by.contains(&Field::Staff)
+    }
+
     /// True for its id, its family, and its kind of attack.
     pub fn has_name(&self, name: &str) -> bool {
         name == &*self.id || name == self.family() || AttackKind::of(self.family()).map(AttackKind::name) == Some(name)
@@ -248,7 +252,10 @@ pub struct Allow {
 
 impl Allow {
     fn applies_to(&self, rule: &Rule) -> bool {
-        self.rules.iter().any(|name| name == "*" || *name == *rule.id || name == rule.family())
+        // An exception for the office would exempt all staff.
+        self.rules
+            .iter()
+            .any(|name| (name == "*" && !rule.watches_staff()) || *name == *rule.id || name == rule.family())
     }
 
     pub(super) fn covers(&self, rule: &Rule, facts: &SignalFacts, now_ms: u64) -> bool {
@@ -315,6 +322,17 @@ pub struct Ruleset {
 }
 
 impl Ruleset {
+    /// The rules of `shipped` that watch staff, and that this table lacks, changes, mutes or makes exceptions from.
+    pub fn weakened_staff_rules<'a>(&self, shipped: &'a Self, now_ms: u64) -> Vec<&'a str> {
+        let is_weakened = |rule: &&Rule| {
+            let is_allowed = |allow: &Allow| allow.applies_to(rule) && allow.until_ms.is_none_or(|ms| ms > now_ms);
+            !self.rules.iter().any(|own| *own == Rule { title: own.title.clone(), ..(*rule).clone() })
+                || self.mutes.iter().any(|mute| rule.has_name(&mute.rule) && mute.until_ms > now_ms)
+                || self.allow.iter().any(is_allowed)
+        };
+        shipped.rules.iter().filter(|rule| rule.watches_staff()).filter(is_weakened).map(|rule| &*rule.id).collect()
+    }
+
     pub fn kind_of(&self, asn: u32) -> Option<AsnKind> {
         self.networks.get(&asn).copied()
     }

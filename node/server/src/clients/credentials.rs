@@ -7,6 +7,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use chat::access::AccessKind;
 use chat::errors::ErrorCode;
 use chat::ids::{DeviceId, UserId};
 use chat::limits;
@@ -140,7 +141,13 @@ pub(crate) async fn authenticate(
         None => Ok(login),
     };
     let error = match result.unwrap_or(Err(AuthError::Unavailable)).and_then(check_containment) {
-        Ok(login) => return Ok(login),
+        Ok(login) => {
+            let by_token = login.token.iter().map(|token| (AccessKind::TokenKey, &token.key));
+            for (kind, id) in by_token.chain(login.provider.iter().map(|it| (AccessKind::Provider, &it.provider))) {
+                services.usage.last_uses.note(&login.identity.app, kind, id.as_str());
+            }
+            return Ok(login);
+        }
         Err(error) => error,
     };
     log_refused_login(services, auth, error).await;
@@ -364,7 +371,9 @@ pub(crate) async fn seal_new_password(
     services: &Services,
     identity: &Identity,
     new: &str,
+    address: Option<&str>,
 ) -> Result<SealedText, LoginRefusal> {
+    services.access.check_not_personal(identity, new, address).await.map_err(password_refusal)?;
     seal_password(&services.authenticator, &services.texts, identity, new).await.map_err(|error| match error {
         NewPasswordError::Password(error) => password_refusal(error),
         NewPasswordError::Erased => (ErrorCode::UserErased, "the user was erased"),
@@ -375,6 +384,9 @@ pub(crate) fn password_refusal(error: PasswordError) -> LoginRefusal {
     match error {
         PasswordError::Length => (ErrorCode::WeakPassword, "the new password is too short or too long: 8 to 256 bytes"),
         PasswordError::Common => (ErrorCode::WeakPassword, "the new password is too common: choose another"),
+        PasswordError::Personal => {
+            (ErrorCode::WeakPassword, "the new password is your id or email address: choose another")
+        }
         PasswordError::Overloaded => (ErrorCode::Overloaded, "too many passwords are being checked"),
         PasswordError::Internal => (ErrorCode::Internal, "the new password could not be stored"),
     }

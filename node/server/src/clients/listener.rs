@@ -31,7 +31,7 @@ use chat::limits;
 use chat::wire::{PATH, WireError};
 use node_base::config::NodeConfig;
 use node_base::net::connection::{AcceptedStream, tls_acceptor};
-use node_base::net::http::{AddressLimits, limit_requests, read_dot_names};
+use node_base::net::http::{AddressLimits, Hsts, add_hsts, limit_requests, read_dot_names};
 use node_base::refusal_log;
 use rustls::ServerConfig;
 use security::record::Tls;
@@ -75,6 +75,7 @@ pub(crate) fn serve_clients(
     let page = ChatPage::new(config).following(services.cluster.clone());
     let api = Arc::new(Api::new(services.clone()));
     let listen: SocketAddr = config.client.listen;
+    let hsts = config.client.hsts;
     // Connections above the limit are rejected with a reason. If there are many more, the rest waits in the socket's
     // backlog.
     let max_connections = services.sessions.max_connections().div_ceil(workers) + EXTRA_CONNECTIONS;
@@ -102,6 +103,8 @@ pub(crate) fn serve_clients(
                 .wrap(from_fn(cors::add_cors_headers))
                 .wrap(Condition::new(refusal_log::is_enabled(), from_fn(refused::log_refused_requests)))
                 .wrap(from_fn(limit_requests))
+                .app_data(Hsts::new(hsts))
+                .wrap(Condition::new(!hsts.is_zero(), from_fn(add_hsts)))
                 .route(PATH, web::get().to(not_a_websocket))
                 .configure(polling::routes)
                 .configure(endpoint.page.routes())

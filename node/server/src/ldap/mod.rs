@@ -34,6 +34,7 @@ use storage::{Texts, WordSealer};
 use zeroize::Zeroizing;
 
 use crate::messaging::rates::RateLimits;
+use crate::messaging::usage::LastUses;
 use crate::people::containment::Containments;
 use reader::{LdapFailure, LdapReader};
 
@@ -50,7 +51,11 @@ pub(crate) struct LdapParts {
     pub(crate) security: SecurityLog,
     pub(crate) rate_limits: Arc<RateLimits>,
     pub(crate) containments: Containments,
+    pub(crate) last_uses: LastUses,
 }
+
+/// The id in the list of standing access. An app has one directory, and so has the staff.
+pub(crate) const LDAP_ENTRY: &str = "directory";
 
 /// The directories of the cluster. Clones share the limit of logins.
 #[derive(Clone)]
@@ -90,6 +95,11 @@ impl LdapService {
         let unreadable = |_| OperatorRefusal::internal("the settings of the directory cannot be read");
         let settings = serde_json::from_slice(&Zeroizing::new(plain)).map_err(unreadable)?;
         Ok(OpenedLdap { owner: stored.owner, settings })
+    }
+
+    /// The settings without the bind password, as far as this node knows.
+    pub(crate) fn public_settings(&self, owner: &ProviderOwner) -> Option<LdapSettings> {
+        Some(LdapSettings { bind_password: None, ..self.opened(owner).ok()?.settings })
     }
 
     fn outbound(&self, owner: &ProviderOwner) -> &Outbound {

@@ -1,5 +1,6 @@
 //! Logins of an app's users.
 
+use chat::access::AccessKind;
 use chat::app::Registration;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId, UserId};
@@ -12,7 +13,7 @@ use node_auth::{AuthError, Identity, Refusal, registration};
 
 use super::person::LdapPerson;
 use super::reader::LdapFailure;
-use super::{LdapService, OpenedLdap, ask_in_time};
+use super::{LDAP_ENTRY, LdapService, OpenedLdap, ask_in_time};
 
 /// What the directory says about a name and a password.
 enum PasswordAnswer {
@@ -55,6 +56,7 @@ impl LdapService {
             Some(PasswordAnswer::Wrong) => return Err(AuthError::Refused(Refusal::WrongPassword)),
             None => return Err(AuthError::DirectoryUnavailable),
         };
+        self.parts.last_uses.note(app, AccessKind::Ldap, LDAP_ENTRY);
         if attempt.app.frozen {
             return Err(AuthError::Frozen);
         }

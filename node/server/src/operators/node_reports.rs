@@ -24,6 +24,8 @@ pub(crate) enum ReportKind {
     History,
     /// JSON. Only for clusters at feature level 7.
     Usage(AppId),
+    /// JSON. Only for clusters at feature level 10.
+    LastUses,
 }
 
 /// Messages between nodes. The order of variants is part of the format.

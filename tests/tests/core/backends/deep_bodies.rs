@@ -27,6 +27,15 @@ async fn deepest_body_is_read_in_both_encodings_and_a_deeper_one_is_refused() ->
         backend.done("POST", "/v1/messages", message(body(BODY_DEPTH))).await?;
         let refused = backend.ask("POST", "/v1/messages", message(body(BODY_DEPTH + 1))).await?;
         ensure!(refused.body.to_string().contains("nested more than 120 levels"), "{refused:?}");
+        for depth in BODY_DEPTH..BODY_DEPTH + 5 {
+            let later = json!({"when": {"at_ms": node_base::clock::unix_ms() + 3_600_000}, "to": {"user": "bob"}, "body": body(depth)});
+            let answer =
+                backend.ask("PUT", &format!("/v1/users/ann/scheduled/{}", Uuid::now_v7()), Some(later)).await?;
+            ensure!(
+                answer.body.to_string().contains("nested more than 120") == (depth > BODY_DEPTH),
+                "{depth}: {answer:?}"
+            );
+        }
     }
     for encoding in [Encoding::Json, Encoding::MessagePack] {
         let mut options = stage.options("bob", &[1])?;

@@ -16,7 +16,13 @@ use tests::{DEADLINE, TestStage, app, sized, until, user};
 use uuid::Uuid;
 
 async fn key(stage: &TestStage, app: &AppId, scopes: &[Scope]) -> Result<(KeyId, String)> {
-    let wanted = AddApiKey { name: "backend".into(), scopes: scopes.to_vec(), lifetime_ms: None, reads_all: None };
+    let wanted = AddApiKey {
+        name: "backend".into(),
+        scopes: scopes.to_vec(),
+        lifetime_ms: None,
+        reads_all: None,
+        networks: Vec::new(),
+    };
     let made = stage.cluster.admin(1)?.make_api_key(app, &wanted).await?;
     Ok((made.id, made.key.to_string()))
 }

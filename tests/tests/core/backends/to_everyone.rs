@@ -178,7 +178,10 @@ async fn needs_a_scope_and_is_recorded(stage: &TestStage, node: NodeId, backend:
     let admin = stage.cluster.admin(node)?;
     let scopes = Scope::ALL.into_iter().filter(|scope| *scope != Scope::BroadcastsWrite).collect();
     let key = admin
-        .make_api_key(&app(), &AddApiKey { name: "shop".into(), scopes, lifetime_ms: None, reads_all: None })
+        .make_api_key(
+            &app(),
+            &AddApiKey { name: "shop".into(), scopes, lifetime_ms: None, reads_all: None, networks: Vec::new() },
+        )
         .await?;
     assert_eq!(backend.with_key(&key.key).ask("POST", BROADCASTS, Some(broadcast(1))).await?.status, 403);
     backend.refused("POST", BROADCASTS, Some(broadcast(0)), 400, "invalid_field").await?;

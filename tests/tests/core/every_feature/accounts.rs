@@ -45,7 +45,7 @@ pub(super) async fn forgotten_password(scene: &Scene) -> Result<()> {
     scene.call(&visitor, "POST /v1/account/forgot-password", wish).await.map(drop)
 }
 
-pub(super) fn add_code(setup: &Value) -> Result<Value> {
+pub(crate) fn add_code(setup: &Value) -> Result<Value> {
     let secret = text(&setup["code"]["secret"])?;
     Ok(json!({"add_code": {"secret": secret, "code": code(secret, 0)?}}))
 }

@@ -21,7 +21,7 @@ const SUCCESS: u8 = 0;
 const INVALID_CREDENTIALS: u8 = 49;
 
 /// Returns the port. Every account binds with [`PASSWORD`].
-pub(super) async fn start() -> Result<u16> {
+pub(crate) async fn start() -> Result<u16> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let port = listener.local_addr()?.port();
     tokio::spawn(async move {
@@ -47,7 +47,9 @@ async fn serve(mut stream: TcpStream) -> Result<()> {
         let answers = match request[0] {
             BIND if has(PASSWORD.as_bytes()) => vec![done(BIND_DONE, SUCCESS)],
             BIND => vec![done(BIND_DONE, INVALID_CREDENTIALS)],
-            SEARCH if has(b"lena") || has(&element(PRESENT, b"uid")) => vec![lena(), done(SEARCH_DONE, SUCCESS)],
+            SEARCH if has(b"lena") || has(&element(PRESENT, b"uid")) || has(&element(PRESENT, b"cn")) => {
+                vec![lena(), done(SEARCH_DONE, SUCCESS)]
+            }
             SEARCH => vec![done(SEARCH_DONE, SUCCESS)],
             _ => return Ok(()),
         };

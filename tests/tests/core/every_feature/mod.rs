@@ -4,15 +4,15 @@
 //! `promises` follows the marked `words`. Each failure names its step, and the story goes on after a failed operation, so
 //! that one run reports all. It is one test, because each further one would have to make the fixture again.
 
-mod accounts;
+pub(crate) mod accounts;
 mod calls;
 mod census;
 mod copies;
-mod ldap;
+pub(crate) mod ldap;
 mod office;
 mod operations;
 mod promises;
-mod provider;
+pub(crate) mod provider;
 mod scene;
 mod shown;
 mod talk;

@@ -26,6 +26,7 @@ pub(super) async fn set_up_app(scene: &mut Scene) -> Result<()> {
          --file-size 1MiB --recall-window 1d --edit-window 1d",
         // These settings would take features from the users of the first app.
         "app create shop",
+        "app api-key create shop --name limited --all-scopes --network 127.0.0.1",
         "app set shop --profiles-by app --read-receipts off --case-sensitive-ids on",
         "retention set --app main --max-age 900d --yes",
         "retention ids --app main --remember 12h",

@@ -9,14 +9,14 @@ use serde_json::{Value, json};
 use tests::http::HttpBackend;
 use tests::outside::HookReceiver;
 
-pub(super) struct StandInProvider {
-    pub(super) issuer: String,
+pub(crate) struct StandInProvider {
+    pub(crate) issuer: String,
     key: Ed25519KeyPair,
     _server: HookReceiver,
 }
 
 impl StandInProvider {
-    pub(super) async fn start() -> Result<Self> {
+    pub(crate) async fn start() -> Result<Self> {
         let server = HookReceiver::plain(0).await?;
         let issuer = format!("http://127.0.0.1:{}", server.port);
         let key = Ed25519KeyPair::generate()?;

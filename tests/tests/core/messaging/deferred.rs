@@ -28,7 +28,13 @@ async fn says(stage: &TestStage, line: &str, expected: &str) -> Result<()> {
 
 /// The id of a new API key, and a backend that uses it.
 async fn new_key(stage: &TestStage) -> Result<(String, HttpBackend)> {
-    let wanted = AddApiKey { name: "jobs".into(), scopes: Scope::ALL.to_vec(), lifetime_ms: None, reads_all: None };
+    let wanted = AddApiKey {
+        name: "jobs".into(),
+        scopes: Scope::ALL.to_vec(),
+        lifetime_ms: None,
+        reads_all: None,
+        networks: Vec::new(),
+    };
     let made = stage.cluster.admin(1)?.make_api_key(&app(), &wanted).await?;
     Ok((made.id.to_string(), HttpBackend::new(&stage.cluster.client_url(1)?, stage.cluster.ca_pem(), &made.key)?))
 }

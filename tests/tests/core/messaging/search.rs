@@ -126,7 +126,7 @@ async fn refusals(stage: &TestStage, backend: &HttpBackend) -> Result<()> {
         backend.refused("POST", PATH, Some(search), status, name).await?;
     }
     let scopes = vec![Scope::MessagesSend];
-    let wanted = AddApiKey { name: "sender".into(), scopes, lifetime_ms: None, reads_all: None };
+    let wanted = AddApiKey { name: "sender".into(), scopes, lifetime_ms: None, reads_all: None, networks: Vec::new() };
     let sender = backend.with_key(&stage.cluster.admin(1)?.make_api_key(&app(), &wanted).await?.key);
     sender.refused("POST", PATH, Some(json!({ "user": "desk", "text": "order" })), 403, "missing_scope").await
 }

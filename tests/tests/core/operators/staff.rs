@@ -36,6 +36,10 @@ POST   /v1/files/{file}/copy           operator
 POST   /v1/drain                       operator
 DELETE /v1/drain                       operator
 POST   /v1/clock/confirm               operator
+GET    /v1/access                      security auditor
+GET    /v1/apps/{app}/access           security auditor app_admin
+POST   /v1/apps/{app}/access/{kind}/{id} app_admin
+PUT    /v1/apps/{app}/api-keys/{key}/networks app_admin
 GET    /v1/loss                        operator
 POST   /v1/loss/accept                 -
 POST   /v1/outbound/test               operator
@@ -62,7 +66,7 @@ POST   /v1/apps/{app}/api-keys/{key}/retire operator security app_admin
 DELETE /v1/apps/{app}/api-keys/{key}   operator security app_admin
 POST   /v1/apps/{app}/freeze           operator security
 DELETE /v1/apps/{app}/freeze           operator security
-GET    /v1/apps/{app}/webhooks         operator app_admin
+GET    /v1/apps/{app}/webhooks         operator auditor app_admin
 POST   /v1/apps/{app}/webhooks         app_admin
 DELETE /v1/apps/{app}/webhooks/{id}    operator security app_admin
 GET    /v1/apps/{app}/webhooks/{id}/deliveries  app_admin
@@ -73,19 +77,19 @@ PUT    /v1/apps/{app}/webhooks/{id}/url     app_admin
 POST   /v1/apps/{app}/incoming-hooks        app_admin
 DELETE /v1/apps/{app}/incoming-hooks/{id}   security app_admin
 POST   /v1/apps/{app}/invitations           app_admin
-GET    /v1/apps/{app}/invitations           security app_admin
+GET    /v1/apps/{app}/invitations           security auditor app_admin
 DELETE /v1/apps/{app}/invitations/{invitation}  security app_admin
 PUT    /v1/apps/{app}/users/{user}/kind     app_admin
 POST   /v1/apps/{app}/webhooks/{id}/test    operator app_admin
 POST   /v1/apps/{app}/webhooks/{id}/replay  app_admin
-GET    /v1/apps/{app}/push             operator app_admin
+GET    /v1/apps/{app}/push             operator auditor app_admin
 PUT    /v1/apps/{app}/push             operator app_admin
 POST   /v1/apps/{app}/push/on          operator app_admin
 POST   /v1/apps/{app}/push/texts       operator app_admin
 POST   /v1/apps/{app}/push/mail        operator app_admin
 POST   /v1/apps/{app}/push/test/{user} app_admin
 DELETE /v1/apps/{app}/push/{carrier}   operator security app_admin
-GET    /v1/apps/{app}/filters          operator security app_admin
+GET    /v1/apps/{app}/filters          operator security auditor app_admin
 POST   /v1/apps/{app}/filters          operator security app_admin
 PUT    /v1/apps/{app}/filters/{id}     operator security app_admin
 DELETE /v1/apps/{app}/filters/{id}     operator security app_admin
@@ -282,6 +286,7 @@ fn harmless((method, path): &Resource, app: &str) -> (String, Option<Value>) {
         ("{request}", &backup),
         ("{file}", &backup),
         ("{carrier}", "web"),
+        ("{kind}", "webhook"),
         ("{group}", &backup),
         ("{review}", "none"),
         ("{conversation}", "p:none:nobody"),

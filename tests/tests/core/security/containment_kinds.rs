@@ -235,7 +235,13 @@ async fn an_app_its_backend_and_the_nodes_own_logs_are_held_back_or_raised() -> 
     })
     .await?;
 
-    let wanted = AddApiKey { name: "backend".into(), scopes: Scope::ALL.to_vec(), lifetime_ms: None, reads_all: None };
+    let wanted = AddApiKey {
+        name: "backend".into(),
+        scopes: Scope::ALL.to_vec(),
+        lifetime_ms: None,
+        reads_all: None,
+        networks: Vec::new(),
+    };
     let made = stage.cluster.admin(1)?.make_api_key(&app(), &wanted).await?;
     let backend = HttpBackend::new(&stage.cluster.client_url(3)?, stage.cluster.ca_pem(), &made.key)?;
     backend.get("/v1/app").await?;

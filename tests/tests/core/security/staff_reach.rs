@@ -1,11 +1,11 @@
-//! What staff can open or switch off alone, and what the audit log shows of changes to an account.
+//! What staff can open or switch off alone.
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use tests::cli::{Operator, campanile, done};
+use tests::cli::{Operator, campanile};
 use tests::http::HttpBackend;
 use tests::logins::{login, password};
-use tests::{TestStage, secret};
+use tests::{DEADLINE, TestStage, secret, until};
 
 use crate::accounts::invitations::staff;
 
@@ -25,6 +25,13 @@ async fn user_of_an_operator_joins_no_group_of_the_team() -> Result<()> {
     staff(&stage, "app set main --welcome-group All --directory on").await?;
     ensure!(add("spy").await?.err.contains("the account is a guest"));
     staff(&stage, &format!("user add ann --password-file {file}")).await?;
+    let listed = staff(&stage, "access list --owner otto").await?["entries"].take();
+    let states = [0, 1].map(|place| [&listed[place]["kind"], &listed[place]["state"]]);
+    assert_eq!(
+        json!(states),
+        json!([["user_logins", "needs_review"], ["guest_logins", "active"]]),
+        "he knows the boss's"
+    );
     for (name, sees_team) in [("spy", false), ("ann", true)] {
         let (mut raw, hello) = login(&stage, 1, "desk", password(name, PASSWORD)).await?;
         ensure!(hello["type"] == "hello", "{hello}");
@@ -59,31 +66,35 @@ async fn weakening_a_rule_that_watches_staff_opens_an_incident() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn search_for_a_user_finds_changes_and_readers_lists_none_of_them() -> Result<()> {
+async fn only_another_officer_ends_the_incident_of_a_weakening() -> Result<()> {
     let stage = TestStage::start(1, 2).await?;
-    let backend = HttpBackend::of(&stage, 1).await?;
-    let config = stage.config_file(1);
-    backend.done("POST", "/v1/users/import", Some(json!({"users": [{"user": "boss"}, {"user": "eve+1"}]}))).await?;
-    let created = backend.done("POST", "/v1/groups", Some(json!({"name": "All", "owner": "boss"}))).await?;
-    let group = format!("/v1/groups/{}", created["group"].as_str().unwrap_or_default());
-    for (method, path, body) in [
-        ("POST", format!("{group}/members"), Some(json!({"users": ["eve+1"]}))),
-        ("PUT", format!("{group}/members/eve+1/role"), Some(json!({"role": "admin"}))),
-        ("DELETE", format!("{group}/members/eve+1"), None),
-        ("PUT", "/v1/users/eve+1/kind".to_owned(), Some(json!({"kind": "bot"}))),
-    ] {
-        backend.done(method, &path, body).await?;
+    let sam = Operator::hired(&stage, "sam", "security", 1).await?;
+    let mute = ["security", "mute", "D03", "--for", "1h", "--reason", "x"];
+    let end = |number| ["incident", "move", number, "false_positive", "--reason", "x", "--yes"];
+    sam.does(&mute).await?;
+    sam.does(&end("1")).await?;
+    let ann = Operator::hired(&stage, "ann", "security", 1).await?;
+    sam.does(&mute).await?;
+    ann.does(&mute).await?;
+    for attempt in [&end("2")[..], &["incident", "merge", "2", "3", "--reason", "x", "--yes"]] {
+        let ended = campanile(&sam.with(attempt)).await?;
+        ensure!(ended.err.contains("another person must end incident 2, such as ann"), "{ended:?}");
     }
-    staff(&stage, "security block --user eve+1 --how muted --for 1h --reason spam").await?;
-    staff(&stage, "user deactivate eve+1").await?;
-    let changes =
-        ["api.group.add", "api.group.role", "api.group.remove", "api.user.kind", "security.block", "user.deactivate"];
-    // A search also takes other capitals, although it has just left a record under that spelling.
-    for name in ["eve+1", "EVE+1"] {
-        let found = done(&["audit", "search", "--user", name, "--config", &config]).await?;
-        ensure!(changes.iter().all(|verb| found.contains(&format!("\"{verb}\""))), "{name}: {found}");
-    }
-    let readers = staff(&stage, "privacy readers eve+1").await?.to_string();
-    ensure!(changes.iter().all(|verb| !readers.contains(verb)), "{readers}");
+    ann.does(&end("2")).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn weakened_rules_file_opens_one_incident_for_all_starts() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let rules = dir.path().join("rules.toml");
+    let mute = "[[mute]]\nrule = \"D03\"\nvalue = \"sam\"\nowner = \"sam\"\nreason = \"x\"\nuntil = 2999-01-01\n";
+    std::fs::write(&rules, format!("version = 1\n{mute}"))?;
+    let mut stage = TestStage::configured(1, 2, &format!("\n[security]\nrules = {rules:?}\n")).await?;
+    until("the incident is open", async || Ok(stage.incidents(1).await?.len() == 1)).await?;
+    staff(&stage, "incident move 1 false_positive --reason agreed --yes").await?;
+    stage.cluster.kill(1)?;
+    stage.cluster.start(1)?;
+    stage.cluster.wait_ready(1, DEADLINE).await?;
+    assert_eq!(staff(&stage, "incident list --all").await?.as_array().map(Vec::len), Some(1));
     Ok(())
 }

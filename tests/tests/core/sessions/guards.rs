@@ -141,7 +141,13 @@ async fn one_apps_backend_takes_no_other_apps_place() -> Result<()> {
     let own = HttpBackend::of(&stage, 1).await?;
     let shop = AppId::new("shop")?;
     let _: Value = admin.post("/v1/apps", &json!({"app": shop, "name": "Shop"})).await?;
-    let wanted = AddApiKey { name: "backend".into(), scopes: Scope::ALL.to_vec(), lifetime_ms: None, reads_all: None };
+    let wanted = AddApiKey {
+        name: "backend".into(),
+        scopes: Scope::ALL.to_vec(),
+        lifetime_ms: None,
+        reads_all: None,
+        networks: Vec::new(),
+    };
     let key = admin.make_api_key(&shop, &wanted).await?.key;
     let greedy = own.with_key(&key).from(ELSEWHERE);
     let mut held = Vec::new();
@@ -160,7 +166,13 @@ async fn requests_that_wait_for_events_keep_no_others_out_and_end_with_their_key
     let backend = HttpBackend::of(&stage, 1).await?;
     let (alice, _events) = stage.connect("alice", &[1]).await?;
     drop(stage.logged_in("bob", "phone", 1).await?);
-    let wanted = AddApiKey { name: "poller".into(), scopes: Scope::ALL.to_vec(), lifetime_ms: None, reads_all: None };
+    let wanted = AddApiKey {
+        name: "poller".into(),
+        scopes: Scope::ALL.to_vec(),
+        lifetime_ms: None,
+        reads_all: None,
+        networks: Vec::new(),
+    };
     let key = admin.make_api_key(&app(), &wanted).await?.key;
     let poller = backend.with_key(&key);
     let wait = async || {

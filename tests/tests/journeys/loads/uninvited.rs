@@ -160,7 +160,13 @@ async fn greed(stage: &TestStage, outside: &Runtime) -> Result<()> {
     let admin = stage.cluster.admin(1)?;
     let shop = AppId::new("shop")?;
     let _: Value = admin.post("/v1/apps", &json!({"app": shop, "name": "Shop"})).await?;
-    let wanted = AddApiKey { name: "greedy".into(), scopes: Scope::ALL.to_vec(), lifetime_ms: None, reads_all: None };
+    let wanted = AddApiKey {
+        name: "greedy".into(),
+        scopes: Scope::ALL.to_vec(),
+        lifetime_ms: None,
+        reads_all: None,
+        networks: Vec::new(),
+    };
     let key = admin.make_api_key(&shop, &wanted).await?.key;
     let backend = HttpBackend::new(&stage.cluster.client_url(1)?, stage.cluster.ca_pem(), &key)?.from(ELSEWHERE);
     let carol = json!({"users": [{"user": "carol", "password": "correct horse"}]});

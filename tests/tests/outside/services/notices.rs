@@ -115,8 +115,13 @@ pub(super) async fn page(admin: AdminClient) -> Result<()> {
 impl Town {
     async fn backend(&self) -> Result<HttpBackend> {
         let cluster = &self.stage.cluster;
-        let wanted =
-            AddApiKey { name: "backend".into(), scopes: vec![Scope::UsersWrite], lifetime_ms: None, reads_all: None };
+        let wanted = AddApiKey {
+            name: "backend".into(),
+            scopes: vec![Scope::UsersWrite],
+            lifetime_ms: None,
+            reads_all: None,
+            networks: Vec::new(),
+        };
         let made = cluster.admin(1)?.make_api_key(&app(), &wanted).await?;
         HttpBackend::new(&cluster.client_url(1)?, cluster.ca_pem(), &made.key)
     }

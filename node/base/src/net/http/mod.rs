@@ -3,6 +3,7 @@
 mod bounds;
 mod crowd;
 mod forwarded;
+mod hsts;
 mod range;
 
 use actix_web::dev::Payload;
@@ -17,6 +18,7 @@ use serde::Deserialize;
 pub use bounds::limit_requests;
 pub use crowd::{AddressLimits, AddressSlot, SlotExemption};
 pub use forwarded::{ConflictingHeaders, client_address, names_client};
+pub use hsts::{Hsts, add_hsts};
 pub use range::{RequestedRange, requested_range};
 
 /// Sent with every 401 response (RFC 9110 §11.6.1), because some programs fail without it.

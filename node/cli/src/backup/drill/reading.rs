@@ -64,6 +64,7 @@ impl DrillReader {
                 scopes,
                 lifetime_ms: Some(KEY_LIFETIME_MS),
                 reads_all: None,
+                networks: Vec::new(),
             };
             let made = admin.make_api_key(&app.app, &wanted).await?;
             clients.insert(app.app, AdminClient::new(&url, cluster.ca_pem(), &made.key)?);

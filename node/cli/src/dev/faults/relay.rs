@@ -92,7 +92,7 @@ pub(super) async fn serve(mut client: TcpStream, node: SocketAddr, referee: Shar
 /// The node explains a frame that cannot be read, so that one passes as `null`.
 fn decode(message: &Message) -> Value {
     let json = match message {
-        Message::Binary(bytes) => packed::unpack(bytes).unwrap_or_default(),
+        Message::Binary(bytes) => packed::unpack_response(bytes).unwrap_or_default(),
         _ => message.to_text().unwrap_or_default().to_owned(),
     };
     serde_json::from_str(&json).unwrap_or_default()

@@ -111,7 +111,10 @@ impl PeopleFile {
         let is_formula = |text: &&str| text.starts_with(['=', '+', '-', '@']);
         let cells = [person.profile.name.as_str(), person.email.as_deref().unwrap_or_default()];
         let [name, email] = cells.map(|text| if is_formula(&text) { "" } else { text });
-        Ok(self.writer.write_record([account.as_str(), name, email])?)
+        // An id cannot be left out. Spreadsheets show this formula as text, and `user import` reads it.
+        let id = account.as_str();
+        let id = if is_formula(&id) { format!("=\"{id}\"") } else { id.to_owned() };
+        Ok(self.writer.write_record([&id, name, email])?)
     }
 
     fn save(self) -> io::Result<()> {

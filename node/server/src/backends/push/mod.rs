@@ -37,6 +37,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use chat::access::AccessKind;
 use chat::command::{Command, UserCommand};
 use chat::ids::{AppId, ConversationId, DeviceId, KeyId, ShardId, UserId};
 use chat::limits;
@@ -59,6 +60,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::backends::app_events::{AppEvents, EventNotifier};
 use crate::keys_gone::{KeyDependent, KeysGone};
+use crate::messaging::usage::LastUses;
 use apple::AppleConnections;
 use audience::{Audience, UnreadConversations};
 pub(crate) use away_limits::AwayLimits;
@@ -83,6 +85,16 @@ pub(crate) fn push_consumer() -> KeyId {
     KeyId::new("push").expect("it is a valid id")
 }
 
+/// The name in paths of the admin API.
+pub(crate) fn carrier_name(carrier: PushCarrier) -> &'static str {
+    match carrier {
+        PushCarrier::Web => "web",
+        PushCarrier::Apns => "apns",
+        PushCarrier::Fcm => "fcm",
+        PushCarrier::Backend => "backend",
+    }
+}
+
 /// Parts of the node that notifications use.
 pub(crate) struct PushParts {
     pub(crate) cluster: Cluster,
@@ -94,6 +106,7 @@ pub(crate) struct PushParts {
     pub(crate) connected: ConnectedDevices,
     pub(crate) notified: NotifiedUsers,
     pub(crate) away_limits: AwayLimits,
+    pub(crate) last_uses: LastUses,
 }
 
 /// Clones share their state.
@@ -110,6 +123,7 @@ struct PushNotifierInner {
     /// The order of the notifications of calls. It is kept apart, because neither reading nor a message ends a ring.
     called: NotifiedUsers,
     away_limits: AwayLimits,
+    last_uses: LastUses,
     audience: Audience,
     apple: AppleConnections,
     count_permits: Semaphore,
@@ -156,8 +170,18 @@ impl KeyDependent for PushNotifier {
 
 impl PushNotifier {
     pub(crate) fn new(parts: PushParts) -> Self {
-        let PushParts { cluster, events, event_notifier, outbound, texts, sealer, connected, notified, away_limits } =
-            parts;
+        let PushParts {
+            cluster,
+            events,
+            event_notifier,
+            outbound,
+            texts,
+            sealer,
+            connected,
+            notified,
+            away_limits,
+            last_uses,
+        } = parts;
         let audience = Audience { cluster, texts };
         let apps = Mutex::default();
         let (erased, erased_receiver) = channel(limits::PUSH_READS);
@@ -171,6 +195,7 @@ impl PushNotifier {
             notified,
             called: NotifiedUsers::new().0,
             away_limits,
+            last_uses,
             audience,
             apple: AppleConnections::default(),
             count_permits,
@@ -330,6 +355,7 @@ impl PushNotifier {
                 if !notified.is_current(&to, &notice) || is_erased() || is_late() {
                     return;
                 }
+                self.0.last_uses.note(app, AccessKind::Push, carrier_name(target.carrier));
                 // In a box, so that a notification takes little memory while it waits.
                 Box::pin(carriers.carriers.send(&target, &notification)).await
             };

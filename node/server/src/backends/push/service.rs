@@ -34,6 +34,12 @@ impl PushNotifier {
         Ok(PushInfo { carriers: names(on), web_key, texts, mail, off })
     }
 
+    /// Also opens credentials that a restore has disabled. Returns true with those that are enabled.
+    pub(crate) fn open_credentials(&self, sealed: &Sealed) -> Option<(PushCredentials, bool)> {
+        let off = switched_on(&self.0.sealer, sealed);
+        Some((PushCredentials::open(&self.0.sealer, off.as_ref().unwrap_or(sealed))?, off.is_none()))
+    }
+
     /// Enables the settings that were disabled by a restore from a backup.
     pub async fn switch_on(&self, app: &AppId) -> Result<PushInfo, OperatorRefusal> {
         let AppPush { carriers, web_key, mail, .. } = self.read_settings(app).await?;

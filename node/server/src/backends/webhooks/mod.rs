@@ -12,6 +12,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chat::access::AccessKind;
 use chat::app::AppCommand;
 use chat::command::{ClusterCommand, Command};
 use chat::ids::{AppId, KeyId, ShardId};
@@ -30,6 +31,7 @@ use tokio::task::JoinHandle;
 
 use crate::backends::app_events::{AppEvent, AppEvents, EventNotifier};
 use crate::backends::consumers::{Consumer, FollowEnd};
+use crate::messaging::usage::LastUses;
 use crate::people::notify::Notifier;
 use receiver::WebhookReceiver;
 
@@ -45,6 +47,7 @@ pub(crate) struct WebhookParts {
     pub(crate) security: SecurityLog,
     pub(crate) teller: Notifier,
     pub(crate) sealer: WordSealer,
+    pub(crate) last_uses: LastUses,
 }
 
 /// Clones share their state.
@@ -59,12 +62,13 @@ struct WebhookInner {
     security: SecurityLog,
     teller: Notifier,
     sealer: WordSealer,
+    last_uses: LastUses,
 }
 
 impl WebhookService {
     pub(crate) fn new(parts: WebhookParts) -> Self {
-        let WebhookParts { cluster, events, event_notifier, outbound, security, teller, sealer } = parts;
-        Self(Arc::new(WebhookInner { cluster, events, event_notifier, outbound, security, teller, sealer }))
+        let WebhookParts { cluster, events, event_notifier, outbound, security, teller, sealer, last_uses } = parts;
+        Self(Arc::new(WebhookInner { cluster, events, event_notifier, outbound, security, teller, sealer, last_uses }))
     }
 
     /// Runs as long as the node, on its own thread, because it reads this node's replicas from disk.
@@ -100,6 +104,7 @@ impl WebhookService {
 
     /// Called before the event is sent.
     async fn count_text(&self, app: &AppId, id: &KeyId, event: &AppEvent) {
+        self.0.last_uses.note(app, AccessKind::Webhook, id.as_str());
         if let Some(author) = event.author_of_text() {
             let reader = BackendReader { kind: BackendReaderKind::Webhook, app: app.clone(), id: id.clone() };
             self.0.security.backend_reads().count_text(reader, author).await;

@@ -14,28 +14,30 @@ use actix_web::http::Method;
 use actix_web::http::header::{HeaderValue, USER_AGENT, WARNING};
 use actix_web::middleware::Next;
 use actix_web::{Error, FromRequest, HttpMessage, HttpRequest, web};
+use chat::access::AccessKind;
 use chat::app::{AppCommand, Scope, is_system};
 use chat::command::{ClusterCommand, Command, ConversationAction, Outcome, UserCommand};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, KeyId, ShardId, UserId};
 use chat::limits;
 use chat::state::record::{Account, ApiKey, App};
-use chat::state::{apps, query, team};
+use chat::state::{access, apps, query, team};
 use chat::team::TeamCommand;
 use cluster::outcome::propose;
 use cluster::{Cluster, Proposed, ShardView};
 use futures_util::future::try_join_all;
 use governor::clock::{Clock, DefaultClock};
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
+use ipnet::IpNet;
 use node_auth::{AccountStatus, Tenant, UnknownKeys, account_status};
 use node_base::apps::secret::ApiSecret;
 use node_base::clock::unix_ms;
 use node_base::fair_limit::{FairLimit, FairSlot};
 use node_base::net::http::{bearer, replayed};
 use parking_lot::Mutex;
-use security::backend_reads::{BackendUse, by_record};
+use security::backend_reads::BackendUse;
 use security::detect::{Kind, Signal, SignalFacts};
-use security::record::{Administration, AdministrationResult, bounded};
+use security::record::{AdministrationResult, bounded};
 use security::watch::signals;
 use storage::StorageError;
 use tokio::sync::Semaphore;
@@ -53,8 +55,8 @@ use crate::clients::waits;
 use crate::messaging::conversation::{ActionDone, ActionFailure, RequestOrder, new_backend_session};
 use crate::messaging::router::ConversationRequest;
 use crate::people::access::{StaffActor, Takeover};
+use crate::people::privacy::change_watch::ChangeWatch;
 use crate::people::privacy::readers::PeopleRead;
-use crate::people::privacy::subject::people_in;
 
 /// Number of sessions in the [`RequestOrder`]s of a node's backends. A conversation actor remembers a limited number of
 /// sessions, so backends share a few rather than displace those of clients.
@@ -98,6 +100,7 @@ pub(crate) struct ApiCall {
     rows: Arc<AtomicU64>,
     /// The users whose data the response shows.
     people: PeopleRead,
+    pub(super) changes: ChangeWatch,
     /// The reason why the key may copy all data of the app.
     pub(super) reads_all: Option<Arc<str>>,
 }
@@ -109,6 +112,18 @@ struct ValidKey {
     app: Tenant,
     app_record: App,
     reads_all: Option<Arc<str>>,
+    networks: Vec<IpNet>,
+}
+
+impl ValidKey {
+    fn check_network(&self, request: &HttpRequest) -> Result<(), ApiProblem> {
+        let from = request.peer_addr().map_or(Ipv4Addr::UNSPECIFIED.into(), |from| from.ip().to_canonical());
+        if self.networks.is_empty() || self.networks.iter().any(|network| network.contains(&from)) {
+            return Ok(());
+        }
+        let message = format!("this API key does not work from {from}: campanile app api-key limit sets its networks");
+        Err(ApiProblem::new(ErrorCode::Forbidden, message))
+    }
 }
 
 impl Api {
@@ -141,8 +156,10 @@ impl Api {
     pub(super) async fn authenticate(self: &Arc<Self>, request: &HttpRequest) -> Result<ApiCall, ApiProblem> {
         // The box keeps the futures of all requests small.
         let valid = Box::pin(self.check_key(request)).await?;
-        let admitted = self.check_rate(&valid.id).and_then(|()| self.check_not_frozen(&valid));
-        let ValidKey { id, key, app, app_record, reads_all } = valid;
+        // The network comes first, so that a thief elsewhere does not use up the key's rate.
+        let admitted = valid.check_network(request).and_then(|()| self.check_rate(&valid.id));
+        let admitted = admitted.and_then(|()| self.check_not_frozen(&valid));
+        let ValidKey { id, key, app, app_record, reads_all, .. } = valid;
         let call = ApiCall { reads_all, ..self.new_call(request, app, app_record, id, key.scopes) };
         call.count_use(BackendUse::Request);
         if self.services.detector.rules().is_honeytoken(call.app.as_str(), call.key.as_str()) {
@@ -154,6 +171,9 @@ impl Api {
             ));
         }
         admitted.inspect_err(|_| call.count_use(BackendUse::Refusal))?;
+        let kind =
+            if request.path().starts_with(incoming::PATH) { AccessKind::IncomingHook } else { AccessKind::ApiKey };
+        self.services.usage.last_uses.note(&call.app, kind, call.key.as_str());
         Ok(call)
     }
 
@@ -212,7 +232,8 @@ impl Api {
             return Err(bad_key());
         }
         let reads_all = apps::reads_all(&meta, &secret.id).map_err(storage_problem)?.map(Into::into);
-        Ok(ValidKey { id: secret.id, key, app, app_record: record, reads_all })
+        let networks = access::key_networks(&meta, &secret.id).map_err(storage_problem)?;
+        Ok(ValidKey { id: secret.id, key, app, app_record: record, reads_all, networks })
     }
 
     /// Creates the call for a member of staff, whose permission is already checked.
@@ -255,6 +276,7 @@ impl Api {
             rows: Arc::default(),
             // The admin listener records what staff reads.
             people: request.extensions().get::<PeopleRead>().cloned().unwrap_or_default(),
+            changes: request.extensions().get::<ChangeWatch>().cloned().unwrap_or_default(),
             reads_all: None,
         }
     }
@@ -326,6 +348,7 @@ pub(super) async fn admit(
             true => next.call(request).await,
             false => Box::pin(call.show(async { next.call(request).await })).await,
         };
+        call.record_results(|| result_of(&response)).await;
         if !response.as_ref().is_ok_and(|answer| answer.status().is_success()) {
             call.count_use(BackendUse::Refusal);
         }
@@ -343,6 +366,16 @@ pub(super) async fn admit(
         Ok(result) => result,
         Err(_) if is_read => Err(ApiProblem::from(ErrorCode::Unavailable).into()),
         Err(_) => Err(ApiProblem::from(ErrorCode::OutcomeUnknown).into()),
+    }
+}
+
+fn result_of<B>(response: &Result<ServiceResponse<B>, Error>) -> AdministrationResult {
+    match response.as_ref().map(|response| response.response().error()) {
+        Ok(None) => AdministrationResult::Done,
+        Ok(Some(error)) | Err(error) => {
+            let code = error.as_error().map_or(ErrorCode::Internal, ApiProblem::code);
+            AdministrationResult::Refused { code: code.number(), name: code.name().to_owned() }
+        }
     }
 }
 
@@ -445,7 +478,7 @@ impl ApiCall {
     /// Checks the request's key again. It may have been revoked, or its app frozen, while the request waited.
     pub(super) async fn check_key_again(&self, request: &HttpRequest) -> Result<(), ApiProblem> {
         let valid = Box::pin(self.api.check_key(request)).await?;
-        self.api.check_not_frozen(&valid)
+        valid.check_network(request).and_then(|()| self.api.check_not_frozen(&valid))
     }
 
     /// Names users whose data the response shows without their ids. The ids in a response are recorded anyway.
@@ -574,7 +607,10 @@ impl ApiCall {
         }
         let request = ConversationRequest { caller: user.clone(), conversation: conversation.clone(), action, order };
         let failure = match self.services().router.request(request, self.deadline).await {
-            Ok(done) => return Ok(done),
+            Ok(done) => {
+                self.count_acting_as(&user.user);
+                return Ok(done);
+            }
             Err(failure) => failure,
         };
         let left_ms = match failure {
@@ -634,39 +670,5 @@ impl ApiCall {
     /// Ends a required password reset, as the user has a new password.
     pub(super) async fn on_password_set(&self, user: UserId) -> Result<(), ApiProblem> {
         Ok(self.services().containments.lift_password_reset(&self.services().cluster, &self.app.user(user)).await?)
-    }
-
-    /// Writes an operation on accounts to the audit log before it is carried out. If that fails, the operation is
-    /// refused.
-    pub(super) async fn write_audit_record(&self, verb: &str, subject: &str) -> Result<(), ApiProblem> {
-        // Staff's requests have another record, by which the user is found.
-        let people = match self.staff {
-            Some(_) => Vec::new(),
-            None => people_in(&format!("app={} {subject}", self.app.as_str())),
-        };
-        self.record_change(verb, subject, people).await
-    }
-
-    /// The same with the users by whom a search finds it.
-    pub(super) async fn record_change(
-        &self,
-        verb: &str,
-        subject: &str,
-        people: Vec<(AppId, UserId)>,
-    ) -> Result<(), ApiProblem> {
-        let administration = Administration {
-            act: Uuid::now_v7(),
-            by: self.staff.as_ref().map_or_else(|| self.reader().name(), |staff| staff.by.to_string()),
-            ip: self.from.0,
-            port: self.from.1,
-            user_agent: self.user_agent.clone(),
-            verb: verb.to_owned(),
-            subject: bounded(subject, limits::ACT_SUBJECT_BYTES),
-            result: AdministrationResult::Asked,
-        };
-        let records =
-            by_record(&people).map(|people| self.services().security.data_read(administration.clone(), people));
-        let failed = |_| ApiProblem::new(ErrorCode::Unavailable, "the audit log cannot be written, nothing was done");
-        try_join_all(records).await.map(drop).map_err(failed)
     }
 }

@@ -46,7 +46,7 @@ pub(super) async fn revoke_logins(
         }
     };
     let user = existing_user(&call, user.into_inner()).await;
-    call.write_audit_record("api.user.revoke_logins", &format!("user={user}")).await?;
+    call.record_access_change("api.user.revoke_logins", &format!("user={user}")).await?;
     let duplicate = call.change_user(user, command).await?;
     Ok(web::Json(Done { seq: None, duplicate }))
 }
@@ -67,7 +67,7 @@ pub(super) async fn allow_device(
     body: JsonBody<AllowDevice>,
 ) -> Result<web::Json<Done>, ApiProblem> {
     let user = existing_user(&call, user.into_inner()).await;
-    call.write_audit_record("api.user.allow_device", &format!("user={user}")).await?;
+    call.record_access_change("api.user.allow_device", &format!("user={user}")).await?;
     let command = LoginCommand::AllowDevice { device: body.into_inner().device };
     let duplicate = call.change_user(user, UserCommand::Login { command }).await?;
     Ok(web::Json(Done { seq: None, duplicate }))

@@ -58,7 +58,7 @@ pub(super) async fn user_factors(call: ApiCall, user: web::Path<UserId>) -> Resu
 pub(super) async fn reset_factors(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<Done>, ApiProblem> {
     let user = existing_user(&call, user.into_inner()).await;
     call.account(&user).await?;
-    call.write_audit_record("api.user.reset_factors", &format!("user={user}")).await?;
+    call.record_access_change("api.user.reset_factors", &format!("user={user}")).await?;
     let factors = &call.services().factors;
     let owner = FactorOwner::User(call.app.user(user.clone()).into());
     let changed = factors.read(&owner).await?.is_set()

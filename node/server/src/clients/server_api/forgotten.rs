@@ -137,7 +137,7 @@ async fn use_link(services: &Services, visitor: Visitor, body: ResetByLink) -> R
         .await
         .map_err(|code| login_error((code, credentials::refusal_message(AuthError::Contained(code)))))?;
     // Before the factor, so that a weak password does not use up a recovery code.
-    let password = credentials::seal_new_password(services, &identity, &new).await.map_err(login_error)?;
+    let password = credentials::seal_new_password(services, &identity, &new, None).await.map_err(login_error)?;
     let proved = credentials::check_factor(services, &visitor, (&auth, &device), &identity, factor.as_ref()).await;
     let is_proved = proved.map_err(factor_error)?;
     sessionless::record(services, &visitor, RecordedOperation::ResetPassword, &identity).await?;

@@ -7,7 +7,7 @@ use chat::app::{is_system, system_user};
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::event::Role;
-use chat::group::{GroupChange, GroupKind, GroupSettings, JoinMode, Rights, Visibility};
+use chat::group::{GroupChange, GroupKind, GroupSettings, JoinMode, Rights, Visibility, invite_id};
 use chat::ids::{AppId, ConversationId, GroupId, UserId};
 use chat::permission::PermissionSet;
 use chat::state::{apps, query};
@@ -32,6 +32,7 @@ use super::problem::{ApiProblem, Refusals};
 use super::users::{User, existing_accounts};
 use crate::messaging::history::{ErasedUsers, nickname};
 use crate::people::outsiders;
+use crate::people::privacy::change_watch::Watched;
 use crate::people::privacy::subject::people_in;
 
 /// Number of groups that a search reads at once.
@@ -134,7 +135,7 @@ pub(super) async fn create_group(
     // Backends of earlier releases rely on the protocol's default, which is open to all.
     let is_open = call.staff.is_none() && owner.is_some();
     let kind = kind.unwrap_or(if is_open { GroupKind::Public } else { GroupKind::Work });
-    record_new_members(&call, group, &[owner.as_slice(), members.as_slice()].concat()).await?;
+    record_new_members(&call, "api.group.create", group, &[owner.as_slice(), members.as_slice()].concat()).await?;
     let action = match settings.is_empty() {
         true => ConversationAction::CreateGroup { name, members: members.clone(), kind },
         false => ConversationAction::CreateGroupWith { name, members: members.clone(), kind, settings },
@@ -145,17 +146,17 @@ pub(super) async fn create_group(
 }
 
 /// Records the users to whom a group is about to be opened. Staff's request has a record with the result, but without names.
-async fn record_new_members(call: &ApiCall, group: GroupId, users: &[UserId]) -> Result<(), ApiProblem> {
+async fn record_new_members(call: &ApiCall, verb: &str, group: GroupId, users: &[UserId]) -> Result<(), ApiProblem> {
     let app: &AppId = &call.app;
+    let subject = format!("group={} users={}", group.0, users.len());
+    call.record_for_key(verb, &subject, Watched::Group(group, users.to_vec())).await?;
     if call.staff.is_none() {
-        let people: Vec<_> = users.iter().map(|user| (app.clone(), user.clone())).collect();
-        let subject = format!("group={} users={}", group.0, users.len());
-        return if users.is_empty() { Ok(()) } else { call.record_change("api.group.add", &subject, people).await };
+        return Ok(());
     }
     let subjects: Vec<String> = users.iter().map(|user| format!("app={app} group={} user={user}", group.0)).collect();
     for subjects in subjects.chunks(RECORDS_AT_ONCE) {
-        try_join_all(subjects.iter().map(|subject| call.record_change("group.member", subject, people_in(subject))))
-            .await?;
+        let record = async |subject: &String| call.record_request("group.member", subject, &people_in(subject)).await;
+        try_join_all(subjects.iter().map(record)).await?;
     }
     Ok(())
 }
@@ -394,9 +395,10 @@ pub(super) async fn run_as_app(
     group: GroupId,
     action: ConversationAction,
 ) -> Result<web::Json<Done>, ApiProblem> {
-    if let Some((verb, user, details)) = change_of_access(&action).filter(|_| call.staff.is_none()) {
-        let people = user.map(|user| (AppId::clone(&call.app), user.clone())).into_iter().collect();
-        call.record_change(verb, format!("group={} {details}", group.0).trim_end(), people).await?;
+    if let Some((verb, mut users, details)) = change_of_access(&action) {
+        users.extend(Box::pin(former_holders(call, group, &action)).await?);
+        let subject = format!("group={} {details}", group.0);
+        Box::pin(call.record_for_key(verb, subject.trim_end(), Watched::Group(group, users))).await?;
     }
     match call.run_action(group.into(), system_user(), action).await {
         Ok(done) => Ok(web::Json(done.into())),
@@ -409,10 +411,11 @@ pub(super) async fn run_as_app(
     }
 }
 
-/// The name, the user and the details of a backend's record. The user is only a search key, so that no id outlasts an
+/// The name, the users and the details of a backend's record. A user is only a search key, so that no id outlasts an
 /// erasure. Other changes may hold texts, and new members have their own record.
-fn change_of_access(action: &ConversationAction) -> Option<(&'static str, Option<&UserId>, String)> {
-    let of_user = |verb, user| (verb, Some(user), String::new());
+fn change_of_access(action: &ConversationAction) -> Option<(&'static str, Vec<UserId>, String)> {
+    let of_user = |verb, user: &UserId| (verb, vec![user.clone()], String::new());
+    let of_group = |verb| (verb, Vec::new(), String::new());
     Some(match action {
         ConversationAction::Kick { user } => of_user("api.group.remove", user),
         ConversationAction::Ban { user, .. } => of_user("api.group.ban", user),
@@ -420,14 +423,47 @@ fn change_of_access(action: &ConversationAction) -> Option<(&'static str, Option
         ConversationAction::Mute { user, .. } => of_user("api.group.mute", user),
         ConversationAction::Unmute { user } => of_user("api.group.unmute", user),
         ConversationAction::SetRole { user, role } => {
-            ("api.group.role", Some(user), format!("role={}", json!(role).as_str()?))
+            ("api.group.role", vec![user.clone()], format!("role={}", json!(role).as_str()?))
         }
-        ConversationAction::ChangeGroup { change: change @ (GroupChange::Join(_) | GroupChange::History(_)) } => {
-            ("api.group.change", None, format!("change={}", json!(change)))
+        ConversationAction::ChangeGroup { change } => match change {
+            GroupChange::Name(_) | GroupChange::Announcement(_) | GroupChange::Attribute { .. } => return None,
+            GroupChange::SlowModeMs(_) => return None,
+            GroupChange::Permissions { users, .. } => {
+                ("api.group.change", users.iter().cloned().collect(), String::new())
+            }
+            _ => ("api.group.change", Vec::new(), format!("change={}", json!(change))),
+        },
+        ConversationAction::SetLive { .. } => of_group("api.group.live"),
+        ConversationAction::RevokeInvite { code } => {
+            ("api.group.revoke", Vec::new(), format!("invite={}", invite_id(code)))
         }
-        ConversationAction::Dissolve => ("api.group.dissolve", None, String::new()),
+        ConversationAction::Dissolve => of_group("api.group.dissolve"),
         _ => return None,
     })
+}
+
+/// The users who lose the ownership or a permission, although the action does not name them.
+async fn former_holders(
+    call: &ApiCall,
+    group: GroupId,
+    action: &ConversationAction,
+) -> Result<Vec<UserId>, ApiProblem> {
+    let set = match action {
+        ConversationAction::SetRole { role: Role::Owner, .. } => None,
+        ConversationAction::ChangeGroup { change: GroupChange::Permissions { set, .. } } => Some(set),
+        _ => return Ok(Vec::new()),
+    };
+    let group = ConversationId::from(group);
+    let read = |view: &ShardView| {
+        let Some(mut settings) = query::group_settings(view, &call.app, &group)? else { return Ok(Vec::new()) };
+        if let Some(set) = set {
+            return Ok(settings.permissions.remove(set).into_iter().flat_map(|set| set.users).collect());
+        }
+        let roles = read_all(&settings.admins, |admin| query::role(view, &call.app, &group, admin))?;
+        let admins = settings.admins.into_iter().zip(roles);
+        Ok(admins.filter(|(_, role)| *role == Some(Role::Owner)).map(|(owner, _)| owner).collect())
+    };
+    call.read(call.services().cluster.conversation_shard(&call.app, &group), read).await
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -572,7 +608,7 @@ pub(super) async fn add_members(
 ) -> Result<web::Json<Done>, ApiProblem> {
     let NewMembers { users } = body.into_inner();
     check_user_count(&users)?;
-    record_new_members(&call, *group, &users).await?;
+    record_new_members(&call, "api.group.add", *group, &users).await?;
     let done = run_as_app(&call, group.into_inner(), ConversationAction::Invite { users: users.clone() }).await;
     name_unknown_users(&call, users, done).await
 }

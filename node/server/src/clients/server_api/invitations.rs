@@ -32,6 +32,7 @@ use super::unclaimed::{self, AddressAccount};
 use crate::clients::newcomers::first_missing_group;
 use crate::people::access::makers::GrantMakers;
 use crate::people::notify::SendError;
+use crate::people::privacy::change_watch::Watched;
 
 /// The beginning of the ids that sign-up chooses.
 pub(super) const NEWCOMER_PREFIX: &str = "u-";
@@ -226,7 +227,8 @@ pub(super) async fn add_invitation(
     invitation.address = written.as_deref().map(|address| address_hash(&secret, address));
     invitation.expires_ms = expires_ms;
     invitation.uses = new.uses.unwrap_or(1);
-    call.write_audit_record("api.invitation.add", &format!("invitation={id} limited={is_guest}")).await?;
+    let subject = format!("invitation={id} limited={is_guest}");
+    call.record_change("api.invitation.add", &subject, Watched::Invitation(id.clone())).await?;
     call.change_team(TeamCommand::AddInvitation { id: id.clone(), invitation }).await.map_err(|code| match code {
         ErrorCode::LimitReached => ApiProblem::new(code, format!("an app may have {INVITATIONS} open invitations")),
         code => code.into(),
@@ -386,7 +388,7 @@ pub(super) async fn list_invitations(call: ApiCall) -> Result<web::Json<OpenInvi
 #[delete("/invitations/{invitation}")]
 pub(super) async fn revoke_invitation(call: ApiCall, id: web::Path<KeyId>) -> Result<web::Json<Done>, ApiProblem> {
     let id = id.into_inner();
-    call.write_audit_record("api.invitation.revoke", &format!("invitation={id}")).await?;
+    call.record_change("api.invitation.revoke", &format!("invitation={id}"), Watched::Invitation(id.clone())).await?;
     let duplicate = call.change_team(TeamCommand::RevokeInvitation { id }).await?;
     Ok(web::Json(Done { seq: None, duplicate }))
 }

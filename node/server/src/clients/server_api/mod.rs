@@ -1,7 +1,7 @@
 //! The server API for the backends of apps: HTTP on the client listener, under `/v1` (docs/build/backend-api.md).
 //!
 //! - `call`: authentication, scopes and limits of a request, and the way to the conversation actors.
-//! - `problem`: errors as HTTP responses. `uses`: records whose data the responses show.
+//! - `problem`: errors as HTTP responses. `uses`: records whose data the responses show. `changes`: records changes.
 //! - `users`, `passwords`, `devices`, `factors`, `profiles`, `memberships`, `shelves`, `messages`, `polls`, `search`, `threads`,
 //!   `events`, `files`, `reviews`, `groups`, `moderation`, `settings`, `scheduled`, `broadcasts`, `privacy`, `hang_up`,
 //!   `live`, `invites`, `invitations`, `marks`: the endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
@@ -16,6 +16,7 @@
 mod account;
 mod broadcasts;
 mod call;
+mod changes;
 mod devices;
 mod endpoint;
 mod events;

@@ -36,11 +36,11 @@ pub(super) async fn set_password(
     body: JsonBody<NewPassword>,
 ) -> Result<web::Json<Done>, ApiProblem> {
     let user = user.into_inner();
-    call.write_audit_record("api.user.password", &format!("user={user}")).await?;
+    call.record_access_change("api.user.password", &format!("user={user}")).await?;
     check_not_erased(&call, &user)?;
     call.account(&user).await?;
     let password = match body.into_inner().password {
-        Some(password) => Some(seal_password(&call, &user, &password).await?),
+        Some(password) => Some(seal_password(&call, &user, &password, None).await?),
         None => None,
     };
     let identity = call.app.user(user.clone());
@@ -105,10 +105,10 @@ pub(super) async fn reset_password(
     if mail && call.read_home(&user, |home| query::mail_address(home, &call.app, &user)).await?.is_none() {
         return Err(ApiProblem::new(ErrorCode::InvalidField, format!("mail: {user} has no mail address")));
     }
-    call.write_audit_record("api.user.password_reset", &format!("user={user}")).await?;
+    call.record_access_change("api.user.password_reset", &format!("user={user}")).await?;
     let password = generate_password().map_err(|_| ErrorCode::Internal)?;
     let until_ms = unix_ms() + limits::FIRST_PASSWORD_MS;
-    let sealed = seal_password(&call, &user, &password).await?;
+    let sealed = seal_password(&call, &user, &password, None).await?;
     let identity = call.app.user(user.clone());
     let set = new_password::set_first_password(&call.services().cluster, &identity, sealed, until_ms);
     let is_mailed = mail && call.services().notifier.sends_mail();
@@ -145,14 +145,22 @@ pub(super) fn page_link(page_url: &str, app: &str, user: &UserId, field: &str, s
 }
 
 /// The hash of a new password, as it is stored.
-pub(super) async fn seal_password(call: &ApiCall, user: &UserId, password: &str) -> Result<SealedText, ApiProblem> {
+pub(super) async fn seal_password(
+    call: &ApiCall,
+    user: &UserId,
+    password: &str,
+    address: Option<&str>,
+) -> Result<SealedText, ApiProblem> {
     let services = call.services();
     let identity = call.app.user(user.clone());
-    let sealed = new_password::seal_password(&services.authenticator, &services.texts, &identity, password).await;
-    sealed.map_err(|error| match error {
-        NewPasswordError::Password(error @ (PasswordError::Length | PasswordError::Common)) => {
-            ApiProblem::new(ErrorCode::InvalidField, error.to_string())
-        }
+    let sealed = async {
+        services.access.check_not_personal(&identity, password, address).await?;
+        new_password::seal_password(&services.authenticator, &services.texts, &identity, password).await
+    };
+    sealed.await.map_err(|error| match error {
+        NewPasswordError::Password(
+            error @ (PasswordError::Length | PasswordError::Common | PasswordError::Personal),
+        ) => ApiProblem::new(ErrorCode::InvalidField, error.to_string()),
         NewPasswordError::Password(PasswordError::Overloaded) => ErrorCode::Overloaded.into(),
         NewPasswordError::Password(PasswordError::Internal) => ErrorCode::Internal.into(),
         NewPasswordError::Erased => ErrorCode::UserErased.into(),

@@ -233,7 +233,7 @@ pub(super) async fn move_request(
 ) -> Result<web::Json<Answer>, ApiProblem> {
     let (user, request) = path.into_inner();
     let Next { state, reason } = body.into_inner();
-    call.write_audit_record("api.request.move", &format!("user={user} request={request} state={state:?}")).await?;
+    call.record_access_change("api.request.move", &format!("user={user} request={request} state={state:?}")).await?;
     let moved = call.services().privacy.advance(&call.app.user(user), request, state, reason).await;
     let explain = |code: ErrorCode| match code {
         ErrorCode::AccountErasing => ApiProblem::new(
@@ -257,6 +257,6 @@ pub(super) async fn get_erasure(call: ApiCall, user: web::Path<UserId>) -> Resul
 #[utoipa::path(tag = "privacy", params(("user" = UserId, Path)), responses((status = 200, description = "The state of the erasure", body = ErasureInfo), Refusals), security(("api_key" = ["privacy:write"])))]
 #[delete("/users/{user}/erasure")]
 pub(super) async fn keep_user(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<ErasureInfo>, ApiProblem> {
-    call.write_audit_record("api.user.keep", &format!("user={user}")).await?;
+    call.record_access_change("api.user.keep", &format!("user={user}")).await?;
     Ok(web::Json(call.services().erasures.cancel(&call.app.user(user.into_inner())).await?))
 }

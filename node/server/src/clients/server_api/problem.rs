@@ -39,6 +39,10 @@ impl ApiProblem {
         Self { code, message: message.into(), retry_after_ms }
     }
 
+    pub(super) fn code(&self) -> ErrorCode {
+        self.code
+    }
+
     pub(super) fn is(&self, code: ErrorCode) -> bool {
         self.code == code
     }

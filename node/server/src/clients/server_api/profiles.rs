@@ -164,7 +164,7 @@ pub(super) async fn set_kind(
     body: JsonBody<NewKind>,
 ) -> Result<web::Json<Done>, ApiProblem> {
     let kind = check_kind(body.into_inner().kind)?;
-    call.write_audit_record("api.user.kind", &format!("user={user} kind={kind:?}")).await?;
+    call.record_access_change("api.user.kind", &format!("user={user} kind={kind:?}")).await?;
     let duplicate = call.change_user(user.into_inner(), UserCommand::SetKind { kind }).await?;
     Ok(web::Json(Done { seq: None, duplicate }))
 }
@@ -193,7 +193,7 @@ pub(super) async fn set_mail_address(
         None => None,
     };
     let address = address.map(|text| seal_address(&call, &user, "address", &text)).transpose()?;
-    call.write_audit_record("api.user.mail_address", &format!("user={user}")).await?;
+    call.record_access_change("api.user.mail_address", &format!("user={user}")).await?;
     let duplicate = store_address(&call, &user, address).await?;
     if holder.is_some() {
         let app = call.app.as_str();

@@ -66,7 +66,10 @@ pub(super) async fn schedule_message(
     let task = LaterTask::Message(Box::new(message));
     let draft = LaterDraft { id: ClientMsgId(id), when, task, replace: replace.unwrap_or(false) };
     let by = WorkCredential::ApiKey(call.key.clone());
-    Box::pin(call.services().later.set(&call.app.user(user), by, draft)).await.map(web::Json).map_err(problem)
+    let scheduled =
+        Box::pin(call.services().later.set(&call.app.user(user.clone()), by, draft)).await.map_err(problem)?;
+    call.count_acting_as(&user);
+    Ok(web::Json(scheduled))
 }
 
 /// Removes a message that a backend has scheduled. The error is `too_late` if it is being sent or is not there.

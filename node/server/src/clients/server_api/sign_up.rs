@@ -7,6 +7,7 @@
 use std::num::NonZeroU32;
 
 use actix_web::{HttpRequest, HttpResponse, web};
+use chat::access::AccessKind;
 use chat::app::{AppCommand, ProfilesBy};
 use chat::command::{ClusterCommand, Command, UserCommand};
 use chat::containment::Contained;
@@ -14,7 +15,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::state::{apps, query, team};
 use chat::team::{AccountDetails, Invitation, TeamCommand, newcomer_mark};
-use chat::user::{AccountKind, Profile};
+use chat::user::Profile;
 use chat::wire::{Credentials, WireError};
 use cluster::ShardView;
 use cluster::outcome::{code_of, propose, propose_for};
@@ -46,6 +47,7 @@ use super::unclaimed::{self, AddressAccount};
 use crate::clients::credentials::{self, AttemptRefusal, StatelessChallenge};
 use crate::clients::services::Services;
 use crate::people::access::makers::GrantMakers;
+use crate::people::access::reach::Sponsor;
 use crate::people::containment::in_force;
 
 /// Letters and digits that look different from each other.
@@ -334,15 +336,16 @@ async fn make_account(services: &Services, visitor: &Visitor, form: &SignUpForm)
     let name =
         name.transpose().map_err(|error| WireError::new(ErrorCode::InvalidField, format!("name: {error}"), ""))?;
     let identity = Identity { app: app.clone(), user: user.clone() };
-    let password = credentials::seal_new_password(services, &identity, form.password.as_deref().unwrap_or_default());
-    let password = Some(password.await.map_err(login_error)?);
+    let password = form.password.as_deref().unwrap_or_default();
+    let password = credentials::seal_new_password(services, &identity, password, address.as_deref()).await;
+    let password = Some(password.map_err(login_error)?);
     let seal = |kind, text: &str| texts.seal(app, &user, kind, text).map_err(|_| plain_error(ErrorCode::UserErased));
     let profile = name.map(|name| Profile { name, ..Profile::default() });
     let profile =
         profile.map(|profile| profile.try_map(|name, text| texts.seal(app, &user, TextKind::Profile(name), &text)));
     let profile = profile.transpose().map_err(|_| plain_error(ErrorCode::UserErased))?;
     let address = address.map(|address| seal(TextKind::MailAddress, &address)).transpose()?;
-    let kind = if right.is_limited() { AccountKind::Limited } else { AccountKind::Person };
+    let kind = Sponsor::of_link(right.is_limited()).new_kind();
     let details = Box::new(AccountDetails::new(kind, address, profile));
 
     use_right(services, visitor, right, &identity).await?;
@@ -366,7 +369,8 @@ async fn claim(
 ) -> Result<Value, WireError> {
     right.require_use(Some(&user))?;
     let identity = Identity { app: form.app.clone(), user };
-    let password = credentials::seal_new_password(services, &identity, form.password.as_deref().unwrap_or_default());
+    let password =
+        credentials::seal_new_password(services, &identity, form.password.as_deref().unwrap_or_default(), None);
     let claim = UserCommand::ClaimAccount { password: password.await.map_err(login_error)? };
     // The use comes first, or simultaneous claims could exceed the invitation's limit. One that loses a race does not
     // return it: uses are counted by account, so it may be the winner's too, and the account gets its groups either way.
@@ -387,6 +391,7 @@ async fn use_right(
 ) -> Result<(), WireError> {
     let id = right.invitation.map(|(secret, _)| secret.id);
     if let Some(id) = id.clone() {
+        services.usage.last_uses.note(app, AccessKind::Invitation, id.as_str());
         let command = AppCommand::Team { command: TeamCommand::TakeInvitation { id, newcomer: newcomer_mark(user) } };
         let take = Command::Cluster(ClusterCommand::App { app: app.clone(), command });
         propose(&services.cluster, ShardId::META, take).await.map_err(plain_error)?;

@@ -12,6 +12,7 @@ use node_auth::identity::is_in_domains;
 use node_base::fresh_read::read_fresh;
 
 use crate::clients::services::Services;
+use crate::people::access::reach::Sponsor;
 
 /// The account that a mail address has.
 pub(super) enum AddressAccount {
@@ -54,7 +55,7 @@ pub(super) async fn account_of(
     };
     Ok(match kind {
         None => AddressAccount::InUse(user),
-        Some(kind) if is_for_guest && kind != AccountKind::Limited => AddressAccount::FullMember(user),
+        Some(kind) if !Sponsor::of_link(is_for_guest).may_open(kind) => AddressAccount::FullMember(user),
         Some(kind) => AddressAccount::Unclaimed(user, kind),
     })
 }

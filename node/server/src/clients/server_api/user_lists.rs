@@ -24,6 +24,7 @@ use super::passwords::seal_password;
 use super::problem::ApiProblem;
 use super::users::{self, Imported, ImportedUser};
 use crate::people::access::{StaffActor, Takeover};
+use crate::people::privacy::change_watch::Watched;
 use crate::people::search::AddressWish;
 
 impl StaffApi {
@@ -71,6 +72,8 @@ impl StaffApi {
     ) -> Result<Imported, ApiProblem> {
         let call = self.call(app, staff, request).await?;
         users::check_count(list.len())?;
+        let listed = Watched::Accounts(list.iter().map(|listed| listed.user.clone()).collect());
+        call.record_for_key("api.users.import", "", listed).await?;
         // An account can be created only with a permanent password, so these are set afterwards.
         let mut temporary = Vec::new();
         for ListedUser { user, password, .. } in &mut list {
@@ -160,9 +163,10 @@ async fn set_first_passwords(
         let is_first = account.is_some_and(|account| account.password.is_none());
         let password = listed.password.take_if(|_| is_first);
         let user = listed.user.clone();
+        let address = listed.mail_address.clone();
         async move {
             let password = password?;
-            Some(set_first_password(call, user, password).await)
+            Some(set_first_password(call, user, password, address.as_deref()).await)
         }
     });
     Ok(join_all(set).await)
@@ -170,7 +174,7 @@ async fn set_first_passwords(
 
 async fn set_temporary_password(call: &ApiCall, user: UserId, password: &str) -> Result<(), ApiProblem> {
     call.write_audit_record("api.user.password", &format!("user={user}")).await?;
-    let sealed = seal_password(call, &user, password).await?;
+    let sealed = seal_password(call, &user, password, None).await?;
     let identity = call.app.user(user.clone());
     let until_ms = unix_ms() + limits::FIRST_PASSWORD_MS;
     let set = new_password::set_first_password(&call.services().cluster, &identity, sealed, until_ms);
@@ -179,9 +183,14 @@ async fn set_temporary_password(call: &ApiCall, user: UserId, password: &str) ->
 }
 
 /// The user had no password, so there are no sessions to end.
-async fn set_first_password(call: &ApiCall, user: UserId, password: String) -> Result<(), ApiProblem> {
+async fn set_first_password(
+    call: &ApiCall,
+    user: UserId,
+    password: String,
+    address: Option<&str>,
+) -> Result<(), ApiProblem> {
     call.write_audit_record("api.user.password", &format!("user={user}")).await?;
-    let password = Some(seal_password(call, &user, &password).await?);
+    let password = Some(seal_password(call, &user, &password, address).await?);
     let set = call.change_user(user.clone(), UserCommand::SetPassword { password });
     call.change_way_in(&user, Takeover::Password, set).await?;
     call.on_password_set(user).await

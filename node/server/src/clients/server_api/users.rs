@@ -29,6 +29,7 @@ use super::input::{JsonBody, Parameters};
 use super::passwords::seal_password;
 use super::problem::{ApiProblem, ProblemBody, Refusals};
 use super::profiles::{check_kind, seal_address, seal_profile};
+use crate::people::privacy::change_watch::Watched;
 use crate::people::search::{AddressWish, FoundUser, FoundUsers, Match, SearchQuery, SearchScope};
 
 /// Nodes send each other all users up to the end of a page.
@@ -91,8 +92,26 @@ pub(crate) struct ImportResult {
 pub(super) async fn import_users(call: ApiCall, body: JsonBody<Import>) -> Result<web::Json<Imported>, ApiProblem> {
     let Import { users } = body.into_inner();
     check_count(users.len())?;
-    call.write_audit_record("api.users.import", &format!("users={}", users.len())).await?;
+    let subject = format!("users={}", users.len());
+    call.record_change("api.users.import", &subject, Watched::Accounts(changing_accounts(&call, &users).await?))
+        .await?;
     import(&call, users).await.map(web::Json)
+}
+
+/// The accounts that an import may create, or give an address. Many backends import a user before each login.
+async fn changing_accounts(call: &ApiCall, users: &[ImportedUser]) -> Result<Vec<UserId>, ApiProblem> {
+    let listed = users.iter().filter_map(|new| Some((new.user.trim().parse().ok()?, new.mail_address.is_some())));
+    let listed: Vec<(UserId, bool)> = listed.collect();
+    let changing = call.gather(move |call, cluster| {
+        let found = read_all(&listed, |(user, has_address)| {
+            let home = view(cluster, cluster.home_shard(&call.app, user))?;
+            let is_new = query::account(&home, &call.app, user).map(|account| account.is_none());
+            let gets_address = *has_address && query::mail_address(&home, &call.app, user)?.is_none();
+            Ok::<_, StorageError>((is_new? || gets_address).then(|| user.clone()))
+        })?;
+        Ok(found.into_iter().flatten().collect())
+    });
+    changing.await
 }
 
 /// Checks the number of users in a list.
@@ -225,7 +244,7 @@ async fn set_missing_details(
 }
 
 async fn create_account(call: &ApiCall, user: UserId, new: ImportedUser) -> Result<bool, ApiProblem> {
-    let ImportedUser { password, password_hash, kind, .. } = new;
+    let ImportedUser { password, password_hash, kind, mail_address, .. } = new;
     if is_reserved(&user) {
         return Err(ErrorCode::Forbidden.into());
     }
@@ -237,7 +256,7 @@ async fn create_account(call: &ApiCall, user: UserId, new: ImportedUser) -> Resu
     let services = call.services();
     let password = match (password, password_hash) {
         (None, None) => None,
-        (Some(password), None) => Some(seal_password(call, &user, &password).await?),
+        (Some(password), None) => Some(seal_password(call, &user, &password, mail_address.as_deref()).await?),
         (Some(_), Some(_)) => {
             return Err(ApiProblem::new(ErrorCode::InvalidField, "password_hash: cannot be combined with a password"));
         }
@@ -489,7 +508,7 @@ pub(super) async fn activate_user(call: ApiCall, user: web::Path<UserId>) -> Res
 
 async fn set_active(call: ApiCall, user: UserId, active: bool) -> Result<web::Json<Done>, ApiProblem> {
     let verb = if active { "api.user.activate" } else { "api.user.deactivate" };
-    call.write_audit_record(verb, &format!("user={user}")).await?;
+    call.record_access_change(verb, &format!("user={user}")).await?;
     let duplicate = call.change_user(user, UserCommand::SetActive { active }).await?;
     Ok(web::Json(Done { seq: None, duplicate }))
 }

@@ -29,12 +29,16 @@ impl ApiCall {
     }
 
     pub(super) fn count_use(&self, used: BackendUse) {
+        self.count_for(self.reader(), used);
+    }
+
+    pub(super) fn count_for(&self, reader: BackendReader, used: BackendUse) {
         let origin = || BackendOrigin {
             from: Some(self.from),
             user_agent: self.user_agent.clone(),
             reads_all: self.reads_all.clone(),
         };
-        self.services().security.backend_reads().count(self.reader(), used, origin);
+        self.services().security.backend_reads().count(reader, used, origin);
     }
 
     /// Refuses a read that could not be recorded.

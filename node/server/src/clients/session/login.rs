@@ -151,7 +151,7 @@ async fn keep_device(
 ) -> Result<Option<String>, LoginRefusal> {
     let identity = &login.identity;
     let mut stay = match auth {
-        Credentials::Stay { secret, .. } => {
+        Credentials::Stay { secret, .. } if services.authenticator.login_ends_ms(login).is_none() => {
             kept::renew(&services.cluster, identity, device, secret, login.kept_ms.unwrap_or_default()).await;
             None
         }

@@ -78,7 +78,7 @@ async fn prove_and_store(reader: &SessionReader, old: String, new: &str, visitor
 }
 
 async fn store(services: &Services, identity: &Identity, new: &str, device: &DeviceId) -> Result<(), LoginRefusal> {
-    let sealed = seal_new_password(services, identity, new).await?;
+    let sealed = seal_new_password(services, identity, new, None).await?;
     let changed = new_password::change_password(&services.cluster, identity, Some(sealed), Some(device)).await;
     changed.map(drop).map_err(|code| (code, "the new password could not be stored"))
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use chat::access::AccessKind;
 use chat::body::{check_body, tidy_body};
 use chat::ids::{KeyId, UserId};
 use chat::limits;
@@ -19,11 +20,13 @@ use tokio::time::timeout;
 
 use super::MessageDraft;
 use super::undecided::UndecidedMessages;
+use crate::messaging::usage::LastUses;
 
 /// What all hooks of a node use for their calls.
 pub(super) struct HookCalls {
     pub(super) outbound: Outbound,
     pub(super) reads: BackendReads,
+    pub(super) last_uses: LastUses,
 }
 
 pub(super) struct MessageHook {
@@ -113,6 +116,7 @@ impl MessageHook {
         let headers = signed_headers(std::slice::from_ref(&self.key), &id, unix_ms(), &event);
         let call = async {
             let reader = BackendReader { kind: BackendReaderKind::Filter, app: draft.app.clone(), id: self.id.clone() };
+            calls.last_uses.note(&draft.app, AccessKind::FilterHook, self.id.as_str());
             calls.reads.count_text(reader, &draft.author).await;
             calls.outbound.for_app(&draft.app).post(&self.url, headers, event.into()).await
         };
@@ -161,7 +165,11 @@ mod tests {
     use node_base::config::NodeConfig;
 
     fn calls() -> HookCalls {
-        HookCalls { outbound: Outbound::new(&NodeConfig::default()).unwrap(), reads: BackendReads::default() }
+        HookCalls {
+            outbound: Outbound::new(&NodeConfig::default()).unwrap(),
+            reads: BackendReads::default(),
+            last_uses: LastUses::default(),
+        }
     }
 
     /// It has no address, so each call fails at once.

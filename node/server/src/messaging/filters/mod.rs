@@ -40,6 +40,7 @@ use parking_lot::RwLock;
 use security::backend_reads::BackendReads;
 use storage::{StorageError, WordSealer};
 
+use crate::messaging::usage::LastUses;
 use hook::{HookCalls, HookFailure, HookVerdict, MessageHook};
 use links::AllowedHosts;
 use texts::{MASK, TextUse, find_as_read, mask};
@@ -123,8 +124,14 @@ enum ReadyRule {
 }
 
 impl MessageFilters {
-    pub(crate) fn new(cluster: StartedCluster, outbound: Outbound, sealer: WordSealer, reads: BackendReads) -> Self {
-        let calls = HookCalls { outbound, reads };
+    pub(crate) fn new(
+        cluster: StartedCluster,
+        outbound: Outbound,
+        sealer: WordSealer,
+        reads: BackendReads,
+        last_uses: LastUses,
+    ) -> Self {
+        let calls = HookCalls { outbound, reads, last_uses };
         Self(Arc::new(FiltersInner {
             cluster,
             calls,
@@ -471,7 +478,7 @@ mod tests {
     #[tokio::test]
     async fn a_hook_whose_secret_cannot_be_opened_takes_its_action() {
         let outbound = Outbound::new(&NodeConfig::default()).unwrap();
-        let calls = HookCalls { outbound, reads: BackendReads::default() };
+        let calls = HookCalls { outbound, reads: BackendReads::default(), last_uses: LastUses::default() };
         let author = UserId::new("alice").unwrap();
         let draft = MessageDraft {
             app: AppId::new("main").unwrap(),

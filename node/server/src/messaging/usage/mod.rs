@@ -2,6 +2,7 @@
 //! app. `operators::admin::usage` exchanges them with other nodes.
 
 mod core;
+mod last_uses;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -18,9 +19,12 @@ use parking_lot::Mutex;
 use storage::{ClusterKey, WordSealer};
 
 pub(crate) use self::core::UsageDays;
+pub(crate) use self::last_uses::LastUses;
 
 /// It has the version of the files' format.
 const PURPOSE: &str = "daily usage 1";
+/// Earlier releases skip a file with an extension.
+const LAST_USES_FILE: &str = "access.times";
 
 /// An app's messages that belong to no day yet. So a message needs no lock and no clock.
 #[derive(Default)]
@@ -64,6 +68,7 @@ pub(crate) struct UsageCounts {
     /// The same on all nodes.
     hash_key: [u8; 32],
     apps: Mutex<BTreeMap<AppId, CountedApp>>,
+    pub(crate) last_uses: LastUses,
     /// Whether the last save has failed. It is locked while files are written.
     has_failed: Mutex<bool>,
 }
@@ -83,7 +88,13 @@ impl UsageCounts {
             }
         }
         let hash_key = *blake3::hash(&sealer.seal_same(PURPOSE, b"the key of hashes")).as_bytes();
-        Self { node, directory, sealer, hash_key, apps: Mutex::new(apps), has_failed: Mutex::new(false) }
+        let last_uses = LastUses::default();
+        if let Ok(sealed) = fs::read(directory.join(LAST_USES_FILE))
+            && !sealer.open(PURPOSE, &sealed).is_ok_and(|plain| last_uses.merge(&plain).is_ok())
+        {
+            tracing::warn!("cannot read the last uses of keys and webhooks");
+        }
+        Self { node, directory, sealer, hash_key, apps: Mutex::new(apps), last_uses, has_failed: Mutex::new(false) }
     }
 
     pub(crate) fn message_counter(&self, app: &AppId) -> Arc<MessageCounter> {
@@ -129,28 +140,35 @@ impl UsageCounts {
                 unsaved.push(app.clone());
             }
         }
+        let mut results = Vec::new();
         for app in unsaved {
-            let written = self.write(&app);
-            if let Err(error) = &written {
-                self.change(&app, |_| true);
-                if !*has_failed {
-                    tracing::warn!(%error, "cannot save the daily usage: it stays in memory");
-                }
+            results.push(self.write_days(&app).inspect_err(|_| self.change(&app, |_| true)));
+        }
+        if self.last_uses.set_unsaved(false) {
+            let written = self.write(LAST_USES_FILE, self.last_uses.to_json().as_bytes());
+            results.push(written.inspect_err(|_| _ = self.last_uses.set_unsaved(true)));
+        }
+        for written in results {
+            if let Some(error) = written.as_ref().err().filter(|_| !*has_failed) {
+                tracing::warn!(%error, "cannot save the daily usage: it stays in memory");
             }
             *has_failed = written.is_err();
         }
     }
 
-    fn write(&self, app: &AppId) -> io::Result<()> {
-        let plain = serde_json::to_vec(&(app, self.days(app)))?;
+    fn write_days(&self, app: &AppId) -> io::Result<()> {
         let name = blake3::keyed_hash(&self.hash_key, app.as_str().as_bytes()).to_hex();
-        let path = self.directory.join(&name.as_str()[..32]);
+        self.write(&name.as_str()[..32], &serde_json::to_vec(&(app, self.days(app)))?)
+    }
+
+    fn write(&self, name: &str, plain: &[u8]) -> io::Result<()> {
+        let path = self.directory.join(name);
         let new = path.with_extension("new");
         if !self.directory.exists() {
             fs::create_dir(&self.directory)?;
         }
         let mut file = File::create(&new)?;
-        file.write_all(&self.sealer.seal(PURPOSE, &plain))?;
+        file.write_all(&self.sealer.seal(PURPOSE, plain))?;
         file.sync_data()?;
         fs::rename(new, path)
     }

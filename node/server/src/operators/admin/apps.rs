@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
+use actix_web::{HttpRequest, HttpResponse};
+use chat::access::AccessCommand;
 use chat::app::{AppChange, AppCommand, FileLimit, NewApiKey, Scope};
 use chat::command::Command;
 use chat::containment::{Contained, LoginScope, SecurityCommand};
@@ -12,7 +13,7 @@ use chat::ids::{AppId, KeyId, ShardId};
 use chat::limits;
 use chat::provider::ProviderOwner;
 use chat::state::record::{ApiKey, App};
-use chat::state::{apps, query, team};
+use chat::state::{access, apps, query, team};
 use chat::team::{NEWCOMER_GROUPS, TeamChange};
 use chat::text;
 use cluster::outcome::propose;
@@ -25,6 +26,7 @@ use node_base::clock::unix_ms;
 use node_base::names::{NamedBy, display_name};
 use node_base::operator_error::OperatorRefusal;
 use node_base::{metadata, picture};
+use node_control::access::KeyNetworks;
 use node_control::apps::{
     AddApiKey, ApiKeyInfo, AppChanges, AppInfo, AppSettingsInfo, CreatedApiKey, NamedClient, NewApp, NewTokenKey,
     TeamSettings, TokenKeyInfo,
@@ -34,7 +36,8 @@ use storage::StorageError;
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
 use super::staff::{AdminCaller, require_app_admin};
-use super::targets::require_revocable;
+use super::standing::{self, prepare_key};
+use super::targets::{require_api_key, require_revocable};
 use crate::clients::newcomers::first_missing_group;
 use crate::people::access::makers::GrantMakers;
 use crate::providers::ProviderService;
@@ -73,6 +76,7 @@ fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<
     let api_key = |(id, key): (KeyId, ApiKey)| {
         let ApiKey { name, scopes, created_ms, expires_ms, last4, .. } = key;
         let reads_all = apps::reads_all(meta, &id)?;
+        let networks = access::key_networks(meta, &id)?;
         let directory = query::scim_key(meta, &id)?.map(|key| key.directory);
         let posts_to = team::incoming_hook(meta, &id)?.map(|hook| hook.group);
         let made_by = team::hook_maker(meta, &id)?.map(|maker| maker.by.to_string());
@@ -84,6 +88,7 @@ fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<
             expires_ms,
             last4,
             reads_all,
+            networks,
             directory,
             posts_to,
             made_by,
@@ -318,8 +323,9 @@ pub(super) async fn make_api_key(
     caller: ReqData<AdminCaller>,
     app: Path<AppId>,
     key: Json<AddApiKey>,
+    request: HttpRequest,
 ) -> HttpResponse {
-    let AddApiKey { name, mut scopes, lifetime_ms, reads_all } = key.into_inner();
+    let AddApiKey { name, mut scopes, lifetime_ms, reads_all, networks } = key.into_inner();
     if caller.is_app_admin() && reads_all.is_some() {
         let message = "reads_all: only the root account may exempt a key from the detection of exports";
         return refusal_response(&OperatorRefusal::new(ErrorCode::Forbidden, message));
@@ -347,8 +353,26 @@ pub(super) async fn make_api_key(
         Some(reason) => AppCommand::AddApiKeyForAll { id: id.clone(), key: new, reason },
         None => AppCommand::AddApiKey { id: id.clone(), key: new },
     };
+    if let Err(refusal) = Box::pin(prepare_key(&node.cluster, &request, &caller, (&app, &id), networks)).await {
+        return refusal_response(&refusal);
+    }
     let created = change(&node.cluster, app.into_inner(), command).await;
     respond(created.map(|_| CreatedApiKey { id, key: secret.reveal(), expires_ms }))
+}
+
+pub(super) async fn limit_api_key(
+    node: Data<NodeParts>,
+    path: Path<(AppId, KeyId)>,
+    wanted: Json<KeyNetworks>,
+) -> HttpResponse {
+    let (app, key) = path.into_inner();
+    let limited = async {
+        require_api_key(&node, &app, &key).await?;
+        standing::submit(&node.cluster, AccessCommand::LimitKey { key, networks: wanted.into_inner().networks })
+            .await?;
+        show(&node.cluster, app).await
+    };
+    respond(Box::pin(limited).await)
 }
 
 pub(super) async fn revoke_api_key(node: Data<NodeParts>, key: Path<(AppId, KeyId)>) -> HttpResponse {

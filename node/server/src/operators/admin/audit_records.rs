@@ -18,6 +18,7 @@ use chat::group::GroupChange;
 use chat::ids::{AppId, UserId};
 use chat::wire::FactorChange;
 use chat::{level, limits};
+use futures_util::future::try_join_all;
 use node_auth::Identity;
 use node_base::apps::secret::without_api_secrets;
 use node_base::net::http::{replayed, user_in_path};
@@ -31,9 +32,11 @@ use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;
 
+use super::changes::AdminChange;
 use super::node_parts::NodeParts;
 use super::server::{AdminShared, refusal_response};
 use super::staff::AdminCaller;
+use crate::people::privacy::differences::result_records;
 use crate::people::privacy::readers::{PeopleRead, describe_people, is_only_change};
 use crate::people::privacy::subject::people_in;
 
@@ -124,8 +127,9 @@ pub(super) async fn record_upload_decision(
     verb: &str,
     subject: String,
 ) -> Result<(), OperatorRefusal> {
+    let people = people_in(&subject);
     let act = AuditedAction { verb: verb.to_owned(), subject };
-    shared.security.administration(administration(request, &act, &Value::Null)).await.map_err(not_recorded)
+    shared.security.data_read(administration(request, &act, &Value::Null), &people).await.map_err(not_recorded)
 }
 
 /// Records that data of these users is read, before it is shown.
@@ -287,8 +291,15 @@ pub(crate) async fn record_requests(
     };
     let act = change_action(&request, &form);
     let record = administration(request.request(), &act, &form);
-    request.extensions_mut().insert(ReadBody(form));
-    let people = changed_people(&request, &act);
+    request.extensions_mut().insert(ReadBody(form.clone()));
+    let mut people = changed_people(&request, &act);
+    let change = match endpoint {
+        Some(row) => {
+            Box::pin(AdminChange::begin(request.request(), row, app_of_request(&request, row), &form, &people)).await
+        }
+        None => None,
+    };
+    people.extend(change.iter().flat_map(|change| change.people.clone()));
     if let Err(error) = shared.security.data_read(record.clone(), &people).await {
         return Ok(request.into_response(refusal_response(&not_recorded(error))));
     }
@@ -297,8 +308,15 @@ pub(crate) async fn record_requests(
     }
     let response = call_watched(request, next, endpoint).await?;
     let result = result_of(&response);
+    let differences = match change {
+        Some(change) => Box::pin(change.finish(response.request(), result == AdministrationResult::Done)).await,
+        None => Vec::new(),
+    };
+    let records = result_records(&record, &people, &result, &differences);
     // The action is done, and recorded as requested. An error response would only hide that.
-    if let Err(error) = shared.security.data_read(Administration { result, ..record }, &people).await {
+    if let Err(error) =
+        try_join_all(records.iter().map(|(it, people)| shared.security.data_read(it.clone(), people))).await
+    {
         tracing::error!(event = "act_result_not_recorded", verb = act.verb, %error, "cannot record the result of an action");
     }
     if let Some(endpoint) = endpoint
@@ -314,7 +332,7 @@ pub(crate) async fn record_requests(
 /// could tell a user of a legal hold.
 fn changed_people(request: &ServiceRequest, act: &AuditedAction) -> Vec<(AppId, UserId)> {
     let node = request.app_data::<web::Data<NodeParts>>();
-    if node.is_none_or(|node| node.cluster.level() < level::AUDIENCES) || !is_only_change(&act.verb) {
+    if node.is_none_or(|node| node.cluster.level() < level::ACCESS_RECORDS) || !is_only_change(&act.verb) {
         return Vec::new();
     }
     // Ids in a path are percent-encoded, but `+` and `&` are themselves.

@@ -1,7 +1,7 @@
 //! Keys for SCIM, and the links of staff accounts to the people of a directory.
 
-use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
+use actix_web::{HttpRequest, HttpResponse};
 use chat::app::NewApiKey;
 use chat::directory::DirectoryCommand;
 use chat::errors::ErrorCode;
@@ -23,23 +23,26 @@ use node_control::staff::StaffPerson;
 use super::node_parts::NodeParts;
 use super::server::respond;
 use super::staff::AdminCaller;
+use super::standing::prepare_key;
 
 pub(super) async fn make_key(
     node: Data<NodeParts>,
     caller: ReqData<AdminCaller>,
     app: Path<AppId>,
     wanted: Json<AddScimKey>,
+    request: HttpRequest,
 ) -> HttpResponse {
-    respond(Box::pin(add_key(&node.cluster, &caller, &app, wanted.into_inner())).await)
+    respond(Box::pin(add_key(&node.cluster, &request, &caller, &app, wanted.into_inner())).await)
 }
 
 async fn add_key(
     cluster: &Cluster,
+    request: &HttpRequest,
     caller: &AdminCaller,
     app: &AppId,
     wanted: AddScimKey,
 ) -> Result<CreatedApiKey, OperatorRefusal> {
-    let AddScimKey { name, directory, take_over, staff, lifetime_ms } = wanted;
+    let AddScimKey { name, directory, take_over, staff, lifetime_ms, networks } = wanted;
     if staff && !caller.is_root() {
         let message = "staff: only the root account may let a directory disable staff";
         return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
@@ -66,6 +69,7 @@ async fn add_key(
         ErrorCode::InvalidField => format!("name: one line of at most {} bytes", limits::NAME_BYTES),
         other => other.name().to_owned(),
     };
+    Box::pin(prepare_key(cluster, request, caller, (app, &id), networks)).await?;
     metadata::submit(cluster, directory_command(app, &directory, command), explain).await?;
     Ok(CreatedApiKey { id, key: secret.reveal(), expires_ms })
 }

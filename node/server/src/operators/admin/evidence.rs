@@ -27,6 +27,7 @@ use super::incidents::IncidentService;
 use super::node_parts::NodeParts;
 use super::server::refusal_response;
 use super::staff::{AdminCaller, Roles, StaffService};
+use super::standing::StandingAccess;
 use crate::operators::node_reports::{NodeReports, ReportKind};
 use crate::people::html::{escaped, head};
 use crate::people::privacy::PrivacyService;
@@ -50,6 +51,7 @@ type EvidenceServices = (
     web::Data<KeySync>,
     web::Data<NodeReports>,
     web::Data<PrivacyService>,
+    web::Data<StandingAccess>,
 );
 
 pub(super) async fn evidence(
@@ -130,7 +132,7 @@ impl PeriodFiles {
         caller: &AdminCaller,
         period: Period,
     ) -> Result<Self, OperatorRefusal> {
-        let (node, incidents, staff, keys, reports, privacy) = services;
+        let (node, incidents, staff, keys, reports, privacy, standing) = services;
         let mut files = Self::default();
         files.prove("apps", &apps::list(&node.cluster).await?);
         let all = incidents.list(true, limits::INCIDENTS as usize, None).await?;
@@ -149,6 +151,7 @@ impl PeriodFiles {
             rules.mutes.iter_mut().for_each(hide_subject);
             files.prove("rules", &rules);
             files.prove("staff", &staff.all().await?);
+            files.prove("access", &Box::pin(standing.list(None)).await?);
             files.prove("staff_actions", &staff_actions(privacy, period).await?);
         }
         let claims = read_claims(node, reports, &mut files.missing).await;

@@ -2,17 +2,30 @@
 
 use actix_web::{HttpResponse, web};
 use chat::ids::{AppId, KeyId};
+use chat::staff::StaffRole;
 use node_control::filters::{FilterConfig, FilterTest};
 
 use super::server::{refusal_response, respond};
 use super::staff::{AdminCaller, require_app_admin};
+use super::standing::shown_url;
 use crate::messaging::filters::MessageFilters;
 
 type FiltersData = web::Data<MessageFilters>;
 type FilterPath = web::Path<(AppId, KeyId)>;
 
-pub(super) async fn list(filters: FiltersData, app: web::Path<AppId>) -> HttpResponse {
-    respond(filters.list(&app).await)
+pub(super) async fn list(
+    filters: FiltersData,
+    caller: web::ReqData<AdminCaller>,
+    app: web::Path<AppId>,
+) -> HttpResponse {
+    let mut all = filters.list(&app).await;
+    let sets_filters = caller.has_one_of(&[StaffRole::Operator, StaffRole::Security, StaffRole::AppAdmin]);
+    for info in all.iter_mut().flatten().filter(|_| !sets_filters) {
+        if let FilterConfig::Hook { url, .. } = &mut info.filter {
+            *url = shown_url(url);
+        }
+    }
+    respond(all)
 }
 
 pub(super) async fn test(filters: FiltersData, app: web::Path<AppId>, text: web::Json<FilterTest>) -> HttpResponse {

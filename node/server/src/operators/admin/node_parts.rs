@@ -16,9 +16,10 @@ use chat::team::AccountDetails;
 use chat::user::AccountKind;
 use cluster::{Cluster, ClusterStatus, Comparison, LiveAuthorities, LiveCertificate, ShardDigest};
 use node_auth::registration::{self, RegistrationError};
-use node_auth::{PasswordError, Passwords};
+use node_auth::{Identity, PasswordError, Passwords};
 use node_base::apps::quota::{self, QuotaExceeded};
 use node_base::connection_limit::ConnectionLimit;
+use node_base::metadata;
 use node_base::operator_error::OperatorRefusal;
 use node_base::tls::PublicCertificate;
 use node_control::damage::KnownDamage;
@@ -32,7 +33,6 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 use uuid::Uuid;
 
-use super::apps;
 use super::metrics::{self, MetricsFormat, NodeReadings, ProcessUse};
 use super::staff::AdminCaller;
 use crate::backends::broadcasts::Broadcasts;
@@ -47,6 +47,7 @@ use crate::operators::compaction::CompactionWatch;
 use crate::operators::disk_space::DiskSpaceWatch;
 use crate::operators::importing::ImportService;
 use crate::people::access::AccountAccess;
+use crate::people::access::reach::{Sponsor, opens_team};
 use crate::people::containment::Containments;
 use crate::people::later::LaterService;
 use crate::people::notify::Notifier;
@@ -236,13 +237,13 @@ impl NodeParts {
             let message = format!("user: {user} has a special meaning: choose another id");
             return Err(OperatorRefusal::new(ErrorCode::InvalidField, message));
         }
-        let settings = apps::show(&self.cluster, app.clone()).await?.settings;
-        let opens_team = settings.directory || !settings.team.chosen.welcome_groups.is_empty();
+        let meta = metadata::read(&self.cluster).await?;
+        metadata::require_app(&meta, &app)?;
         // Whoever chooses the password can log in.
-        let is_guest = opens_team
-            && password.is_some()
-            && !caller.is_allowed(&[StaffRole::AppAdmin], Some(&app))
-            && self.cluster.level() >= level::TEAMS;
+        let sponsor = match password.is_none() || caller.is_allowed(&[StaffRole::AppAdmin], Some(&app)) {
+            true => Sponsor::Team,
+            false => Sponsor::Operator { opens_team: opens_team(&meta, &app)? && self.cluster.level() >= level::TEAMS },
+        };
         quota::check_user_limit(&self.cluster, &app).map_err(|full| match full {
             QuotaExceeded::Full => OperatorRefusal::new(ErrorCode::LimitReached, format!("app {app}: {full}")),
             QuotaExceeded::Unreadable(error) => error.into(),
@@ -256,13 +257,15 @@ impl NodeParts {
         let password = match password {
             None => None,
             Some(password) => {
+                let identity = Identity { app: app.clone(), user: user.clone() };
+                self.access.check_not_personal(&identity, &password, None).await.map_err(password_refusal)?;
                 let hash = self.passwords.hash(&password).await.map_err(password_refusal)?;
                 Some(self.texts.seal(&app, &user, TextKind::Password, &hash).map_err(|_| erased())?)
             }
         };
         let refused = |code, message| Err(OperatorRefusal::new(code, message));
-        let kind = if is_guest { AccountKind::Limited } else { AccountKind::Person };
-        let command = match is_guest {
+        let kind = sponsor.new_kind();
+        let command = match kind.is_outsider() {
             true => {
                 UserCommand::CreateAccountWith { password, details: Box::new(AccountDetails::new(kind, None, None)) }
             }
@@ -288,7 +291,7 @@ impl NodeParts {
 
 fn password_refusal(error: PasswordError) -> OperatorRefusal {
     let code = match error {
-        PasswordError::Length | PasswordError::Common => ErrorCode::InvalidField,
+        PasswordError::Length | PasswordError::Common | PasswordError::Personal => ErrorCode::InvalidField,
         PasswordError::Overloaded => ErrorCode::Overloaded,
         PasswordError::Internal => ErrorCode::Internal,
     };

@@ -150,6 +150,7 @@ pub(super) fn answer_peers(node: web::Data<NodeParts>, history: FigureHistory) -
             match kind {
                 ReportKind::History => history.report(&node),
                 ReportKind::Usage(app) => serde_json::to_string(&node.usage.days(&app)).ok(),
+                ReportKind::LastUses => Some(node.usage.last_uses.to_json()),
                 ReportKind::Status => serde_json::to_string(&node.status()).ok(),
                 ReportKind::Claims => serde_json::to_string(&node.claims.verify().await).ok(),
                 ReportKind::Metrics => node.metrics(MetricsFormat::Prometheus).await.ok(),

@@ -18,7 +18,7 @@ use super::node_parts::NodeParts;
 use super::server::{AdminShared, respond};
 use super::staff::{AdminCaller, require_person};
 use crate::people::privacy::readers::describe_people;
-use crate::people::privacy::record_search::{open_for_staff, person, redact};
+use crate::people::privacy::record_search::{hidden_address, open_for_staff, person, redact};
 use crate::people::privacy::subject::people_in;
 
 /// Number of users whose records one person may read within an hour, on each node, without the approval of another
@@ -135,7 +135,7 @@ pub(super) async fn security_log(
         let named = subjects.flat_map(people_in).collect();
         record_opened(&request, &shared, caller.name(), (entries.len(), people, &reason), named).await?;
         if let Some(node) = request.app_data::<web::Data<NodeParts>>() {
-            open_for_staff(&node.cluster, &mut entries).await;
+            open_for_staff(&node.cluster, &mut entries, hidden_address).await;
         }
         Ok(entries)
     };

@@ -27,7 +27,7 @@ pub(super) async fn put_ids(node: web::Data<NodeParts>, change: web::Json<IdWind
     respond(set_id_window(&node.cluster, change.into_inner()).await)
 }
 
-async fn show(cluster: &Cluster, of: RetentionTarget) -> Result<RetentionStatus, OperatorRefusal> {
+pub(super) async fn show(cluster: &Cluster, of: RetentionTarget) -> Result<RetentionStatus, OperatorRefusal> {
     let meta = metadata::read(cluster).await?;
     if query::app(&meta, &of.app)?.is_none() {
         return Err(OperatorRefusal::new(ErrorCode::InvalidField, format!("there is no app {}", of.app)));

@@ -18,7 +18,7 @@ use super::staff::{AdminCaller, StaffService, accounts, authenticate, factors, l
 use super::{
     app_people, apps, case_files, containments, deferred, directories, disclosures, evidence, exports, filters,
     identities, imports, incidents, keys, ldap, node_queries, nodes, opened, privacy, providers, push, requests,
-    restore, retention, rules, spreadsheets, usage, user_lists, webhooks,
+    restore, retention, rules, spreadsheets, standing, usage, user_lists, webhooks,
 };
 use crate::clients::server_api::serve_staff;
 
@@ -86,6 +86,10 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         Name::make_api_key => route.to(apps::make_api_key),
         Name::make_scim_key => route.to(directories::make_key),
         Name::revoke_api_key => route.to(apps::revoke_api_key),
+        Name::limit_api_key => route.to(apps::limit_api_key),
+        Name::list_access => route.to(standing::list),
+        Name::app_access => route.to(standing::list_of_app),
+        Name::take_over_access => route.to(standing::take_over),
         Name::freeze_app => route.to(apps::freeze),
         Name::thaw_app => route.to(apps::thaw),
         Name::list_webhooks => route.to(webhooks::list),

@@ -7,19 +7,16 @@ use std::net::IpAddr;
 use actix_web::{HttpResponse, web};
 use chat::errors::ErrorCode;
 use chat::ids::KeyId;
-use chat::incident::{Category, Level, Stage};
+use chat::incident::Stage;
 use chat::limits;
 use chat::state::{apps, query};
 use node_base::clock::unix_ms;
 use node_base::operator_error::OperatorRefusal;
 use node_control::containments::ContainmentChanged;
-use node_control::incidents::NewIncident;
 use node_control::rules::{EndMute, EndTrial, JudgedRule, NewMute, NewTrial, Rules, Verdicts};
 use security::data::nearest::did_you_mean;
-use security::detect::{Field, Mute};
-use security::record::bounded;
+use security::detect::Mute;
 use security::response::{RuleView, Trial};
-use uuid::Uuid;
 
 use super::incidents::IncidentService;
 use super::server::respond;
@@ -58,9 +55,20 @@ pub(super) async fn start_trial(
     respond(service.start_trial(&by, new.into_inner()).await)
 }
 
-pub(super) async fn end_trial(service: web::Data<IncidentService>, end: web::Json<EndTrial>) -> HttpResponse {
-    let ended = service.mutes.end_trial(end.into_inner().rule).await;
-    respond(ended.map(|changed| ContainmentChanged { changed }).map_err(|code| OperatorRefusal::new(code, code.name())))
+pub(super) async fn end_trial(
+    service: web::Data<IncidentService>,
+    by: web::ReqData<AdminCaller>,
+    end: web::Json<EndTrial>,
+) -> HttpResponse {
+    let EndTrial { rule } = end.into_inner();
+    let ended = async {
+        // The rules file may have it on trial.
+        if service.security.tables().rules.rule(&rule).is_some_and(|known| known.shadow) {
+            service.report_weakening(&by, &rule, &format!("returned {rule} to its trial"), "none").await?;
+        }
+        service.mutes.end_trial(rule).await.map_err(|code| OperatorRefusal::new(code, code.name()))
+    };
+    respond(ended.await.map(|changed| ContainmentChanged { changed }))
 }
 
 impl IncidentService {
@@ -90,34 +98,6 @@ impl IncidentService {
         // The detectors get the settings a moment later.
         let settings = trials.iter().map(|said| (said.rule.clone(), said.trial)).collect();
         Ok(Rules { rules: self.security.rules(&settings).into_iter().map(view).collect(), mutes, trials })
-    }
-
-    /// Opens an incident before a rule that watches staff is weakened. A second account would lock out an only
-    /// administrator.
-    async fn report_weakening(
-        &self,
-        caller: &AdminCaller,
-        name: &str,
-        act: &str,
-        reason: &str,
-    ) -> Result<(), OperatorRefusal> {
-        let mut rules = self.security.tables().rules.rules.iter();
-        if !rules.any(|rule| rule.has_name(name) && rule.group_by.contains(&Field::Staff)) {
-            return Ok(());
-        }
-        let reason = format!("{} {act}, which watches staff. Reason given: {reason}", caller.name());
-        let incident = NewIncident {
-            id: Uuid::now_v7(),
-            category: Category::Violation,
-            level: Level::III,
-            reason: bounded(&reason, limits::REASON_BYTES),
-            subjects: 0,
-            app: None,
-            users: Vec::new(),
-            drill: false,
-            playbook: None,
-        };
-        self.declare(caller, incident).await.map(drop)
     }
 
     /// A mute for a backend's key hides nothing that staff does.

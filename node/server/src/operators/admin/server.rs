@@ -11,6 +11,7 @@ use actix_web::dev::{AppConfig, Server};
 use actix_web::error::InternalError;
 use actix_web::http::StatusCode;
 use actix_web::http::header::HeaderValue;
+use actix_web::middleware::Condition;
 use actix_web::{App, Error, HttpRequest, HttpResponse, middleware, web};
 use bytes::Bytes;
 use chat::errors::ErrorCode;
@@ -18,8 +19,9 @@ use chat::ids::ShardId;
 use chat::limits;
 use node_base::config::ProxyProtocol;
 use node_base::net::connection::{AcceptedStream, tls_acceptor};
-use node_base::net::http::{AddressLimits, CHALLENGE, get_or_head, limit_requests, read_dot_names};
+use node_base::net::http::{AddressLimits, CHALLENGE, Hsts, add_hsts, get_or_head, limit_requests, read_dot_names};
 use node_base::operator_error::OperatorRefusal;
+use node_control::access::AccessEntry;
 use node_control::backups::{AuditFilesQuery, BackupDone, CutSteps};
 use node_control::status::{AdminProblem, ConfirmedTime, DrainRequest, NewUser, SPREAD_MS_MAX};
 use rustls::ServerConfig;
@@ -39,6 +41,7 @@ use super::node_parts::NodeParts;
 use super::opened::OpenedRecords;
 use super::staff::StaffService;
 use super::staff::root::RootTokens;
+use super::standing::StandingAccess;
 use super::{console, node_queries, usage};
 use crate::backends::push::PushNotifier;
 use crate::backends::webhooks::WebhookService;
@@ -101,12 +104,24 @@ pub struct AdminServices {
     pub filters: MessageFilters,
     pub node_reports: NodeReports,
     pub staff_api: StaffApi,
+    /// The standing access in this node's configuration.
+    pub(crate) configured_access: Vec<AccessEntry>,
+    pub(crate) hsts: Duration,
 }
 
 impl AdminServices {
     /// Handlers get each service by its type.
     fn into_app_data(self) -> impl FnOnce(&mut web::ServiceConfig) + Clone {
         let Self { nodes, staff, incidents, erasures, keys, disclosures, privacy, webhooks, push, filters, .. } = self;
+        let standing = web::Data::new(StandingAccess {
+            node: self.node.clone(),
+            reports: self.node_reports.clone(),
+            push: push.clone(),
+            ldap: self.ldap.clone(),
+            disclosures: disclosures.clone(),
+            configured: self.configured_access,
+        });
+        actix_web::rt::spawn(incidents.clone().report_rules_file());
         let node = web::Data::from(self.node);
         let nodes = web::Data::new(nodes);
         let staff = web::Data::new(staff);
@@ -129,7 +144,7 @@ impl AdminServices {
         let node_reports = web::Data::new(self.node_reports);
         let staff_api = web::Data::new(self.staff_api);
         move |config| {
-            config.app_data(providers).app_data(ldap);
+            config.app_data(providers).app_data(ldap).app_data(standing);
             config.app_data(nodes).app_data(staff).app_data(incidents).app_data(erasures).app_data(keys);
             config.app_data(privacy).app_data(disclosures).app_data(webhooks).app_data(push).app_data(filters);
             config.app_data(node_reports).app_data(staff_api).app_data(node);
@@ -145,9 +160,11 @@ pub fn serve(
     services: AdminServices,
 ) -> std::io::Result<Server> {
     let shared = web::Data::new(AdminShared::new(services.node.security.clone(), token));
+    let hsts = services.hsts;
     let services = services.into_app_data();
     let app = move || {
         let app = App::new().app_data(shared.clone()).wrap(middleware::from_fn(limit_requests));
+        let app = app.app_data(Hsts::new(hsts)).wrap(Condition::new(!hsts.is_zero(), middleware::from_fn(add_hsts)));
         app.configure(services.clone()).configure(resources)
     };
     tls.alpn_protocols = vec![b"http/1.1".to_vec()];

@@ -5,8 +5,8 @@ use std::time::Duration;
 use actix_web::HttpResponse;
 use actix_web::web::{self, Data, Path, Query};
 use chat::ids::{AppId, NodeId, ShardId};
-use chat::limits;
 use chat::state::query;
+use chat::{level, limits};
 use futures_util::future::join_all;
 use node_base::metadata;
 use node_base::operator_error::OperatorRefusal;
@@ -24,6 +24,8 @@ const SAVE_INTERVAL: Duration = Duration::from_secs(5);
 const EXCHANGE_INTERVAL: Duration = Duration::from_secs(60);
 /// Nodes that are asked in one turn. They pass on what they have learnt from others.
 const EXCHANGE_PEERS: usize = 2;
+/// The last uses are copied from all nodes once in so many rounds.
+const LAST_USES_ROUNDS: usize = 60;
 /// Below this feature level, nodes may not know the question.
 const EXCHANGE_LEVEL: u16 = 7;
 
@@ -66,6 +68,16 @@ async fn refresh(node: &NodeParts, reports: &NodeReports, app: &AppId, peers: Ve
     peers.iter().zip(answers).filter(|(_, answer)| answer.is_none()).map(|(peer, _)| *peer).collect()
 }
 
+/// Adds the last uses that the other nodes know. Returns those that did not respond.
+pub(super) async fn gather_last_uses(node: &NodeParts, reports: &NodeReports) -> Vec<NodeId> {
+    let ask = async |peer| {
+        let is_known = node.cluster.level() >= level::ACCESS_RECORDS;
+        let report = if is_known { reports.read(peer, ReportKind::LastUses).await } else { None };
+        report.is_none_or(|report| node.usage.last_uses.merge(report.as_bytes()).is_err()).then_some(peer)
+    };
+    join_all(peers(node).into_iter().map(ask)).await.into_iter().flatten().collect()
+}
+
 /// Copies the counts of other nodes, so that they outlast the loss of a node.
 pub(super) async fn exchange(node: Data<NodeParts>, reports: NodeReports) {
     for round in 0_usize.. {
@@ -81,6 +93,9 @@ pub(super) async fn exchange(node: Data<NodeParts>, reports: NodeReports) {
             asked.rotate_left(first);
             asked.truncate(EXCHANGE_PEERS);
             Box::pin(refresh(&node, &reports, app, asked)).await;
+        }
+        if round % LAST_USES_ROUNDS == LAST_USES_ROUNDS - 1 {
+            Box::pin(gather_last_uses(&node, &reports)).await;
         }
     }
 }

@@ -1,20 +1,31 @@
 //! `/v1/apps/APP/webhooks`: the addresses of an app's backend that are called about events. And
 //! `incoming-hooks`: the addresses at which tools post.
 
-use actix_web::{HttpRequest, HttpResponse, ResponseError, web};
+use actix_web::{HttpMessage, HttpRequest, HttpResponse, ResponseError, web};
+use chat::access::{AccessId, AccessKind};
 use chat::ids::{AppId, KeyId};
+use chat::staff::StaffRole;
 use node_control::webhooks::{AddWebhook, MoveWebhook, NewIncomingHook, Replay};
 
 use super::server::respond;
 use super::staff::AdminCaller;
+use super::standing::{CreatedEntry, shown_url};
 use crate::backends::webhooks::WebhookService;
 use crate::clients::server_api::StaffApi;
 
 type WebhooksData = web::Data<WebhookService>;
 type WebhookPath = web::Path<(AppId, KeyId)>;
 
-pub(super) async fn list(service: WebhooksData, app: web::Path<AppId>) -> HttpResponse {
-    respond(service.list(&app).await)
+pub(super) async fn list(
+    service: WebhooksData,
+    caller: web::ReqData<AdminCaller>,
+    app: web::Path<AppId>,
+) -> HttpResponse {
+    let mut all = service.list(&app).await;
+    if !caller.has_one_of(&[StaffRole::Operator, StaffRole::AppAdmin]) {
+        all.iter_mut().flatten().for_each(|webhook| webhook.url = shown_url(&webhook.url));
+    }
+    respond(all)
 }
 
 pub(super) async fn add(service: WebhooksData, app: web::Path<AppId>, wanted: web::Json<AddWebhook>) -> HttpResponse {
@@ -61,7 +72,12 @@ pub(super) async fn add_incoming(
     request: HttpRequest,
 ) -> HttpResponse {
     let added = api.add_incoming_hook(app.clone(), caller.in_app(&app, &request), &request, wanted.into_inner());
-    Box::pin(added).await.map_or_else(|problem| problem.error_response(), |made| HttpResponse::Ok().json(made))
+    let made = match Box::pin(added).await {
+        Ok(made) => made,
+        Err(problem) => return problem.error_response(),
+    };
+    request.extensions_mut().insert(CreatedEntry(AccessId::new(Some(&app), AccessKind::IncomingHook, &made.id)));
+    HttpResponse::Ok().json(made)
 }
 
 pub(super) async fn remove_incoming(

@@ -2,6 +2,7 @@
 //!
 //! - `intruder`: takes back what a stranger has set up. `grants`: and what he has granted in groups.
 //! - [`makers`]: whether the maker of an invitation or an incoming webhook still has the right.
+//! - [`reach`]: what a new or claimed account may join and see.
 //! - `address`: the user's own change of the mail address. `history`: the changes that can still be undone.
 //! - `staff`: changes by staff, which count as access to the user's data.
 
@@ -10,6 +11,7 @@ mod grants;
 mod history;
 mod intruder;
 pub(crate) mod makers;
+pub(crate) mod reach;
 mod staff;
 
 use std::sync::Arc;
@@ -20,7 +22,8 @@ use chat::ids::UserId;
 use chat::state::query;
 use cluster::outcome::propose_for;
 use cluster::{Cluster, ShardView};
-use node_auth::Identity;
+use node_auth::password::is_personal;
+use node_auth::{Identity, PasswordError};
 use node_base::fresh_read::read_fresh;
 use security::SecurityLog;
 use security::watch::Detector;
@@ -48,6 +51,8 @@ pub(crate) struct AccessParts {
     pub(crate) page_url: String,
     /// `[admin] guard_accounts`.
     pub(crate) guards_accounts: bool,
+    /// `[client] refuse_personal_passwords`.
+    pub(crate) refuses_personal_passwords: bool,
     pub(crate) address_changes: ChangeLimiter,
 }
 
@@ -86,6 +91,26 @@ impl AccountAccess {
         let Identity { app, user } = identity;
         let sealed = self.read_home(identity, |home| query::mail_address(home, app, user)).await?;
         Ok(sealed.map(|sealed| self.0.texts.open(app, user, TextKind::MailAddress, &sealed)))
+    }
+
+    /// Refuses a password that is the user's id or mail address. Without `address`, the stored one counts.
+    pub(crate) async fn check_not_personal(
+        &self,
+        identity: &Identity,
+        password: &str,
+        address: Option<&str>,
+    ) -> Result<(), PasswordError> {
+        if !self.0.refuses_personal_passwords {
+            return Ok(());
+        }
+        let stored = match address {
+            Some(_) => None,
+            None => Box::pin(self.mail_address(identity)).await.map_err(|_| PasswordError::Overloaded)?,
+        };
+        match is_personal(password, identity.user.as_str(), address.or(stored.as_deref())) {
+            true => Err(PasswordError::Personal),
+            false => Ok(()),
+        }
     }
 
     /// Another account that has the address, if sharing it would cost one of the two its login by address.

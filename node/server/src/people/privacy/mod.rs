@@ -9,9 +9,11 @@
 //! - `record_search`: searches the audit logs. [`readers`]: who looked at whose data.
 
 pub(crate) mod archive;
+pub(crate) mod change_watch;
 pub mod claims;
 pub mod controls;
 pub mod correction;
+pub(crate) mod differences;
 pub mod disclosure;
 pub mod erasure;
 pub mod instructions;

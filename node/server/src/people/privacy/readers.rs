@@ -11,7 +11,7 @@ use chat::app::is_reserved;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId, WrittenId, collect_written_ids};
 use node_auth::Identity;
-use node_control::endpoints::{Audit, ENDPOINTS};
+use node_control::endpoints::{Audit, ENDPOINTS, Endpoint};
 use node_control::privacy::{DataRead, DataReads, read_phrase};
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -91,9 +91,10 @@ pub(crate) fn describe_people(people: &[(AppId, UserId)]) -> String {
     format!("people={} of={names}", people.len())
 }
 
-/// True for a change by staff that shows no data. Some others, such as a copy, are recorded under the name of their read.
+/// True for a change that shows no data. Some others, such as a copy, are recorded under the name of their read.
 pub(crate) fn is_only_change(verb: &str) -> bool {
-    read_phrase(verb) == verb && ENDPOINTS.iter().any(|row| matches!(row.audit, Audit::Change(name, _) if name == verb))
+    let is_row = |row: &Endpoint| matches!(row.audit, Audit::Change(name, _) if name == verb);
+    read_phrase(verb) == verb && (verb.starts_with("api.") || verb.starts_with("scim.") || ENDPOINTS.iter().any(is_row))
 }
 
 fn parse_read(found: &FoundRecord) -> Option<DataRead> {

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use chat::ids::{AppId, NodeId, UserId};
+use chat::sealed::SealedText;
 use cluster::Cluster;
 use node_auth::Identity;
 use security::LoggedRecord;
@@ -17,6 +18,9 @@ use storage::audit::{
     self, ArchiveError, AuditRecord, BlindIndex, IntactRecords, LogDamage, LogDirectory, LogName, RecordEntry,
 };
 use storage::vault::Vault;
+
+use super::differences::open_sealed;
+use super::subject::without_people;
 
 /// Search criteria. All that are given must match.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,9 +56,17 @@ pub(crate) fn person(entry: &mut LoggedRecord) -> Option<String> {
 }
 
 /// Opens the fields that the users of these records have consented to, and still do.
-pub(crate) async fn open_for_staff(cluster: &Cluster, entries: &mut [LoggedRecord]) {
+/// `open_address` decides what a change shows of a mail address.
+pub(crate) async fn open_for_staff(
+    cluster: &Cluster,
+    entries: &mut [LoggedRecord],
+    open_address: impl Fn(&SealedText) -> String,
+) {
     let mut consents = HashMap::new();
     for event in entries.iter_mut().map(|entry| &mut entry.record.event) {
+        if let SecurityEvent::Administration(act) = event {
+            act.subject = open_sealed(&act.subject, &open_address);
+        }
         let Some((app, user)) = event.visit_mut().and_then(|visit| visit.app.clone().zip(visit.user.clone())) else {
             continue;
         };
@@ -66,6 +78,11 @@ pub(crate) async fn open_for_staff(cluster: &Cluster, entries: &mut [LoggedRecor
     }
 }
 
+/// Only a search for its user opens an address.
+pub(crate) fn hidden_address(_: &SealedText) -> String {
+    "(hidden)".to_owned()
+}
+
 /// Removes the identity of the user from a record.
 pub(crate) fn redact(entry: &mut LoggedRecord) {
     if let Some(visit) = entry.record.event.visit_mut() {
@@ -73,7 +90,7 @@ pub(crate) fn redact(entry: &mut LoggedRecord) {
     }
     match &mut entry.record.event {
         SecurityEvent::Act { object, .. } => object.clear(),
-        SecurityEvent::Administration(act) => act.subject = super::subject::without_people(&act.subject),
+        SecurityEvent::Administration(act) => act.subject = open_sealed(&without_people(&act.subject), hidden_address),
         _ => {}
     }
 }

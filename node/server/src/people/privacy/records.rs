@@ -10,6 +10,7 @@ use std::time::Duration;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, NodeId, UserId};
 use chat::limits;
+use chat::sealed::SealedText;
 use cluster::Cluster;
 use cluster::pending_calls::Questions;
 use futures_util::future::join_all;
@@ -30,10 +31,11 @@ use storage::audit::{
     Segment,
 };
 use storage::vault::Vault;
+use storage::{TextKind, Texts};
 use tokio::sync::Semaphore;
 
 use super::instructions;
-use super::record_search::{FoundRecord, NodeLogSearch, RecordsQuery, open_for_staff, to_found_record};
+use super::record_search::{FoundRecord, NodeLogSearch, RecordsQuery, hidden_address, open_for_staff, to_found_record};
 use crate::peers::Topic;
 
 /// Maximum number of records that a node returns for one search, so that they fit into a message.
@@ -404,13 +406,18 @@ async fn search_logs(
 ) -> Option<LogReading<Vec<FoundRecord>>> {
     query.limit = query.limit.min(RECORDS_FOUND);
     let wanted = query.clone();
+    let texts = Texts::new(logs.vault.clone());
     let reading = read_logs(logs, cluster, move |logs, source, damage| {
         let NodeLogs { dir, vault, index, .. } = logs;
         NodeLogSearch { dir, vault, index, cluster: &source.cluster, node: source.node }.find(&wanted, damage)
     });
     let LogReading { mut found, gaps } = reading.await?;
     if query.opened {
-        open_for_staff(cluster, &mut found).await;
+        let open_address = |sealed: &SealedText| match &query.user {
+            Some((app, user)) => texts.open(app, user, TextKind::MailAddress, sealed),
+            None => hidden_address(sealed),
+        };
+        open_for_staff(cluster, &mut found, open_address).await;
     }
     Some(LogReading { found: found.into_iter().map(|entry| to_found_record(entry, &query)).collect(), gaps })
 }

@@ -105,6 +105,8 @@ impl NodeListeners {
             filters: replicas.filters.clone(),
             node_reports: replicas.node_reports.clone(),
             staff_api: people.clone(),
+            configured_access: admin::configured_access(config),
+            hsts: config.client.hsts,
         };
         let tls = tls::server_config(replicas.peer_certificate.clone(), false);
         let server = admin::serve(config.admin.listen, tls, &token, services)

@@ -161,8 +161,9 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let sealer = BodySealer::new(vault.clone());
     let encoder = EventEncoder::new(sealer.clone());
     let reads = security.backend_reads().clone();
-    let filters = MessageFilters::new(started_cluster.clone(), outbound.clone(), WordSealer::new(&keys.cluster), reads);
     let usage = Arc::new(UsageCounts::open(&config.node.data_dir, config.node.id, &keys.cluster));
+    let words = WordSealer::new(&keys.cluster);
+    let filters = MessageFilters::new(started_cluster.clone(), outbound.clone(), words, reads, usage.last_uses.clone());
     let before = (files.clone(), filters.clone(), config.client.guard_users);
     let directory = ConversationRegistry::new(
         arbiters,

@@ -6,6 +6,7 @@ use actix_web::{HttpResponse, ResponseError};
 use chat::errors::ErrorCode;
 use node_auth::directory::DirectoryError;
 use node_base::net::http::CHALLENGE;
+use security::record::AdministrationResult;
 use serde_json::json;
 
 use super::CONTENT_TYPE;
@@ -42,6 +43,11 @@ impl ScimError {
 
     pub(super) fn wrong_method() -> Self {
         Self::new(StatusCode::METHOD_NOT_ALLOWED, "the resource does not support this method")
+    }
+
+    /// For the audit log.
+    pub(super) fn result(&self) -> AdministrationResult {
+        AdministrationResult::Refused { code: self.status.as_u16(), name: "http".to_owned() }
     }
 
     pub(super) fn to_response(&self) -> HttpResponse {

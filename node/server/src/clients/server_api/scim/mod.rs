@@ -32,6 +32,7 @@ use chat::limits;
 use chat::state::query::scim_key;
 use node_auth::directory::Directory;
 use security::backend_reads::BackendUse;
+use security::record::AdministrationResult;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -128,6 +129,7 @@ async fn admit(api: &Arc<Api>, request: &HttpRequest, payload: web::Payload) -> 
         Box::pin(scim.respond_on_own_thread(parts)).await.map(ScimResponse::into_http)
     };
     let response = response.await;
+    call.record_results(|| response.as_ref().map_or_else(ScimError::result, |_| AdministrationResult::Done)).await;
     match response.is_ok() {
         true => call.count_shown(),
         false => call.count_use(BackendUse::Refusal),
@@ -233,7 +235,7 @@ impl ScimCall {
     /// Records a change before it is made.
     async fn audit(&self, verb: &str, subject: &str) -> Result<(), ScimError> {
         let subject = format!("directory={} {subject}", self.directory_name);
-        Ok(self.api.write_audit_record(verb, subject.trim_end()).await?)
+        Ok(self.api.record_access_change(verb, subject.trim_end()).await?)
     }
 
     /// The attribute `meta` of a resource of the type `User` or `Group`.

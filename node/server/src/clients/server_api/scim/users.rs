@@ -102,7 +102,8 @@ pub(super) async fn create(call: &ScimCall, body: Resource) -> Result<ScimAnswer
 /// Only now is the user known, so a second record names it. An error response would hide that the person exists.
 async fn created(call: &ScimCall, person: &KnownPerson) -> ScimAnswer {
     let verb = "scim.user.create";
-    if let Err(error) = call.audit(verb, &format!("user={}", person.user)).await {
+    let subject = format!("directory={} user={}", call.directory_name, person.user);
+    if let Err(error) = call.api.record_creation(verb, &subject).await {
         tracing::error!(event = "act_result_not_recorded", verb, ?error, "cannot record the result of an action");
     }
     ScimAnswer::Created(shown(call, person))

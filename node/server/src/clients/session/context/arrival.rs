@@ -127,6 +127,7 @@ impl SessionContext {
 
     fn logged_in(self: &Rc<Self>, re: u64, completed: CompletedLogin, device: Device) {
         let CompletedLogin { login, slot, limits, kind, device_flags, stay } = completed;
+        let ends_ms = self.services.authenticator.login_ends_ms(&login);
         let Login { identity, token, seen_revoked_ms, .. } = login;
         let flags = if kind.works_for_app() { Flags::default().with(Flag::Exempt) } else { Flags::default() };
         let expires_ms = token.as_ref().map(|token| token.expires_ms);
@@ -138,6 +139,7 @@ impl SessionContext {
             app: identity.app.clone(),
             user: identity.user.clone(),
             expires_ms,
+            ends_ms,
             limits,
             push_key,
             calls,

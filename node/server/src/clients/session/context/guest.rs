@@ -4,6 +4,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use chat::access::AccessKind;
 use chat::errors::{CloseCode, ErrorCode};
 use chat::ids::{AppId, UserId};
 use chat::limits;
@@ -96,7 +97,10 @@ impl SessionContext {
 
 async fn verify(services: &Services, auth: &Credentials) -> Result<(GuestAccess, SignedToken), AuthError> {
     let token = Authenticator::guest_token(auth).ok_or(AuthError::Refused(Refusal::Token(TokenFault::Subject)))?;
-    timeout(DEADLINE, services.authenticator.verify_guest(token)).await.unwrap_or(Err(AuthError::Unavailable))
+    let verified = timeout(DEADLINE, services.authenticator.verify_guest(token)).await;
+    let (access, token) = verified.unwrap_or(Err(AuthError::Unavailable))?;
+    services.usage.last_uses.note(&access.app, AccessKind::TokenKey, token.key.as_str());
+    Ok((access, token))
 }
 
 /// The session is registered before the checks. So a revocation is either visible to them, or it ends the session.

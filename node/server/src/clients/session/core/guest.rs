@@ -45,6 +45,7 @@ impl SessionCore {
             app: access.app.clone(),
             user: UserId::new("guest").expect("a valid id"),
             expires_ms: Some(expires_ms),
+            ends_ms: None,
             limits: Limits::default(),
             push_key: None,
             calls: None,

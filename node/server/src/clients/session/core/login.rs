@@ -24,7 +24,8 @@ impl SessionCore {
             return;
         }
         self.phase = SessionPhase::Ready;
-        self.expires_at_ms = login_info.expires_ms.map(|at_ms| now_ms + at_ms.saturating_sub(time_ms));
+        self.expires_at_ms =
+            login_info.expires_ms.or(login_info.ends_ms).map(|at_ms| now_ms + at_ms.saturating_sub(time_ms));
         self.user = self.guest.is_none().then(|| login_info.user.clone());
         self.write(&ServerFrame::Hello {
             re,

@@ -204,6 +204,8 @@ pub(super) struct LoginInfo {
     pub(super) user: UserId,
     /// Expiry of the session's token in Unix milliseconds.
     pub(super) expires_ms: Option<u64>,
+    /// The end of a login without a token. The client is not told, because it would try to refresh a token.
+    pub(super) ends_ms: Option<u64>,
     /// With the app's own values.
     pub(super) limits: Limits,
     pub(super) push_key: Option<String>,

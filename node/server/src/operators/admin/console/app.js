@@ -1,5 +1,6 @@
 // The console: who is signed in, which pages that account may see, and the one that is open.
 
+import * as access from "./access.js";
 import { ask, isPerson, look, may, Refusal, who } from "./api.js";
 import * as apps from "./apps.js";
 import * as blocks from "./blocks.js";
@@ -45,6 +46,7 @@ const PAGES = {
   apps,
   cluster,
   staff,
+  access,
   factor,
   setup,
 };
@@ -63,9 +65,10 @@ const PURPOSES = {
   apps: t("An app is a separate workspace, with its own people, groups and settings."),
   cluster: t("The servers (nodes) that run the service, and their backups."),
   staff: t("Staff are the admins and auditors who can use this console. Chat accounts are under People."),
+  access: t("Every key, token, link, webhook and provider that reaches people's data, and who set it up."),
 };
 /** Newcomers misread the names of these pages, so they open with their purpose. @type {Page[]} */
-const INTRODUCED = [incidents, blocks, promises, apps, staff];
+const INTRODUCED = [incidents, blocks, promises, apps, staff, access];
 
 const allowed = () => Object.entries(PAGES).filter(([, page]) => may(...page.needs));
 

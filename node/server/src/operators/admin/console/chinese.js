@@ -1,5 +1,6 @@
 // The console in Chinese.
 
+import { ofAccess } from "./chinese/access.js";
 import { ofEvidence } from "./chinese/evidence.js";
 import { ofFactor } from "./chinese/factor.js";
 import { ofFirstDay } from "./chinese/first-day.js";
@@ -18,6 +19,7 @@ import { ofTitles } from "./chinese/titles.js";
 
 /** @type {Record<string, string>} */
 export const chinese = {
+  ...ofAccess,
   ...ofFactor,
   ...ofFirstDay,
   ...ofLists,

@@ -17,6 +17,7 @@ const HTML: &str = include_str!("index.html");
 /// Served under `/console/`.
 const FILES: Assets = texts![
     "",
+    "access.js",
     "api.js",
     "app.js",
     "apps.js",
@@ -28,6 +29,7 @@ const FILES: Assets = texts![
     "blocks.js",
     "charts.js",
     "chinese.js",
+    "chinese/access.js",
     "chinese/evidence.js",
     "chinese/factor.js",
     "chinese/first-day.js",

@@ -30,6 +30,13 @@ export async function draw(_rest, redraw) {
       run: () => ask("DELETE", `/staff/${one.name}`),
       command: () => `campanile staff revoke ${one.name}`,
     };
+    const remains = make("p", null, t("Its keys and webhooks keep working. Review them under Access."));
+    const showRemains = async () => {
+      const { entries } = await get("/access");
+      const isLeft = (/** @type {any} */ entry) => entry.owner === one.name && entry.state === "owner_left";
+      if (entries.some(isLeft)) location.hash = "#/access";
+      else await redraw();
+    };
     const hasFactor = policy.enrolled.includes(one.name);
     const mayReset = hasFactor && one.name !== who().name && may("DELETE", "/staff/{name}/factors");
     const reset = () => resetFactors(`/staff/${one.name}/factors`, `campanile staff factor reset ${one.name}`, redraw);
@@ -39,7 +46,7 @@ export async function draw(_rest, redraw) {
       one.seen_ms ? ago(one.seen_ms) : t("never"),
       one.expires_ms < Date.now() ? badge(t("expired"), "warn") : time(one.expires_ms),
       hasFactor && [badge(t("enabled"), "good"), mayReset && reset()],
-      may("DELETE", "/staff/{name}") && fold(t("Revoke"), deed(revoke, [], redraw)),
+      may("DELETE", "/staff/{name}") && fold(t("Revoke"), deed(revoke, [remains], showRemains)),
     ];
   });
   const made = make("div", { "aria-live": "polite" });

@@ -204,6 +204,9 @@ pub(super) async fn merge(
 ) -> HttpResponse {
     let incident = id.into_inner();
     let MergeRequest { into, reason } = wanted.into_inner();
+    if let Err(refused) = Box::pin(service.check_ending(&by, incident, &reason)).await {
+        return respond::<()>(Err(refused));
+    }
     let by = by.initiator();
     let command = service.seal("reason", &reason).map(|reason| IncidentCommand::Merge { incident, into, by, reason });
     change(&service, incident, command).await

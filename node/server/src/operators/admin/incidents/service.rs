@@ -210,6 +210,16 @@ impl IncidentService {
         caller: &AdminCaller,
         new: NewIncident,
     ) -> Result<IncidentDone, OperatorRefusal> {
+        self.declare_about(caller, new, None).await
+    }
+
+    /// `staff` is the staff member who has caused it.
+    pub(in crate::operators::admin) async fn declare_about(
+        &self,
+        caller: &AdminCaller,
+        new: NewIncident,
+        staff: Option<&str>,
+    ) -> Result<IncidentDone, OperatorRefusal> {
         let reason = self.seal("reason", &new.reason)?;
         let category = new.category;
         let level = new.level;
@@ -218,7 +228,8 @@ impl IncidentService {
         let correlation = *new.id.as_bytes();
         let rule = MANUAL_RULE.to_owned();
         let playbook = new.playbook.as_deref().map(|id| self.declarable(id)).transpose()?;
-        let alert = manual_alert(new);
+        let mut alert = manual_alert(new);
+        alert.facts.staff = staff.map(Into::into);
         let at_ms = alert.at_ms;
         let detail = self.words.seal(&IncidentText::Alert(Box::new(alert)));
         let alarm = Alarm { correlation, rule, category, level, at_ms, subjects, drill, detail };

@@ -72,6 +72,9 @@ impl IncidentService {
     ) -> Result<IncidentDone, OperatorRefusal> {
         let Move { to, reason } = wanted;
         let words = self.seal("reason", &reason)?;
+        if to.is_over() {
+            Box::pin(self.check_ending(caller, incident, &reason)).await?;
+        }
         let by = caller.initiator();
         let command = IncidentCommand::Move { incident, to, by, reason: words, evidence: Vec::new() };
         let held = automatic_measures(&self.metadata().await?)?;
@@ -123,6 +126,7 @@ impl IncidentService {
         }
         let mut last = None;
         for incident in others {
+            Box::pin(self.check_ending(caller, incident, &reason)).await?;
             let by = caller.initiator();
             let merge = IncidentCommand::Merge { incident, into, by, reason: sealed.clone() };
             last = Some(self.change(incident, merge).await?);

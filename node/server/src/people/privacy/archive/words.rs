@@ -276,7 +276,7 @@ const CHINESE: &[(&str, &str)] = &[
     ("members of a group were read", "查看了群组成员"),
     ("a copy was made", "制作了副本"),
     ("the state of an erasure was read", "查看了注销状态"),
-    ("a backend read the account", "后端读取了账号"),
+    ("a backend read the account or its messages", "后端读取了账号或其消息"),
     ("messages were sent to a backend", "消息已发送给后端"),
     ("a way into the account was changed", "账号的登录方式已被更改"),
     ("the data was shown to staff", "数据已向工作人员显示"),

@@ -60,7 +60,7 @@ impl DisclosureService {
         Self { cluster, sealer: WordSealer::new(key), archives }
     }
 
-    fn info(&self, number: u64, disclosure: Disclosure) -> DisclosureInfo {
+    pub(crate) fn info(&self, number: u64, disclosure: Disclosure) -> DisclosureInfo {
         let now_ms = unix_ms();
         let stage = match (disclosure.awaits_approval(now_ms), disclosure.is_open(now_ms)) {
             (true, _) => DisclosureStage::Waits,

@@ -24,6 +24,7 @@ pub(super) fn create(shared: SharedParts<'_>) -> BackendServices {
         outbound: outbound.clone(),
         security: security.clone(),
         teller: notifier.clone(),
+        last_uses: replicas.usage.last_uses.clone(),
         sealer: WordSealer::new(&stored.keys.cluster),
     });
     let push = PushNotifier::new(PushParts {
@@ -36,6 +37,7 @@ pub(super) fn create(shared: SharedParts<'_>) -> BackendServices {
         connected: replicas.connected_devices.clone(),
         notified: replicas.notified_users.clone(),
         away_limits: AwayLimits::new(config),
+        last_uses: replicas.usage.last_uses.clone(),
     });
     replicas.key_sync.subscribe(push.clone());
     let broadcasts = Broadcasts {

@@ -18,11 +18,12 @@ pub(crate) struct LoginServices {
     pub(crate) ldap: LdapService,
 }
 
-pub(super) fn create(SharedParts { stored, replicas, texts, .. }: SharedParts<'_>) -> LoginServices {
+pub(super) fn create(SharedParts { config, stored, replicas, texts, .. }: SharedParts<'_>) -> LoginServices {
     let Replicas { cluster, security, outbound, .. } = replicas;
     let passwords = Passwords::default();
     let accounts = ClusterAccounts { cluster: cluster.clone(), texts: texts.clone() };
-    let authenticator = Authenticator::new(Arc::new(accounts), passwords.clone());
+    let authenticator =
+        Authenticator::new(Arc::new(accounts), passwords.clone()).with_max_login_age(config.client.max_login_age);
     let factors = Factors::new(cluster.clone(), texts.clone(), WordSealer::new(&stored.keys.cluster));
     let providers = ProviderService::new(ProviderParts {
         cluster: cluster.clone(),
@@ -41,6 +42,7 @@ pub(super) fn create(SharedParts { stored, replicas, texts, .. }: SharedParts<'_
         security: security.clone(),
         rate_limits: replicas.rate_limits.clone(),
         containments: replicas.containments.clone(),
+        last_uses: replicas.usage.last_uses.clone(),
     });
     let authenticator = authenticator.with_directories(Arc::new(ldap.clone()));
     LoginServices { authenticator, factors, passwords, providers, ldap }

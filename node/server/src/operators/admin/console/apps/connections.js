@@ -196,9 +196,10 @@ function webhook(app, hook, redraw) {
     title,
     make("code", null, hook.url),
     may("GET", "/apps/{app}/webhooks/{id}/deliveries") && deliveries,
-    fold(t("Test"), test, answer),
+    may("POST", "/apps/{app}/webhooks/{id}/test") && fold(t("Test"), test, answer),
     may("PUT", "/apps/{app}/webhooks/{id}/url") && fold(t("Change URL"), move),
-    fold(t("Manage"), onOff, may("POST", "/apps/{app}/webhooks/{id}/replay") && replay, remove),
+    may("DELETE", "/apps/{app}/webhooks/{id}") &&
+      fold(t("Manage"), onOff, may("POST", "/apps/{app}/webhooks/{id}/replay") && replay, remove),
   );
 }
 

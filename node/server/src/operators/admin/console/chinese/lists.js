@@ -22,7 +22,7 @@ export const ofLists = {
   "the password is too short or too long: from {1} to {2} characters": "密码长度应为 {1} 到 {2} 个字符",
   "user {name} was erased, and the id cannot be used again: add another one":
     "用户 {name} 已被删除，其 ID 不能再用：请换一个",
-  "user {name} exists as {text}: ids that differ in capitals alone are one person. Write {text}, or add another id":
+  "user {name} exists as {text}: ids that differ only in case are the same user. Write {text}, or add another id":
     "用户 {name} 已以 {text} 存在：ID 不区分大小写。请写作 {text}，或换一个 ID",
   "user {name} exists, with another name or mail address: if this is another person, add an id":
     "用户 {name} 已存在，但姓名或邮箱不同：如果是另一个人，请填写 ID",

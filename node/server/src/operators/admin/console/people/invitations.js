@@ -56,10 +56,11 @@ export async function invitationList(app, group) {
       accountLinks(app, accounts),
       time(expires_ms),
       number(uses),
-      fold(
-        t("Revoke"),
-        deed(revoke, [make("p", null, t("People who have already joined keep their access."))], showList),
-      ),
+      may("DELETE", "/apps/{app}/invitations/{invitation}") &&
+        fold(
+          t("Revoke"),
+          deed(revoke, [make("p", null, t("People who have already joined keep their access."))], showList),
+        ),
     ];
   }
   /** @param {any} one */

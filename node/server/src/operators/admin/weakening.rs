@@ -1,0 +1,125 @@
+//! Nobody alone weakens a rule that watches staff (ADR 200). A second account would lock out an only administrator, so
+//! each way opens an incident: a mute, a trial, the rules file, and ending a finding about oneself. Whoever has caused
+//! that incident cannot end it while another officer can.
+
+use std::time::Duration;
+
+use chat::errors::ErrorCode;
+use chat::incident::{Category, Level};
+use chat::limits;
+use chat::staff::{ROOT_NAME, StaffRole};
+use chat::state::{query, staff};
+use node_base::clock::unix_ms;
+use node_base::operator_error::OperatorRefusal;
+use node_control::incidents::NewIncident;
+use security::detect::Ruleset;
+use security::record::bounded;
+use security::response::MANUAL_RULE;
+use security::response::words::IncidentText;
+use uuid::Uuid;
+
+use super::incidents::IncidentService;
+use super::staff::AdminCaller;
+
+/// Pause between attempts while the cluster has no majority.
+const RETRY: Duration = Duration::from_secs(5);
+const PAGE_SIZE: usize = 500;
+
+impl IncidentService {
+    /// Opens an incident if the rule, family or kind of attack of this name watches staff.
+    pub(super) async fn report_weakening(
+        &self,
+        caller: &AdminCaller,
+        name: &str,
+        act: &str,
+        reason: &str,
+    ) -> Result<(), OperatorRefusal> {
+        if !self.security.tables().rules.rules.iter().any(|rule| rule.has_name(name) && rule.watches_staff()) {
+            return Ok(());
+        }
+        let reason = format!("{} {act}, which watches staff. Reason given: {reason}", caller.name());
+        self.declare_weakening(caller, Uuid::now_v7(), &reason).await
+    }
+
+    async fn declare_weakening(&self, caller: &AdminCaller, id: Uuid, reason: &str) -> Result<(), OperatorRefusal> {
+        let incident = NewIncident {
+            id,
+            category: Category::Violation,
+            level: Level::III,
+            reason: bounded(reason, limits::REASON_BYTES),
+            subjects: 0,
+            app: None,
+            users: Vec::new(),
+            drill: false,
+            playbook: None,
+        };
+        Box::pin(self.declare_about(caller, incident, Some(caller.name()))).await.map(drop)
+    }
+
+    /// Called before an incident is closed, merged or judged a false alarm.
+    pub(super) async fn check_ending(
+        &self,
+        caller: &AdminCaller,
+        id: u64,
+        reason: &str,
+    ) -> Result<(), OperatorRefusal> {
+        let meta = self.metadata().await?;
+        if query::incident(&meta, id)?.is_none_or(|incident| incident.stage.is_over() || incident.drill) {
+            return Ok(());
+        }
+        let lines = query::incident_lines(&meta, id, 0, limits::INCIDENT_LINES as usize)?;
+        let own_alert = lines.iter().find_map(|line| match self.words.open(&line.words)? {
+            IncidentText::Alert(alert) if alert.facts.staff.as_deref() == Some(caller.name()) => Some(alert.rule),
+            _ => None,
+        });
+        let Some(rule) = own_alert else { return Ok(()) };
+        if rule != MANUAL_RULE {
+            let act = format!("ended incident {id} about their own account, a finding of {rule}");
+            return self.report_weakening(caller, &rule, &act, reason).await;
+        }
+        for (name, account) in staff::all(&meta)? {
+            let is_officer = account.roles.contains(&StaffRole::Security) && name.as_str() != caller.name();
+            if is_officer && !staff::has_expired(&meta, &name, &account, unix_ms())? {
+                let message = format!(
+                    "you weakened a rule that watches staff, so another person must end incident {id}, such as {name}"
+                );
+                return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
+            }
+        }
+        Ok(())
+    }
+
+    /// Opens an incident if this node's rules file weakens a rule that watches staff, once for each version of the file.
+    pub(super) async fn report_rules_file(self) {
+        let rules = self.security.tables().rules.clone();
+        let shipped = security::response::Tables::shipped().rules;
+        let weakened = Ruleset::weakened_staff_rules(&rules, &shipped, unix_ms()).join(", ");
+        if weakened.is_empty() {
+            return;
+        }
+        let hash = blake3::hash(format!("{weakened} {}", rules.digest).as_bytes());
+        let id = Uuid::from_bytes(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes"));
+        let reason = format!("the rules file of node {} weakens {weakened}, which watches staff", self.cluster.node());
+        let report = async || match self.has_incident(id).await? {
+            true => Ok(()),
+            false => self.declare_weakening(&AdminCaller::root(ROOT_NAME), id, &reason).await,
+        };
+        while Box::pin(report()).await.is_err() {
+            tokio::time::sleep(RETRY).await;
+        }
+    }
+
+    /// Also finds one that is over.
+    async fn has_incident(&self, id: Uuid) -> Result<bool, OperatorRefusal> {
+        let meta = self.metadata().await?;
+        let mut after = 0;
+        loop {
+            let page = query::incidents(&meta, after, PAGE_SIZE)?;
+            let Some((last, _)) = page.last() else { return Ok(false) };
+            if page.iter().any(|(_, incident)| incident.correlation == *id.as_bytes()) {
+                return Ok(true);
+            }
+            after = *last;
+        }
+    }
+}
