@@ -163,6 +163,7 @@ export async function buildPackage() {
     ...MODULES,
     entryPoints: ["src/index.js", "src/react.js", "src/vue.js"],
     external: ["@campanile/client", "react", "react-dom", "vue"],
+    inject: ["src/stand-ins.js"],
     outdir: "dist",
     write: false,
   });

@@ -1,6 +1,8 @@
 // @ts-check
 // <campanile-chat> for React. Before version 19, React sets neither properties nor listeners of custom elements.
 
+"use client";
+
 import { createElement, forwardRef, useEffect, useImperativeHandle, useRef, useState } from "react";
 // @ts-expect-error Its types are a package of their own.
 import { createPortal } from "react-dom";

@@ -13,7 +13,7 @@ const CLIENT = fileURLToPath(new URL("../..", import.meta.url));
 /** A file that takes longer hangs. */
 const DEADLINE_MS = (isFullSize ? 60 : 15) * 60_000;
 /** These files write or read the generated types and `dist`, so they run one after the other. */
-const PACKING = /\/(package|apps|commonjs|guide|marketplace|unread)\.test\.js$/;
+const PACKING = /\/(package|apps|commonjs|frameworks|guide|marketplace|unread)\.test\.js$/;
 /** A file belongs to the first journey that matches. */
 const JOURNEYS = Object.entries({
   "chat-page": /^js\/test\/page\//,

@@ -8,11 +8,7 @@ import { readFileSync } from "node:fs";
  */
 export async function webSocketClass(caFile) {
   if (globalThis.WebSocket && caFile === undefined) return globalThis.WebSocket;
-  // @ts-expect-error It has no types of its own.
-  const ws = await import("ws").catch((error) => {
-    const when = caFile === undefined ? "before version 22" : "with caFile";
-    throw new Error(`Node ${when} needs the package ws for bots: npm install ws`, { cause: error });
-  });
+  const ws = await loadWs(caFile === undefined ? "before version 22" : "with caFile");
   if (caFile === undefined) return ws.WebSocket;
   const ca = readFileSync(caFile);
   return class extends ws.WebSocket {
@@ -21,4 +17,15 @@ export async function webSocketClass(caFile) {
       super(url, protocol, { ca });
     }
   };
+}
+
+/** @param {string} when Node needs the package, for the error. */
+async function loadWs(when) {
+  // Bundlers take an import in `try` as optional. With `.catch()`, Next.js fails to build where the package is missing.
+  try {
+    // @ts-expect-error It has no types of its own.
+    return await import("ws");
+  } catch (error) {
+    throw new Error(`Node ${when} needs the package ws for bots: npm install ws`, { cause: error });
+  }
 }

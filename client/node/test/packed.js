@@ -8,11 +8,16 @@ import { fileURLToPath } from "node:url";
 const CLIENT = fileURLToPath(new URL("../../", import.meta.url));
 export const TYPESCRIPT = join(CLIENT, "node_modules/typescript/bin/tsc");
 
-/** Returns a directory outside the checkout with the packed client and server packages. @param {import("node:test").TestContext} t */
-export function installPacked(t) {
+/**
+ * Returns a directory outside the checkout with the packed client and server packages.
+ *
+ * @param {Pick<import("node:test").TestContext, "after">} t
+ * @param {Record<string, string>} [more] The folders of other packages, by their names.
+ */
+export function installPacked(t, more) {
   const directory = mkdtempSync(join(tmpdir(), "campanile-packed-"));
   t.after(() => rmSync(directory, { recursive: true }));
-  for (const [name, folder] of Object.entries({ client: "js", server: "node" })) {
+  for (const [name, folder] of Object.entries({ client: "js", server: "node", ...more })) {
     const installed = join(directory, "node_modules/@campanile", name);
     mkdirSync(installed, { recursive: true });
     const pack = ["pack", "--json", "--pack-destination", directory];
