@@ -232,6 +232,12 @@ pub enum AppChange {
     /// Feature level 8. Stored in separate records.
     #[cfg(feature = "latest")]
     Team(crate::team::TeamChange),
+    /// Feature level 10: only the backend manages contacts, and only contacts write privately. Stored in a separate record.
+    #[cfg(feature = "latest")]
+    ContactsByApp(bool),
+    /// Feature level 10: users cannot edit or recall messages, or let them expire. Stored in a separate record.
+    #[cfg(feature = "latest")]
+    KeepMessages(bool),
 }
 
 impl AppChange {
@@ -249,6 +255,8 @@ impl AppChange {
             Self::PasswordReset(_) | Self::RequireFactor(_) => true,
             #[cfg(feature = "latest")]
             Self::Team(change) => change.problem().is_none(),
+            #[cfg(feature = "latest")]
+            Self::ContactsByApp(_) | Self::KeepMessages(_) => true,
             Self::UsersMax(max) => (1..=limits::APP_USERS).contains(max),
             Self::GroupsMax(max) => *max <= limits::APP_GROUPS,
             Self::CoolingOffMs(ms) => *ms <= limits::COOLING_OFF_MS_MAX,
@@ -276,6 +284,8 @@ impl AppChange {
             Self::PasswordReset(_) | Self::RequireFactor(_) => 7,
             #[cfg(feature = "latest")]
             Self::Team(change) => change.required_level(),
+            #[cfg(feature = "latest")]
+            Self::ContactsByApp(_) | Self::KeepMessages(_) => crate::level::APP_RULES,
         }
     }
 
@@ -286,7 +296,7 @@ impl AppChange {
             Self::Directory(_) | Self::ReadReceipts(_) | Self::OwnMailAddress(_) | Self::CaseSensitiveIds(_) => {}
             Self::PasswordReset(_) | Self::RequireFactor(_) => {}
             #[cfg(feature = "latest")]
-            Self::Team(_) => {}
+            Self::Team(_) | Self::ContactsByApp(_) | Self::KeepMessages(_) => {}
             Self::RecallWindowMs(ms) => settings.recall_window_ms = *ms,
             Self::EditWindowMs(ms) => settings.edit_window_ms = *ms,
             Self::Registration(registration) => settings.registration = *registration,

@@ -98,6 +98,13 @@ pub enum Command {
     /// Feature level 10, the conversation's shard: stores the audience of a restricted message from before that level.
     #[cfg(feature = "latest")]
     RecordAudience { app: AppId, conversation: ConversationId, seq: u64, audience: crate::event::EventAudience },
+    /// Feature level 10, all shards except the metadata shard: the shard's copy of the app's rules.
+    #[cfg(feature = "latest")]
+    SetRules { app: AppId, rules: crate::state::record::AppRules },
+    /// Feature level 10, all shards except the metadata shard: adds the groups that follow `after` to the index of
+    /// attributes. The first of these commands has no groups, and makes the shard keep the index up to date.
+    #[cfg(feature = "latest")]
+    IndexAttributes { app: AppId, after: Option<crate::ids::GroupId>, groups: Vec<crate::ids::GroupId>, is_last: bool },
 }
 
 /// Retention: the settings of operators, and the deletions that a shard's leader proposes.
@@ -355,6 +362,11 @@ pub enum UserCommand {
     ClaimAccount {
         password: SealedText,
     },
+    /// Feature level 10: changes parts of the profile.
+    #[cfg(feature = "latest")]
+    ChangeProfile {
+        change: Box<crate::user::ProfileChange<SealedText>>,
+    },
 }
 
 /// Changes of a user's marks on a conversation. Fields that are none stay unchanged.
@@ -493,6 +505,8 @@ impl Command {
                 #[cfg(feature = "latest")]
                 UserCommand::ClaimAccount { password } => password.len(),
                 #[cfg(feature = "latest")]
+                UserCommand::ChangeProfile { change } => change.size_bound(),
+                #[cfg(feature = "latest")]
                 UserCommand::CreateAccountWith { password, details } => {
                     let name = details.profile.as_ref().map(|profile| &profile.name);
                     [password.as_ref(), details.address.as_ref(), name]
@@ -551,6 +565,10 @@ impl Command {
             Self::Security(command) => command.size_bound(),
             #[cfg(feature = "latest")]
             Self::RecordAudience { audience, .. } => users(&audience.users),
+            #[cfg(feature = "latest")]
+            Self::SetRules { .. } => 0,
+            #[cfg(feature = "latest")]
+            Self::IndexAttributes { groups, .. } => 20 * (groups.len() + 1),
             Self::LegalHold(command) => command.size_bound(),
             Self::Feed { command, .. } => command.size_bound(),
         }
@@ -586,7 +604,7 @@ impl Command {
             | Self::Feed { .. }
             | Self::Upgrade { .. } => true,
             #[cfg(feature = "latest")]
-            Self::RecordAudience { .. } => true,
+            Self::RecordAudience { .. } | Self::SetRules { .. } | Self::IndexAttributes { .. } => true,
         }
     }
 }

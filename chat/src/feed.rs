@@ -77,6 +77,9 @@ pub enum AccountEvent {
     FactorChanged,
     /// The office removed all second factors.
     FactorReset,
+    /// Feature level 10.
+    #[cfg(feature = "latest")]
+    Created,
 }
 
 /// The key of a user's account events in a feed, next to conversations. It has the form of a private conversation with

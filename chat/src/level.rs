@@ -176,6 +176,18 @@ pub const LOSS_EPOCHS: u16 = 10;
 /// From this level on, standing access has owners, API keys have networks, and audit records have former values.
 pub const ACCESS_RECORDS: u16 = 10;
 
+/// From this level on, apps have rules for contacts and for keeping messages, and backends make contacts.
+pub const APP_RULES: u16 = 10;
+
+/// From this level on, messages have metadata.
+pub const METADATA: u16 = 10;
+
+/// From this level on, backends find groups by an attribute.
+pub const ATTRIBUTE_INDEX: u16 = 10;
+
+/// From this level on, a profile can be changed in part, and backends learn of new accounts.
+pub const ACCOUNT_SYNC: u16 = 10;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -301,7 +313,10 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  clients drop the undone messages after an accepted loss; \
                  keys, webhooks and providers record their creators (campanile access list); \
                  API keys can be limited to networks; \
-                 audit records of changes have the former value, and are found by user",
+                 audit records of changes have the former value, and are found by user; \
+                 messages carry metadata; \
+                 backends make contacts, find groups by an attribute, change parts of profiles, and get user.created; \
+                 apps can let only contacts write privately, and keep users from removing messages",
     },
 ];
 
@@ -385,6 +400,9 @@ pub fn is_allowed(command: &Command, level: u16) -> bool {
 /// The level that an action needs before it is sent to the leader, whose release may not be able to decode it.
 pub fn required_to_forward(action: &ConversationAction) -> u16 {
     match action {
+        ConversationAction::Send { body, .. } if crate::metadata::is_in(&body.bytes) => METADATA,
+        #[cfg(feature = "latest")]
+        ConversationAction::SetContact { .. } => APP_RULES,
         ConversationAction::Send { body, .. } | ConversationAction::Edit { body, .. } if body.kind.is_poll() => POLLS,
         ConversationAction::Poll { .. } => POLLS,
         ConversationAction::Send { body, .. } if body.kind.is_call() => CALLS,
@@ -519,6 +537,8 @@ pub fn required_level(command: &Command) -> u16 {
             UserCommand::IndexAddress { .. } => ADDRESS_INDEX,
             #[cfg(feature = "latest")]
             UserCommand::ClaimAccount { .. } => ACCOUNT_CLAIMS,
+            #[cfg(feature = "latest")]
+            UserCommand::ChangeProfile { .. } => ACCOUNT_SYNC,
         },
         Command::Conversation { command, .. } => required_level_in_conversation(command),
         Command::FromBackend { command, .. } => required_level_in_conversation(command).max(6),
@@ -553,6 +573,10 @@ pub fn required_level(command: &Command) -> u16 {
         Command::LegalHold(_) => PROMISES,
         #[cfg(feature = "latest")]
         Command::RecordAudience { .. } => AUDIENCES,
+        #[cfg(feature = "latest")]
+        Command::SetRules { .. } => APP_RULES,
+        #[cfg(feature = "latest")]
+        Command::IndexAttributes { .. } => ATTRIBUTE_INDEX,
         Command::Upgrade { .. } | Command::Feed { .. } => 5,
     }
 }
@@ -585,6 +609,8 @@ fn required_level_in_conversation(command: &ConversationCommand) -> u16 {
         ConversationCommand::CreateGroupWith { .. } => GROUP_SETUP,
         #[cfg(feature = "latest")]
         ConversationCommand::ReportWith { .. } => REPORTED_MESSAGES,
+        #[cfg(feature = "latest")]
+        ConversationCommand::SetContact { .. } => APP_RULES,
         ConversationCommand::Send { body, .. }
         | ConversationCommand::Edit { body, .. }
         | ConversationCommand::Hold { body, .. }

@@ -83,4 +83,4 @@ pub mod team;
 pub mod user;
 pub mod webhook;
 
-pub use protocol::{body, errors, ids, limits, packed, parse, permission, proof, text, wire};
+pub use protocol::{body, errors, ids, limits, metadata, packed, parse, permission, proof, text, wire};

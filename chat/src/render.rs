@@ -47,6 +47,8 @@ pub fn wire_event(
                 poll,
                 #[cfg(feature = "calls")]
                 call: None,
+                #[cfg(feature = "latest")]
+                metadata: None,
                 reply_to,
                 mentions,
                 forwarded,

@@ -135,3 +135,36 @@ pub struct Privacy {
     pub last_seen: Audience,
     pub online: Audience,
 }
+
+/// A change of some parts of a profile. `None` keeps the name or the picture, and removes a field.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ProfileChange<T = String> {
+    pub name: Option<T>,
+    pub avatar: Option<T>,
+    pub fields: std::collections::BTreeMap<String, Option<T>>,
+}
+
+impl<T: Clone> ProfileChange<T> {
+    pub fn applied_to(&self, mut profile: Profile<T>) -> Profile<T> {
+        profile.name = self.name.clone().unwrap_or(profile.name);
+        profile.avatar = self.avatar.clone().unwrap_or(profile.avatar);
+        for (key, value) in &self.fields {
+            match value {
+                Some(value) => profile.fields.insert(key.clone(), value.clone()),
+                None => profile.fields.remove(key),
+            };
+        }
+        profile
+    }
+}
+
+#[cfg(feature = "latest")]
+impl ProfileChange<crate::sealed::SealedText> {
+    pub(crate) fn size_bound(&self) -> usize {
+        let len = |text: &Option<crate::sealed::SealedText>| text.as_ref().map_or(0, |text| text.len()) + 8;
+        len(&self.name)
+            + len(&self.avatar)
+            + self.fields.iter().map(|(key, value)| key.len() + len(value)).sum::<usize>()
+    }
+}

@@ -2089,3 +2089,33 @@ fn standing_access() {
     let commands = commands.into_iter().map(command).collect();
     golden(Kind::Entry, "entry_access", &EntryBatch { time_ms: TIME_MS, commands });
 }
+
+#[test]
+fn app_rules_and_attribute_index() {
+    use chat::state::record::{AppRules, AttributeIndexing, GroupByAttribute};
+    use serde_json::{from_value, json};
+    let ConversationId::Group(id) = group() else { unreachable!() };
+    let rules: AppRules = from_value(json!({ "contacts_by_app": true, "keep_messages": false })).unwrap();
+    state("app_rules", rules);
+    state("group_by_attribute", from_value::<GroupByAttribute>(json!({ "since_ms": TIME_MS })).unwrap());
+    let mut progress = AttributeIndexing::default();
+    progress.after = Some(id);
+    state("attribute_indexing", progress);
+    let mut change = chat::user::ProfileChange::default();
+    change.name = Some(chat::sealed::SealedText::new("sealed"));
+    change.fields.insert("team".to_owned(), None);
+    let changes = vec![AppChange::ContactsByApp(true), AppChange::KeepMessages(true)];
+    let alice = UserId::new("alice").unwrap();
+    let command = ConversationCommand::SetContact { on: true };
+    let commands = vec![
+        Command::Cluster(ClusterCommand::App { app: app(), command: AppCommand::Change { changes } }),
+        Command::SetRules { app: app(), rules },
+        Command::IndexAttributes { app: app(), after: Some(id), groups: vec![id], is_last: true },
+        Command::Conversation { app: app(), conversation: group(), actor: alice.clone(), command },
+        Command::User { app: app(), user: alice, command: UserCommand::ChangeProfile { change: Box::new(change) } },
+    ];
+    golden(Kind::Entry, "entry_app_rules", &EntryBatch { time_ms: TIME_MS, commands });
+    let created =
+        chat::state::record::StoredAccountEvent { time_ms: TIME_MS, event: chat::feed::AccountEvent::Created };
+    state("account_created", created);
+}

@@ -173,10 +173,31 @@ impl Client {
         body: Body,
         relations: Relations,
     ) -> Result<Sent, SendError> {
+        self.sent(Self::send_request(to, client_msg_id, body, relations), client_msg_id).await
+    }
+
+    /// Like [`Self::send_related`], with the app's own data about the message.
+    #[cfg(feature = "latest")]
+    pub async fn send_with_metadata(
+        &self,
+        to: Target,
+        client_msg_id: ClientMsgId,
+        body: Body,
+        relations: Relations,
+        data: chat::metadata::Metadata,
+    ) -> Result<Sent, SendError> {
+        let mut request = Self::send_request(to, client_msg_id, body, relations);
+        if let Request::Send { metadata, .. } = &mut request {
+            *metadata = Some(data);
+        }
+        self.sent(request, client_msg_id).await
+    }
+
+    fn send_request(to: Target, client_msg_id: ClientMsgId, body: Body, relations: Relations) -> Request {
         let thread = relations.thread_seq();
         let Relations { reply_to, mentions, forwarded, only_to, life, thread: _ } = relations;
         let Life { expires_in_ms, burn } = life;
-        let request = Request::Send {
+        Request::Send {
             to,
             client_msg_id,
             body,
@@ -189,8 +210,9 @@ impl Client {
             // Set by the core, which knows the previous message.
             after: None,
             thread,
-        };
-        self.sent(request, client_msg_id).await
+            #[cfg(feature = "latest")]
+            metadata: None,
+        }
     }
 
     pub(crate) async fn sent(&self, request: Request, client_msg_id: ClientMsgId) -> Result<Sent, SendError> {

@@ -92,6 +92,7 @@ follow start
 follow operate/apps 1
 follow operate/app-keys
 follow operate/admins
+follow operate/access
 printf 'user,name\ncarol,Carol\ndesk,Help desk\neve,Eve\n' >staff.csv
 follow operate/users 4
 follow operate/apps
@@ -106,7 +107,7 @@ follow operate/outbound
 follow build/backend-api 1
 stands 'cak_…' "$(campanile app api-key create main --name all --all-scopes --json | jq -r .key)"
 follow build/backend-api
-for page in backend-users find-people search webhooks; do follow build/$page; done
+for page in backend-users backend-contacts backend-bots find-people search webhooks; do follow build/$page; done
 cursor=$(api "$API/events" | jq -r .cursor)
 group=01936f3e-7c00-7000-8000-00000000000a
 api "$API/groups" -d "{\"group\": \"$group\", \"name\": \"Team\", \"owner\": \"alice\"}"

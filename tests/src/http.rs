@@ -31,6 +31,8 @@ pub struct HttpAnswer {
     pub body: Value,
     /// Seconds.
     pub retry_after: Option<u64>,
+    /// The `Warning` headers.
+    pub warnings: Vec<String>,
 }
 
 impl HttpAnswer {
@@ -209,18 +211,20 @@ impl HttpBackend {
         let answer = sender.send_request(request.body(Full::new(Bytes::from(body)))?).await?;
         let status = answer.status().as_u16();
         let retry_after = answer.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
+        let warnings = answer.headers().get_all("warning").iter().filter_map(|it| it.to_str().ok());
+        let warnings = warnings.map(str::to_owned).collect();
         let kind = answer.headers().get(CONTENT_TYPE);
         let is_raw =
             kind.is_some_and(|kind| kind.as_bytes().starts_with(b"text/") || kind == "application/octet-stream");
         let bytes = answer.into_body().collect().await?.to_bytes();
         if is_raw && status == 200 {
             let body = Value::String(String::from_utf8_lossy(&bytes).into_owned());
-            return Ok(HttpAnswer { status, body, retry_after });
+            return Ok(HttpAnswer { status, body, retry_after, warnings });
         }
         // Some have nothing to say when it is done.
         let text = if bytes.is_empty() { b"null" } else { &bytes[..] };
         let body = serde_json::from_slice(text).with_context(|| format!("{method} {path}: {status}: {bytes:?}"))?;
-        Ok(HttpAnswer { status, body, retry_after })
+        Ok(HttpAnswer { status, body, retry_after, warnings })
     }
 
     /// What is at a path, whatever it is.

@@ -261,6 +261,7 @@ impl Person {
             burn: false,
             after: None,
             thread: None,
+            metadata: None,
         };
         let purpose = Purpose::Caller(PersonTicket::Send(client_msg_id, other), None);
         self.ask(&request, purpose);

@@ -5,10 +5,10 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::call::CallMode;
-use crate::limits;
 use crate::poll::{PollRefused, PollRules};
 use crate::text::{self, TextError};
 use crate::wire::{Attachment, Body};
+use crate::{limits, metadata};
 
 /// The kind of body that a message's sealed bytes hold. The number is stored; new kinds go last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -143,7 +143,7 @@ pub fn plain_files(body: Body, files: Vec<FileKey>) -> Bytes {
 
 /// Reads the file keys of an opened body of [`BodyKind::File`].
 pub fn files_of(plain: &[u8]) -> Result<Vec<FileKey>, BodyUnreadable> {
-    let StoredFiles { files, .. } = serde_json::from_slice(plain)?;
+    let StoredFiles { files, .. } = serde_json::from_slice(metadata::body_bytes(plain))?;
     Ok(files)
 }
 
@@ -167,6 +167,7 @@ impl CallMode {
 
 /// Decodes a body from its opened bytes.
 pub fn open_body(kind: BodyKind, plain: &[u8]) -> Result<Body, BodyUnreadable> {
+    let plain = metadata::body_bytes(plain);
     let text = || std::str::from_utf8(plain).map(str::to_owned);
     match kind {
         BodyKind::Text | BodyKind::Call(_) => Ok(Body::Text { text: text()? }),
@@ -219,16 +220,8 @@ pub fn check_body(body: &Body) -> Result<(), BodyRefused> {
 /// The levels of objects and lists in the body's JSON.
 #[cfg(feature = "latest")]
 fn depth(body: &Body) -> usize {
-    use serde_json::Value;
-    fn of_value(value: &Value) -> usize {
-        match value {
-            Value::Array(items) => 1 + items.iter().map(of_value).max().unwrap_or(0),
-            Value::Object(fields) => 1 + fields.values().map(of_value).max().unwrap_or(0),
-            _ => 0,
-        }
-    }
     match body {
-        Body::Custom { data } => 1 + of_value(data),
+        Body::Custom { data } => 1 + metadata::depth(data),
         Body::Merged { items, .. } => 3 + items.iter().map(|item| depth(&item.body)).max().unwrap_or(0),
         // A list of buttons is the deepest of the other kinds.
         _ => 3,

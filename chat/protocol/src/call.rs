@@ -40,6 +40,7 @@ impl CallMode {
 /// The state of a call. It only moves forward.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = CallState))]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum CallPhase {
@@ -52,6 +53,7 @@ pub enum CallPhase {
 // The order of variants is the stored format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = CallEndReason))]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum CallEnd {

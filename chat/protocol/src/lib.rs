@@ -28,6 +28,7 @@ pub mod limits;
 #[cfg(test)]
 #[path = "../../src/mangled.rs"]
 mod mangled;
+pub mod metadata;
 #[cfg(feature = "openapi")]
 mod openapi;
 pub mod packed;

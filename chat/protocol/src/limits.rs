@@ -9,6 +9,9 @@ pub const NAME_BYTES: usize = 128;
 pub const TEXT_BYTES: usize = 16 * 1024;
 /// Bytes of a body that is not a text, as JSON.
 pub const BODY_BYTES: usize = 32 * 1024;
+/// Bytes of a message's metadata as JSON, and its levels.
+pub const METADATA_BYTES: usize = 2 * 1024;
+pub const METADATA_DEPTH: usize = 16;
 /// Messages in one merged body.
 pub const MERGED_ITEMS: usize = 100;
 /// Maximum size of a file in bytes: the default of an app, and the highest value that can be set.
@@ -246,7 +249,7 @@ pub const API_USERS: usize = 100;
 pub const API_GROUPS: usize = 100;
 /// Bytes of the body of a request to the server API.
 pub const API_BODY_BYTES: usize = 128 * 1024;
-/// Requests per second of one API key on one node, and its burst size.
+/// Requests per second of one API key on one node, and its burst size, with the default of `[rates] requests_per_api_key`.
 pub const API_REQUESTS_PER_S: u32 = 200;
 pub const API_BURST: u32 = 400;
 /// Deadline for an import of users, in milliseconds. It is shorter than the timeouts of proxies.
@@ -1013,7 +1016,12 @@ const _: () = {
     assert!(FEED_BEHIND * (2 * ID_BYTES + 40) + 512 < ENTRY_BYTES && FOLLOWED_TRIED_MS < FEED_KEPT_MS);
     assert!(TEXT_BYTES * 2 + 4 * ID_BYTES + 512 < ENTRY_BYTES, "one message must fit one entry");
     assert!(
-        BODY_BYTES + MESSAGE_FILES * 160 + (MENTION_USERS + TARGET_USERS) * (ID_BYTES + 4) + 8 * ID_BYTES + 512
+        BODY_BYTES
+            + METADATA_BYTES
+            + MESSAGE_FILES * 160
+            + (MENTION_USERS + TARGET_USERS) * (ID_BYTES + 4)
+            + 8 * ID_BYTES
+            + 512
             < ENTRY_BYTES
     );
     assert!(FILES_PAGE * 64 < PEER_FRAME_BYTES / 2 && FILE_NAMES_PAGE_BYTES < PEER_FRAME_BYTES / 4);
@@ -1034,7 +1042,7 @@ const _: () = {
         "one message names them"
     );
     assert!(SEARCHES_PER_THREAD as u64 * SEARCH_WORK_MS < REQUEST_TIMEOUT_MS, "a search that waits gets its turn");
-    assert!(PINS * (BODY_BYTES + 12 * 1024) <= SERVER_FRAME_BYTES, "all pins fit one frame");
+    assert!(PINS * (BODY_BYTES + METADATA_BYTES + 12 * 1024) <= SERVER_FRAME_BYTES, "all pins fit one frame");
     assert!(ENTRY_BYTES < PEER_FRAME_BYTES);
     assert!(LEASE_WAIT_MS < PEER_TIMEOUT_MS, "refused before the request times out");
     assert!(CALL_LEASE_MS > 2 * CALL_RENEW_MS, "a call survives one lost renewal");

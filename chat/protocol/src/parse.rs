@@ -97,6 +97,8 @@ fn normalize(mut request: Request) -> Request {
 
 /// Checks values beyond their types.
 fn validate(request: Request) -> Result<Request, Problem> {
+    #[cfg(any(test, feature = "latest"))]
+    checks::check_metadata(&request)?;
     match &request {
         Request::Login { auth, device, proof, .. } => {
             check_secret("auth", auth)?;

@@ -13,6 +13,7 @@ use crate::codec::{self, Kind};
 use crate::event::{BodyKind, InThread, Mentions, Relations, Role, SealedBody};
 use crate::group::{GroupChange, GroupKind};
 use crate::ids::{ClientMsgId, UserId};
+use crate::metadata::{self, Metadata};
 use crate::original::Original;
 use crate::poll::PollCommand;
 use crate::sealed::SealedText;
@@ -68,6 +69,18 @@ impl From<Body> for PlainBody {
     fn from(body: Body) -> Self {
         let (kind, bytes) = plain_body(body);
         Self { kind, bytes }
+    }
+}
+
+impl PlainBody {
+    /// Adds the app's metadata to a body that has none.
+    pub fn with_metadata(self, metadata: Option<&Metadata>) -> Self {
+        Self { kind: self.kind, bytes: metadata::join(metadata, self.bytes) }
+    }
+
+    /// Another body with the metadata of this one.
+    pub fn replaced_by(&self, body: Self) -> Self {
+        body.with_metadata(metadata::read(&self.bytes).as_ref())
     }
 }
 
@@ -263,6 +276,11 @@ pub enum ConversationCommand<F: Form = SealedForm> {
         text: F::Text,
         message: Box<crate::event::ReportedMessage>,
     },
+    /// Feature level 10: the app's backend makes the two users contacts, or ends their contact and any request.
+    #[cfg(feature = "latest")]
+    SetContact {
+        on: bool,
+    },
 }
 
 /// A change of a member's part in a thread.
@@ -281,6 +299,7 @@ impl<F: Form> ConversationCommand<F> {
     pub fn repeatable(&self) -> bool {
         self.first_members().is_some()
             || self.is_report()
+            || self.sets_contact()
             || matches!(
                 self,
                 Self::Send { .. }
@@ -357,6 +376,7 @@ impl<F: Form> ConversationCommand<F> {
     /// Returns true for commands about the relation of two users. Their private conversation may not exist yet.
     pub fn is_about_contact(&self) -> bool {
         matches!(self, Self::AskContact { .. } | Self::AnswerContact { .. } | Self::RemoveContact | Self::Block { .. })
+            || self.sets_contact()
     }
 
     /// The id by which a repeated message or edit is recognized.
@@ -482,6 +502,8 @@ impl ConversationAction {
             Self::AnswerContact { accept } => C::AnswerContact { accept },
             Self::RemoveContact => C::RemoveContact,
             Self::Block { on } => C::Block { on },
+            #[cfg(feature = "latest")]
+            Self::SetContact { on } => C::SetContact { on },
             Self::MarkDelivered { seq } => C::MarkDelivered { seq },
             Self::MarkReadFor { seq, viewers } => C::MarkReadFor { seq, viewers },
             Self::Thread { thread, change } => C::Thread { thread, change },

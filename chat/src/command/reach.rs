@@ -42,6 +42,8 @@ enum CommandFamily<'a> {
     /// With the members besides the actor.
     Creation(&'a [UserId]),
     Report,
+    #[cfg(feature = "latest")]
+    BackendContact,
     Other,
 }
 
@@ -103,9 +105,9 @@ impl<F: Form> ConversationCommand<F> {
             | Self::Call { command: CallCommand::Answer { .. } | CallCommand::Renew { .. } }
             | Self::SetLive { rate: Some(_) } => Reach::Shows,
             #[cfg(feature = "latest")]
-            Self::CreateGroupWith { .. } => Reach::Shows,
+            Self::CreateGroupWith { .. } | Self::SetContact { on: true } => Reach::Shows,
             #[cfg(feature = "latest")]
-            Self::ReportWith { .. } => Reach::Protects,
+            Self::ReportWith { .. } | Self::SetContact { on: false } => Reach::Protects,
         }
     }
 
@@ -117,6 +119,8 @@ impl<F: Form> ConversationCommand<F> {
             Self::Report { .. } => CommandFamily::Report,
             #[cfg(feature = "latest")]
             Self::ReportWith { .. } => CommandFamily::Report,
+            #[cfg(feature = "latest")]
+            Self::SetContact { .. } => CommandFamily::BackendContact,
             Self::Send { .. }
             | Self::Join { .. }
             | Self::Leave
@@ -166,6 +170,15 @@ impl<F: Form> ConversationCommand<F> {
 
     pub(crate) fn is_report(&self) -> bool {
         matches!(self.family(), CommandFamily::Report)
+    }
+
+    /// True for the command by which a backend makes or ends a contact.
+    pub(crate) fn sets_contact(&self) -> bool {
+        #[cfg(feature = "latest")]
+        if matches!(self.family(), CommandFamily::BackendContact) {
+            return true;
+        }
+        false
     }
 
     /// The users whom the command puts into a group without asking them. A role makes a member of a live room's writer.
@@ -231,7 +244,7 @@ impl ConversationAction {
             | Self::SetLive { .. } => None,
             // Only the app's backend creates such a group, and its names are the app's own.
             #[cfg(feature = "latest")]
-            Self::CreateGroupWith { .. } | Self::ReportWith { .. } => None,
+            Self::CreateGroupWith { .. } | Self::ReportWith { .. } | Self::SetContact { .. } => None,
         }
     }
 }

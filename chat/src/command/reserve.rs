@@ -19,7 +19,9 @@ impl Command {
             Self::Import { command, .. } => matches!(command, ImportCommand::Expire { .. }),
             // A recall may depend on it.
             #[cfg(feature = "latest")]
-            Self::RecordAudience { .. } => true,
+            Self::RecordAudience { .. } | Self::SetRules { .. } => true,
+            #[cfg(feature = "latest")]
+            Self::IndexAttributes { .. } => false,
             Self::Cluster(_)
             | Self::Retention(_)
             | Self::Security(_)
@@ -45,6 +47,7 @@ fn of_user(command: &UserCommand) -> bool {
         UserCommand::IndexPush { .. }
         | UserCommand::CreateAccountWith { .. }
         | UserCommand::IndexAddress { .. }
+        | UserCommand::ChangeProfile { .. }
         | UserCommand::ClaimAccount { .. } => false,
         UserCommand::SetPush { target, .. } => target.is_none(),
         UserCommand::SetMailAddress { address } => address.is_none(),
@@ -130,6 +133,8 @@ fn of_conversation(command: &ConversationCommand) -> bool {
         | ConversationCommand::RemoveContact
         | ConversationCommand::ForgetMember => true,
         ConversationCommand::Block { on } => *on,
+        #[cfg(feature = "latest")]
+        ConversationCommand::SetContact { on } => !on,
         #[cfg(feature = "latest")]
         ConversationCommand::CreateGroupWith { .. } | ConversationCommand::ReportWith { .. } => false,
         ConversationCommand::SetLive { rate } => rate.is_none(),

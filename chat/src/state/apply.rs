@@ -17,7 +17,7 @@ use crate::state::privacy::erasure;
 use crate::state::threads::following;
 use crate::state::users::{items, list};
 use crate::state::view::{Delta, View};
-use crate::state::{feed, hold, import, outbox, query, sequence};
+use crate::state::{feed, hold, import, outbox, query, rules, sequence};
 
 /// Applies the entry at `log_index` to the state seen through `view`.
 ///
@@ -99,6 +99,15 @@ fn apply_command<V: View>(overlay: &mut Overlay<'_, V>, command: &Command) -> Ap
         Command::RecordAudience { app, conversation, seq, audience } => {
             crate::state::audience::record_late(overlay, app, conversation, *seq, audience)
         }
+        #[cfg(feature = "latest")]
+        Command::SetRules { app, rules } => {
+            overlay.store(crate::state::key::app_rules(app), rules);
+            Ok(done(false))
+        }
+        #[cfg(feature = "latest")]
+        Command::IndexAttributes { app, after, groups, is_last } => {
+            crate::state::attributes::index(overlay, app, *after, groups, *is_last)
+        }
         Command::Broadcast { app, id, command } => cluster::broadcast::apply(overlay, app, *id, command),
         Command::Directory { app, directory: name, command } => {
             directory::apply(overlay, DirectoryScope { app, name }, command)
@@ -135,6 +144,9 @@ fn apply_to_conversation<V: View>(
     command: &ConversationCommand,
 ) -> ApplyResult<Outcome, V> {
     moderation::require_not_muted(overlay, scope, command)?;
+    if let Some(first_outcome) = rules::check(overlay, scope, command)? {
+        return Ok(first_outcome);
+    }
     match dispatch(overlay, scope, command) {
         Err(ApplyError::Rejected(ErrorCode::NotAMember)) if command.admits_to_live_room() => {
             live::admit(overlay, scope, command.is_report(), |overlay| dispatch(overlay, scope, command))
@@ -203,6 +215,8 @@ fn dispatch<V: View>(
         ConversationCommand::AskContact { text } => pair::ask(overlay, scope, text),
         ConversationCommand::AnswerContact { accept } => pair::answer(overlay, scope, *accept),
         ConversationCommand::RemoveContact => pair::remove_contact(overlay, scope),
+        #[cfg(feature = "latest")]
+        ConversationCommand::SetContact { on } => pair::set_contact(overlay, scope, *on),
         ConversationCommand::Block { on } => {
             let outcome = pair::block(overlay, scope, *on)?;
             if *on && outcome == done(false) {

@@ -42,9 +42,9 @@ pub(crate) use space::{Space, in_declared_space};
 use space::{of_app, of_cluster};
 
 pub(crate) use app::{
-    account_kind, accounts, api_key, api_keys, app_counts, app_files, app_inbox, app_logo, app_people, app_team,
-    deactivated, default_people, hook_maker, incoming_hook, invitation, invitations, key_networks, profiles, reads_all,
-    waiting_newcomer,
+    account_kind, accounts, api_key, api_keys, app_counts, app_files, app_inbox, app_logo, app_people, app_rules,
+    app_team, deactivated, default_people, hook_maker, incoming_hook, invitation, invitations, key_networks, profiles,
+    reads_all, waiting_newcomer,
 };
 pub(crate) use call::{call, call_due, calls, calls_due, calls_due_at, open_call, open_calls, parse_call};
 pub(crate) use disclosure::{disclosure, disclosure_head, disclosures, parse_disclosure};
@@ -55,7 +55,7 @@ pub(crate) use factor::{factor_roles, factors, staff_factors};
 pub(crate) use feed::{
     account_event, account_events, consumer, consumers, feed_head, feed_page, webhook, webhook_options, webhooks,
 };
-pub(crate) use findable::{findable_group, findable_groups, findable_head};
+pub(crate) use findable::{attribute_indexing, findable_group, findable_groups, findable_head, group_by_attribute};
 pub(crate) use import::{imported_author, imported_history, imported_id, imported_person};
 pub(crate) use incident::{
     incident, incident_head, incident_line, incident_lines, incident_lowering, incident_open, incident_run,

@@ -32,6 +32,7 @@ mod privacy;
 pub mod query;
 pub mod record;
 mod roster;
+pub mod rules;
 pub mod salvage;
 mod sequence;
 mod threads;
@@ -42,7 +43,7 @@ pub mod walk;
 
 pub use self::cluster::{access, checkpoint, closed_staff, ldap, outside, provider, root_token, staff, team};
 pub use apply::apply;
-pub use groups::pair_repairs;
+pub use groups::{attributes, pair_repairs};
 pub use incidents::{containment, incident, muting, notice};
 pub use privacy::disclosure;
 pub use users::{relist, reset_links};

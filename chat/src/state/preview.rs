@@ -45,6 +45,7 @@ pub fn may_end_consent(command: &UserCommand) -> bool {
         UserCommand::IndexPush { .. }
         | UserCommand::CreateAccountWith { .. }
         | UserCommand::IndexAddress { .. }
+        | UserCommand::ChangeProfile { .. }
         | UserCommand::ClaimAccount { .. } => false,
     }
 }

@@ -95,9 +95,9 @@ pub use thread::{
     messages_among, news_among, thread, thread_followers, thread_of, threads,
 };
 pub use user::{
-    ItemPages, Items, account_kind, all_items, all_pushes, deleted, expired, hidden_read, hidden_reads, item, items,
-    mail_address, mail_addresses, mailed_ms, mentions_after, message_mentions, pair, push_addresses, push_owners,
-    pushes,
+    ItemPages, Items, account_kind, all_items, all_pushes, deleted, expired, has_room_for_item, hidden_read,
+    hidden_reads, item, items, mail_address, mail_addresses, mailed_ms, mentions_after, message_mentions, pair,
+    push_addresses, push_owners, pushes,
 };
 
 pub fn account<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Option<Account>, V::Error> {

@@ -57,7 +57,7 @@ pub use crate::user::Privacy;
 pub use access::{AccessOwner, KeyNetworks};
 pub use app::{
     ApiKey, App, AppCounts, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts,
-    AppSpellings, Deactivated, KindOfAccount, Profiles, ReadsAll, TokenKey,
+    AppRules, AppSpellings, Deactivated, KindOfAccount, Profiles, ReadsAll, TokenKey,
 };
 pub use authors::{AuthorEntry, AuthorIndexing};
 pub use call::{CallDue, OpenCall, StoredCall};
@@ -67,7 +67,7 @@ pub use disclosure::{DisclosedCopy, Disclosure, DisclosureHead};
 pub use erasure::{Certificate, CertificateOpen, Erasure, ErasureDue, OwnErasure};
 pub use factor::{FactorRoles, StaffFactors};
 pub use feed::{FeedHead, FeedPage, StoredAccountEvent, SwitchedOff, Webhook, WebhookSecret};
-pub use findable::{FindableGroup, FindableHead};
+pub use findable::{AttributeIndexing, FindableGroup, FindableHead, GroupByAttribute};
 pub use hold::{HoldEnded, Preserved, PreservedContent};
 pub use import::{ImportedAuthor, ImportedHistory, ImportedId, ImportedPerson, ImportedRun};
 pub use incident::{Gravity, Incident, IncidentHead, IncidentLine, IncidentOpen, Line, Lowering, Owing, Run, Step};

@@ -439,6 +439,7 @@ impl Twin {
                 | UserCommand::IndexPush { .. }
                 | UserCommand::IndexAddress { .. }
                 | UserCommand::ClaimAccount { .. }
+                | UserCommand::ChangeProfile { .. }
                 | UserCommand::CreateAccountWith { .. }
                 | UserCommand::Later { .. }
                 | UserCommand::Mailed { .. }

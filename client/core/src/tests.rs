@@ -28,6 +28,8 @@ fn send_request(n: u128) -> Request {
         burn: false,
         after: None,
         thread: None,
+        #[cfg(feature = "latest")]
+        metadata: None,
     }
 }
 

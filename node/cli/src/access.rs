@@ -1,6 +1,6 @@
 //! `campanile access`, and what other commands say about standing access.
 
-use chat::access::AccessId;
+use chat::access::{AccessId, AccessKind};
 use chat::ids::AppId;
 use clap::{Args, Subcommand};
 use node_base::clock::unix_ms;
@@ -41,6 +41,8 @@ Examples:
     TakeOver(ChosenEntries),
     /// End entries at once: revoke the keys, and remove the webhooks and providers
     #[command(after_help = "\
+An API key's scheduled messages and broadcasts stop with it. To keep them, use campanile app api-key revoke --keep-deferred.
+
 Examples:
   campanile access end --config chat/node-1/campanile.toml main/webhook/orders
   campanile access end --config chat/node-1/campanile.toml --owner eve")]
@@ -93,6 +95,15 @@ async fn take_over(admin: &AdminClient, entry: &AccessEntry) -> Result<Option<St
 }
 
 async fn end(admin: &AdminClient, entry: &AccessEntry) -> Result<Option<String>, AdminError> {
+    if let (AccessKind::ApiKey, Some(app), Some(Ok(key))) =
+        (entry.kind, &entry.app, entry.entry.rsplit('/').next().map(str::parse))
+    {
+        // Work that has stopped is no longer listed.
+        let work = crate::deferred::work_of_key(admin, app, &key).await;
+        admin.revoke_api_key(app, &key).await?;
+        eprint(format_args!("stopped with {}: {work}", entry.entry));
+        return Ok(None);
+    }
     match &entry.end {
         Some((method, path)) if method == "POST" => admin.post::<IgnoredAny>(path, &json!({})).await.map(|_| None),
         Some((_, path)) => admin.delete::<IgnoredAny>(path).await.map(|_| None),
@@ -101,9 +112,13 @@ async fn end(admin: &AdminClient, entry: &AccessEntry) -> Result<Option<String>,
     }
 }
 
-fn review_advice(AccessEntry { entry, owner, .. }: &AccessEntry) -> String {
+fn review_advice(AccessEntry { entry, owner, app, .. }: &AccessEntry) -> String {
+    let actor = match (entry.rsplit('/').next().filter(|id| id != owner), app) {
+        (Some(key), Some(app)) => format!("--app {app} --api-key {key}"),
+        _ => format!("--staff {owner}"),
+    };
     format!(
-        "find the accounts with campanile audit search --staff {owner} --decrypt --reason TEXT, reset the passwords that are \
+        "find the accounts with campanile audit search {actor} --decrypt --reason TEXT, reset the passwords that are \
          unchanged, and confirm with campanile access take-over {entry}"
     )
 }
@@ -116,6 +131,7 @@ impl ChosenEntries {
     ) -> Result<(), CommandFailure> {
         let admin = self.at.client()?;
         let mut chosen = read(&admin, None).await?.entries;
+        let waiting: Vec<String> = chosen.iter().filter(|it| it.needs_decision()).map(|it| it.entry.clone()).collect();
         let names: Vec<String> = self.entries.iter().map(ToString::to_string).collect();
         if let Some(missing) = names.iter().find(|name| chosen.iter().all(|entry| entry.entry != **name)) {
             let failure = CommandFailure::new(Code::Argument, Exit::Usage, format!("there is no {missing}"));
@@ -126,11 +142,23 @@ impl ChosenEntries {
         let mut changed = Vec::new();
         let mut left = Vec::new();
         for entry in &chosen {
+            // Only its name confirms that the accounts were reviewed.
+            if entry.kind.is_logins() && self.owner.is_some() {
+                left.push(format!("{}: {}", entry.entry, review_advice(entry)));
+                continue;
+            }
             match change(&admin, entry).await? {
                 None if self.at.json => changed.push(&entry.entry),
                 None => print(format_args!("{done}: {}", entry.entry)),
                 Some(advice) => left.push(format!("{}: {advice}", entry.entry)),
             }
+        }
+        // An ended key or staff account leaves entries behind.
+        let after = read(&admin, None).await.map(|list| list.entries).unwrap_or_default();
+        for entry in after.iter().filter(|it| it.needs_decision() && !waiting.contains(&it.entry)) {
+            let advice =
+                if entry.kind.is_logins() { review_advice(entry) } else { "end it, or take it over".to_owned() };
+            eprint(format_args!("warning: {} of {} now needs a decision: {advice}", entry.entry, entry.owner));
         }
         if self.at.json || chosen.is_empty() {
             let none = || "no entry of that staff member waits for a decision".to_owned();

@@ -127,6 +127,12 @@ pub struct AppSettingsInfo {
     /// Users who log in with a password need a second factor.
     #[serde(default)]
     pub require_factor: bool,
+    /// Only the backend manages contacts, and only contacts write privately.
+    #[serde(default)]
+    pub contacts_by_app: bool,
+    /// Users cannot edit or recall messages, or let them expire.
+    #[serde(default)]
+    pub keep_messages: bool,
     #[serde(default)]
     pub team: TeamSettings,
 }
@@ -205,6 +211,8 @@ impl From<chat::app::AppSettings> for AppSettingsInfo {
             case_sensitive_ids: false,
             password_reset: false,
             require_factor: false,
+            contacts_by_app: false,
+            keep_messages: false,
             team: TeamSettings::default(),
         }
     }

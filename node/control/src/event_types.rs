@@ -30,7 +30,7 @@ const KINDS: [&str; 23] = [
 ];
 
 /// The types of events about accounts.
-pub const ACCOUNT_KINDS: [&str; 10] = [
+pub const ACCOUNT_KINDS: [&str; 11] = [
     "device.logged_out",
     "device.allowed",
     "user.password_changed",
@@ -41,6 +41,7 @@ pub const ACCOUNT_KINDS: [&str; 10] = [
     "user.erased",
     "user.factor_changed",
     "user.factor_reset",
+    "user.created",
 ];
 
 /// A pattern is a type, or its beginning with `*`.

@@ -20,7 +20,7 @@ const PROTECTIVE_ACTS: &str = "\
     retention.set keys.destroy disclosure.end api.broadcast.stop api.invitation.revoke api.request.file api.request.move \
     api.user.revoke_logins api.user.reset_factors api.user.password api.user.password_reset api.user.withdraw \
     api.user.child api.user.keep api.user.kind api.user.mail_address api.user.deactivate scim.user.disable \
-    scim.user.delete scim.group.remove scim.group.delete";
+    scim.user.delete scim.group.remove scim.group.delete app.api_key.limit api.user.block api.user.remove_contact";
 
 /// The acts of which an operator must know that a restore has undone them, by their names in the audit logs.
 pub fn protective_acts() -> impl Iterator<Item = &'static str> {

@@ -96,6 +96,8 @@ pub struct CheckedMessage {
     pub only_to: Vec<UserId>,
     pub expires_ms: Option<u64>,
     pub poll_result: Option<PollOutcome<UserId>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<chat::metadata::Metadata>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

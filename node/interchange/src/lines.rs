@@ -189,6 +189,8 @@ pub struct MessageLine {
     pub expires: Option<LineTime>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub poll_result: Option<PollOutcome<String>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<chat::metadata::Metadata>,
 }
 
 /// The users that a message mentions.

@@ -20,7 +20,7 @@ pub(crate) const FIELDS: [(&str, &str); 6] = [
     (
         "message",
         "id group private from time text files body edited thread reply_to mentions pinned forwarded_from only_to \
-         expires poll_result",
+         expires poll_result metadata",
     ),
     ("reaction", "group private message reaction users"),
 ];

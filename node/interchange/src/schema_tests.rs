@@ -36,7 +36,7 @@ pub(super) fn full_lines() -> Vec<Value> {
         json!({ "type": "message", "id": "2", "group": "C1", "from": "U1", "time": TIME, "text": "Look", "files": ["F1"],
             "edited": TIME, "thread": "1", "reply_to": "1", "forwarded_from": "bob", "only_to": ["bob"],
             "mentions": { "users": ["bob"], "all": true, "roles": ["admin"] }, "expires": "2999-01-01T00:00:00.000Z" }),
-        json!({ "type": "message", "id": "1", "private": ["U1", "bob"], "from": "bob", "time": TIME, "text": "Hi" }),
+        json!({ "type": "message", "id": "1", "private": ["U1", "bob"], "from": "bob", "time": TIME, "text": "Hi", "metadata": { "order": 7 } }),
         json!({ "type": "reaction", "group": "C1", "message": "2", "reaction": "👍", "users": ["bob"] }),
         json!({ "type": "reaction", "private": ["bob", "U1"], "message": "1", "reaction": "👍", "users": ["U1"] }),
     ]

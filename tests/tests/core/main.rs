@@ -22,12 +22,16 @@ mod accounts {
 mod backends {
     mod apps;
     mod backend_week;
+    mod contacts;
     mod deep_bodies;
+    mod everyday;
     mod filters;
     mod incoming_hooks;
     mod lock_screens;
     mod marketplace;
+    mod metadata;
     mod notifications;
+    mod parity;
     mod push;
     mod server_api;
     mod sleeping_phones;

@@ -37,6 +37,17 @@ pub(super) fn check_message(
     check_count("mentions", &mentions.roles, limits::MENTION_ROLES)
 }
 
+#[cfg(any(test, feature = "latest"))]
+pub(super) fn check_metadata(request: &crate::wire::Request) -> Result<(), Problem> {
+    let metadata = match request {
+        crate::wire::Request::Send { metadata, .. } => metadata.as_ref(),
+        crate::wire::Request::Schedule { message, .. } => message.metadata.as_ref(),
+        _ => None,
+    };
+    let checked = metadata.map_or(Ok(()), crate::metadata::Metadata::check);
+    checked.map_err(|error| Problem::Field { field: "metadata", message: error.to_string() })
+}
+
 fn check_expiry(expires_in_ms: Option<u64>) -> Result<(), Problem> {
     let allowed = limits::EXPIRY_MS_MIN..=limits::EXPIRY_MS_MAX;
     if expires_in_ms.is_none_or(|ms| allowed.contains(&ms)) {

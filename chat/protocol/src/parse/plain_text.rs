@@ -49,6 +49,8 @@ pub(super) fn read(frame: &str) -> Option<ClientFrame> {
             burn: false,
             after,
             thread: None,
+            #[cfg(any(test, feature = "latest"))]
+            metadata: None,
         },
     })
 }

@@ -196,6 +196,7 @@ impl<'de> Deserialize<'de> for Degrees {
 /// A message that was recalled or has expired. Its content is removed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = RecalledForm))]
 pub struct Recalled {
     /// The user who recalled it: the author, or a member with the right to do so.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -208,6 +209,7 @@ pub struct Recalled {
 /// One of the reactions to a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ReactionForm))]
 pub struct Reaction {
     pub reaction: String,
     pub count: u64,
@@ -318,6 +320,7 @@ impl Serialize for Mentions {
 /// The origin of a forwarded message, according to its sender.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ForwardedForm))]
 pub struct Forwarded {
     pub from: UserId,
     pub conversation: Option<ConversationId>,

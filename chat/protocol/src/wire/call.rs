@@ -10,6 +10,7 @@ use crate::call::{CallEnd, CallMode, CallPhase, Seat};
 /// The whole state of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = CallForm))]
 #[non_exhaustive]
 pub struct ShownCall {
     pub state: CallPhase,
@@ -20,6 +21,7 @@ pub struct ShownCall {
     pub started_ms: u64,
     /// The seat that has answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub seat: Option<Seat>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub answered_ms: Option<u64>,

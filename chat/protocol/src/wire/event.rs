@@ -12,6 +12,7 @@ use crate::ids::{ClientMsgId, ConversationId, UserId};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ConversationEvent))]
 pub struct WireEvent {
     pub conversation: ConversationId,
     pub seq: u64,
@@ -22,11 +23,13 @@ pub struct WireEvent {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = EventContent))]
 #[serde(tag = "event", rename_all = "snake_case")]
 #[expect(clippy::large_enum_variant, reason = "nearly every event is a message")]
 pub enum EventContent {
     Message {
         from: UserId,
+        #[cfg_attr(feature = "openapi", schema(value_type = uuid::Uuid))]
         client_msg_id: ClientMsgId,
         /// Missing if the message was recalled.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -71,6 +74,10 @@ pub enum EventContent {
         #[cfg(any(test, feature = "calls"))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         call: Option<Box<ShownCall>>,
+        /// The app's own data. It is removed with the body.
+        #[cfg(any(test, feature = "latest"))]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        metadata: Option<Box<crate::metadata::Metadata>>,
     },
     /// A message that the caller may not read or has hidden. The event only keeps its `seq`.
     Hidden,
@@ -103,6 +110,7 @@ pub enum EventContent {
     Edited {
         target: u64,
         by: UserId,
+        #[cfg_attr(feature = "openapi", schema(value_type = uuid::Uuid))]
         client_msg_id: ClientMsgId,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         body: Option<Body>,
@@ -206,6 +214,8 @@ impl EventContent {
             imported: false,
             #[cfg(any(test, feature = "calls"))]
             call: None,
+            #[cfg(any(test, feature = "latest"))]
+            metadata: None,
         }
     }
 }

@@ -97,6 +97,9 @@ requests! {
         /// Makes the message an answer in the thread of the message with this `seq`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         thread: Option<u64>,
+        /// The app's own data. Edits keep it. Needs feature level 10.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        metadata if "latest": Option<crate::metadata::Metadata>,
     },
     /// Creates a group with the caller as its owner. The client chooses the id.
     CreateGroup = "create_group" -> "ack", Groups {

@@ -8,6 +8,7 @@ use crate::ids::{ConversationId, UserId};
 /// The answers to a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ThreadSummaryForm))]
 pub struct ThreadSummary {
     /// Recalled and expired answers keep their place, so they count.
     pub count: u64,

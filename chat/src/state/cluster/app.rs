@@ -171,6 +171,16 @@ fn set_separate_record<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, chang
         }
         #[cfg(feature = "latest")]
         AppChange::Team(ref change) => super::team::change(overlay, app, change),
+        #[cfg(feature = "latest")]
+        AppChange::ContactsByApp(contacts_by_app) => {
+            use crate::state::record::AppRules;
+            replace(overlay, key::app_rules(app), AppRules::default(), |stored| AppRules { contacts_by_app, ..*stored })
+        }
+        #[cfg(feature = "latest")]
+        AppChange::KeepMessages(keep_messages) => {
+            use crate::state::record::AppRules;
+            replace(overlay, key::app_rules(app), AppRules::default(), |stored| AppRules { keep_messages, ..*stored })
+        }
         _ => Ok(true),
     }
 }

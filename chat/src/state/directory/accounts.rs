@@ -138,6 +138,11 @@ pub(crate) fn apply_local_command<V: View>(
     user: &UserId,
     command: &UserCommand,
 ) -> ApplyResult<Outcome, V> {
+    #[cfg(feature = "latest")]
+    if let UserCommand::ChangeProfile { change } = command {
+        let profile = change.applied_to(items::stored_profile(overlay, app, user)?);
+        return apply_local_command(overlay, app, user, &UserCommand::SetProfile { profile });
+    }
     let sets_password = matches!(
         command,
         UserCommand::SetPassword { password: Some(_) }

@@ -91,7 +91,7 @@ pub(super) fn update<V: View>(
     let settings = group::settings(overlay, scope)?;
     if members_after > settings.kind.members_max() {
         // A directory cannot choose the kind, and its group of all employees has to fit.
-        group::store_settings(overlay, scope, &GroupSettings { kind: GroupKind::Community, ..settings });
+        group::store_settings(overlay, scope, &GroupSettings { kind: GroupKind::Community, ..settings })?;
     }
     let head = conversation(overlay, scope)?.head;
     Ok(done(before.is_some_and(|before| before.head == head)))
@@ -110,7 +110,7 @@ fn create<V: View>(
     let mut settings = GroupSettings::new(GroupKind::Work);
     // So clients that know nothing of directories do not offer it to members.
     settings.rights.invite = Role::Owner;
-    group::store_settings(overlay, scope, &settings);
+    group::store_settings(overlay, scope, &settings)?;
     let conversation = Conversation {
         name: Some(name.to_owned()),
         created_by: system_user(),

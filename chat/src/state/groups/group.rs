@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{findable, members, writers};
+use super::{attributes, findable, members, writers};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
@@ -37,8 +37,10 @@ pub(crate) fn store_settings<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
     settings: &GroupSettings,
-) {
+) -> ApplyResult<(), V> {
+    attributes::update(overlay, scope, &settings.attributes)?;
     overlay.store(key::group_settings(scope.app, scope.conversation), settings);
+    Ok(())
 }
 
 /// The group's settings, if it is not dissolved.
@@ -82,7 +84,7 @@ pub(crate) fn create<V: View>(
         sequence::store_member(overlay, scope, user, &Member::new(Role::Member, 1, 0));
         outbox::push_list_change(overlay, scope, user, 1, true)?;
     }
-    store_settings(overlay, scope, &settings);
+    store_settings(overlay, scope, &settings)?;
     let conversation = Conversation {
         name: Some(name.to_owned()),
         created_by: scope.actor.clone(),
@@ -164,7 +166,7 @@ pub(crate) fn change<V: View>(
         return Ok(done(true));
     }
     conversation.guarded = settings.restricts_messages();
-    store_settings(overlay, scope, &settings);
+    store_settings(overlay, scope, &settings)?;
     let event = Event::GroupChanged { change: change.clone(), by: scope.actor.clone() };
     sequence::append(overlay, scope, conversation, event).map(made)
 }
@@ -197,7 +199,7 @@ pub(crate) fn dissolve<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandSco
     findable::remove(overlay, scope)?;
     pictures::remove_of_group(overlay, scope, &mut settings)?;
     conversation.guarded = true;
-    store_settings(overlay, scope, &settings);
+    store_settings(overlay, scope, &settings)?;
     sequence::append(overlay, scope, conversation, Event::Dissolved { by: scope.actor.clone() }).map(made)
 }
 
@@ -226,7 +228,7 @@ pub(crate) fn set_role<V: View>(
         settings.admins.insert(user.clone());
     }
     require(settings.admins.len() <= limits::GROUP_ADMINS, ErrorCode::LimitReached)?;
-    store_settings(overlay, scope, &settings);
+    store_settings(overlay, scope, &settings)?;
     if role == Role::Owner {
         demote_owner(overlay, scope, &settings)?;
     }

@@ -40,7 +40,7 @@ pub(crate) fn set<V: View>(
         }
         None => overlay.remove(key),
     }
-    group::store_settings(overlay, scope, &settings);
+    group::store_settings(overlay, scope, &settings)?;
     sequence::append(overlay, scope, conversation, Event::GroupChanged { change, by: scope.actor.clone() }).map(made)
 }
 

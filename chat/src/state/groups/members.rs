@@ -57,7 +57,7 @@ pub(crate) fn remove_member<V: View>(
             overlay.store(key::muted_leaver(scope.app, scope.conversation, user), &MutedLeaver { until_ms });
         }
         if settings.remove_user(user) {
-            group::store_settings(overlay, scope, &settings);
+            group::store_settings(overlay, scope, &settings)?;
         }
     }
     let nickname_key = key::nickname(scope.app, scope.conversation, user);

@@ -1,6 +1,7 @@
 //! Members of conversations and their permissions: groups, and pairs of users.
 
 pub(crate) mod admission;
+pub mod attributes;
 pub(crate) mod findable;
 pub(crate) mod group;
 pub(crate) mod joining;

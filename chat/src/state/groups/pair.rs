@@ -66,6 +66,25 @@ pub(crate) fn remove_contact<V: View>(
     store_pair(overlay, scope, &peer, pair)
 }
 
+/// Makes the users contacts without a request, or ends their contact and a request of either.
+#[cfg(feature = "latest")]
+pub(crate) fn set_contact<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    on: bool,
+) -> ApplyResult<Outcome, V> {
+    let (peer, mut pair) = load_pair(overlay, scope)?;
+    if pair.since_ms.is_some() == on && pair.asked_by.is_none() {
+        return Ok(done(true));
+    }
+    if on {
+        pair.agree(overlay.time_ms);
+    } else {
+        pair.clear_contact();
+    }
+    store_pair(overlay, scope, &peer, pair)
+}
+
 pub(crate) fn block<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,

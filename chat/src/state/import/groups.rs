@@ -41,7 +41,7 @@ pub(super) fn change<V: View>(
             let mut settings = group::settings(overlay, &scope)?;
             settings.change(&pictures::change_to(picture), 0);
             require(is_valid(&settings), ErrorCode::LimitReached)?;
-            group::store_settings(overlay, &scope, &settings);
+            group::store_settings(overlay, &scope, &settings)?;
             pictures::store_of_group(overlay, &scope, picture);
             Ok(())
         }
@@ -68,7 +68,7 @@ fn create<V: View>(
     settings.permissions.clear();
     settings.dissolved = false;
     counts::count(overlay, progress.app, |counts| counts.groups += 1)?;
-    group::store_settings(overlay, &progress.scope(&item.user), &settings);
+    group::store_settings(overlay, &progress.scope(&item.user), &settings)?;
     let conversation = Conversation {
         name: Some(name.to_owned()),
         created_by: item.user.clone(),
@@ -131,7 +131,7 @@ fn add_member<V: View>(
     };
     if role > Role::Member {
         settings.admins.insert(user.clone());
-        group::store_settings(overlay, &scope, &settings);
+        group::store_settings(overlay, &scope, &settings)?;
     }
     let event_seq = conversation.head + 1;
     members::add_member(overlay, &scope, &mut conversation, user, event_seq)?;
@@ -215,7 +215,7 @@ fn open<V: View>(
     if dissolves {
         pictures::remove_of_group(overlay, &scope, &mut settings)?;
     }
-    group::store_settings(overlay, &scope, &settings);
+    group::store_settings(overlay, &scope, &settings)?;
     conversation.guarded = settings.restricts_messages();
     overlay.store(key::conversation(scope.app, scope.conversation), &conversation);
     if is_findable && !settings.dissolved && conversation.members > 0 {

@@ -78,7 +78,8 @@ fn create_account<V: View>(
     }
     let has_valid_address = mail_address.is_none_or(|address| address.len() <= limits::SEALED_ADDRESS_BYTES);
     require(check_profile(profile).is_ok() && has_valid_address, ErrorCode::InvalidField)?;
-    account::apply(overlay, app, user, &UserCommand::CreateAccount { password: None })?;
+    require(!erasing::has_begun(overlay, app, user)?, ErrorCode::UserErased)?;
+    account::create(overlay, app, user, None)?;
     account::apply(overlay, app, user, &UserCommand::SetProfile { profile: profile.clone() })?;
     account::apply(overlay, app, user, &UserCommand::SetMailAddress { address: mail_address.cloned() })?;
     if !is_active {

@@ -87,3 +87,7 @@ pub(crate) fn app_people(app: &AppId) -> Bytes {
 pub(crate) fn default_people() -> Bytes {
     of_cluster(Space::AppPeople, b"")
 }
+
+pub(crate) fn app_rules(app: &AppId) -> Bytes {
+    of_app(app, Space::AppRules, &[], b"")
+}

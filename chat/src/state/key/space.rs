@@ -216,6 +216,9 @@ pub(crate) enum Space {
     LossEpoch = 94,
     AccessOwner = 95,
     KeyNetworks = 96,
+    AppRules = 97,
+    GroupByAttribute = 98,
+    AttributeIndexing = 99,
 }
 
 /// Passes the bytes of a key to `write`, in pieces. The pieces of `last` form one part.

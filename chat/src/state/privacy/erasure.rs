@@ -203,7 +203,7 @@ fn remove_traces<V: View>(work: &mut Overlay<'_, V>, scope: &CommandScope<'_>) -
     {
         let mut settings = group::settings(work, scope)?;
         pictures::remove_of_group(work, scope, &mut settings)?;
-        group::store_settings(work, scope, &settings);
+        group::store_settings(work, scope, &settings)?;
         removed = true;
     }
     for key in declared::member_keys(app, conversation, actor) {
@@ -247,7 +247,7 @@ fn transfer_ownership<V: View>(
     let mut settings = group::settings(work, scope)?;
     settings.admins.insert(heir.clone());
     settings.admins.remove(scope.actor);
-    group::store_settings(work, scope, &settings);
+    group::store_settings(work, scope, &settings)?;
     if let Some(member) = sequence::member(work, scope, heir)? {
         sequence::store_member(work, scope, heir, &Member { role: Role::Owner, ..member });
     }

@@ -248,6 +248,13 @@ pub fn all_items<V: View>(
     }))
 }
 
+/// False if the user's items are at their limit, so that a new contact would be dropped.
+pub fn has_room_for_item<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<bool, V::Error> {
+    let head = load::<V, ItemsHead>(view, &key::user_items_head(app, user))?.unwrap_or_default();
+    Ok((head.items as usize) < crate::limits::USER_ITEMS
+        || all_items(view, app, user)?.any(|item| item.value.is_none()))
+}
+
 /// The relation between two users.
 pub fn pair<V: View>(view: &V, app: &AppId, conversation: &ConversationId) -> Result<Pair, V::Error> {
     Ok(load(view, &key::pair(app, conversation))?.unwrap_or_default())

@@ -131,6 +131,15 @@ pub struct AppLogins {
     pub require_factor: bool,
 }
 
+/// What the app's users may not do (metadata shard). Other shards have a copy for [`crate::state::rules`]. Without a record,
+/// both are off.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct AppRules {
+    pub contacts_by_app: bool,
+    pub keep_messages: bool,
+}
+
 /// The kind of an account. Accounts of people have no record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KindOfAccount {
@@ -155,4 +164,5 @@ stored! {
     AppSpellings in AppSpellings: OPERATION { generation: G1, is_complete: G1 } => BOOKKEEPING;
     AppIds in AppIds: OPERATION { are_case_sensitive: G1 } => APP_SETTINGS;
     AppLogins in AppLogins: OPERATION { password_reset: G1, require_factor: G1 } => APP_SETTINGS;
+    AppRules in AppRules: OPERATION { contacts_by_app: G1, keep_messages: G1 } => APP_SETTINGS;
 }

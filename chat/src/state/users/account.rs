@@ -30,10 +30,13 @@ pub(crate) fn apply<V: View>(
     require(!erasing::has_begun(work, app, user)?, ErrorCode::UserErased)?;
     match command {
         UserCommand::Erase { .. } => Ok(done(true)),
-        UserCommand::CreateAccount { password } => create(work, app, user, password.as_ref()),
+        UserCommand::CreateAccount { password } => {
+            create(work, app, user, password.as_ref()).inspect(|outcome| report_creation(work, app, user, outcome))
+        }
         #[cfg(feature = "latest")]
         UserCommand::CreateAccountWith { password, details } => {
             create_with(work, app, user, password.as_ref(), details)
+                .inspect(|outcome| report_creation(work, app, user, outcome))
         }
         UserCommand::SetPassword { password } => set_password(work, app, user, password.as_ref()),
         #[cfg(feature = "latest")]
@@ -43,6 +46,11 @@ pub(crate) fn apply<V: View>(
         UserCommand::SeeUser { at_ms } => presence::see_user(work, app, user, *at_ms),
         UserCommand::SetPrivacy { privacy } => presence::set_privacy(work, app, user, *privacy),
         UserCommand::SetProfile { profile } => items::set_profile(work, app, user, profile),
+        #[cfg(feature = "latest")]
+        UserCommand::ChangeProfile { change } => {
+            let profile = change.applied_to(items::stored_profile(work, app, user)?);
+            items::set_profile(work, app, user, &profile)
+        }
         UserCommand::SetPicture { picture } => items::set_picture(work, app, user, picture),
         UserCommand::SetSettings { settings } => items::set_settings(work, app, user, *settings),
         UserCommand::DescribeContact { user: of, remark, tags } => {
@@ -81,7 +89,16 @@ pub(crate) fn apply<V: View>(
     }
 }
 
-fn create<V: View>(
+#[cfg_attr(not(feature = "latest"), allow(unused_variables, reason = "only that feature has the event"))]
+fn report_creation<V: View>(work: &mut Overlay<'_, V>, app: &AppId, user: &UserId, outcome: &Outcome) {
+    #[cfg(feature = "latest")]
+    if *outcome == done(false) && work.level >= level::ACCOUNT_SYNC {
+        work.queue_account_event(app, user, AccountEvent::Created);
+    }
+}
+
+/// Tells no backend, so that an import of history does not flood webhooks.
+pub(crate) fn create<V: View>(
     work: &mut Overlay<'_, V>,
     app: &AppId,
     user: &UserId,

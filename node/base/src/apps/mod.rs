@@ -35,3 +35,9 @@ pub fn name(cluster: &Cluster, app: &AppId) -> String {
 pub fn push_key(cluster: &Cluster, app: &AppId) -> Option<String> {
     chat::state::apps::push(&cluster.view(ShardId::META)?, app).ok()?.web_key
 }
+
+/// The app's rules, as far as this node knows them.
+pub fn rules(cluster: &Cluster, app: &AppId) -> Result<chat::state::record::AppRules, chat::errors::ErrorCode> {
+    let meta = cluster.view(chat::ids::ShardId::META).ok_or(chat::errors::ErrorCode::Unavailable)?;
+    chat::state::rules::of_app(&meta, app).map_err(crate::fresh_read::read_failure)
+}

@@ -282,6 +282,7 @@ pub struct RatesSection {
     pub requests_per_device: u32,
     pub messages_per_conversation: u32,
     pub messages_per_app: u32,
+    pub requests_per_api_key: u32,
 }
 
 impl RatesSection {
@@ -294,6 +295,7 @@ impl RatesSection {
             requests_per_device: 0,
             messages_per_conversation: 0,
             messages_per_app: 0,
+            requests_per_api_key: 0,
         }
     }
 }

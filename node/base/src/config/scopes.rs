@@ -68,7 +68,8 @@ const OF_CLUSTER: &[ClusterSetting] = of_cluster! {
     admin: guard_accounts;
     scan: clamd max_size;
     retention: sweep_every purge_every collect_every log_keep_entries keep_copies;
-    rates: connections_per_ip logins_per_ip requests_per_user requests_per_device messages_per_conversation messages_per_app;
+    rates: connections_per_ip logins_per_ip requests_per_user requests_per_device messages_per_conversation messages_per_app
+        requests_per_api_key;
     security: login_days usage_days admin_days rules levels deadlines playbooks signers automatic_playbooks
         critical_infrastructure state_organ european_users chinese_users evidence_recipients syslog;
     outbound: proxy user password_file no_proxy hosts private push_services link_previews preview_sites apps;

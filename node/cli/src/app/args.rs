@@ -98,10 +98,10 @@ pub(crate) struct AppSetArgs {
     #[arg(long)]
     name: Option<String>,
     /// Time in which authors may recall a message: 90s, 12h, 2d
-    #[arg(long, value_name = "TIME", value_parser = duration_ms)]
+    #[arg(long, value_name = "TIME", value_parser = crate::shared::arguments::duration_or_zero_ms)]
     recall_window: Option<u64>,
     /// Time in which authors may edit a message
-    #[arg(long, value_name = "TIME", value_parser = duration_ms)]
+    #[arg(long, value_name = "TIME", value_parser = crate::shared::arguments::duration_or_zero_ms)]
     edit_window: Option<u64>,
     /// Creation of accounts for users who log in with a token
     #[arg(long)]
@@ -154,6 +154,12 @@ pub(crate) struct AppSetArgs {
     /// Require a second factor for users who log in with a password
     #[arg(long)]
     require_factor: Option<OnOff>,
+    /// Let only the app's backend make and end contacts, and only contacts write privately or add each other to groups
+    #[arg(long)]
+    contacts_by_app: Option<OnOff>,
+    /// Keep users from editing or recalling messages, and from sending messages that expire
+    #[arg(long)]
+    keep_messages: Option<OnOff>,
     /// The name on the chat page, which everybody can read. '' removes it, like the next values
     #[arg(long)]
     title: Option<String>,
@@ -300,6 +306,8 @@ impl AppSetArgs {
             self.case_sensitive_ids.map(|arg| AppChange::CaseSensitiveIds(arg == OnOff::On)),
             self.password_reset.map(|arg| AppChange::PasswordReset(arg == OnOff::On)),
             self.require_factor.map(|arg| AppChange::RequireFactor(arg == OnOff::On)),
+            self.contacts_by_app.map(|arg| AppChange::ContactsByApp(arg == OnOff::On)),
+            self.keep_messages.map(|arg| AppChange::KeepMessages(arg == OnOff::On)),
             self.file_size.map(|bytes| AppChange::Files(FileLimit::FileBytes(bytes))),
             self.files_per_user.map(|bytes| AppChange::Files(FileLimit::UserBytes(bytes))),
             self.files_of_app.map(|bytes| AppChange::Files(FileLimit::AppBytes(bytes))),

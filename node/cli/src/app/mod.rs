@@ -166,6 +166,8 @@ fn describe(app: &AppInfo) -> String {
         vec!["ids are case-sensitive".into(), yes_or_no(settings.case_sensitive_ids)],
         vec!["password reset by mail".into(), yes_or_no(settings.password_reset)],
         vec!["second factor required".into(), yes_or_no(settings.require_factor)],
+        vec!["only the backend makes contacts".into(), yes_or_no(settings.contacts_by_app)],
+        vec!["users cannot remove messages".into(), yes_or_no(settings.keep_messages)],
         vec!["messages".into(), rate(settings.messages_per_second)],
         vec!["files".into(), files(&settings.files)],
         vec!["users erased after".into(), format!("{} s", settings.cooling_off_ms / 1_000)],

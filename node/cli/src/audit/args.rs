@@ -138,6 +138,9 @@ pub(crate) struct SearchArgs {
     /// Only actions of this staff account
     #[arg(long, value_name = "NAME")]
     pub(crate) staff: Option<KeyId>,
+    /// Only actions of this API key of the app
+    #[arg(long, value_name = "ID", conflicts_with = "staff")]
+    pub(crate) api_key: Option<KeyId>,
     /// Ask the running node for the newest records of all nodes, decrypted: with the old and new values of changes
     #[arg(long, requires = "reason", conflicts_with_all = ["net", "session", "event"])]
     pub(crate) decrypt: bool,

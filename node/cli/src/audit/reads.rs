@@ -31,7 +31,8 @@ pub(super) async fn search_decrypted(args: SearchArgs) -> Result<(), CommandFail
     };
     let found = admin
         .security_records(&json!({
-            "app": args.app, "user": user, "ip": args.ip, "staff": args.staff, "log": args.log, "since_ms": since_ms,
+            "app": args.app, "user": user, "ip": args.ip, "staff": args.staff, "api_key": args.api_key,
+            "log": args.log, "since_ms": since_ms,
             "until_ms": until_ms, "limit": args.limit, "reason": args.reason,
         }))
         .await?;

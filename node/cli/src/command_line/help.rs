@@ -11,7 +11,10 @@ const HEADINGS: [(&str, &str); 4] = [
         "People and apps",
         "user invitation group app provider ldap identity import export hooks filter push retention deferred",
     ),
-    ("Security and privacy", "staff login logout security incident audit evidence keys privacy policy disclosure"),
+    (
+        "Security and privacy",
+        "staff access login logout security incident audit evidence keys privacy policy disclosure",
+    ),
 ];
 
 const MANUAL: &str = "\

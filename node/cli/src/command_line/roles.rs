@@ -7,7 +7,7 @@ use crate::shared::output::OutputRole;
 
 /// Commands that change nothing. One that is missing here counts as a change, which is the safe mistake.
 const READS: &str = "\
-    app list, app show, app usage, app api-key list, audit verify, audit keys, audit checkpoints, audit search, \
+    access list, app list, app show, app usage, app api-key list, audit verify, audit keys, audit checkpoints, audit search, \
     audit read, backup verify, cluster status, cluster metrics-token, cluster verify, completions, config check, \
     config default, deferred list, disclosure list, doctor, evidence verify, filter list, filter test, group list, \
     group members, group invites, hooks list, hooks deliveries, hooks incoming list, identity check, identity show, \

@@ -17,6 +17,12 @@ pub(crate) fn duration_ms(text: &str) -> Result<u64, String> {
     duration.ok_or_else(|| format!("{text:?} is not a time such as 90s, 15m, 12h or 30d"))
 }
 
+/// The same for a time in which something is allowed, so that `0s` and `0` forbid it.
+pub(crate) fn duration_or_zero_ms(text: &str) -> Result<u64, String> {
+    let is_zero = text.trim() == "0" || Millis::parse(text).is_ok_and(|duration| duration.0 == 0);
+    if is_zero { Ok(0) } else { duration_ms(text) }
+}
+
 pub(crate) fn replicas(text: &str) -> Result<u8, String> {
     match text.parse() {
         Ok(number @ (1 | 3 | 5 | 7)) => Ok(number),

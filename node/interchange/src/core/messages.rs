@@ -76,6 +76,9 @@ impl LineChecker {
         if line.expires.is_some_and(|time| time.0 <= self.now_ms.max(time_ms)) {
             return Err(LineRefusal::withheld("the message has expired"));
         }
+        if let Some(Err(error)) = line.metadata.as_ref().map(chat::metadata::Metadata::check) {
+            return Err(LineRefusal::fault("the metadata is too large", format!("{}: {error}", line.id)));
+        }
         let only_to = self.recipients(&line, &from)?;
         let bodies = self.bodies(&mut line)?;
         if !only_to.is_empty() && bodies.iter().any(|body| matches!(body, Body::Poll(_))) {
@@ -105,6 +108,7 @@ impl LineChecker {
                 only_to: only_to.clone(),
                 expires_ms: line.expires.map(|time| time.0),
                 poll_result: None,
+                metadata: line.metadata.take(),
             };
             match number {
                 0 => self.complete_first(&mut message, &line),

@@ -333,6 +333,11 @@ impl Ruleset {
         shipped.rules.iter().filter(|rule| rule.watches_staff()).filter(is_weakened).map(|rule| &*rule.id).collect()
     }
 
+    /// The watched users and the honeytokens.
+    pub fn listed_accounts(&self) -> impl Iterator<Item = &String> {
+        self.watched.iter().chain(&self.honeytokens)
+    }
+
     pub fn kind_of(&self, asn: u32) -> Option<AsnKind> {
         self.networks.get(&asn).copied()
     }

@@ -3,8 +3,9 @@
 //! A file stores how far the logs are delivered. Syslog has no acknowledgements, and the kernel of a collector that hangs
 //! still takes data. But a collector closes its side of a connection only after it has read all that came before the
 //! end. So the node ends each connection after a while, and its records count as delivered once the collector has closed
-//! it too. After any other end they are sent again, with the same sequences.
+//! it too. After any other end they are sent again, with the same sequences. `delivery` decides that.
 
+mod delivery;
 mod frame;
 
 use std::path::{Path, PathBuf};
@@ -27,6 +28,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
+use self::delivery::{ConnectionEnd, Delivery};
 use super::ocsf;
 use super::text_files::read_pem;
 
@@ -37,6 +39,8 @@ const DEADLINE: Duration = Duration::from_millis(limits::SYSLOG_DEADLINE_MS);
 /// A connection ends this long after its first record, or after this many records. No more are sent twice.
 const CONFIRM_AFTER: Duration = Duration::from_secs(10);
 const CONFIRM_AFTER_RECORDS: u64 = 10_000;
+/// A collector that works closes within this time. The time limits of proxies are usually a second or more.
+const PROMPT_CLOSE: Duration = Duration::from_millis(900);
 
 /// A collector that accepts RFC 5424 over TLS (RFC 5425).
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -51,6 +55,9 @@ pub struct SyslogSection {
     /// The node's certificate chain and its key, PEM, for a collector that asks for them.
     pub certificate: Option<PathBuf>,
     pub private_key: Option<PathBuf>,
+    /// Records count as delivered if the collector accepts another connection. A proxy does that for one that hangs.
+    #[serde(default)]
+    pub never_closes: bool,
 }
 
 /// The node whose logs are sent.
@@ -116,9 +123,11 @@ impl Sink {
     pub async fn run(self, mut signed: watch::Receiver<LogSizes>) {
         let sink = Arc::new(self);
         let mut wait_ms = limits::SYSLOG_RETRY_MS;
+        let mut delivery = Delivery::new(sink.load_cursor());
         loop {
             let began = Instant::now();
-            let why = match sink.clone().session(&mut signed).await {
+            let ended = sink.clone().session(&mut signed, &delivery).await;
+            let why = match ended.and_then(|(sent, end)| sink.settle(&mut delivery, sent, end)) {
                 Ok(()) if signed.has_changed().is_err() => return,
                 Ok(()) => {
                     wait_ms = limits::SYSLOG_RETRY_MS;
@@ -126,6 +135,7 @@ impl Sink {
                 }
                 Err(why) => why,
             };
+            delivery.on_failure();
             if began.elapsed() >= Duration::from_millis(limits::SYSLOG_RETRY_MAX_MS) {
                 wait_ms = limits::SYSLOG_RETRY_MS;
             }
@@ -141,13 +151,35 @@ impl Sink {
         }
     }
 
-    /// Sends over one connection. Returns `Ok` when its records are delivered.
-    async fn session(self: Arc<Self>, signed: &mut watch::Receiver<LogSizes>) -> Result<(), String> {
+    /// Stores how far the records are delivered after a connection.
+    fn settle(&self, delivery: &mut Delivery, sent: LogSizes, mut end: ConnectionEnd) -> Result<(), String> {
+        if end == ConnectionEnd::NotClosed && self.section.never_closes {
+            end = ConnectionEnd::Closed;
+        } else if end == ConnectionEnd::NotClosed && !delivery.has_unconfirmed() {
+            tracing::warn!(
+                event = "syslog_unconfirmed",
+                collector = self.address,
+                "the collector does not confirm records, so they will be sent again; if it never closes connections, set never_closes in [security.syslog]"
+            );
+        }
+        delivery
+            .on_end(sent, end)
+            .map_or(Ok(()), |confirmed| self.save_cursor(&confirmed))
+            .map_err(|error| error.to_string())
+    }
+
+    /// Sends the next records over one connection. Returns how far it came.
+    async fn session(
+        self: Arc<Self>,
+        signed: &mut watch::Receiver<LogSizes>,
+        delivery: &Delivery,
+    ) -> Result<(LogSizes, ConnectionEnd), String> {
         let (mut read, mut write) = self.connect().await?;
-        let delivered = self.load_cursor();
-        let mut sent = delivered;
+        let from = delivery.next();
+        let mut sent = from;
         let mut positions: [Option<SyslogPosition>; LogName::ALL.len()] = [const { None }; LogName::ALL.len()];
-        let mut first_sent: Option<Instant> = None;
+        // Unconfirmed records are sent again after a close, which must not wait for a new record.
+        let mut first_sent = delivery.has_unconfirmed().then(Instant::now);
         let mut records_left = CONFIRM_AFTER_RECORDS;
         loop {
             let is_stopping = signed.has_changed().is_err();
@@ -157,7 +189,7 @@ impl Sink {
                 self.send(log, until[log as usize], next, &mut records_left, &mut positions, &mut write).await?;
             }
             within_deadline(write.flush()).await?;
-            first_sent = first_sent.or((sent != delivered).then(Instant::now));
+            first_sent = first_sent.or((sent != from).then(Instant::now));
             // A collector that has closed by itself has not read the last records.
             if let Ok(end) = timeout(Duration::from_millis(limits::SYSLOG_SETTLE_MS), closed(&mut read)).await {
                 return Err(
@@ -166,10 +198,18 @@ impl Sink {
             }
             if is_stopping || records_left == 0 || first_sent.is_some_and(|at| at.elapsed() >= CONFIRM_AFTER) {
                 within_deadline(write.shutdown()).await?;
-                await_end(&mut read, DEADLINE, async { self.connect().await.map(drop) }).await?;
-                return self.save_cursor(&sent).map_err(|error| error.to_string());
+                let end = await_end(&mut read, DEADLINE, async { self.connect().await.map(drop) }).await?;
+                let is_doubtful = end == ConnectionEnd::ClosedLate && !self.closes_promptly().await?;
+                return Ok((sent, if is_doubtful { ConnectionEnd::NotClosed } else { end }));
             }
         }
+    }
+
+    /// Tells a slow collector from a proxy that has stopped waiting for one. Only the first closes an empty connection at once.
+    async fn closes_promptly(&self) -> Result<bool, String> {
+        let (mut read, mut write) = self.connect().await?;
+        within_deadline(write.shutdown()).await?;
+        Ok(matches!(timeout(PROMPT_CLOSE, closed(&mut read)).await, Ok(Ok(()))))
     }
 
     async fn connect(&self) -> Result<(ReadHalf<TlsStream<TcpStream>>, WriteHalf<TlsStream<TcpStream>>), String> {
@@ -280,19 +320,23 @@ async fn within_deadline(step: impl Future<Output = io::Result<()>>) -> Result<(
     timeout(DEADLINE, step).await.map_err(|_| "sending to the collector timed out")?.map_err(|error| error.to_string())
 }
 
-/// Succeeds if the collector has read to the end of the connection. `handshake` opens another one.
+/// Waits for the collector's close. `handshake` opens another connection.
 async fn await_end(
     read: &mut (impl AsyncRead + Unpin),
     patience: Duration,
     handshake: impl Future<Output = Result<(), String>>,
-) -> Result<(), String> {
+) -> Result<ConnectionEnd, String> {
+    let began = Instant::now();
     if let Ok(end) = timeout(patience, closed(read)).await {
-        return end.map_err(|error| error.to_string());
+        end.map_err(|error| error.to_string())?;
+        return Ok(if began.elapsed() <= PROMPT_CLOSE { ConnectionEnd::Closed } else { ConnectionEnd::ClosedLate });
     }
     // Some collectors never close. One that hangs makes no handshake, and a new process has reset the old connection.
     handshake.await?;
-    let end = timeout(Duration::from_millis(limits::SYSLOG_SETTLE_MS), closed(read)).await;
-    end.unwrap_or(Ok(())).map_err(|error| error.to_string())
+    match timeout(Duration::from_millis(limits::SYSLOG_SETTLE_MS), closed(read)).await {
+        Ok(end) => end.map(|()| ConnectionEnd::ClosedLate).map_err(|error| error.to_string()),
+        Err(_) => Ok(ConnectionEnd::NotClosed),
+    }
 }
 
 /// Waits until the collector closes its side. One that dies with unread data resets the connection, which is an error.
@@ -357,12 +401,12 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_collector_that_never_closes_has_the_records_only_if_it_makes_a_handshake() {
+    async fn end_without_a_close_needs_a_handshake_and_confirms_nothing() {
         let (mut read, collector) = tokio::io::duplex(1);
         let hangs = || ready(Err("connecting timed out".to_owned()));
         assert!(await_end(&mut read, Duration::ZERO, hangs()).await.is_err());
-        assert_eq!(await_end(&mut read, Duration::ZERO, ready(Ok(()))).await, Ok(()));
+        assert_eq!(await_end(&mut read, Duration::ZERO, ready(Ok(()))).await, Ok(ConnectionEnd::NotClosed));
         drop(collector);
-        assert_eq!(await_end(&mut read, DEADLINE, hangs()).await, Ok(()), "a close needs no handshake");
+        assert!(await_end(&mut read, DEADLINE, hangs()).await.is_ok(), "a close needs no handshake");
     }
 }

@@ -111,7 +111,9 @@ impl LiveKit {
     }
 
     pub(super) async fn remove(&self, room: &str, identity: &str) -> Result<()> {
-        self.ask("RemoveParticipant", admin_grant(room), json!({ "room": room, "identity": identity })).await.map(drop)
+        // By default LiveKit Cloud also refuses the tokens of the next minute, so a muted member could not rejoin to listen.
+        let request = json!({ "room": room, "identity": identity, "revoke_token_ts": clock::unix_ms() / 1_000 });
+        self.ask("RemoveParticipant", admin_grant(room), request).await.map(drop)
     }
 
     async fn ask(&self, method: &str, grant: Value, body: Value) -> Result<RoomServiceAnswer> {

@@ -94,19 +94,19 @@ impl EventEncoder {
     pub(crate) fn open(&self, event: &SequencedEvent) -> Result<WireEvent, HistoryError> {
         let seq = event.seq;
         let mut unattributed = false;
+        let mut metadata = None;
         let body = match &event.event {
             Event::Message { author, client_msg_id, body: Some(body), .. }
             | Event::Edited { by: author, client_msg_id, body: Some(body), .. } => {
                 let app = &event.app;
                 let conversation = &event.conversation;
                 let context = BodyContext { app, conversation, author, client_msg_id: *client_msg_id };
-                match self.body(seq, &context, body)? {
-                    None => return self.open(&without_body(event.clone())),
-                    opened => {
-                        unattributed = self.sealer.is_unattributed(&context, body);
-                        opened
-                    }
-                }
+                let Some(plain) = self.plain(seq, &context, body)? else {
+                    return self.open(&without_body(event.clone()));
+                };
+                unattributed = self.sealer.is_unattributed(&context, body);
+                metadata = chat::metadata::read(&plain).map(Box::new);
+                Some(open_body(body.kind, &plain).map_err(|source| HistoryError::Unreadable { seq, source })?)
             }
             _ => None,
         };
@@ -117,6 +117,9 @@ impl EventEncoder {
             (unattributed, &mut shown.content)
         {
             *by = deleted_user();
+        }
+        if let EventContent::Message { metadata: shown, .. } = &mut shown.content {
+            *shown = metadata;
         }
         let erased = ErasedUsers { texts: &self.texts, app: &event.app };
         erased.hide_in_event(&mut shown);
@@ -171,6 +174,7 @@ impl EventEncoder {
             return Ok(None);
         }
         let Some(plain) = self.plain(*seq, &context, body)? else { return Ok(None) };
+        // Bytes with metadata are not UTF-8.
         Ok(std::str::from_utf8(&plain).ok().map(|text| encode_text(event, author, *client_msg_id, text)))
     }
 }

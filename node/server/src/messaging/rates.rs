@@ -94,6 +94,7 @@ pub struct RateLimits {
     conversations: PerKey<(AppId, ConversationId)>,
     /// Kibibytes of ephemeral messages that users have sent to others.
     ephemeral_kib: PerKey<(AppId, UserId)>,
+    api_keys: PerKey<chat::ids::KeyId>,
     /// Web pages that are fetched for users' previews of links.
     previews: PerKey<(AppId, UserId)>,
     searches: PerKey<(AppId, UserId)>,
@@ -175,6 +176,7 @@ impl RateLimits {
             logins: PerKey::new(config.logins_per_ip),
             users: PerKey::new(config.requests_per_user),
             conversations: PerKey::new(config.messages_per_conversation),
+            api_keys: PerKey::new(config.requests_per_api_key),
             ephemeral_kib: PerKey::new(limits::ASIDE_KIB_PER_S),
             previews: PerKey::per_minute(limits::PREVIEWS_PER_MINUTE),
             searches: PerKey::new(limits::SEARCHES_PER_S),
@@ -229,6 +231,10 @@ impl RateLimits {
         self.ephemeral_kib.spend(&(app.clone(), user.clone()), u32::try_from(bytes.div_ceil(1024)).unwrap_or(u32::MAX))
     }
 
+    pub(crate) fn api_key(&self, key: &chat::ids::KeyId) -> Result<(), RateExceeded> {
+        self.api_keys.check(key)
+    }
+
     pub(crate) fn link_preview(&self, app: &AppId, user: &UserId) -> Result<(), RateExceeded> {
         self.previews.check(&(app.clone(), user.clone()))
     }
@@ -273,6 +279,7 @@ impl RateLimits {
             self.users.remove_unused();
             self.conversations.remove_unused();
             self.ephemeral_kib.remove_unused();
+            self.api_keys.remove_unused();
             self.previews.remove_unused();
             self.searches.remove_unused();
             self.pictures.remove_unused();

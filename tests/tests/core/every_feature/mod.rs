@@ -71,6 +71,7 @@ async fn story(scene: &mut Scene) -> Result<()> {
         calls::make,
         office::level_7,
         office::team,
+        office::level_10,
         shown::remember,
     ];
     operations![

@@ -26,7 +26,6 @@ pub(super) async fn set_up_app(scene: &mut Scene) -> Result<()> {
          --file-size 1MiB --recall-window 1d --edit-window 1d",
         // These settings would take features from the users of the first app.
         "app create shop",
-        "app api-key create shop --name limited --all-scopes --network 127.0.0.1",
         "app set shop --profiles-by app --read-receipts off --case-sensitive-ids on",
         "retention set --app main --max-age 900d --yes",
         "retention ids --app main --remember 12h",
@@ -123,6 +122,12 @@ pub(super) async fn incident(scene: &mut Scene) -> Result<()> {
     Box::pin(until("a playbook runs", async || Ok(sam.get(&path).await?.to_string().contains("pb.declared")))).await?;
     // From here on, playbooks would take the fixture's haste for an attack.
     reopen(scene).await
+}
+
+pub(super) async fn level_10(scene: &mut Scene) -> Result<()> {
+    scene.run("app api-key create shop --name limited --all-scopes --network 127.0.0.1").await;
+    scene.run("app set shop --contacts-by-app on --keep-messages on").await;
+    scene.api("GET /v1/groups?attribute=status&value=open", json!(null)).await.map(drop)
 }
 
 pub(super) async fn level_7(scene: &mut Scene) -> Result<()> {

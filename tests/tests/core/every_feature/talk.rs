@@ -93,6 +93,8 @@ pub(super) async fn restricted_messages(scene: &Scene) -> Result<()> {
         let mut author = scene.user(party.name).await?;
         let note = json!({"to": {"group": party.group}, "body": plain("Between us"), "only_to": [party.name]});
         let seq = author.sends(note).await?;
+        let metadata = json!({"order": "<Messages>"});
+        author.sends(json!({"to": {"group": party.group}, "body": plain("With data"), "metadata": metadata})).await?;
         author.does(json!({"type": "recall", "conversation": format!("g:{}", party.group), "seq": seq})).await?;
     }
     Ok(())

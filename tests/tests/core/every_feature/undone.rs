@@ -26,7 +26,8 @@ const OTHER_ACTS: &str = "\
     request.correct policy.publish retention.ids keys.rotate disclosure.ask disclosure.agree disclosure.copy export.ask \
     export.agree export.copy export.erased api.broadcast.start api.invitation.add api.policy.publish api.user.consent \
     api.user.profile api.user.activate api.user.allow_device api.users.import scim.user.create scim.user.change \
-    scim.user.enable scim.group.create scim.group.change scim.group.add";
+    scim.user.enable scim.group.create scim.group.change scim.group.add access.take_over api.user.add_contact \
+    api.user.unblock";
 
 /// Protective acts that this fixture cannot do. Their records are made and read like the others.
 const OUT_OF_REACH: &[(&str, &str)] = &[
@@ -54,7 +55,7 @@ fn every_audited_change_is_protective_or_is_not() -> Result<()> {
                 "ldap.end_",
                 "provider.end_",
             ];
-            starts.iter().any(|start| word.starts_with(start)) && !word.contains([' ', '/'])
+            starts.iter().any(|start| word.starts_with(start)) && !word.contains([' ', '/']) && !word.ends_with('.')
         };
         all.extend(source.split('"').filter(is_verb).map(str::to_owned));
     }
@@ -69,6 +70,7 @@ app.set                 app=main          | app set main --recall-window 2d
 app.freeze              app=shop          | app freeze shop
 app.key.remove          id=second         | app key remove shop second
 app.client.remove       com.example.chat  | app client remove shop com.example.chat
+app.api_key.limit       id=$STOLEN        | app api-key limit main $STOLEN --network 10.0.0.0/8
 app.api_key.revoke      id=$STOLEN        | app api-key revoke main $STOLEN
 app.api_key.retire      id=$REPLACED      | app api-key revoke main $REPLACED --keep-deferred
 identity.domains        directory=acme    | identity domains acme other.example
@@ -113,6 +115,8 @@ api.request.move        user=udo          | api PUT /v1/users/udo/requests/$ASKE
 request.answer          user=udo          | admin PUT /v1/privacy/requests/main/udo/$ALSO_ASKED {"state": "refused", "reason": "no"}
 api.broadcast.stop      broadcast=$ID     | api POST /v1/broadcasts/$ID/stop null
 api.invitation.revoke   $OFFER            | api DELETE /v1/invitations/$OFFER null
+api.user.block          user=uli          | api PUT /v1/users/uli/blocks/udo null
+api.user.remove_contact user=uli          | api DELETE /v1/users/uli/contacts/udo null
 api.user.revoke_logins  user=uli          | api POST /v1/users/uli/revoke-logins {}
 api.user.reset_factors  user=uli          | api DELETE /v1/users/uli/factors null
 api.user.password       user=uli          | api PUT /v1/users/uli/password {"password": "another horse"}

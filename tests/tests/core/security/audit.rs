@@ -24,10 +24,10 @@ async fn acts(admin: &AdminClient) -> Result<Vec<String>> {
     ensure!(asked.len() == ended.len(), "an act without an end: {asked:?} {ended:?}");
     let mut acts = Vec::new();
     for (asked, ended) in asked.iter().zip(&ended) {
-        ensure!(asked["act"] == ended["act"] && asked["subject"] == ended["subject"], "{asked} {ended}");
+        let subject = ended["subject"].as_str().and_then(|subject| subject.split("before=").next()).map(str::trim_end);
+        ensure!(asked["act"] == ended["act"] && asked["subject"].as_str() == subject, "{asked} {ended}");
         ensure!(ended["ip"] == "127.0.0.1" && ended["by"].as_str().is_some_and(|by| by.contains(" token ")), "{ended}");
         let verb = ended["verb"].as_str();
-        let subject = ended["subject"].as_str();
         let result = match &ended["result"] {
             Value::String(result) => result.clone(),
             refused => format!("refused {}", refused["refused"]["code"]),

@@ -72,7 +72,9 @@ async fn only_another_officer_ends_the_incident_of_a_weakening() -> Result<()> {
     let mute = ["security", "mute", "D03", "--for", "1h", "--reason", "x"];
     let end = |number| ["incident", "move", number, "false_positive", "--reason", "x", "--yes"];
     sam.does(&mute).await?;
-    sam.does(&end("1")).await?;
+    let ended = campanile(&sam.with(&end("1"))).await?;
+    ensure!(ended.err.contains("another person must end incident 1, such as the root account"), "{ended:?}");
+    tests::cli::done(&[&end("1")[..], &["--config", &stage.config_file(1)]].concat()).await?;
     let ann = Operator::hired(&stage, "ann", "security", 1).await?;
     sam.does(&mute).await?;
     ann.does(&mute).await?;

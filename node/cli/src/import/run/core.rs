@@ -321,6 +321,7 @@ mod tests {
             only_to: Vec::new(),
             expires_ms: None,
             poll_result: None,
+            metadata: None,
         }))
     }
 

@@ -162,7 +162,7 @@ fn outline(line: CheckedLine, users: &mut Vec<CheckedUser>, groups: &mut BTreeMa
 fn without_content(mut message: CheckedMessage) -> CheckedMessage {
     message.only_to.truncate(1);
     let body = Body::Text { text: String::new() };
-    CheckedMessage { body, mentions: Mentions::default(), poll_result: None, ..message }
+    CheckedMessage { body, mentions: Mentions::default(), poll_result: None, metadata: None, ..message }
 }
 
 fn reasons(found: &ReadersDifference) -> Vec<String> {

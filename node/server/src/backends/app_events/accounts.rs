@@ -12,10 +12,12 @@ use super::{AppEvent, AppEvents, EventData, ItemEvents, event_id, kind, next_to_
 use crate::messaging::history::HistoryError;
 
 /// The account that an event is about.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, utoipa::ToSchema)]
+#[schema(as = AccountEventData)]
 pub(crate) struct AccountData {
     pub(super) user: UserId,
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
     device: Option<DeviceId>,
     pub(super) time_ms: u64,
     #[serde(skip)]

@@ -48,6 +48,7 @@ pub(crate) fn of_account(event: &AccountEvent) -> &'static str {
         AccountEvent::Erased => "user.erased",
         AccountEvent::FactorChanged => "user.factor_changed",
         AccountEvent::FactorReset => "user.factor_reset",
+        AccountEvent::Created => "user.created",
     }
 }
 
@@ -77,6 +78,8 @@ impl KindFilter {
     pub(crate) fn matches(&self, kind: &str) -> bool {
         let is_named = |name: &String| pattern_matches(name, kind);
         match ACCOUNT_KINDS.contains(&kind) {
+            // Receivers of `user.*` from before this type do not expect it.
+            true if kind == "user.created" => self.0.iter().any(|name| name == kind),
             true => self.0.iter().any(|name| name != "*" && is_named(name)),
             false => self.0.is_empty() || self.0.iter().any(is_named),
         }
@@ -107,5 +110,6 @@ mod tests {
             !matches(&[], "device.allowed") && !matches(&["*"], "device.allowed") && matches(&["*"], "member.left")
         );
         assert!(!matches(&["device.*"], "message.sent") && !matches(&["device.*"], "user.erased"));
+        assert!(matches(&["user.created"], "user.created") && !matches(&["user.*"], "user.created"));
     }
 }

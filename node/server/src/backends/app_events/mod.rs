@@ -44,15 +44,15 @@ pub(crate) struct AppEvent {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     from_backend: bool,
     /// As in docs/reference/events.md. Events of accounts have `user`, `time_ms`, and `device` if there is one.
-    #[schema(value_type = Object)]
     data: EventData,
     /// The only members who see the event. Unlike `only_to`, it outlasts a recall.
     #[serde(skip)]
     pub(crate) audience: Vec<UserId>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
 #[serde(untagged)]
+#[schema(as = AppEventData)]
 enum EventData {
     Conversation(Box<WireEvent>),
     Account(AccountData),
@@ -235,7 +235,8 @@ fn to_app_event(epoch: u32, event: &SequencedEvent, mut data: WireEvent, texts: 
     {
         *body = None;
     }
-    if let (false, EventContent::Message { poll, .. }) = (texts, &mut data.content) {
+    if let (false, EventContent::Message { poll, metadata, .. }) = (texts, &mut data.content) {
+        *metadata = None;
         *poll = None;
     }
     let id = event_id(epoch, app, conversation, *seq);

@@ -15,6 +15,7 @@ use chat::broadcast::{BroadcastCommand, BroadcastState, message_id};
 use chat::command::Command;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, KeyId, ShardId};
+use chat::metadata::Metadata;
 use chat::state::query;
 use chat::state::record::{Broadcast, OpenBroadcast};
 use chat::wire::{Attachment, Body};
@@ -48,11 +49,13 @@ pub(crate) struct BroadcastMessage {
     /// None if an older release has stored it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     order: Option<WorkOrder>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    metadata: Option<Metadata>,
 }
 
 impl BroadcastMessage {
-    pub(crate) fn new(body: Body, filter: BroadcastFilter) -> Self {
-        Self { body, filter, files: Vec::new(), order: None }
+    pub(crate) fn new(body: Body, metadata: Option<Metadata>, filter: BroadcastFilter) -> Self {
+        Self { body, filter, files: Vec::new(), order: None, metadata }
     }
 
     fn to_json(&self) -> String {
@@ -204,7 +207,7 @@ mod tests {
             let body =
                 serde_json::json!({ "kind": "file", "file": address, "name": "a.pdf", "type": "application/pdf" });
             let filter = BroadcastFilter { seen_after_ms: Some(5), ..BroadcastFilter::default() };
-            BroadcastMessage::new(serde_json::from_value(body).unwrap(), filter).without_addresses().to_json()
+            BroadcastMessage::new(serde_json::from_value(body).unwrap(), None, filter).without_addresses().to_json()
         };
         let body = r#"{"kind":"file","file":"","name":"a.pdf","type":"application/pdf","size":0}"#;
         let expected = format!(r#"{{"body":{body},"filter":{{"seen_after_ms":5}}}}"#);

@@ -161,6 +161,7 @@ impl Broadcasts {
                 PlainBody { kind: BodyKind::File, bytes: plain_files(message.body.clone(), message.files.clone()) }
             }
         };
+        let body = body.with_metadata(message.metadata.as_ref());
         let sending = users.iter().map(|user| {
             let conversation = ConversationId::private(system.clone(), user.clone());
             let body = &body;

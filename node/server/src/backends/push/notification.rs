@@ -129,14 +129,18 @@ pub(super) fn aps(notification: &Notification) -> Value {
     aps
 }
 
+const FCM_INSTALLATION_ID_CHARS: usize = 22;
+
 /// A message for Firebase. Android shows a `notification` itself, and the app gets the data only when it is tapped. So
 /// devices that can decrypt the content get data alone.
 pub(super) fn fcm_message(to: &PushTarget, notification: &Notification, sealed: Option<Vec<u8>>) -> Value {
     let Notification { topic, title, kind, .. } = notification;
     let is_read = *kind == NotificationKind::Read;
     let has_keys = sealed.is_some();
+    // Apps with Firebase's newer API register an installation id, which is much shorter than any token.
+    let target = if to.token.len() == FCM_INSTALLATION_ID_CHARS { "fid" } else { "token" };
     let mut message = json!({
-        "token": to.token,
+        target: to.token,
         "data": { "type": kind.name(), "topic": topic, "campanile": to_base64(sealed) },
         // Firebase lowers the priority of apps whose urgent messages show nothing.
         "android": {

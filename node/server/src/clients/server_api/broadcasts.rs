@@ -5,6 +5,7 @@ use chat::broadcast::{BroadcastCounts, BroadcastState, message_id};
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::limits;
+use chat::metadata::Metadata;
 use chat::state::query;
 use chat::state::record::Broadcast;
 use chat::wire::Body;
@@ -14,7 +15,7 @@ use uuid::Uuid;
 
 use super::call::ApiCall;
 use super::input::{JsonBody, Parameters};
-use super::messages::tidied;
+use super::messages::{check_metadata, tidied};
 use super::problem::{ApiProblem, Refusals};
 use crate::backends::broadcasts::{BroadcastFilter, BroadcastMessage};
 
@@ -31,6 +32,8 @@ pub(crate) struct NewBroadcast {
     /// The highest number of messages in a second, by default 2,000. A busy cluster sends fewer.
     #[schema(minimum = 1, maximum = 10000)]
     per_second: Option<u32>,
+    /// The app's own data. Edits keep it. Needs feature level 10.
+    metadata: Option<Metadata>,
 }
 
 /// A broadcast and its progress.
@@ -97,7 +100,8 @@ pub(super) async fn start_broadcast(
     call: ApiCall,
     new: JsonBody<NewBroadcast>,
 ) -> Result<web::Json<BroadcastProgress>, ApiProblem> {
-    let NewBroadcast { id, body, filter, per_second } = new.into_inner();
+    let NewBroadcast { id, body, filter, per_second, metadata } = new.into_inner();
+    check_metadata(&call, metadata.as_ref())?;
     let body = tidied(body)?;
     let per_second = per_second.unwrap_or(limits::BROADCAST_PER_S);
     if !(1..=limits::BROADCAST_PER_S_MAX).contains(&per_second) {
@@ -111,7 +115,7 @@ pub(super) async fn start_broadcast(
         &call.app,
         call.key.clone(),
         id,
-        BroadcastMessage::new(body, filter),
+        BroadcastMessage::new(body, metadata, filter),
         per_second,
     );
     let duplicate = Box::pin(started).await.map_err(problem)?;

@@ -20,14 +20,12 @@ use chat::command::{ClusterCommand, Command, ConversationAction, Outcome, UserCo
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, KeyId, ShardId, UserId};
 use chat::limits;
-use chat::state::record::{Account, ApiKey, App};
+use chat::state::record::{Account, ApiKey, App, AppRules};
 use chat::state::{access, apps, query, team};
 use chat::team::TeamCommand;
 use cluster::outcome::propose;
 use cluster::{Cluster, Proposed, ShardView};
 use futures_util::future::try_join_all;
-use governor::clock::{Clock, DefaultClock};
-use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
 use ipnet::IpNet;
 use node_auth::{AccountStatus, Tenant, UnknownKeys, account_status};
 use node_base::apps::secret::ApiSecret;
@@ -51,6 +49,7 @@ use super::users::missing_user;
 use super::wrong_keys::WrongKeys;
 use super::{events, incoming};
 use crate::clients::services::Services;
+use crate::clients::session::for_backend::RepresentedUser;
 use crate::clients::waits;
 use crate::messaging::conversation::{ActionDone, ActionFailure, RequestOrder, new_backend_session};
 use crate::messaging::router::ConversationRequest;
@@ -65,7 +64,6 @@ const ORDER_SESSIONS: u64 = 64;
 /// State that all requests on a node share.
 pub(crate) struct Api {
     pub(super) services: Arc<Services>,
-    limiter: DefaultKeyedRateLimiter<KeyId>,
     request_slots: FairLimit<AppId>,
     /// Requests whose bodies are being read.
     body_slots: FairLimit<AppId>,
@@ -128,14 +126,10 @@ impl ValidKey {
 
 impl Api {
     pub(crate) fn new(services: Arc<Services>) -> Self {
-        let per_second = limits::API_REQUESTS_PER_S.try_into().expect("the limit is not zero");
-        let burst = limits::API_BURST.try_into().expect("the limit is not zero");
-        let limiter = RateLimiter::keyed(Quota::per_second(per_second).allow_burst(burst));
         let request_slots = FairLimit::in_quarters(limits::API_AT_ONCE);
         let body_slots = FairLimit::in_quarters(limits::API_BODIES_AT_ONCE);
         Self {
             services,
-            limiter,
             request_slots,
             body_slots,
             waiting_slots: FairLimit::new(limits::API_WAITING, limits::API_WAITING_PER_APP),
@@ -292,15 +286,8 @@ impl Api {
     }
 
     fn check_rate(&self, key: &KeyId) -> Result<(), ApiProblem> {
-        // The limiter also has entries of deleted keys.
-        if self.limiter.len() > limits::APPS * limits::API_KEYS {
-            self.limiter.retain_recent();
-        }
-        self.limiter.check_key(key).map_err(|not_until| {
-            let wait = not_until.wait_time_from(DefaultClock::default().now());
-            let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX).max(1);
-            ApiProblem::from(ErrorCode::RateLimited).with_retry_after(wait_ms)
-        })
+        let checked = self.services.rate_limits.api_key(key);
+        checked.map_err(|early| ApiProblem::from(ErrorCode::RateLimited).with_retry_after(early.retry_after_ms))
     }
 }
 
@@ -338,6 +325,7 @@ pub(super) async fn admit(
                 api.body_slots.acquire_spare(&call.app).ok_or_else(|| ApiProblem::from(ErrorCode::Overloaded))?;
             request.extract::<web::Bytes>().await.map_err(|error| body_problem(&error))?
         };
+        let unknown_fields = endpoint.and_then(|endpoint| endpoint.unknown_fields(&body));
         request.set_payload(replayed(body));
         let request_slot =
             api.request_slots.acquire_spare(&call.app).ok_or_else(|| ApiProblem::from(ErrorCode::Overloaded))?;
@@ -355,10 +343,11 @@ pub(super) async fn admit(
         let mut response = response?.map_into_boxed_body();
         if let Some(unknown) = unknown {
             tracing::info!(event = "api_unknown_parameter", app = %call.app.as_str(), key = %call.key, unknown, "ignored a query parameter");
-            let warning = format!("299 - \"ignored: there is no parameter {unknown}\"");
-            if let Ok(warning) = HeaderValue::from_str(&warning) {
-                response.headers_mut().insert(WARNING, warning);
-            }
+            warn(&mut response, &format!("there is no parameter {unknown}"));
+        }
+        if let Some(unknown) = unknown_fields.filter(|_| response.status().is_success()) {
+            tracing::info!(event = "api_unknown_field", app = %call.app.as_str(), key = %call.key, unknown, "ignored a field");
+            warn(&mut response, &format!("there is no field {unknown}"));
         }
         Ok(response)
     };
@@ -366,6 +355,12 @@ pub(super) async fn admit(
         Ok(result) => result,
         Err(_) if is_read => Err(ApiProblem::from(ErrorCode::Unavailable).into()),
         Err(_) => Err(ApiProblem::from(ErrorCode::OutcomeUnknown).into()),
+    }
+}
+
+fn warn(response: &mut ServiceResponse<BoxBody>, why: &str) {
+    if let Ok(warning) = HeaderValue::from_str(&format!("299 - \"ignored: {why}\"")) {
+        response.headers_mut().append(WARNING, warning);
     }
 }
 
@@ -443,6 +438,23 @@ impl ApiCall {
 
     pub(super) fn services(&self) -> &Services {
         &self.api.services
+    }
+
+    pub(super) fn representing(&self, user: UserId) -> RepresentedUser {
+        RepresentedUser::new(self.api.services.clone(), self.app.user(user), self.from.0)
+    }
+
+    pub(super) fn rules(&self) -> Result<AppRules, ApiProblem> {
+        Ok(node_base::apps::rules(&self.services().cluster, &self.app)?)
+    }
+
+    /// `what` names the field or the request.
+    pub(super) fn require_level(&self, level: u16, what: &str) -> Result<(), ApiProblem> {
+        if self.services().cluster.level() >= level {
+            return Ok(());
+        }
+        let message = format!("{what} needs feature level {level}: an operator has to run campanile cluster upgrade");
+        Err(ApiProblem::new(ErrorCode::NotSwitchedOn, message))
     }
 
     /// Counts the rows and the users of a response for the audit record of its key.
@@ -605,6 +617,7 @@ impl ApiCall {
         {
             return Err(code.into());
         }
+        let removes_content = !is_system(&user.user) && chat::state::rules::removes_content(&action);
         let request = ConversationRequest { caller: user.clone(), conversation: conversation.clone(), action, order };
         let failure = match self.services().router.request(request, self.deadline).await {
             Ok(done) => {
@@ -613,6 +626,11 @@ impl ApiCall {
             }
             Err(failure) => failure,
         };
+        if removes_content && failure.code() == ErrorCode::Forbidden && self.rules()?.keep_messages {
+            let message =
+                "the app keeps its users' messages (--keep-messages): only `system` can edit, recall or set an expiry";
+            return Err(ApiProblem::new(ErrorCode::Forbidden, message));
+        }
         let left_ms = match failure {
             ActionFailure::Rejected(code) if waits::is_temporary(code) => {
                 waits::remaining_ms(self.services().cluster.clone(), user.into(), conversation, code).await

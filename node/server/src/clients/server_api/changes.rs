@@ -68,6 +68,9 @@ impl ApiCall {
             (Watched::Accounts(users) | Watched::Group(_, users), None) => {
                 users.iter().map(|user| (AppId::clone(&self.app), user.clone())).collect()
             }
+            (Watched::Pair(user, other), None) => {
+                [user, other].map(|user| (AppId::clone(&self.app), user.clone())).into()
+            }
             // Staff's requests have another record, by which the user is found.
             (Watched::Invitation(_), None) | (_, Some(_)) => Vec::new(),
         };

@@ -1,6 +1,7 @@
 //! The endpoints as their descriptions have them: the scope that each requires, and its query parameters.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use actix_web::HttpRequest;
 use chat::app::Scope;
@@ -8,6 +9,7 @@ use chat::errors::ErrorCode;
 use serde_json::Value;
 
 use super::problem::ApiProblem;
+use super::unknown_fields::{BodyShape, for_header};
 use super::{ROOT, events};
 
 /// What a request to an endpoint needs.
@@ -16,6 +18,7 @@ pub(crate) struct Endpoint {
     pub(crate) scope: Option<Scope>,
     /// The names of its query parameters.
     parameters: Vec<String>,
+    body: Option<BodyShape>,
     /// The response only confirms a change. Every other one is recorded as a read.
     pub(super) only_confirms: bool,
 }
@@ -26,9 +29,10 @@ pub(crate) struct Endpoints(HashMap<String, HashMap<String, Endpoint>>);
 impl Endpoints {
     /// Reads an OpenAPI description.
     pub(super) fn new(document: &Value) -> Self {
+        let schemas = Arc::new(document["components"]["schemas"].clone());
         let methods = |methods: &Value| {
             let methods = methods.as_object().into_iter().flatten();
-            methods.map(|(method, operation)| (method.to_uppercase(), Endpoint::new(operation))).collect()
+            methods.map(|(method, operation)| (method.to_uppercase(), Endpoint::new(operation, &schemas))).collect()
         };
         let paths = document["paths"].as_object().into_iter().flatten();
         Self(paths.map(|(path, described)| (format!("{ROOT}{path}"), methods(described))).collect())
@@ -88,7 +92,7 @@ fn missing_scope(scope: &str) -> ApiProblem {
 }
 
 impl Endpoint {
-    fn new(operation: &Value) -> Self {
+    fn new(operation: &Value, schemas: &Arc<Value>) -> Self {
         let scope = operation["security"][0]["api_key"].get(0).cloned();
         let scope = scope.map(|scope| serde_json::from_value(scope).expect("descriptions name existing scopes"));
         let parameters = operation["parameters"].as_array().into_iter().flatten();
@@ -96,7 +100,14 @@ impl Endpoint {
         let parameters = in_query.filter_map(|parameter| parameter["name"].as_str().map(str::to_owned)).collect();
         let response = operation["responses"]["200"]["content"]["application/json"]["schema"]["$ref"].as_str();
         let only_confirms = matches!(response, Some("#/components/schemas/Done" | "#/components/schemas/Sent"));
-        Self { scope, parameters, only_confirms }
+        let body = operation["requestBody"]["content"]["application/json"].get("schema");
+        let body = body.map(|schema| BodyShape { schema: schema.clone(), schemas: schemas.clone() });
+        Self { scope, parameters, body, only_confirms }
+    }
+
+    /// Returns the fields of the body that the endpoint does not have.
+    pub(super) fn unknown_fields(&self, body: &[u8]) -> Option<String> {
+        self.body.as_ref()?.unknown_fields(body)
     }
 
     pub(super) fn check_scope(&self, scopes: &[Scope]) -> Result<(), ApiProblem> {
@@ -120,10 +131,7 @@ impl Endpoint {
             let message = format!("{name}: there is no such parameter; {advice}");
             return Err(ApiProblem::new(ErrorCode::InvalidField, message));
         }
-        // A header takes visible ASCII only.
-        let is_plain = |c: &char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
-        let shown: Vec<String> = unknown.iter().map(|name| name.chars().filter(is_plain).take(64).collect()).collect();
-        Ok((!shown.is_empty()).then(|| shown.join(", ")))
+        Ok(for_header(&unknown))
     }
 }
 

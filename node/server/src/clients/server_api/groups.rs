@@ -10,7 +10,7 @@ use chat::event::Role;
 use chat::group::{GroupChange, GroupKind, GroupSettings, JoinMode, Rights, Visibility, invite_id};
 use chat::ids::{AppId, ConversationId, GroupId, UserId};
 use chat::permission::PermissionSet;
-use chat::state::{apps, query};
+use chat::state::{apps, attributes, query};
 use chat::user::AccountKind;
 use chat::wire::group::GroupInfo;
 use chat::{level, limits};
@@ -313,6 +313,9 @@ pub(super) struct GroupSearch {
     limit: Option<usize>,
     /// Groups whose name contains this text, in capital or small letters, or whose id begins with it.
     search: Option<String>,
+    /// Groups whose attribute of this name has exactly `value`. Needs feature level 10.
+    attribute: Option<String>,
+    value: Option<String>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -329,18 +332,22 @@ pub(super) async fn list_groups(
     call: ApiCall,
     window: Parameters<GroupSearch>,
 ) -> Result<web::Json<GroupPage>, ApiProblem> {
-    let GroupSearch { after, limit, search } = window.into_inner();
+    let GroupSearch { after, limit, search, attribute, value } = window.into_inner();
     let limit = super::page_limit(limit, limits::API_GROUPS)?;
     let search = search.map(|text| text.trim().to_lowercase()).filter(|text| !text.is_empty());
+    let attribute = super::found_groups::prepare(&call, attribute, value, search.is_some()).await?;
     let _turn = call.services().pages.acquire(&call.app, call.services().cluster.is_pressed()).await?;
     call.await_shards(call.data_shards()).await?;
     let page = call.gather(move |call, cluster| {
         // The page is within the first entries of the shards.
         let ids = read_all(call.data_shards(), |shard| {
             let view = view(cluster, shard)?;
-            match &search {
-                Some(text) => find_groups(&view, &call.app, after, limit + 1, text),
-                None => Ok(apps::groups(&view, &call.app, after, limit + 1)?.items),
+            match (&search, &attribute) {
+                (Some(text), _) => find_groups(&view, &call.app, after, limit + 1, text),
+                (None, Some((name, value))) => {
+                    Ok(attributes::groups_with(&view, &call.app, (name, value), after, limit + 1)?.items)
+                }
+                (None, None) => Ok(apps::groups(&view, &call.app, after, limit + 1)?.items),
             }
         })?;
         let mut ids: Vec<GroupId> = ids.into_iter().flatten().collect();

@@ -18,7 +18,7 @@ use super::problem::ApiProblem;
 /// A body of JSON. Its `Content-Type` does not matter: many clients send none, or a wrong one.
 pub(crate) struct JsonBody<T>(T, web::Bytes);
 
-const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
+pub(super) const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 impl<T> JsonBody<T> {
     pub(super) fn into_inner(self) -> T {

@@ -3,10 +3,11 @@
 use actix_web::{get, post, web};
 use chat::app::{is_system, system_user};
 use chat::body::{check_body, tidy_body};
-use chat::command::ConversationAction;
+use chat::command::{ConversationAction, PlainBody};
 use chat::errors::ErrorCode;
 use chat::event::{InThread, Life, Mentions, Relations};
 use chat::ids::{ClientMsgId, ConversationId, UserId};
+use chat::metadata::Metadata;
 use chat::parse::recipients;
 use chat::state::query;
 use chat::wire::{Body, EventContent, Target, WireEvent};
@@ -50,6 +51,8 @@ pub(crate) struct NewMessage {
     /// In a private conversation, the message expires once the other user has read it.
     #[serde(default, deserialize_with = "null_as_default")]
     burn: bool,
+    /// The app's own data. Edits keep it. Needs feature level 10.
+    metadata: Option<Metadata>,
 }
 
 /// A message that is committed on the durable disks of a majority.
@@ -66,9 +69,21 @@ pub(crate) struct Sent {
 #[post("/messages")]
 pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> Result<web::Json<Sent>, ApiProblem> {
     let has_empty_list = call.services().refuses_empty_only_to && recipients::has_empty_list(body.json());
-    let NewMessage { from, to, client_msg_id, body, reply_to, mentions, thread, only_to, expires_in_ms, burn } =
-        body.into_inner();
+    let NewMessage {
+        from,
+        to,
+        client_msg_id,
+        body,
+        reply_to,
+        mentions,
+        thread,
+        only_to,
+        expires_in_ms,
+        burn,
+        metadata,
+    } = body.into_inner();
     let body = tidied(body)?;
+    check_metadata(&call, metadata.as_ref())?;
     let invalid = |message: &str| ApiProblem::new(ErrorCode::InvalidField, message);
     let is_to_system = matches!(&to, Target::User(user) if is_system(user));
     if is_to_system && is_system(&from) {
@@ -95,7 +110,8 @@ pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> R
     let relations = Relations { reply_to, mentions, only_to, life, thread: thread.map(InThread::new), forwarded: None };
     let relations = (relations != Relations::default()).then(|| Box::new(relations));
     let conversation = to.conversation(&from);
-    let action = ConversationAction::send(client_msg_id, body.clone(), relations);
+    let plain = PlainBody::from(body.clone()).with_metadata(metadata.as_ref());
+    let action = ConversationAction::send(client_msg_id, plain, relations);
     match call.run_action(conversation.clone(), from.clone(), action).await {
         Ok(done) => Ok(web::Json(Sent { conversation, seq: done.seq, duplicate: done.duplicate })),
         Err(problem) if problem.is(ErrorCode::IdConflict) && body.attachment().is_some() => {
@@ -121,6 +137,12 @@ pub(super) fn tidied(mut body: Body) -> Result<Body, ApiProblem> {
     tidy_body(&mut body);
     check_body(&body).map_err(|error| ApiProblem::new(ErrorCode::InvalidField, format!("body: {error}")))?;
     Ok(body)
+}
+
+pub(super) fn check_metadata(call: &ApiCall, metadata: Option<&Metadata>) -> Result<(), ApiProblem> {
+    let Some(metadata) = metadata else { return Ok(()) };
+    call.require_level(level::METADATA, "metadata")?;
+    metadata.check().map_err(|error| ApiProblem::new(ErrorCode::InvalidField, format!("metadata: {error}")))
 }
 
 /// Returns the seq of an earlier message or edit with this id and the same file. A backend that repeats a job uploads the file
@@ -189,7 +211,6 @@ impl HistoryRange {
 pub(crate) struct History {
     pub(super) conversation: ConversationId,
     /// As in docs/reference/events.md.
-    #[schema(value_type = Vec<Object>)]
     pub(super) events: Vec<WireEvent>,
     /// The number of the conversation's last event.
     pub(super) head: u64,
@@ -303,7 +324,7 @@ pub(super) async fn edit_message(
                 None => Err(problem),
             }
         }
-        Err(problem) if problem.is(ErrorCode::Forbidden) => {
+        Err(problem) if problem.is(ErrorCode::Forbidden) && !call.rules()?.keep_messages => {
             let message = "only the author edits a message: set `by` to the user who wrote it";
             Err(ApiProblem::new(ErrorCode::Forbidden, message))
         }

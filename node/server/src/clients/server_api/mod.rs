@@ -4,11 +4,12 @@
 //! - `problem`: errors as HTTP responses. `uses`: records whose data the responses show. `changes`: records changes.
 //! - `users`, `passwords`, `devices`, `factors`, `profiles`, `memberships`, `shelves`, `messages`, `polls`, `search`, `threads`,
 //!   `events`, `files`, `reviews`, `groups`, `moderation`, `settings`, `scheduled`, `broadcasts`, `privacy`, `hang_up`,
-//!   `live`, `invites`, `invitations`, `marks`: the endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
+//!   `live`, `invites`, `invitations`, `marks`, `contacts`, `unread`, `ephemeral`: the endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
 //! - `account`, `forgotten`, `first_factor`, `sign_up`: requests of users who cannot open a session. They have no key, name their
 //!   app, and share `sessionless`.
 //! - `scim`: SCIM under `/scim/v2`, and `incoming`: webhooks under `/hooks`. Both share the keys and their limits.
-//! - `input`: bodies and parameters of requests.
+//! - `input`: bodies and parameters of requests. `unknown_fields`: the warning about those that are ignored.
+//! - `named_variants`: adapts the description to generators of clients. `found_groups`: the search by an attribute.
 //!
 //! **Invariant:** a request reaches only the app that its key belongs to. The app is never part of an address or a
 //! body.
@@ -17,14 +18,17 @@ mod account;
 mod broadcasts;
 mod call;
 mod changes;
+mod contacts;
 mod devices;
 mod endpoint;
+mod ephemeral;
 mod events;
 mod factors;
 mod files;
 mod first_factor;
 mod for_staff;
 mod forgotten;
+mod found_groups;
 mod groups;
 mod hang_up;
 mod incoming;
@@ -36,6 +40,7 @@ mod marks;
 mod memberships;
 mod messages;
 mod moderation;
+mod named_variants;
 mod passwords;
 mod polls;
 mod privacy;
@@ -51,6 +56,8 @@ mod shelves;
 mod sign_up;
 mod threads;
 mod unclaimed;
+mod unknown_fields;
+mod unread;
 mod user_lists;
 mod users;
 mod uses;
@@ -140,6 +147,13 @@ endpoints! {
     profiles::set_kind,
     profiles::get_profile,
     profiles::set_profile,
+    profiles::change_profile,
+    contacts::list_contacts,
+    contacts::add_contact,
+    contacts::remove_contact,
+    contacts::list_blocks,
+    contacts::block_user,
+    contacts::unblock_user,
     devices::revoke_logins,
     devices::allow_device,
     devices::user_devices,
@@ -152,6 +166,10 @@ endpoints! {
     marks::react_to_message,
     marks::pin_message,
     marks::mark_read,
+    unread::user_unread,
+    ephemeral::send_typing,
+    ephemeral::send_signal,
+    ephemeral::stream_text,
     search::search_messages,
     threads::main_history,
     threads::thread_history,
@@ -253,8 +271,10 @@ fn as_one_object(schema: &RefOr<Schema>) -> Option<Object> {
 }
 
 /// The OpenAPI 3.1 document, generated from the types of the endpoints.
-fn document() -> utoipa::openapi::OpenApi {
-    ApiDocument::openapi()
+fn document() -> serde_json::Value {
+    let mut document = serde_json::to_value(ApiDocument::openapi()).expect("a description serializes");
+    named_variants::name_variants(&mut document);
+    document
 }
 
 /// The parts of the document that a node needs. Generating it is slow, and every thread for clients needs them.
@@ -267,7 +287,7 @@ static DESCRIPTION: LazyLock<ApiDescription> = LazyLock::new(|| {
     let document = document();
     ApiDescription {
         json: serde_json::to_vec(&document).expect("a description serializes").into(),
-        endpoints: Endpoints::new(&serde_json::to_value(document).expect("a description serializes")),
+        endpoints: Endpoints::new(&document),
     }
 });
 
@@ -354,7 +374,7 @@ mod tests {
     #[test]
     fn generated_openapi_is_what_the_endpoints_say() {
         let path = crate::golden::page_path("../openapi.json");
-        let described = serde_json::to_value(document()).unwrap();
+        let described = document();
         // Values are compared, because extensions have no fixed order.
         let stored: Option<serde_json::Value> = serde_json::from_slice(&std::fs::read(&path).unwrap_or_default()).ok();
         if stored != Some(described) {
@@ -372,7 +392,7 @@ mod tests {
         let files = files.filter(|path| path.is_file() && !path.ends_with("mod.rs"));
         let sources: Vec<String> = files.map(|path| std::fs::read_to_string(path).unwrap()).collect();
         let count = |pattern: &str| sources.iter().map(|source| source.matches(pattern).count()).sum::<usize>();
-        let document = serde_json::to_value(document()).unwrap();
+        let document = document();
         let paths = document["paths"].as_object().unwrap();
         let operations = paths.values().map(|path| path.as_object().unwrap().len()).sum::<usize>();
         let served: usize = ["#[get(", "#[post(", "#[put(", "#[patch(", "#[delete("].map(count).iter().sum();
@@ -406,7 +426,7 @@ mod tests {
     /// JSON Schema counts characters, and the server counts bytes.
     #[test]
     fn the_description_refuses_no_password_that_the_server_accepts() {
-        let document = serde_json::to_value(document()).unwrap();
+        let document = document();
         let fewest_characters = limits::PASSWORD_BYTES_MIN.div_ceil('😀'.len_utf8());
         for name in ["NewPassword", "ImportedUser"] {
             let password = &document["components"]["schemas"][name]["properties"]["password"];

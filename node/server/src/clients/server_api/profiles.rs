@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use actix_web::{get, put, web};
+use actix_web::{get, patch, put, web};
 use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::UserId;
 use chat::sealed::SealedText;
 use chat::state::query;
-use chat::user::{AccountKind, ItemKey, ItemValue, Profile, check_profile};
+use chat::user::{AccountKind, ItemKey, ItemValue, Profile, ProfileChange, check_profile};
 use cluster::ShardView;
 use node_auth::directory::AppAccounts;
 use node_auth::directory::check_profile_change;
@@ -87,19 +87,22 @@ pub(crate) struct UserProfile {
 #[get("/users/{user}/profile")]
 pub(super) async fn get_profile(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<UserProfile>, ApiProblem> {
     call.account(&user).await?;
+    let Profile { name, avatar, fields } = stored_profile(&call, &user).await?;
+    call.count_rows(usize::from(!(name.is_empty() && avatar.is_empty() && fields.is_empty())));
+    Ok(web::Json(UserProfile { name, avatar, fields }))
+}
+
+async fn stored_profile(call: &ApiCall, user: &UserId) -> Result<Profile, ApiProblem> {
     let read = |view: &ShardView| {
-        let erasure = query::erasure(view, &call.app, &user);
-        let item = query::item(view, &call.app, &user, &ItemKey::Profile)?;
+        let erasure = query::erasure(view, &call.app, user);
+        let item = query::item(view, &call.app, user, &ItemKey::Profile)?;
         Ok((item, erasure?.is_some()))
     };
     // Users do not see the profile of a user who is being erased either.
-    let (Some(ItemValue::Profile(sealed)), false) = call.read_home(&user, read).await? else {
-        return Ok(web::Json(UserProfile::default()));
+    let (Some(ItemValue::Profile(sealed)), false) = call.read_home(user, read).await? else {
+        return Ok(Profile::default());
     };
-    let open = |name: &str, text| call.services().texts.open(&call.app, &user, TextKind::Profile(name), &text);
-    let Profile { name, avatar, fields } = sealed.map(open);
-    call.count_rows(1);
-    Ok(web::Json(UserProfile { name, avatar, fields }))
+    Ok(sealed.map(|name, text| call.services().texts.open(&call.app, user, TextKind::Profile(name), &text)))
 }
 
 /// The data that other users see.
@@ -134,6 +137,72 @@ pub(super) async fn set_profile(
     check_profile_change(&call.services().cluster, &call.services().texts, &call.app, &user, &plain).await?;
     call.write_audit_record("api.user.profile", &format!("user={user}")).await?;
     let duplicate = call.change_user(user, UserCommand::SetProfile { profile }).await?;
+    Ok(web::Json(Done { seq: None, duplicate }))
+}
+
+/// Parts of a profile. Those that are missing stay as they are.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ProfileUpdate {
+    /// One line. An empty text removes the name.
+    #[schema(max_length = 128)]
+    pub(super) name: Option<String>,
+    /// The address of a picture. An empty text removes it.
+    #[schema(max_length = 512)]
+    pub(super) avatar: Option<String>,
+    /// Fields to set. `null` removes a field.
+    #[serde(default, deserialize_with = "null_as_default")]
+    pub(super) fields: BTreeMap<String, Option<String>>,
+}
+
+impl ProfileUpdate {
+    /// The profile of an account that has none yet.
+    pub(super) fn as_profile(&self) -> Profile {
+        let fields = self.fields.iter().filter_map(|(key, value)| Some((key.clone(), value.clone()?))).collect();
+        Profile { name: self.name.clone().unwrap_or_default(), avatar: self.avatar.clone().unwrap_or_default(), fields }
+    }
+}
+
+/// Returns the command for the parts that differ from the stored ones, if there are any.
+pub(super) async fn profile_update(
+    call: &ApiCall,
+    user: &UserId,
+    update: ProfileUpdate,
+) -> Result<Option<UserCommand>, ApiProblem> {
+    let stored = stored_profile(call, user).await?;
+    let mut change = ProfileChange::default();
+    (change.name, change.avatar, change.fields) = (update.name, update.avatar, update.fields);
+    let mut new = change.applied_to(stored.clone());
+    let Profile { name, avatar, mut fields } = seal_profile(call, user, new.clone())?;
+    new.name = profile_name(&new.name, NamedBy::App).unwrap_or(new.name);
+    if new == stored {
+        return Ok(None);
+    }
+    check_profile_change(&call.services().cluster, &call.services().texts, &call.app, user, &new).await?;
+    let mut sealed = ProfileChange::default();
+    sealed.name = change.name.map(|_| name);
+    sealed.avatar = change.avatar.map(|_| avatar);
+    // Fields that do not exist are left out, which bounds the command's size.
+    let named = change.fields.into_keys().filter(|key| new.fields.contains_key(key) || stored.fields.contains_key(key));
+    sealed.fields = named.map(|key| (key.clone(), fields.remove(&key))).collect();
+    Ok(Some(UserCommand::ChangeProfile { change: Box::new(sealed) }))
+}
+
+/// Changes the parts of a user's profile that the request names. Needs feature level 10.
+#[utoipa::path(tag = "users", params(("user" = UserId, Path)), request_body = ProfileUpdate, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
+#[patch("/users/{user}/profile")]
+pub(super) async fn change_profile(
+    call: ApiCall,
+    user: web::Path<UserId>,
+    body: JsonBody<ProfileUpdate>,
+) -> Result<web::Json<Done>, ApiProblem> {
+    call.require_level(chat::level::ACCOUNT_SYNC, "changing a part of a profile")?;
+    call.account(&user).await?;
+    let Some(command) = Box::pin(profile_update(&call, &user, body.into_inner())).await? else {
+        return Ok(web::Json(Done { seq: None, duplicate: true }));
+    };
+    call.write_audit_record("api.user.profile", &format!("user={user}")).await?;
+    let duplicate = call.change_user(user.into_inner(), command).await?;
     Ok(web::Json(Done { seq: None, duplicate }))
 }
 

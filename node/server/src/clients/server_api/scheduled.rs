@@ -6,6 +6,7 @@ use chat::errors::ErrorCode;
 use chat::event::Mentions;
 use chat::ids::{ClientMsgId, UserId};
 use chat::limits;
+use chat::metadata::Metadata;
 use chat::wire::{Body, DueTime, LaterItem, ScheduledMessage, Target};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -14,7 +15,7 @@ use uuid::Uuid;
 use super::Done;
 use super::call::ApiCall;
 use super::input::{JsonBody, Parameters, null_as_default};
-use super::messages::tidied;
+use super::messages::{check_metadata, tidied};
 use super::problem::{ApiProblem, Refusals};
 use crate::people::deferred::WorkCredential;
 use crate::people::later::{self, LaterDraft, LaterTask};
@@ -36,6 +37,8 @@ pub(crate) struct NewScheduled {
     mentions: Mentions,
     /// Changes the message with this id, if it still waits. Otherwise a known id with another message or time is an `id_conflict`.
     replace: Option<bool>,
+    /// The app's own data. Edits keep it. Needs feature level 10.
+    metadata: Option<Metadata>,
 }
 
 fn problem(code: ErrorCode) -> ApiProblem {
@@ -51,7 +54,8 @@ pub(super) async fn schedule_message(
     new: JsonBody<NewScheduled>,
 ) -> Result<web::Json<LaterItem>, ApiProblem> {
     let (user, id) = at.into_inner();
-    let NewScheduled { when, to, body, reply_to, thread, mentions, replace } = new.into_inner();
+    let NewScheduled { when, to, body, reply_to, thread, mentions, replace, metadata } = new.into_inner();
+    check_metadata(&call, metadata.as_ref())?;
     let invalid = |message: &str| ApiProblem::new(ErrorCode::InvalidField, message);
     let when = later::resolve_time(when).map_err(invalid)?;
     if is_system(&user) && matches!(&to, Target::User(peer) if is_system(peer)) {
@@ -61,7 +65,7 @@ pub(super) async fn schedule_message(
         let message = format!("mentions: at most {} users and {} roles", limits::MENTION_USERS, limits::MENTION_ROLES);
         return Err(invalid(&message));
     }
-    let message = ScheduledMessage { reply_to, thread, mentions, ..ScheduledMessage::new(to, tidied(body)?) };
+    let message = ScheduledMessage { reply_to, thread, mentions, metadata, ..ScheduledMessage::new(to, tidied(body)?) };
     call.check_actor(&user).await?;
     let task = LaterTask::Message(Box::new(message));
     let draft = LaterDraft { id: ClientMsgId(id), when, task, replace: replace.unwrap_or(false) };

@@ -49,7 +49,6 @@ pub(crate) struct SearchRequest {
 #[derive(Serialize, ToSchema)]
 pub(crate) struct FoundMessage {
     /// As in docs/reference/events.md.
-    #[schema(value_type = Object)]
     message: WireEvent,
     /// The matching parts of the body's texts, by field, such as `text` or `name`. Each is a start and an end in UTF-16 code units.
     #[schema(value_type = BTreeMap<String, Vec<Vec<u32>>>)]

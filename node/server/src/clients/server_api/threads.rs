@@ -91,7 +91,6 @@ pub(crate) struct ThreadHistory {
     /// The number of all answers.
     count: u64,
     /// Answers, oldest first, as in docs/reference/events.md.
-    #[schema(value_type = Vec<Object>)]
     events: Vec<WireEvent>,
     /// There are more answers in the requested direction.
     more: bool,

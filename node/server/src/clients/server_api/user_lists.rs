@@ -103,7 +103,17 @@ impl StaffApi {
 
 impl From<ListedUser> for ImportedUser {
     fn from(ListedUser { user, name, mail_address, password }: ListedUser) -> Self {
-        Self { user: user.to_string(), password, password_hash: None, name, mail_address, kind: None }
+        Self {
+            user: user.to_string(),
+            password,
+            password_hash: None,
+            name,
+            mail_address,
+            kind: None,
+            avatar: None,
+            fields: None,
+            updates: false,
+        }
     }
 }
 

@@ -28,7 +28,7 @@ use super::call::{ApiCall, read_all, storage_problem, view};
 use super::input::{JsonBody, Parameters};
 use super::passwords::seal_password;
 use super::problem::{ApiProblem, ProblemBody, Refusals};
-use super::profiles::{check_kind, seal_address, seal_profile};
+use super::profiles::{ProfileUpdate, check_kind, profile_update, seal_address, seal_profile};
 use crate::people::privacy::change_watch::Watched;
 use crate::people::search::{AddressWish, FoundUser, FoundUsers, Match, SearchQuery, SearchScope};
 
@@ -41,6 +41,8 @@ const SKIPPED_USERS: usize = 5_000;
 pub(crate) struct Import {
     #[schema(min_items = 1, max_items = 100)]
     users: Vec<ImportedUser>,
+    /// `true` also gives existing accounts the names, pictures and fields of the request. Needs feature level 10.
+    update: Option<bool>,
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -64,6 +66,14 @@ pub(crate) struct ImportedUser {
     /// The kind that the account has from its first moment, such as `limited` for a visitor.
     #[schema(value_type = Option<String>, pattern = "^(person|staff|bot|limited)$")]
     pub(super) kind: Option<AccountKind>,
+    /// The address of a picture.
+    #[schema(max_length = 512)]
+    pub(super) avatar: Option<String>,
+    /// Fields of the profile that the app defines. In an update, `null` removes a field.
+    pub(super) fields: Option<BTreeMap<String, Option<String>>>,
+    /// The request has `update`.
+    #[serde(skip)]
+    pub(super) updates: bool,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -86,11 +96,15 @@ pub(crate) struct ImportResult {
 }
 
 /// Creates accounts, and returns a result for each. It is safe to repeat. A user who has an account already gets the error
-/// `account_exists` if the account or the request has a password.
+/// `account_exists` if the account or the request has a password, unless the request has `update`.
 #[utoipa::path(tag = "users", request_body = Import, responses((status = 200, description = "A result for each user", body = Imported), Refusals), security(("api_key" = ["users:write"])))]
 #[post("/users/import")]
 pub(super) async fn import_users(call: ApiCall, body: JsonBody<Import>) -> Result<web::Json<Imported>, ApiProblem> {
-    let Import { users } = body.into_inner();
+    let Import { mut users, update } = body.into_inner();
+    if update == Some(true) {
+        call.require_level(level::ACCOUNT_SYNC, "update")?;
+        users.iter_mut().for_each(|user| user.updates = true);
+    }
     check_count(users.len())?;
     let subject = format!("users={}", users.len());
     call.record_change("api.users.import", &subject, Watched::Accounts(changing_accounts(&call, &users).await?))
@@ -184,10 +198,14 @@ async fn import_user(
         let id = id.map_err(|error| ApiProblem::new(ErrorCode::InvalidField, format!("user: {error}")))?;
         let has_password = new.password.is_some() || new.password_hash.is_some();
         // Checked before an account is created.
-        let profile = match &new.name {
-            Some(name) => Some(seal_profile(call, &id, Profile { name: name.clone(), ..Profile::default() })?),
-            None => None,
+        let update = ProfileUpdate {
+            name: new.name.clone(),
+            avatar: new.avatar.clone(),
+            fields: new.fields.clone().unwrap_or_default(),
         };
+        let has_profile = update.name.is_some() || update.avatar.is_some() || !update.fields.is_empty();
+        let profile = has_profile.then(|| seal_profile(call, &id, update.as_profile())).transpose()?;
+        let updates = new.updates && existing.is_some();
         let address = match &new.mail_address {
             Some(text) => Some(seal_address(call, &id, "mail_address", text)?),
             None => None,
@@ -199,12 +217,18 @@ async fn import_user(
             return Err(ApiProblem::new(ErrorCode::AccountExists, "the account exists, and is of another kind"));
         }
         let result: Result<bool, ApiProblem> = match existing {
+            // An update never changes a password, so that a nightly job does not undo what users have chosen.
+            Some(_) if updates => Ok(true),
             // Fails before a password is hashed.
             Some(account) if has_password || account.password.is_some() => Err(ErrorCode::AccountExists.into()),
             Some(_) => Ok(true),
             None if is_within_limit => Ok(create_account(call, id.clone(), new).await?),
             None => return Err(ApiProblem::new(ErrorCode::LimitReached, "the app's limit for users is reached")),
         };
+        if updates && let Some(command) = Box::pin(profile_update(call, &id, update)).await? {
+            call.change_user(id.clone(), command).await?;
+        }
+        let profile = profile.filter(|_| !updates);
         // Also for an account that exists: the first import may have ended before this.
         if set_missing_details(call, &id, is_new, profile, address).await? {
             warning = address_holder.map(shared_address_warning);

@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
+use chat::app::is_system;
 use chat::errors::ErrorCode;
 use chat::hold::Holdable;
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
-use chat::state::{containment, query};
+use chat::state::{containment, query, rules};
 use chat::wire::{ReadMode, ServerFrame};
 use chat::{level, limits};
 use cluster::ShardView;
 use node_auth::Identity;
+use node_base::apps;
 use node_base::clock::unix_ms;
 use node_base::net::frames::encode;
 use tokio::time::Instant;
@@ -42,11 +44,26 @@ pub(super) async fn send(reader: SessionReader, message: EphemeralMessage) -> Re
         EphemeralMessage::CallSignal(conversation, signal) => {
             Box::pin(calls::signal(&reader, conversation, signal)).await
         }
-        EphemeralMessage::Stream(conversation, part) => Box::pin(stream(&reader, conversation, part)).await,
+        EphemeralMessage::Stream(conversation, part) => {
+            Box::pin(stream(&reader, conversation, part, StreamMode::Appending)).await
+        }
     }
 }
 
-async fn stream(reader: &SessionReader, conversation: ConversationId, part: StreamedText) -> Result<(), ErrorCode> {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum StreamMode {
+    /// Each part continues the one before it.
+    Appending,
+    /// Each part is the whole text, which replaces what readers show.
+    Replacing,
+}
+
+pub(super) async fn stream(
+    reader: &SessionReader,
+    conversation: ConversationId,
+    part: StreamedText,
+    mode: StreamMode,
+) -> Result<(), ErrorCode> {
     let Identity { app, user } = reader.caller.clone().into();
     let frame = |text: String| {
         let conversation = conversation.clone();
@@ -83,7 +100,7 @@ async fn stream(reader: &SessionReader, conversation: ConversationId, part: Stre
         checked.map_err(|_| ErrorCode::MessageRefused)?;
         encoded = frame(text);
         // Older nodes would pass the link on to their clients.
-        if reader.cluster.level() >= level::LINKED_STREAMS {
+        if mode == StreamMode::Appending && reader.cluster.level() >= level::LINKED_STREAMS {
             encoded = link.attach(&encoded);
         }
     }
@@ -134,7 +151,13 @@ async fn local_recipients(
     let read = move |reader: &SessionReader| {
         let view = reader.view(reader.shard(&conversation))?;
         let Identity { app, user } = &*reader.caller;
-        let accepted = check_accepted_by_peer(&view, app, &conversation, user);
+        if is_system(user) && matches!(conversation, ConversationId::Group(_)) {
+            let group = query::conversation(&view, app, &conversation).map_err(internal)?;
+            return group.map(|group| group.members).ok_or(ErrorCode::NotAMember);
+        }
+        let needs_contact =
+            rules::is_between_users(&conversation) && apps::rules(&reader.cluster, app)?.contacts_by_app;
+        let accepted = check_accepted_by_peer(&view, app, &conversation, user, needs_contact);
         // A live room takes messages of strangers, but nothing ephemeral.
         query::member(&view, app, &conversation, user).map_err(internal)?.ok_or(ErrorCode::NotAMember)?;
         let recipients =
@@ -144,14 +167,16 @@ async fn local_recipients(
     reader.gather(read).await
 }
 
-/// Blocked users cannot send ephemeral messages either.
+/// Users who may not write to the peer cannot send ephemeral messages either.
 fn check_accepted_by_peer(
     view: &ShardView,
     app: &AppId,
     conversation: &ConversationId,
     user: &UserId,
+    needs_contact: bool,
 ) -> Result<(), ErrorCode> {
     let Some(peer) = conversation.peer_of(user) else { return Ok(()) };
     let pair = query::pair(view, app, conversation).map_err(internal)?;
-    if pair.blocked_by.iter().any(|(by, _)| by == peer) { Err(ErrorCode::NotAccepted) } else { Ok(()) }
+    let is_refused = pair.blocked_by.iter().any(|(by, _)| by == peer) || needs_contact && pair.since_ms.is_none();
+    if is_refused { Err(ErrorCode::NotAccepted) } else { Ok(()) }
 }

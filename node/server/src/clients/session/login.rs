@@ -135,7 +135,10 @@ pub(super) async fn login(
     }
     services.usage.add_user(identity);
     let stay = keep_device(&services, (&auth, stays), &login, &device).await?;
-    let AppSettings { edit_window_ms, recall_window_ms, .. } = settings;
+    // Clients offer edits and recalls by these times.
+    let is_kept = node_base::apps::rules(&services.cluster, &identity.app).is_ok_and(|rules| rules.keep_messages);
+    let [edit_window_ms, recall_window_ms] =
+        if is_kept { [0; 2] } else { [settings.edit_window_ms, settings.recall_window_ms] };
     let followed_threads = if services.cluster.level() >= level::THREADS { limits::FOLLOWED_THREADS } else { 0 };
     let limits = Limits { edit_window_ms, recall_window_ms, followed_threads, ..Limits::default() };
     let device_flags = device_flags(new_device == Some(true), device_age == Some(DeviceAge::Recent));

@@ -7,6 +7,7 @@
 //!   thread, and their timer. `held_reads` sends requests to conversation actors, and `answers` receives their answers.
 //! - `ephemeral`: messages that no log stores. `seats`: those for one side of a call.
 //! - `login`, `resume`, `reads`: work that takes time. `watching`: the live rooms of a session.
+//! - `for_backend`: the same reads and ephemeral messages for the server API.
 //! - Most other modules are topics, such as `groups`, `polls` and `account`. Each checks and runs its own requests.
 
 mod account;
@@ -19,6 +20,7 @@ mod ephemeral;
 mod factors;
 mod files;
 mod find_groups;
+pub(crate) mod for_backend;
 mod groups;
 mod held_reads;
 mod later;

@@ -120,11 +120,13 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
             burn,
             after: _,
             thread,
+            metadata,
         } => {
             let life = Life { expires_in_ms, burn };
             let thread = thread.map(InThread::new);
             let relations = Relations { reply_to, mentions, forwarded, only_to, life, thread };
             let relations = (relations != Relations::default()).then(|| Box::new(relations));
+            let body = chat::command::PlainBody::from(body).with_metadata(metadata.as_ref());
             act(to.conversation(caller), A::send(client_msg_id, body, relations))
         }
         R::Edit { conversation, seq, client_msg_id, body } => {
@@ -338,6 +340,7 @@ mod tests {
             burn: false,
             after: None,
             thread: None,
+            metadata: None,
         };
         let Ok(Route::Conversation(conversation, ConversationAction::Send { body, .. })) = route(&alice(), request)
         else {

@@ -24,7 +24,7 @@ impl SessionReader {
     }
 
     /// The conversations in which something is unread, and whether the list is full.
-    async fn count_unread(&self) -> Result<(Vec<UnreadCount>, bool), ErrorCode> {
+    pub(super) async fn count_unread(&self) -> Result<(Vec<UnreadCount>, bool), ErrorCode> {
         let listed = self.kept_list(ReadMode::Linearizable).await?;
         let ahead = self.read_ahead(self.by_shard(&listed, ReadPart::Items), ReadMode::Linearizable).await?;
         self.gather_after(ahead, move |reader| {

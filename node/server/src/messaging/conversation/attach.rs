@@ -63,9 +63,9 @@ impl FileResolver {
         files_of(&resolved.bytes).map_err(|_| ActionFailure::Internal)
     }
 
-    async fn resolve_files(&self, message: ClientMsgId, body: PlainBody) -> Result<PlainBody, ActionFailure> {
+    async fn resolve_files(&self, message: ClientMsgId, sent: PlainBody) -> Result<PlainBody, ActionFailure> {
         let missing = ActionFailure::Rejected(ErrorCode::FileNotFound);
-        let mut body = open_body(BodyKind::File, &body.bytes).map_err(|_| ActionFailure::Internal)?;
+        let mut body = open_body(BodyKind::File, &sent.bytes).map_err(|_| ActionFailure::Internal)?;
         let mut addresses = BTreeSet::new();
         let list = &mut |attachment: &mut Attachment| {
             addresses.insert(attachment.file.clone());
@@ -107,7 +107,8 @@ impl FileResolver {
             Ok::<(), ActionFailure>(())
         };
         for_each_file(&mut body, rename)?;
-        Ok(PlainBody { kind: BodyKind::File, bytes: plain_files(body, files.into_values().collect()) })
+        Ok(sent
+            .replaced_by(PlainBody { kind: BodyKind::File, bytes: plain_files(body, files.into_values().collect()) }))
     }
 
     /// The file of an address, if the address was issued to the author.

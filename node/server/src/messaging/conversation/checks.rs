@@ -84,6 +84,7 @@ pub(super) async fn check_peer_accepts(
 /// The setting that keeps a stranger away from a user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum StrangerRule {
+    /// Also the app's rule that only its backend makes contacts, which holds for groups on every node.
     OwnChoice,
     AppDefault,
 }
@@ -110,6 +111,9 @@ pub(super) async fn refusal_of_stranger(
     let home = cluster.home_shard(&app, &peer);
     let settings = cluster.reading(home, |home| query::item(home, &app, &peer, &ItemKey::Settings)).await;
     let (strangers, rule) = match settings.ok_or(ActionFailure::Internal)?.map_err(read_failure)? {
+        _ if apps::rules(&cluster, &app).map_err(|_| ActionFailure::Unavailable)?.contacts_by_app => {
+            (Strangers::Refused, StrangerRule::OwnChoice)
+        }
         Some(ItemValue::Settings(settings)) => (settings.strangers, StrangerRule::OwnChoice),
         // Users without the setting have the default of the app.
         _ => {

@@ -29,6 +29,7 @@ use chat::errors::ErrorCode;
 use chat::event::SealedBody;
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
 use chat::sealed::SealedText;
+use chat::state::rules;
 use chat::{level, limits};
 use cluster::{Cluster, Fence, ProposeError, Proposed};
 use node_base::apps;
@@ -219,6 +220,9 @@ impl ConversationActor {
     fn propose_command(&mut self, proposal: CommandProposal, context: &mut Context<Self>) -> Result<(), ProposeError> {
         let CommandProposal { ticket, actor, action, digest, original, fence, from_backend } = proposal;
         self.propose_level(fence)?;
+        if self.cluster.level() >= level::APP_RULES && rules::concern(&self.key.conversation, &actor, &action) {
+            self.propose_rules(fence)?;
+        }
         let command = self.command(&actor, action, digest, original).ok_or(ProposeError::Unavailable)?;
         let ConversationKey { app, conversation } = self.key.clone();
         let message = match &command {
@@ -261,6 +265,18 @@ impl ConversationActor {
                 Ok(())
             }
         }
+    }
+
+    /// Brings the shard's copy of the app's rules up to date.
+    fn propose_rules(&self, fence: Fence) -> Result<(), ProposeError> {
+        let app = &self.key.app;
+        let current = apps::rules(&self.cluster, app).map_err(|_| ProposeError::Unavailable)?;
+        let copy = self.cluster.view_here(self.shard).and_then(|view| rules::of_app(&view, app).ok());
+        if copy == Some(current) {
+            return Ok(());
+        }
+        let command = Command::SetRules { app: app.clone(), rules: current };
+        self.cluster.propose_then(self.shard, fence, command, Box::new(|_| ()))
     }
 
     /// Records that the conversation has left lists under an earlier release, so that its next event brings it back.

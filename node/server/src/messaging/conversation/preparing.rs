@@ -9,6 +9,7 @@ use chat::body::open_body;
 use chat::command::{ConversationAction, PlainBody, ReadText};
 use chat::errors::ErrorCode;
 use chat::ids::{ClientMsgId, ConversationId, UserId};
+use chat::metadata;
 use chat::state::query;
 use cluster::Cluster;
 use uuid::Uuid;
@@ -214,6 +215,7 @@ impl MessagePreparer {
         let Some(filters) = filters else { return Ok((action, MessageRate::NotCounted)) };
         if is_message(&action) {
             self.check_author(author, &action, order).await?;
+            filter_metadata(&filters, &mut action).map_err(|_| ActionFailure::Rejected(ErrorCode::MessageRefused))?;
             return Ok((self.filter_message(&filters, author, action).await?, MessageRate::Counted));
         }
         // Names that a backend sets are the app's own, in whichever user's name it acts.
@@ -307,12 +309,21 @@ fn filter_other_text(filters: &AppFilters, action: &mut ConversationAction) -> R
     if is_exact && *text != written { Err(TextRefused) } else { Ok(()) }
 }
 
+/// Apps show what is in metadata, so words and links are filtered as in a custom body.
+fn filter_metadata(filters: &AppFilters, action: &mut ConversationAction) -> Result<(), TextRefused> {
+    let ConversationAction::Send { body, .. } = action else { return Ok(()) };
+    let Some(mut data) = metadata::read(&body.bytes) else { return Ok(()) };
+    data.0.values_mut().try_for_each(|value| filters.check_json(value))?;
+    body.bytes = metadata::join(Some(&data), body.bytes.slice_ref(metadata::body_bytes(&body.bytes)));
+    Ok(())
+}
+
 fn with_body(mut action: ConversationAction, changed: PlainBody) -> ConversationAction {
     if let ConversationAction::Send { body, .. }
     | ConversationAction::Edit { body, .. }
     | ConversationAction::EditWithMentions { body, .. } = &mut action
     {
-        *body = changed;
+        *body = body.replaced_by(changed);
     }
     action
 }

@@ -296,6 +296,13 @@ impl AppFilters {
         Ok(())
     }
 
+    /// The same for each text in the value.
+    pub(crate) fn check_json(&self, value: &mut serde_json::Value) -> Result<(), TextRefused> {
+        let mut is_refused = false;
+        texts::in_json(value, &mut |text, _| is_refused |= self.check_data(text).is_err());
+        if is_refused { Err(TextRefused) } else { Ok(()) }
+    }
+
     /// The same for a part of a streamed message, which follows `before`. The part keeps its length in bytes, because
     /// the offset of the next one depends on it.
     pub(crate) fn check_part(&self, before: &str, part: &mut String) -> Result<(), TextRefused> {

@@ -85,7 +85,7 @@ pub(super) fn in_body(body: &mut Body, each: &mut impl FnMut(&mut String, TextUs
 }
 
 /// The names of fields are left out: the app's program chooses which fields it shows.
-fn in_json(value: &mut Value, each: &mut impl FnMut(&mut String, TextUse)) {
+pub(super) fn in_json(value: &mut Value, each: &mut impl FnMut(&mut String, TextUse)) {
     match value {
         Value::String(text) => each(text, TextUse::Data),
         Value::Array(items) => items.iter_mut().for_each(|item| in_json(item, each)),

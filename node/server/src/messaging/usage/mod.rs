@@ -74,6 +74,11 @@ pub(crate) struct UsageCounts {
 }
 
 impl UsageCounts {
+    /// It has an extension for the same reason as [`LAST_USES_FILE`].
+    pub(crate) fn watched_file(&self) -> PathBuf {
+        self.directory.join("watched.hashes")
+    }
+
     /// A file that cannot be read is skipped: other nodes have its counts, too.
     pub(crate) fn open(data_dir: &Path, node: NodeId, key: &ClusterKey) -> Self {
         let directory = data_dir.join("usage");

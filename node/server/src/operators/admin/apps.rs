@@ -104,6 +104,7 @@ fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<
     let own_mail_address = apps::users_set_mail_address(meta, &app)?;
     let case_sensitive_ids = apps::has_case_sensitive_ids(meta, &app)?;
     let logins = apps::logins(meta, &app)?;
+    let rules = chat::state::rules::of_app(meta, &app)?;
     let team = TeamSettings { chosen: team::settings(meta, &app)?, people: team::people(meta, &app)? };
     Ok(AppInfo {
         app,
@@ -122,6 +123,8 @@ fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<
             case_sensitive_ids,
             password_reset: logins.password_reset,
             require_factor: logins.require_factor,
+            contacts_by_app: rules.contacts_by_app,
+            keep_messages: rules.keep_messages,
             team,
             ..record.settings.into()
         },

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use actix_web::{HttpMessage, HttpRequest, web};
 use chat::access::{AccessCommand, AccessId, AccessKind};
+use chat::app::Scope;
 use chat::containment::Contained;
 use chat::ids::{AppId, KeyId, UserId};
 use chat::staff::{ROOT_NAME, StaffRole};
@@ -251,6 +252,9 @@ impl AdminChange {
         if !is_done && entry.kind != AccessKind::ApiKey {
             return Ok(());
         }
+        if is_done && [Name::revoke_api_key, Name::retire_api_key].contains(&self.name) {
+            self.keep_review_of_key(&entry).await?;
+        }
         let meta = metadata::read(cluster).await?;
         let sets_up = [add_token_key, add_webhook, move_webhook, set_filter, set_ldap, set_provider, set_push]
             .contains(&self.name)
@@ -262,6 +266,22 @@ impl AdminChange {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Passwords that a former staff member has set with her key outlast the key.
+    async fn keep_review_of_key(&self, key: &AccessId) -> Result<(), OperatorRefusal> {
+        let cluster = &self.standing.node.cluster;
+        let meta = metadata::read(cluster).await?;
+        let scopes = self.before.as_ref().and_then(|key| key["scopes"].as_array());
+        let opens_accounts = scopes.is_some_and(|scopes| scopes.contains(&json!(Scope::UsersWrite)));
+        let Some(owner) = access::owner(&meta, key)?.filter(|_| opens_accounts) else { return Ok(()) };
+        let has_left = owner.owner.as_str() != ROOT_NAME
+            && self.standing.state_by_owner(&meta, key, owner.owner.as_str(), owner.since_ms).await?.is_some();
+        if !has_left {
+            return Ok(());
+        }
+        let entry = AccessId::new(key.app.as_ref(), AccessKind::UserLogins, &key.id);
+        standing::submit(cluster, AccessCommand::SetUp { entry, by: owner.owner }).await
     }
 
     async fn read(&self) -> Result<Value, OperatorRefusal> {

@@ -63,6 +63,8 @@ pub(super) struct RecordsFilter {
     ip: Option<IpAddr>,
     /// The name of an account of staff.
     staff: Option<String>,
+    /// The id of an API key of `app`.
+    api_key: Option<chat::ids::KeyId>,
     log: Option<LogName>,
     #[serde(default)]
     since_ms: u64,
@@ -110,7 +112,9 @@ pub(super) async fn records(
             found.iter().filter_map(|found| serde_json::from_str(&found.line).ok()).collect();
         if let Some(reason) = reason {
             let subjects = records.iter().filter_map(|record| record["event"]["administration"]["subject"].as_str());
-            let named = subjects.flat_map(people_in).collect();
+            let listed = records.iter().filter_map(|record| record["users"].as_array()).flatten();
+            let listed = listed.filter_map(|person| super::opened::parse_person(person.as_str()?));
+            let named = subjects.flat_map(people_in).chain(listed).collect();
             let mut people: BTreeSet<String> = found.iter().filter_map(|found| found.person.clone()).collect();
             // A search for a user's records counts as a read even if it finds none.
             people.extend(query.user.as_ref().map(|(app, user)| format!("{app}/{user}")));
@@ -123,18 +127,23 @@ pub(super) async fn records(
 
 /// Returns the query, and the reason for reading personal data. `root`: the name of the root account in records.
 fn query(filter: RecordsFilter, root: &str) -> Result<(RecordsQuery, Option<String>), OperatorRefusal> {
-    let RecordsFilter { app, user, ip, staff, log, since_ms, until_ms, limit, reason } = filter;
+    let RecordsFilter { app, user, ip, staff, api_key, log, since_ms, until_ms, limit, reason } = filter;
     let invalid = |message: &str| OperatorRefusal::new(ErrorCode::InvalidField, message);
     let reason = reason.map(|reason| reason.trim().to_owned()).filter(|reason| !reason.is_empty());
     if reason.is_none() && (user.is_some() || ip.is_some()) {
         return Err(invalid("reason: required to search for a user or an address"));
     }
+    let by_key = match (&app, api_key) {
+        (Some(app), Some(key)) if staff.is_none() => Some(format!("api key {key} of app {app}")),
+        (_, Some(_)) => return Err(invalid("api_key: it needs app, and cannot be combined with staff")),
+        (_, None) => None,
+    };
     let user = match (app, user) {
         (Some(app), Some(user)) => Some((app, user)),
         (None, Some(_)) => return Err(invalid("app: required with a user")),
         (_, None) => None,
     };
-    let by = staff.map(|name| if name == ROOT_NAME { root.to_owned() } else { format!("staff {name}") });
+    let by = staff.map(|name| if name == ROOT_NAME { root.to_owned() } else { format!("staff {name}") }).or(by_key);
     let limit = limit.unwrap_or(RECORDS).clamp(1, RECORDS_FOUND);
     let until_ms = until_ms.unwrap_or(u64::MAX);
     let opened = reason.is_some();

@@ -159,7 +159,7 @@ pub(super) async fn record_opened(
     record_data_read(request, shared, ("log.read", &subject), &people).await
 }
 
-fn parse_person(text: &str) -> Option<(AppId, UserId)> {
+pub(super) fn parse_person(text: &str) -> Option<(AppId, UserId)> {
     let (app, user) = text.split_once('/')?;
     Some((AppId::new(app).ok()?, UserId::new(user).ok()?))
 }

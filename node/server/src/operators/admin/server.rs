@@ -121,7 +121,7 @@ impl AdminServices {
             disclosures: disclosures.clone(),
             configured: self.configured_access,
         });
-        actix_web::rt::spawn(incidents.clone().report_rules_file());
+        actix_web::rt::spawn(incidents.clone().report_rules_file(self.node.usage.watched_file()));
         let node = web::Data::from(self.node);
         let nodes = web::Data::new(nodes);
         let staff = web::Data::new(staff);

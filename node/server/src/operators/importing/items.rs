@@ -109,13 +109,16 @@ impl ItemSealer {
         if !parts.is_new && !parts.has_edit {
             return Ok(());
         }
-        if check_body(&message.body).is_err() {
+        let metadata = message.metadata.as_ref();
+        let is_metadata_refused = metadata.is_some_and(|it| it.check().is_err() || self.level < level::METADATA);
+        if check_body(&message.body).is_err() || is_metadata_refused {
             sealed.counts.refused += 1;
             return Ok(());
         }
         let ConversationKey { app, conversation } = &self.key;
         let author = &message.from;
         let (kind, plain, files) = encode_body(message.body.clone(), keys);
+        let plain = chat::metadata::join(metadata, plain);
         let seal = |client_msg_id| {
             self.sealer.seal(&BodyContext { app, conversation, author, client_msg_id }, self.owner, kind, &plain)
         };

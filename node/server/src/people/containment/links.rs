@@ -46,6 +46,10 @@ impl BlockedHosts {
     }
 
     fn in_body(&self, kind: BodyKind, plain: &[u8]) -> bool {
+        if chat::metadata::read(plain).is_some_and(|metadata| metadata.0.values().any(|value| self.in_json(value))) {
+            return true;
+        }
+        let plain = chat::metadata::body_bytes(plain);
         match kind {
             BodyKind::Text | BodyKind::Action => std::str::from_utf8(plain).is_ok_and(|text| self.in_text(text)),
             _ => serde_json::from_slice(plain).is_ok_and(|body| self.in_json(&body)),

@@ -250,6 +250,15 @@ impl LaterService {
         message: &mut ScheduledMessage,
         known_files: &[FileKey],
     ) -> Result<Vec<FileKey>, ErrorCode> {
+        if message.metadata.is_some() && self.cluster.level() < level::METADATA {
+            return Err(ErrorCode::NotSwitchedOn);
+        }
+        // Otherwise the author would learn only when it is due that it cannot be sent.
+        if (message.burn || message.expires_in_ms.is_some())
+            && node_base::apps::rules(&self.cluster, &owner.app)?.keep_messages
+        {
+            return Err(ErrorCode::Forbidden);
+        }
         let conversation = message.to.conversation(&owner.user);
         self.check_conversation(owner, &conversation).await?;
         self.files.restore_addresses(owner, &mut message.body, known_files);

@@ -356,6 +356,7 @@ impl LaterService {
         let conversation = message.to.conversation(&owner.user);
         let mut body = message.body.clone();
         self.files.restore_addresses(owner, &mut body, files);
+        let body = chat::command::PlainBody::from(body).with_metadata(message.metadata.as_ref());
         let action = ConversationAction::send(due.id, body, message.relations());
         if !is_system(&owner.user) {
             if self.containments.keeps_out(owner) {

@@ -11,7 +11,7 @@ use lettre::message::header::{self, ContentType, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, Mailboxes, Message};
 use lettre::transport::smtp::authentication::{Credentials, Mechanism};
 use lettre::transport::smtp::client::{AsyncSmtpConnection, Certificate, CertificateStore, TlsParameters};
-use lettre::transport::smtp::commands::{Data, Mail, Rcpt, Rset};
+use lettre::transport::smtp::commands::{Data, Mail, Rcpt};
 use lettre::transport::smtp::extension::{ClientId, Extension, MailParameter};
 use lettre::transport::smtp::response::Severity;
 use lettre::{Address, transport::smtp};
@@ -24,6 +24,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
+use super::mail_refusals::{RefusalHistory, blames_recipient, without_recipient};
 use super::once::{NoticeLedger, NoticeMark, NoticeTurn};
 use super::{NotifyError, SendError, SendOutcome};
 
@@ -89,6 +90,7 @@ pub(super) struct Mailer {
     credentials: Option<(String, Zeroizing<String>)>,
     connections: Semaphore,
     jobs: Jobs,
+    refusals: parking_lot::Mutex<RefusalHistory>,
 }
 
 impl Mailer {
@@ -106,6 +108,7 @@ impl Mailer {
             host,
             connections: Semaphore::new(CONNECTIONS),
             jobs,
+            refusals: Default::default(),
         })
     }
 
@@ -126,7 +129,12 @@ impl Mailer {
         mark: &NoticeMark,
     ) -> Result<SendOutcome, SendError> {
         let mut of_recipient = self.jobs.round_of_part(Job::Mail, &mail.to.to_string());
-        let result = Box::pin(self.converse(mail, once, mark)).await;
+        let mut result = Box::pin(self.converse(mail, once, mark)).await;
+        match &mut result {
+            Ok(SendOutcome::Sent) => self.refusals.lock().on_accepted(&self.from.email, &mail.to),
+            Ok(_) => {}
+            Err(error) => error.reason = without_recipient(&error.reason, &self.from.email, &mail.to),
+        }
         let mut of_server = self.jobs.round_of_part(Job::Mail, &self.host);
         // A wrong address is no trouble of the operator.
         let trouble = match &result {
@@ -159,7 +167,7 @@ impl Mailer {
         }
         let error = match timeout(RECIPIENT_TIMEOUT, connection.command(Data)).await {
             Err(_) => self.slow(),
-            Ok(Err(error)) => self.refusal(&error),
+            Ok(Err(error)) => self.refusal(&error, &mail.to),
             // The server would read the text as commands.
             Ok(Ok(reply)) if reply.code().severity != Severity::PositiveIntermediate => {
                 SendError::retryable(format!("the mail server answers DATA with {}", reply.code()))
@@ -171,7 +179,7 @@ impl Mailer {
                     once.end(mark, true).await;
                     return Ok(SendOutcome::Sent);
                 }
-                Ok(Err(error)) if is_answer(&error) => self.refusal(&error),
+                Ok(Err(error)) if is_answer(&error) => self.refusal(&error, &mail.to),
                 _ => return Ok(SendOutcome::Unknown),
             },
         };
@@ -179,24 +187,38 @@ impl Mailer {
         Err(error)
     }
 
-    /// Logs in, and asks whether the server accepts the sender. Sends nothing.
+    /// Logs in, and asks whether the server would take a mail for another domain. Many report a missing login or a refused
+    /// sender only then. Sends nothing.
     pub(super) async fn check(&self) -> Result<String, SendError> {
-        let mut connection = self.connect().await?;
-        let asked = async {
-            self.name_sender(&mut connection, false).await?;
-            connection.command(Rset).await?;
-            let _ = connection.quit().await;
-            Ok(())
+        let outside = Address::new_dangerous("postmaster", "example.com");
+        let only_own = match self.ask_about(&outside).await? {
+            Some(refusal) if self.ask_about(&self.from.email).await?.is_some() => {
+                let advice = "check `user`, `password_file` and `from` in [notify.mail]";
+                return Err(SendError::retryable(format!("{}: {advice}", refusal.reason)));
+            }
+            Some(refusal) => format!(", but only mail for {}: {}", self.from.email.domain(), refusal.reason),
+            None => String::new(),
         };
-        let checked = timeout(RECIPIENT_TIMEOUT, asked).await.map_err(|_| self.slow())?;
-        checked.map_err(|error| self.send_error(&error))?;
         let encryption = match self.encryption {
             MailEncryption::Tls => "with TLS",
             MailEncryption::StartTls => "with STARTTLS",
             MailEncryption::None => "without encryption",
         };
         let login = if self.credentials.is_some() { "the login and the sender" } else { "the sender" };
-        Ok(format!("answers {encryption}, and accepts {login}"))
+        Ok(format!("answers {encryption}, and accepts {login}{only_own}"))
+    }
+
+    /// Returns a refusal that is not about the recipient. Debian's Postfix refuses to relay with a temporary code.
+    async fn ask_about(&self, to: &Address) -> Result<Option<SendError>, SendError> {
+        let mut connection = self.connect().await?;
+        let asked = async {
+            self.name_sender(&mut connection, false).await.map_err(|error| self.send_error(&error))?;
+            let refusal = connection.command(Rcpt::new(to.clone(), Vec::new())).await.err();
+            let _ = connection.quit().await;
+            let refusal = refusal.filter(|error| is_answer(error) && !blames_recipient(&innermost_cause(error)));
+            Ok(refusal.map(|error| self.send_error(&error)))
+        };
+        timeout(RECIPIENT_TIMEOUT, asked).await.map_err(|_| self.slow())?
     }
 
     fn message(&self, mail: &OutgoingMail, mark: &NoticeMark) -> Result<Vec<u8>, SendError> {
@@ -290,7 +312,7 @@ impl Mailer {
             return Err(SendError::permanent("the mail server does not accept non-ASCII addresses"));
         }
         self.name_sender(connection, is_international).await.map_err(|error| self.send_error(&error))?;
-        connection.command(Rcpt::new(to.clone(), Vec::new())).await.map(drop).map_err(|error| self.refusal(&error))
+        connection.command(Rcpt::new(to.clone(), Vec::new())).await.map(drop).map_err(|error| self.refusal(&error, to))
     }
 
     async fn name_sender(
@@ -306,17 +328,16 @@ impl Mailer {
         SendError::retryable(format!("the mail server {}:{} is too slow", self.host, self.port))
     }
 
-    /// Only a permanent refusal of the recipient or of the text is final.
-    fn refusal(&self, error: &smtp::Error) -> SendError {
-        let SendError { reason, .. } = self.send_error(error);
-        SendError { retry: !error.is_permanent() || is_about_sender(&reason), reason }
+    /// A permanent refusal is final only if it is about this mail.
+    fn refusal(&self, error: &smtp::Error, to: &Address) -> SendError {
+        let is_final = error.is_permanent()
+            && (blames_recipient(&innermost_cause(error)) || self.refusals.lock().is_final(&self.from.email, to));
+        SendError { retry: !is_final, ..self.send_error(error) }
     }
 
     /// The server's operator can mend any other error, such as a refused login, while the mail waits.
     fn send_error(&self, error: &smtp::Error) -> SendError {
-        let innermost = std::iter::successors(error.source(), |cause| (*cause).source()).last();
-        // The error itself repeats its causes.
-        let why = innermost.map_or_else(|| error.to_string(), ToString::to_string);
+        let why = innermost_cause(error);
         let reason = match error.status() {
             Some(code) => format!("the mail server {}:{} answers {code}: {why}", self.host, self.port),
             None => format!("the mail server {}:{}: {why}", self.host, self.port),
@@ -325,11 +346,10 @@ impl Mailer {
     }
 }
 
-/// Postfix and others report a missing login or a refused sender only when the recipient is named.
-fn is_about_sender(answer: &str) -> bool {
-    let causes =
-        ["answers 530", "relay access denied", "unable to relay", "sender address rejected", "client host rejected"];
-    causes.iter().any(|cause| answer.to_lowercase().contains(cause))
+/// For an answer, this is its text. The error itself repeats its causes.
+fn innermost_cause(error: &smtp::Error) -> String {
+    let innermost = std::iter::successors(error.source(), |cause| (*cause).source()).last();
+    innermost.map_or_else(|| error.to_string(), ToString::to_string)
 }
 
 /// True if the server said that it refuses.
@@ -378,12 +398,5 @@ mod tests {
         let next = in_turn(&turns, Duration::ZERO, Box::pin(async move { answer.send("accepted") }));
         let both = timeout(LONGEST_TURN, futures_util::future::join(hanging, next)).await;
         assert_eq!(both.unwrap(), (Ok("accepted"), Ok(())));
-    }
-
-    #[test]
-    fn a_relays_refusal_of_the_sender_is_not_taken_for_a_wrong_recipient() {
-        assert!(is_about_sender("answers 554: 5.7.1 <ann@example.org>: Relay access denied"));
-        assert!(is_about_sender("answers 530: 5.7.0 Authentication required"));
-        assert!(!is_about_sender("answers 550: 5.1.1 <ann@example.org>: Recipient address rejected: User unknown"));
     }
 }

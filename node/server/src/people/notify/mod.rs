@@ -3,7 +3,7 @@
 //!
 //! - [`Notifier`]: carries them out. `audience`: chooses the recipients. Drills only reach the recipients of drills.
 //! - `mail`, `webhook`, `app`: the three channels. `once`: each notice is sent once, whichever node coordinates.
-//! - `mail_queue`: repeats mails. `waiting`: keeps notices over a restart, in `files`.
+//! - `mail_queue`: repeats mails. `mail_refusals`: decides when to give up. `waiting`: keeps notices over a restart, in `files`.
 //! - `plain`: notices about other subjects than incidents. `requests`: reminders of users' requests about their data.
 //! - [`service`]: the requests of operators. `gather`: evidence of an incident. `victims`: whom it has hit.
 //! - `account`: notices about the ways into an account. `unsubscribe`: lets users end mails about missed messages.
@@ -24,6 +24,7 @@ mod files;
 mod gather;
 mod mail;
 mod mail_queue;
+mod mail_refusals;
 mod once;
 mod places;
 mod plain;

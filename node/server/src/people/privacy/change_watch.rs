@@ -29,6 +29,8 @@ pub(crate) enum Watched {
     /// A group's settings, and the membership of these users.
     Group(GroupId, Vec<UserId>),
     Invitation(KeyId),
+    /// The contact of two users, and the first one's block of the second.
+    Pair(UserId, UserId),
 }
 
 /// The state of each user concerned. `None` stands for the object itself.
@@ -109,6 +111,13 @@ async fn snapshot(cluster: &Cluster, app: &AppId, watched: &Watched) -> Result<S
             let conversation = ConversationId::from(*id);
             let shard = cluster.conversation_shard(app, &conversation);
             read_fresh(cluster, shard, |view| group(view, app, &conversation, users)).await
+        }
+        Watched::Pair(user, other) => {
+            let conversation = ConversationId::private(user.clone(), other.clone());
+            let shard = cluster.conversation_shard(app, &conversation);
+            let pair = read_fresh(cluster, shard, |view| query::pair(view, app, &conversation)).await?;
+            let blocked = pair.blocked_by.iter().any(|(by, _)| by == user);
+            Ok([(None, json!({ "contact": pair.since_ms.is_some(), "blocked": blocked }))].into())
         }
         Watched::Invitation(id) => {
             let found = read_fresh(cluster, ShardId::META, |meta| team::invitation(meta, app, id)).await?;

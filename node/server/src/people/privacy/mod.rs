@@ -17,6 +17,7 @@ pub(crate) mod differences;
 pub mod disclosure;
 pub mod erasure;
 pub mod instructions;
+mod named_users;
 pub mod readers;
 pub(crate) mod record_search;
 pub(crate) mod records;

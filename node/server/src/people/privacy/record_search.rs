@@ -20,6 +20,7 @@ use storage::audit::{
 use storage::vault::Vault;
 
 use super::differences::open_sealed;
+use super::named_users::with_keys;
 use super::subject::without_people;
 
 /// Search criteria. All that are given must match.
@@ -95,6 +96,9 @@ pub(crate) fn redact(entry: &mut LoggedRecord) {
     }
 }
 
+/// A record, and the search keys of the users whom it concerns.
+pub(super) type IndexedRecord = (LoggedRecord, Vec<u64>);
+
 /// A node's logs, with the keys to open them.
 pub(super) struct NodeLogSearch<'a> {
     pub(super) dir: &'a Path,
@@ -106,7 +110,11 @@ pub(super) struct NodeLogSearch<'a> {
 
 impl NodeLogSearch<'_> {
     /// Returns the newest matching records of all logs, unordered. Blocks on the disk.
-    pub(super) fn find(&self, query: &RecordsQuery, damage: &mut LogDamage) -> Result<Vec<LoggedRecord>, ArchiveError> {
+    pub(super) fn find(
+        &self,
+        query: &RecordsQuery,
+        damage: &mut LogDamage,
+    ) -> Result<Vec<IndexedRecord>, ArchiveError> {
         let indexes = self.required_indexes(query);
         let mut found = Vec::new();
         for log in LogName::ALL.into_iter().filter(|log| query.log.is_none_or(|selected| selected == *log)) {
@@ -131,7 +139,7 @@ impl NodeLogSearch<'_> {
         query: &RecordsQuery,
         indexes: &[Index],
         damage: &mut LogDamage,
-    ) -> Result<Vec<LoggedRecord>, ArchiveError> {
+    ) -> Result<Vec<IndexedRecord>, ArchiveError> {
         let directory = LogDirectory::of_node(self.dir, log.as_str())?;
         let origin = audit::origin(self.cluster, self.node, log);
         let mut found = Vec::new();
@@ -149,7 +157,9 @@ impl NodeLogSearch<'_> {
                 }
                 newest.push_back(record);
             }
-            let open = |record: &AuditRecord| journal::open_record(log, &origin, record, self.vault);
+            let open = |record: &AuditRecord| {
+                Some((journal::open_record(log, &origin, record, self.vault)?, user_keys(record)))
+            };
             found.extend(newest.iter().rev().filter_map(open));
             if found.len() >= query.limit || last_ms < query.since_ms {
                 break;
@@ -165,11 +175,20 @@ fn is_about(record: &AuditRecord, indexes: &[Index]) -> bool {
     indexes.is_empty() || RecordSkeleton::decode(facts).is_ok_and(matches)
 }
 
-pub(super) fn to_found_record(mut entry: LoggedRecord, query: &RecordsQuery) -> FoundRecord {
+fn user_keys(record: &AuditRecord) -> Vec<u64> {
+    let RecordEntry::Event(facts) = &record.entry else { return Vec::new() };
+    let indexes = RecordSkeleton::decode(facts).map(|facts| facts.indexes).unwrap_or_default();
+    indexes.into_iter().filter(|index| index.of == Indexed::User).map(|index| index.value).collect()
+}
+
+pub(super) fn to_found_record((mut entry, keys): IndexedRecord, query: &RecordsQuery) -> FoundRecord {
     let person = person(&mut entry).filter(|_| query.opened);
     if !query.opened {
         redact(&mut entry);
     }
-    let line = serde_json::to_string(&entry).unwrap_or_default();
+    let line = match query.opened && query.by.is_some() && !keys.is_empty() {
+        true => with_keys(&entry, &keys),
+        false => serde_json::to_string(&entry).unwrap_or_default(),
+    };
     FoundRecord { time_ms: entry.record.time_ms, person, line }
 }

@@ -338,6 +338,9 @@ impl RecordsService {
         let (mut all, gaps) = self.read_everywhere(cluster, query.since_ms, query.until_ms, read).await;
         all.sort_by_key(|found| Reverse(found.time_ms));
         all.truncate(query.limit);
+        if query.opened && query.by.is_some() {
+            Box::pin(super::named_users::name_users(cluster, &self.logs.index, &mut all)).await?;
+        }
         Ok((all, gaps))
     }
 
@@ -411,7 +414,8 @@ async fn search_logs(
         let NodeLogs { dir, vault, index, .. } = logs;
         NodeLogSearch { dir, vault, index, cluster: &source.cluster, node: source.node }.find(&wanted, damage)
     });
-    let LogReading { mut found, gaps } = reading.await?;
+    let LogReading { found, gaps } = reading.await?;
+    let (mut found, keys): (Vec<_>, Vec<_>) = found.into_iter().unzip();
     if query.opened {
         let open_address = |sealed: &SealedText| match &query.user {
             Some((app, user)) => texts.open(app, user, TextKind::MailAddress, sealed),
@@ -419,7 +423,7 @@ async fn search_logs(
         };
         open_for_staff(cluster, &mut found, open_address).await;
     }
-    Some(LogReading { found: found.into_iter().map(|entry| to_found_record(entry, &query)).collect(), gaps })
+    Some(LogReading { found: found.into_iter().zip(keys).map(|entry| to_found_record(entry, &query)).collect(), gaps })
 }
 
 async fn read_instructions(logs: Arc<NodeLogs>, cluster: &Cluster, app: AppId) -> Option<LogReading<Vec<Instruction>>> {

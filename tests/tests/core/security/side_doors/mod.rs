@@ -21,7 +21,7 @@ const SETTINGS: &str = "\n[calls]\nrelay_only = \"never\"\n";
 pub(crate) struct DoorUser {
     name: String,
     raw: Raw,
-    pushed: Vec<Value>,
+    pub(crate) pushed: Vec<Value>,
 }
 
 impl DoorUser {
@@ -29,7 +29,7 @@ impl DoorUser {
         Self::on(stage, name, 1).await
     }
 
-    async fn on(stage: &TestStage, name: &str, node: chat::ids::NodeId) -> Result<Self> {
+    pub(crate) async fn on(stage: &TestStage, name: &str, node: chat::ids::NodeId) -> Result<Self> {
         let raw = stage.logged_in(name, "phone", node).await?;
         let mut user = Self { name: name.to_owned(), raw, pushed: Vec::new() };
         user.does(json!({"type": "resume"})).await?;
@@ -68,7 +68,7 @@ impl DoorUser {
     }
 
     /// Waits for a pushed frame that contains the text.
-    async fn hears(&mut self, text: &str) -> Result<()> {
+    pub(crate) async fn hears(&mut self, text: &str) -> Result<()> {
         while !self.pushed.iter().any(|frame| frame.to_string().contains(text)) {
             let frame = self.raw.frame().await.with_context(|| format!("{} waits for {text}", self.name))?;
             self.pushed.push(frame);

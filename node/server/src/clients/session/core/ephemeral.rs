@@ -44,7 +44,7 @@ impl EphemeralMessage {
     }
 
     /// Returns the error code if containment forbids the message.
-    fn forbidden_by(&self, restraint: &Restraint) -> Option<ErrorCode> {
+    pub(in crate::clients::session) fn forbidden_by(&self, restraint: &Restraint) -> Option<ErrorCode> {
         let links = restraint.blocked_hosts();
         let linked = || (!links.is_empty() && self.has_blocked_link(links)).then_some(ErrorCode::LinkBlocked);
         let quarantined = || restraint.forbids_ephemeral(self.conversation());

@@ -299,6 +299,9 @@ impl IncidentService {
                 format!("step {step} of {run} is not waiting for approval: it is {}", status_text(info.status));
             return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
         }
+        if !approve {
+            Box::pin(self.check_refusing(caller, incident, &step)).await?;
+        }
         let tables = (&self.words, &**self.security.tables());
         let effect = pending_effect(&meta, tables, incident, (&run, number))?;
         if approve

@@ -200,7 +200,7 @@ fn join_tokens(meta: &ShardView) -> Entries {
     let listed = open.map(|(hash, token)| {
         let id = AccessId::new(None, AccessKind::JoinToken, storage::hex(&hash[..hash.len().min(4)]));
         let settings = json!({ "uses": token.uses, "expires_ms": token.expires_ms });
-        let found = entry(&id, "lets nodes join", settings, Some("join-tokens".to_owned()));
+        let found = entry(&id, "lets nodes join; ending one ends all", settings, Some("join-tokens".to_owned()));
         made_by(chat::staff::ROOT_NAME, AccessEntry { expires_ms: Some(token.expires_ms), ..found })
     });
     Ok(listed.collect())

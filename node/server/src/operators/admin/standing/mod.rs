@@ -23,7 +23,7 @@ use node_auth::directory::is_staff_let_in;
 use node_base::clock::unix_ms;
 use node_base::metadata;
 use node_base::operator_error::OperatorRefusal;
-use node_control::access::{AccessEntry, AccessList, AccessState, UNKNOWN};
+use node_control::access::{AccessEntry, AccessList, AccessState};
 
 use super::node_parts::NodeParts;
 use super::server::respond;
@@ -92,7 +92,7 @@ impl StandingAccess {
         entry.used_ms = entry.used_ms.max(used_ms);
         let mut since_ms = entry.created_ms.filter(|_| id.kind == AccessKind::Export);
         if let Some(stored) = access::owner(meta, &id)? {
-            entry.creator = stored.creator.map_or_else(|| UNKNOWN.to_owned(), |name| name.to_string());
+            entry.creator = stored.creator.map_or(entry.creator, |name| name.to_string());
             entry.owner = stored.owner.to_string();
             since_ms = Some(stored.since_ms);
         }
@@ -117,7 +117,7 @@ impl StandingAccess {
     }
 
     /// `None` if nothing is wrong with the owner.
-    async fn state_by_owner(
+    pub(super) async fn state_by_owner(
         &self,
         meta: &ShardView,
         entry: &AccessId,
@@ -126,11 +126,16 @@ impl StandingAccess {
     ) -> Result<Option<AccessState>, OperatorRefusal> {
         let name = KeyId::new(owner).map_err(OperatorRefusal::internal)?;
         let account = staff::get(meta, &name)?.filter(|account| account.created_ms <= since_ms);
-        let Some(account) = account else { return Ok(Some(AccessState::OwnerLeft)) };
+        // Logins with another id than their owner's were set with a key, and are only listed once its owner has left.
+        let Some(account) = account.filter(|_| !entry.kind.is_logins() || entry.id == owner) else {
+            return Ok(Some(AccessState::OwnerLeft));
+        };
         let is_admin = account.app.is_some() && account.app == entry.app;
         // A provider can change an account's roles.
         let needs_admin = !(entry.kind.is_logins() || matches!(entry.kind, AccessKind::Push | AccessKind::Export));
-        let is_let_in = is_staff_let_in(&self.node.cluster, meta, &name).await.unwrap_or(true);
+        let is_let_in = is_staff_let_in(&self.node.cluster, meta, &name).await;
+        let is_let_in =
+            is_let_in.map_err(|code| OperatorRefusal::new(code, "cannot read the directory's accounts: try again"))?;
         if staff::has_expired(meta, &name, &account, unix_ms())? || !is_let_in || (needs_admin && !is_admin) {
             return Ok(Some(AccessState::OwnerLeft));
         }

@@ -75,6 +75,8 @@ const SWITCHES = [
   ["own_mail_address", "Let people change their own email", "own-mail-address", "on", "off"],
   ["password_reset", "Allow password reset by email", "password-reset", "on", "off"],
   ["require_factor", "Require two-factor authentication for password logins", "require-factor", "on", "off"],
+  ["contacts_by_app", "Only your backend decides who can message whom", "contacts-by-app", "on", "off"],
+  ["keep_messages", "Prevent people from editing, deleting or expiring messages", "keep-messages", "on", "off"],
 ];
 
 /** The same for `settings.team`. @type {typeof SWITCHES} */

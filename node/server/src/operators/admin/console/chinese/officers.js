@@ -146,6 +146,8 @@ export const ofOfficers = {
   "Show read receipts": "用户可以看到谁读过自己的消息",
   "Let people change their own email": "用户可以自己设置邮箱",
   "Allow password reset by email": "忘记密码的用户可通过邮件获取链接",
+  "Only your backend decides who can message whom": "仅由后端决定谁可以给谁发消息",
+  "Prevent people from editing, deleting or expiring messages": "禁止用户编辑、删除消息或设置消息过期",
   "Require two-factor authentication for password logins": "使用密码登录的用户必须启用第二重验证",
   "{n} in the last hour": "最近一小时 {n} 次",
   "Search for this": "按此搜索",

@@ -10,13 +10,14 @@ use uuid::Uuid;
 use super::{Evidence, evidence, nothing_yet};
 
 /// The ends of the names of actions that have only one record: reads, counts, logins and logouts.
-const RECORDED_ONCE: [&str; 15] = [
+const RECORDED_ONCE: [&str; 16] = [
     ".read",
     ".list",
     ".export",
     ".search",
     ".texts",
     "api.use",
+    "api.act_as",
     "console.sign_in",
     "disclosure.copy",
     "evidence.snapshot",

@@ -116,6 +116,7 @@ impl AppWalk {
             thread,
             poll,
             call,
+            metadata,
             ..
         } = content
         else {
@@ -155,6 +156,7 @@ impl AppWalk {
             forwarded_from: forwarded.and_then(|forwarded| self.known([&forwarded.from]).pop()),
             only_to: recipients,
             expires: expires_ms.map(LineTime),
+            metadata: metadata.map(|metadata| *metadata),
             ..MessageLine::default()
         };
         if let Some(mut poll) = poll {

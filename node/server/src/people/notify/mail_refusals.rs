@@ -1,0 +1,104 @@
+//! Decides whether a mail server's permanent refusal is about one mail, or about all (ADR 204). Servers answer a missing login
+//! or a refused sender with the same codes as a wrong address, in their own words. Pure.
+
+use std::collections::HashMap;
+
+use lettre::Address;
+
+/// Enhanced status codes about a recipient's address or mailbox, without their class (RFC 3463, RFC 7505).
+const ABOUT_RECIPIENT: [&str; 7] = ["1.1", "1.2", "1.3", "1.6", "1.10", "2.1", "2.2"];
+/// Refusals that are remembered. Forgetting one only costs another attempt.
+const REMEMBERED: usize = 10_000;
+
+/// `answer` is the server's text after its code.
+pub(super) fn blames_recipient(answer: &str) -> bool {
+    let code = answer.split_whitespace().next().and_then(|code| code.split_once('.'));
+    code.is_some_and(|(_class, rest)| ABOUT_RECIPIENT.contains(&rest))
+}
+
+/// What one mail server has accepted and refused.
+#[derive(Default)]
+pub(super) struct RefusalHistory {
+    accepted: u64,
+    /// A server that does not relay still takes mail for its own domain.
+    relayed: u64,
+    /// The count of accepted mails at a recipient's first refusal.
+    refused: HashMap<Address, u64>,
+}
+
+fn is_relayed(from: &Address, to: &Address) -> bool {
+    !from.domain().eq_ignore_ascii_case(to.domain())
+}
+
+impl RefusalHistory {
+    pub(super) fn on_accepted(&mut self, from: &Address, to: &Address) {
+        self.accepted += 1;
+        self.relayed += u64::from(is_relayed(from, to));
+        self.refused.remove(to);
+    }
+
+    /// Returns true if the server has accepted other mail since it first refused this recipient.
+    pub(super) fn is_final(&mut self, from: &Address, to: &Address) -> bool {
+        let accepted = if is_relayed(from, to) { self.relayed } else { self.accepted };
+        if self.refused.len() >= REMEMBERED {
+            self.refused.clear();
+        }
+        let is_final = *self.refused.entry(to.clone()).or_insert(accepted) < accepted;
+        if is_final {
+            self.refused.remove(to);
+        }
+        is_final
+    }
+}
+
+/// Servers quote the recipient, whole or in part. No erasure reaches the log.
+pub(super) fn without_recipient(answer: &str, from: &Address, to: &Address) -> String {
+    let is_named = |word: &str| {
+        let word = word.trim_matches(|c: char| !c.is_alphanumeric()).to_lowercase();
+        word != from.to_string().to_lowercase() && (word.contains('@') || word == to.user().to_lowercase())
+    };
+    answer.split(' ').map(|word| if is_named(word) { "(recipient)" } else { word }).collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn addresses() -> [Address; 4] {
+        ["chat@bell.example", "ann@bell.example", "Bob@else.example", "eve@third.example"].map(|it| it.parse().unwrap())
+    }
+
+    #[test]
+    fn only_an_enhanced_code_blames_the_recipient() {
+        assert!(blames_recipient("5.1.1 <a@b>: Recipient address rejected: User unknown"));
+        assert!(blames_recipient("4.1.2 <a@b>: Recipient address rejected: Domain not found"));
+        let about_all = [
+            "relay not permitted",
+            "5.7.1 <a@b>: Recipient address rejected: Access denied",
+            "Invalid recipient",
+            "5.1.8 x",
+            "",
+        ];
+        assert!(!about_all.into_iter().any(blames_recipient));
+    }
+
+    #[test]
+    fn refusal_is_final_once_the_server_accepts_similar_mail() {
+        let [from, colleague, bob, eve] = addresses();
+        let mut history = RefusalHistory::default();
+        history.on_accepted(&from, &eve);
+        assert!(!history.is_final(&from, &bob) && !history.is_final(&from, &bob), "earlier mail proves nothing");
+        history.on_accepted(&from, &colleague);
+        assert!(!history.is_final(&from, &bob), "the server may not relay");
+        history.on_accepted(&from, &eve);
+        assert!(history.is_final(&from, &bob));
+    }
+
+    #[test]
+    fn logged_answer_has_the_sender_and_no_recipient() {
+        let [from, _, bob, _] = addresses();
+        let answer = "5.7.1 <bob@ELSE.example>: <chat@bell.example> may not write to \"bob\".";
+        let expected = "5.7.1 (recipient) <chat@bell.example> may not write to (recipient)";
+        assert_eq!(without_recipient(answer, &from, &bob), expected);
+    }
+}
