@@ -49,6 +49,15 @@ function admitNumbers({ paths, components: { schemas } }) {
 
 /** @param {Described} openapi */
 function declarations(openapi) {
+  // Released programs read any field of an event without narrowing it first, and pass their own objects as metadata.
+  const open = {
+    ConversationEvent: { type: "object" },
+    AppEventData: { type: "object" },
+    Metadata: { $ref: "object" },
+  };
+  Object.assign(openapi.components.schemas, open);
+  // They also give any object as a body, such as one whose `kind` has the type `string`.
+  openapi.components.schemas.Content.oneOf.push({ type: "object" });
   admitNumbers(openapi);
   const schemas = Object.entries(openapi.components.schemas).map(
     ([name, schema]) => `export type ${name} = ${(schema.allOf ?? [schema]).map(typeOf).join(" & ")};`,

@@ -11,8 +11,10 @@ import {
   withEmptyRecipients,
 } from "./options.js";
 import { allHits, fullPage } from "./search.js";
+import { streamMessage } from "./streamed.js";
 
 /** @import * as Api from "../types/api.js" */
+/** @import { Parts } from "./answer.js" */
 /** @import { FileSource } from "./file-source.js" */
 /** @import { UploadOptions } from "./files.js" */
 
@@ -39,17 +41,18 @@ export class MessageApi extends ApiBase {
    * @param {(string | number)[]} [options.onlyTo] In a group, only these users and the author can read it.
    * @param {number} [options.expiresInMs] It ends after this time.
    * @param {boolean} [options.burn] In a private chat, it ends once it is read.
+   * @param {object} [options.metadata] Your own data, up to 2,048 bytes as JSON. All readers get it, and edits keep it.
    * @param {FileSource} [options.file] A path, bytes or a stream. `content` is its caption then, or more fields of its body.
    * @param {UploadOptions["name"]} [options.name] What the file is called. That of the path, if it is missing.
    * @param {UploadOptions["thumbnail"]} [options.thumbnail] Your own small picture, or `false`. If it is missing, `sharp` makes one.
    * @param {UploadOptions["onProgress"]} [options.onProgress] Of the file.
    */
-  async send(to, content, { from = "system", clientMsgId, replyTo, thread, mentions, file, ...rest } = {}) {
+  async send(to, content, { from = "system", clientMsgId, replyTo, thread, mentions, metadata, file, ...rest } = {}) {
     clientMsgId ??= idSpelled(rest, "client_msg_id") ?? newId();
     replyTo ??= replySpelled(rest);
     const { restrictions, upload } = takeRestrictions(rest);
     const body = await this.#bodyOf(content, file, upload);
-    const message = { from, to, client_msg_id: clientMsgId, body, reply_to: replyTo, thread, mentions };
+    const message = { from, to, client_msg_id: clientMsgId, body, reply_to: replyTo, thread, mentions, metadata };
     return this.request("POST /messages", { body: withEmptyRecipients({ ...message, ...restrictions }, upload) });
   }
 
@@ -57,6 +60,77 @@ export class MessageApi extends ApiBase {
   async #bodyOf(content, file, upload) {
     refuseIgnored(upload);
     return withFile(content, file === undefined ? undefined : await this.upload(file, upload));
+  }
+
+  /**
+   * Shows a text while it is written, and then sends it. A long one becomes several messages, and an empty one none.
+   * All members see the parts, so use `send` for restricted messages and threads. The first message of a private
+   * conversation shows none.
+   *
+   * @param {{ user: string | number } | { group: string }} to
+   * @param {Parts} parts The pieces of the text, such as those of a language model.
+   * @param {object} [options] As in `send`.
+   * @param {string | number} [options.from]
+   * @param {string} [options.clientMsgId]
+   * @param {number} [options.replyTo] A reply to a restricted message shows no parts.
+   * @param {Api.Mentioned | Mentions} [options.mentions]
+   * @param {object} [options.metadata]
+   * @returns {Promise<{ conversation: string, text: string, seq: number | undefined }>} `seq` is that of the last message.
+   */
+  async stream(to, parts, { from = "system", clientMsgId = newId(), replyTo, mentions, metadata, ...rest } = {}) {
+    refuseIgnored(rest, /^(only_?to|expires_?in_?ms|burn|thread|reply_?to|client_msg_id)$/i);
+    const conversation =
+      "group" in to ? `g:${to.group.replace(/^g:/, "")}` : `p:${[`${from}`, `${to.user}`].sort().join(":")}`;
+    const isShown = !replyTo || !("group" in to) || (await this.#isForAll(conversation, replyTo));
+    const sent = await streamMessage(parts, clientMsgId, {
+      show: async (id, text) => isShown && this.showText(conversation, id, text, { from }),
+      send: (id, text) => this.send(to, text, { from, clientMsgId: id, replyTo, mentions, metadata }),
+      withdraw: async (id) => isShown && this.signal(conversation, { stop: id }, { from }),
+    });
+    return { conversation, ...sent };
+  }
+
+  /** A message without a body has lost its `only_to`. @param {string} conversation @param {number} seq */
+  async #isForAll(conversation, seq) {
+    const [event] = (await this.history(conversation, { after: seq - 1, limit: 1 })).events;
+    return event?.seq === seq && Boolean(event.body) && !event.only_to;
+  }
+
+  /**
+   * One step of `stream`: shows the whole text so far. Send the complete message with the same id afterwards.
+   * @param {string} conversation
+   * @param {string} clientMsgId
+   * @param {string} text
+   * @param {{ from?: string | number }} [options] `from` is a member: the app itself, if it is missing.
+   */
+  showText(conversation, clientMsgId, text, { from = "system" } = {}) {
+    const body = { from, client_msg_id: clientMsgId, text };
+    return this.request("POST /conversations/{conversation}/stream", { conversation, body });
+  }
+
+  /** Shows `from` as typing. Repeat it every three seconds. @param {string} conversation @param {{ from?: string | number }} [options] */
+  typing(conversation, { from = "system" } = {}) {
+    return this.request("POST /conversations/{conversation}/typing", { conversation, body: { from } });
+  }
+
+  /**
+   * Sends your own data to the members who are online. It is not stored.
+   * @param {string} conversation
+   * @param {string | object} body Up to 4,096 bytes as JSON.
+   * @param {{ from?: string | number }} [options] `from` is a member: the app itself, if it is missing.
+   */
+  signal(conversation, body, { from = "system" } = {}) {
+    const signal = /** @type {Api.NewSignal} */ ({ from, body });
+    return this.request("POST /conversations/{conversation}/signal", { conversation, body: signal });
+  }
+
+  /**
+   * The numbers of unread messages that the user's clients show.
+   * @param {string | number} user
+   * @param {{ threads?: boolean }} [options] `threads` counts as the chat kit does: without answers in threads.
+   */
+  getUnread(user, { threads } = {}) {
+    return this.request("GET /users/{user}/unread", { user, threads });
   }
 
   /** @param {string} conversation @param {Range} [range] */
@@ -212,13 +286,14 @@ export class MessageApi extends ApiBase {
    * @param {number} [options.replyTo]
    * @param {number} [options.thread]
    * @param {Api.Mentioned | Mentions} [options.mentions]
+   * @param {object} [options.metadata] As in `send`.
    * @param {FileSource} [options.file] As in `send`.
    * @param {UploadOptions["name"]} [options.name]
    * @param {UploadOptions["thumbnail"]} [options.thumbnail]
    * @param {UploadOptions["onProgress"]} [options.onProgress]
    */
   async schedule(to, content, options) {
-    const { when, from = "system", laterId, replace, replyTo, thread, mentions, file, ...upload } = options;
+    const { when, from = "system", laterId, replace, replyTo, thread, mentions, metadata, file, ...upload } = options;
     const time = timeOf(when);
     // The node has no recipients for these messages, so it cannot refuse an empty list.
     if ("group" in to && hasEmptyRecipients(upload, content)) throw new TypeError("onlyTo: there is no such option");
@@ -226,7 +301,7 @@ export class MessageApi extends ApiBase {
     return this.request("PUT /users/{user}/scheduled/{later_id}", {
       user: from,
       later_id: laterId ?? idSpelled(upload, "later_id") ?? newId(),
-      body: { to, body, reply_to: replyTo ?? replySpelled(upload), thread, mentions, when: time, replace },
+      body: { to, body, reply_to: replyTo ?? replySpelled(upload), thread, mentions, metadata, when: time, replace },
     });
   }
 
@@ -255,17 +330,18 @@ export class MessageApi extends ApiBase {
    * @param {string} [options.id] A UUID. Give your own if you may repeat the call, however much later: no user gets the message twice.
    * @param {Api.BroadcastFilter} [options.filter]
    * @param {number} [options.perSecond] How many messages are sent in a second at most.
+   * @param {object} [options.metadata] As in `send`.
    * @param {FileSource} [options.file] As in `send`.
    * @param {UploadOptions["name"]} [options.name]
    * @param {UploadOptions["thumbnail"]} [options.thumbnail]
    * @param {UploadOptions["onProgress"]} [options.onProgress]
    */
-  async broadcast(content, { id, filter, perSecond, file, ...upload } = {}) {
+  async broadcast(content, { id, filter, perSecond, metadata, file, ...upload } = {}) {
     id ??= idSpelled(upload, "clientMsgId") ?? idSpelled(upload, "client_msg_id") ?? newId();
     // Outside of `filter`, these would let the message reach all users.
     refuseIgnored(upload, /^(kinds|group|fields|(created|seen)_?(after|before)_?ms)$/i);
     const body = await this.#bodyOf(content, file, upload);
-    return this.request("POST /broadcasts", { body: { id, body, filter, per_second: perSecond } });
+    return this.request("POST /broadcasts", { body: { id, body, filter, per_second: perSecond, metadata } });
   }
 
   /** @param {string} id */

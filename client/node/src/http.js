@@ -48,6 +48,7 @@ export function createExchange({ apiKey, nodes }) {
     };
     return new Promise((resolve, reject) => {
       const sent = nodes.request(url, { path, method, headers, signal, quietMs }, (answer) => {
+        reportWarnings(answer.headers.warning);
         /** @type {Buffer[]} */
         const parts = [];
         answer.on("data", (part) => parts.push(part));
@@ -72,6 +73,17 @@ export function createExchange({ apiKey, nodes }) {
       sent.end(content);
     });
   };
+}
+
+/** @type {Set<string>} */
+const reported = new Set();
+
+/** A node names the fields and parameters that it has ignored. Each text is reported once. @param {string} [header] */
+function reportWarnings(header = "") {
+  for (const [, text] of header.matchAll(/299 - "([^"]*)"/g)) {
+    if (!reported.has(text)) process.emitWarning(text, "CampanileWarning");
+    reported.add(text);
+  }
 }
 
 /** Half of a surrogate pair becomes U+FFFD, as the service has it. @param {string} _ @param {unknown} value */

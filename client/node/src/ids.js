@@ -40,7 +40,7 @@ export const isQuestionId = (id) => /-8\w{3}-b000-0000/.test(id);
 const marked = (id, mark, seq) => `${id.slice(0, 18)}-${mark}-${seq.toString(16).padStart(12, "0")}`;
 
 /** The fields of requests that name users. client/js/test/targets.json lists where they stand. */
-export const USER_FIELDS = /^(users?|members|owner|by|from|only_to)$/;
+export const USER_FIELDS = /^(users?|members|owner|other|by|from|only_to)$/;
 
 /** A whole number stands for its digits. One that is too large has become another one, so the service is to refuse it. @param {any} user */
 export const userId = (user) => (Number.isSafeInteger(user) ? `${user}` : user);
@@ -54,7 +54,11 @@ export function withIds(value, field = "") {
   if (field === "group" && typeof value === "string") return value.replace(/^g:/, "");
   if (typeof value !== "object") return USER_FIELDS.test(field) ? userId(value) : value;
   if (!value || value.toJSON || !/^(|to|mentions|change|permissions|users|body)$/.test(field)) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, withIds(one, name)]));
+  // The `body` inside a request's body is that of a message or a signal.
+  const isContent = (/** @type {string} */ name) => field === "body" && name === "body";
+  return Object.fromEntries(
+    Object.entries(value).map(([name, one]) => [name, isContent(name) ? one : withIds(one, name)]),
+  );
 }
 
 /** @param {Buffer} bytes @param {number} version */

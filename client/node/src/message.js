@@ -56,6 +56,8 @@ export class Message {
     this.call = event.call ?? undefined;
     /** Its only readers besides the author, if it is restricted. @type {string[] | undefined} */
     this.onlyTo = event.only_to?.length ? event.only_to : undefined;
+    /** The app's own data, if it has some. @type {Record<string, unknown> | undefined} */
+    this.metadata = event.metadata ?? undefined;
     /** All of it, as docs/reference/events.md has it. @type {MessageEvent} */
     this.event = event;
   }

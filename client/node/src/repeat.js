@@ -20,6 +20,8 @@ const SAFE_POSTS = new Set([
   "/conversations/{conversation}/messages/{seq}/read",
   "/conversations/{conversation}/messages/{seq}/poll/close",
   "/conversations/{conversation}/messages/{seq}/call/end",
+  "/conversations/{conversation}/typing",
+  "/conversations/{conversation}/stream",
   "/broadcasts",
   "/broadcasts/{broadcast}/stop",
   "/groups/{group}/members",

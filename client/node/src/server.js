@@ -27,13 +27,17 @@ export class Server extends MessageApi {
     return this.request("DELETE /reviews/{review}", { review });
   }
 
-  /** Any number. Check each entry of `results`. @param {Api.ImportedUser[]} users */
-  async importUsers(users) {
+  /**
+   * Any number. Check each entry of `results`.
+   * @param {Api.ImportedUser[]} users
+   * @param {{ update?: boolean }} [options] `update` also gives existing accounts the names, pictures and fields.
+   */
+  async importUsers(users, { update } = {}) {
     /** @type {Api.Api["POST /users/import"]["answer"][]} */
     const answers = [];
     for (let at = 0; at === 0 || at < users.length; at += IMPORTED_MAX) {
       const part = users.slice(at, at + IMPORTED_MAX);
-      answers.push(await this.request("POST /users/import", { body: { users: part } }));
+      answers.push(await this.request("POST /users/import", { body: { users: part, update } }));
     }
     return { ...answers[0], results: answers.flatMap(({ results }) => results) };
   }
@@ -110,6 +114,41 @@ export class Server extends MessageApi {
     return this.request("PUT /users/{user}/profile", { user, body: profile });
   }
 
+  /** Changes only the parts that it names. `null` removes a field. @param {string | number} user @param {Api.ProfileUpdate} parts */
+  changeProfile(user, parts) {
+    return this.request("PATCH /users/{user}/profile", { user, body: parts });
+  }
+
+  /** @param {string | number} user @param {{ after?: string, limit?: number }} [page] */
+  listContacts(user, page) {
+    return this.request("GET /users/{user}/contacts", { user, ...page });
+  }
+
+  /** Makes the two contacts of each other. @param {string | number} user @param {string | number} other */
+  addContact(user, other) {
+    return this.request("PUT /users/{user}/contacts/{other}", { user, other });
+  }
+
+  /** For both of them. @param {string | number} user @param {string | number} other */
+  removeContact(user, other) {
+    return this.request("DELETE /users/{user}/contacts/{other}", { user, other });
+  }
+
+  /** Those whom the user has blocked. @param {string | number} user @param {{ after?: string, limit?: number }} [page] */
+  listBlocks(user, page) {
+    return this.request("GET /users/{user}/blocks", { user, ...page });
+  }
+
+  /** No further private message of `other` reaches `user`. @param {string | number} user @param {string | number} other */
+  block(user, other) {
+    return this.request("PUT /users/{user}/blocks/{other}", { user, other });
+  }
+
+  /** @param {string | number} user @param {string | number} other */
+  unblock(user, other) {
+    return this.request("DELETE /users/{user}/blocks/{other}", { user, other });
+  }
+
   /** @param {string | number} user @param {"person" | "staff" | "bot" | "limited"} kind */
   setKind(user, kind) {
     return this.request("PUT /users/{user}/kind", { user, body: { kind } });
@@ -167,7 +206,10 @@ export class Server extends MessageApi {
     return this.request("POST /groups", { body: { ...group, group: group.group ?? newId() } });
   }
 
-  /** All groups of the app. @param {{ after?: string, limit?: number }} [page] */
+  /**
+   * All groups of the app, or those whose `attribute` has exactly this `value`.
+   * @param {{ attribute?: string, value?: string, after?: string, limit?: number }} [page]
+   */
   listGroups(page) {
     return this.request("GET /groups", page ?? {});
   }

@@ -11,12 +11,15 @@ TARGET = PACKAGE / "src" / "campanile" / "types.py"
 DESCRIPTION = json.loads((PACKAGE.parents[1] / "docs" / "openapi.json").read_text(encoding="utf-8"))
 SCHEMAS: dict[str, dict[str, Any]] = DESCRIPTION["components"]["schemas"]
 PLAIN = {"string": "str", "integer": "int", "boolean": "bool"}
+# Released programs read any field of an event without narrowing it first.
+SCHEMAS |= {name: {"type": "object"} for name in ["ConversationEvent", "AppEventData"]}
 
 # These schemas become public classes, and so do all that they contain.
 ROOTS = """
     AllDue Answer Bans BroadcastFilter BroadcastPage CreatedGroup CreatedInvitation Devices Done Events FirstPassword
-    GroupPage History Imported ImportedUser Members OpenInvitations PollResult Requests Reviews ScheduledPage
-    SearchResults Sent ThreadHistory UserConversations UserFactors UserGroups UserPage UserProfile
+    GroupPage History Imported ImportedUser Members OpenInvitations PollResult RelatedUsers Requests Reviews
+    ScheduledPage SearchResults Sent ThreadHistory UserConversations UserFactors UserGroups UserPage UserProfile
+    UserUnread
 """
 
 HEADER = '''"""What the server API takes and gives. `just generate` writes this file from docs/openapi.json."""
@@ -46,7 +49,9 @@ def annotation(schema: dict[str, Any], classes: dict[str, str]) -> str:
         return f"list[{annotation(schema['items'], classes)}]"
     if kind == "object":
         values = schema.get("additionalProperties")
-        return f"dict[str, {annotation(values, classes) if values else 'Any'}]"
+        # Among the values of a map, `null` removes an entry.
+        or_none = " | None" if values and "null" in values.get("type", []) else ""
+        return f"dict[str, {annotation(values, classes) if values else 'Any'}{or_none}]"
     return PLAIN[kind]
 
 

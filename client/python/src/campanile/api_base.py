@@ -32,6 +32,8 @@ _PAGED = {
     "GET /users": "user",
     "GET /users/{user}/groups": "group",
     "GET /users/{user}/conversations": "conversation",
+    "GET /users/{user}/contacts": "user",
+    "GET /users/{user}/blocks": "user",
     "GET /groups": "group",
     "GET /groups/{group}/members": "user",
     "GET /groups/{group}/bans": "user",

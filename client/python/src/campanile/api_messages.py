@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, cast
 
 from . import types as t
+from .answer import Streamed
 from .api_base import ApiBase, listed, there
 from .content import body_of, with_checked_recipients
 from .file_source import FileSource
 from .files import Progress, Thumbnail
-from .ids import new_id
+from .ids import conversation_id, new_id
 from .search import Search
+from .streamed import Requests, stream_message
 
 
 class MessageApi(ApiBase):
@@ -35,6 +37,7 @@ class MessageApi(ApiBase):
         only_to: Sequence[str] | Sequence[int] | None = None,
         expires_in_ms: int | None = None,
         burn: bool = False,
+        metadata: Mapping[str, Any] | None = None,
     ) -> t.Sent:
         """Returns once the message is on the disks of a majority: it will not be lost.
 
@@ -43,7 +46,8 @@ class MessageApi(ApiBase):
         sent once. ``thread`` is the seq of a thread's first message: this one is an answer in that thread.
 
         In a group, ``only_to`` names its only readers besides the author. It ends after ``expires_in_ms``, and with
-        ``burn`` in a private chat once it is read.
+        ``burn`` in a private chat once it is read. ``metadata`` is your own data, up to 2,048 bytes as JSON. All
+        readers get it, and edits keep it.
 
         ``file`` is a path, bytes or a file object. Its caption is ``content`` then, and ``name`` what it is called if
         it has no name of its own. A picture gets a thumbnail if Pillow is installed. ``thumbnail`` is your own small
@@ -56,10 +60,68 @@ class MessageApi(ApiBase):
             "to": to,
             "client_msg_id": client_msg_id or new_id(),
             "body": body_of(content, uploaded),
-            **there(reply_to=reply_to, thread=thread, mentions=mentions),
+            **there(reply_to=reply_to, thread=thread, mentions=mentions, metadata=metadata and dict(metadata)),
             **there(only_to=readers, expires_in_ms=expires_in_ms or None, burn=burn or None),
         }
         return cast(t.Sent, self.request("POST /messages", body=with_checked_recipients(message)))
+
+    def stream(
+        self,
+        to: t.To | Mapping[str, int],
+        parts: Iterable[str | None],
+        *,
+        from_: str | int = "system",
+        client_msg_id: str | None = None,
+        reply_to: int | None = None,
+        mentions: t.Mentioned | None = None,
+        metadata: Mapping[str, Any] | None = None,
+    ) -> Streamed:
+        """Shows a text while it is written, and then sends it. ``parts`` are its pieces, such as a language model's.
+
+        A long one becomes several messages, and an empty one none. All members see the parts, so use :meth:`send` for
+        restricted messages and threads. A reply to a restricted message shows no parts, nor does the first message of
+        a private conversation.
+        """
+        conversation = conversation_id(str(from_), to)
+        is_shown = not reply_to or "group" not in to or self._is_for_all(conversation, reply_to)
+        options: dict[str, Any] = {"from_": from_, "reply_to": reply_to, "mentions": mentions, "metadata": metadata}
+        requests = Requests(
+            show=lambda id_, text: is_shown and self.show_text(conversation, id_, text, from_=from_),
+            send=lambda id_, text: self.send(to, text, client_msg_id=id_, **options)["seq"],
+            withdraw=lambda id_: is_shown and self.signal(conversation, {"stop": id_}, from_=from_),
+        )
+        text, seq = stream_message(parts, str(client_msg_id or new_id()), requests)
+        return Streamed(text=text, stopped=False, seq=seq)
+
+    def _is_for_all(self, conversation: str, seq: int) -> bool:
+        """A message without a body has lost its ``only_to``."""
+        events = self.history(conversation, after=seq - 1, limit=1)["events"]
+        return any(event["seq"] == seq and "body" in event and "only_to" not in event for event in events)
+
+    def show_text(self, conversation: str, client_msg_id: str, text: str, *, from_: str | int = "system") -> t.Done:
+        """One step of :meth:`stream`: shows the whole text so far. Send the message with the same id afterwards."""
+        name = "POST /conversations/{conversation}/stream"
+        body = {"from": from_, "client_msg_id": client_msg_id, "text": text}
+        return cast(t.Done, self.request(name, conversation=conversation, body=body))
+
+    def typing(self, conversation: str, *, from_: str | int = "system") -> t.Done:
+        """Shows ``from_`` as typing. Repeat it every three seconds."""
+        name = "POST /conversations/{conversation}/typing"
+        return cast(t.Done, self.request(name, conversation=conversation, body={"from": from_}))
+
+    def signal(self, conversation: str, body: str | Mapping[str, Any], *, from_: str | int = "system") -> t.Done:
+        """Sends your own data, up to 4,096 bytes as JSON, to the members who are online. It is not stored."""
+        name = "POST /conversations/{conversation}/signal"
+        signal = {"from": from_, "body": body if isinstance(body, str) else dict(body)}
+        return cast(t.Done, self.request(name, conversation=conversation, body=signal))
+
+    def get_unread(self, user: str | int, *, threads: bool = False) -> t.UserUnread:
+        """The numbers of unread messages that the user's clients show.
+
+        ``threads`` counts as the chat kit does: without answers in threads.
+        """
+        counts = self.request("GET /users/{user}/unread", user=user, threads="true" if threads else None)
+        return cast(t.UserUnread, counts)
 
     def history(
         self, conversation: str, *, after: int | None = None, before: int | None = None, limit: int | None = None
@@ -223,6 +285,7 @@ class MessageApi(ApiBase):
         reply_to: int | None = None,
         thread: int | None = None,
         mentions: t.Mentioned | None = None,
+        metadata: Mapping[str, Any] | None = None,
     ) -> t.ScheduledForm:
         """Has the service :meth:`send` a message later. The result's ``later_id`` becomes its ``client_msg_id``.
 
@@ -238,6 +301,7 @@ class MessageApi(ApiBase):
             "body": body_of(content, uploaded),
             "when": time,
             **there(replace=replace or None, reply_to=reply_to, thread=thread, mentions=mentions),
+            **there(metadata=metadata and dict(metadata)),
         }
         path = "PUT /users/{user}/scheduled/{later_id}"
         return cast(t.ScheduledForm, self.request(path, user=from_, later_id=later_id or new_id(), body=message))
@@ -263,6 +327,7 @@ class MessageApi(ApiBase):
         id_: str | None = None,
         filter_: t.BroadcastFilter | None = None,
         per_second: int | None = None,
+        metadata: Mapping[str, Any] | None = None,
     ) -> t.BroadcastProgress:
         """Begins to send a message of the app to all its users, or to those that ``filter_`` selects.
 
@@ -271,6 +336,7 @@ class MessageApi(ApiBase):
         """
         uploaded = None if file is None else self.upload(file, name=name, thumbnail=thumbnail, on_progress=on_progress)
         new = there(id=id_ or new_id(), body=body_of(content, uploaded), filter=filter_, per_second=per_second)
+        new |= there(metadata=metadata and dict(metadata))
         return cast(t.BroadcastProgress, self.request("POST /broadcasts", body=new))
 
     def get_broadcast(self, id_: str) -> t.BroadcastProgress:

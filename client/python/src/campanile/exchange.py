@@ -6,10 +6,12 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import selectors
 import socket
 import ssl
 import time
+import warnings
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
@@ -20,6 +22,7 @@ from .nodes import Nodes, new_connection
 
 # Nodes close a connection that was idle for 75 s: it is not used any more before that.
 _IDLE_SECONDS_MAX = 60.0
+_reported: set[str] = set()
 
 
 class _Idle(NamedTuple):
@@ -45,7 +48,16 @@ class Exchange:
         asked = self._connections.ask(url, method, path, headers=headers, content=content, timeout=timeout, quiet=quiet)
         with asked as response:
             answer = response.read()
+        _report_warnings(response.getheader("Warning", ""))
         return read_answer(response.status, answer)
+
+
+def _report_warnings(header: str) -> None:
+    """A node names the fields and parameters that it has ignored. Each text is reported once."""
+    for text in re.findall(r'299 - "([^"]*)"', header):
+        if text not in _reported:
+            _reported.add(text)
+            warnings.warn(f"Campanile: {text}", stacklevel=1)
 
 
 class Connections:

@@ -76,6 +76,11 @@ class Message:
         return self.event.get("only_to") or None
 
     @property
+    def metadata(self) -> Mapping[str, Any] | None:
+        """The app's own data, if it has some."""
+        return self.event.get("metadata")
+
+    @property
     def poll(self) -> Mapping[str, Any] | None:
         """The question and options, if it is a poll. Its counts are old: :meth:`Bot.get_poll` has the present ones."""
         return self.event.get("poll")

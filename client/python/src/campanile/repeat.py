@@ -28,6 +28,8 @@ _SAFE_POSTS = frozenset(
         "/conversations/{conversation}/messages/{seq}/read",
         "/conversations/{conversation}/messages/{seq}/poll/close",
         "/conversations/{conversation}/messages/{seq}/call/end",
+        "/conversations/{conversation}/typing",
+        "/conversations/{conversation}/stream",
         "/broadcasts",
         "/broadcasts/{broadcast}/stop",
         "/groups/{group}/members",

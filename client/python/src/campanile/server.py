@@ -34,13 +34,16 @@ class Server(MessageApi):
         """Drops a held message, or ends a report."""
         return cast(t.Done, self.request("DELETE /reviews/{review}", review=review))
 
-    def import_users(self, users: Iterable[t.ImportedUser]) -> t.Imported:
-        """Any number. Check each entry of ``results``."""
+    def import_users(self, users: Iterable[t.ImportedUser], *, update: bool = False) -> t.Imported:
+        """Any number. Check each entry of ``results``.
+
+        ``update`` also gives existing accounts the names, pictures and fields.
+        """
         users = list(users)
         results: list[t.ImportResult] = []
         for at in range(0, max(len(users), 1), _IMPORTED_MAX):
             part = users[at : at + _IMPORTED_MAX]
-            answer = cast(t.Imported, self.request("POST /users/import", body={"users": part}))
+            answer = cast(t.Imported, self.request("POST /users/import", body=there(users=part, update=update or None)))
             results += answer["results"]
         return {"results": results}
 
@@ -117,6 +120,40 @@ class Server(MessageApi):
         profile = {"name": name, "avatar": avatar, "fields": dict(fields or {})}
         return cast(t.Done, self.request("PUT /users/{user}/profile", user=user, body=profile))
 
+    def change_profile(
+        self,
+        user: str | int,
+        *,
+        name: str | None = None,
+        avatar: str | None = None,
+        fields: Mapping[str, str | None] | None = None,
+    ) -> t.Done:
+        """Changes only the parts that it names. ``None`` as the value of a field removes it."""
+        parts = there(name=name, avatar=avatar, fields=dict(fields or {}))
+        return cast(t.Done, self.request("PATCH /users/{user}/profile", user=user, body=parts))
+
+    def list_contacts(self, user: str | int, *, after: str | None = None, limit: int | None = None) -> t.RelatedUsers:
+        return cast(t.RelatedUsers, self.request("GET /users/{user}/contacts", user=user, after=after, limit=limit))
+
+    def add_contact(self, user: str | int, other: str | int) -> t.Done:
+        """Makes the two contacts of each other."""
+        return cast(t.Done, self.request("PUT /users/{user}/contacts/{other}", user=user, other=other))
+
+    def remove_contact(self, user: str | int, other: str | int) -> t.Done:
+        """For both of them."""
+        return cast(t.Done, self.request("DELETE /users/{user}/contacts/{other}", user=user, other=other))
+
+    def list_blocks(self, user: str | int, *, after: str | None = None, limit: int | None = None) -> t.RelatedUsers:
+        """Those whom the user has blocked."""
+        return cast(t.RelatedUsers, self.request("GET /users/{user}/blocks", user=user, after=after, limit=limit))
+
+    def block(self, user: str | int, other: str | int) -> t.Done:
+        """No further private message of ``other`` reaches ``user``."""
+        return cast(t.Done, self.request("PUT /users/{user}/blocks/{other}", user=user, other=other))
+
+    def unblock(self, user: str | int, other: str | int) -> t.Done:
+        return cast(t.Done, self.request("DELETE /users/{user}/blocks/{other}", user=user, other=other))
+
     def set_kind(self, user: str | int, kind: str) -> t.Done:
         """``person``, ``staff``, ``bot`` or ``limited``."""
         return cast(t.Done, self.request("PUT /users/{user}/kind", user=user, body={"kind": kind}))
@@ -184,9 +221,18 @@ class Server(MessageApi):
         }
         return cast(t.CreatedGroup, self.request("POST /groups", body=new))
 
-    def list_groups(self, *, after: str | None = None, limit: int | None = None) -> t.GroupPage:
-        """All groups of the app."""
-        return cast(t.GroupPage, self.request("GET /groups", after=after, limit=limit))
+    def list_groups(
+        self,
+        *,
+        attribute: str | None = None,
+        value: str | None = None,
+        after: str | None = None,
+        limit: int | None = None,
+    ) -> t.GroupPage:
+        """All groups of the app, or those whose ``attribute`` has exactly this ``value``."""
+        return cast(
+            t.GroupPage, self.request("GET /groups", attribute=attribute, value=value, after=after, limit=limit)
+        )
 
     def get_group(self, group: str) -> t.Group:
         return cast(t.Group, self.request("GET /groups/{group}", group=group))

@@ -332,6 +332,10 @@ class _ImportedUser(TypedDict):
 
 
 class ImportedUser(_ImportedUser, total=False):
+    avatar: str
+    """The address of a picture."""
+    fields: dict[str, str | None]
+    """Fields of the profile that the app defines. In an update, `null` removes a field."""
     kind: str
     """The kind that the account has from its first moment, such as `limited` for a visitor."""
     mail_address: str
@@ -426,6 +430,17 @@ class PollResult(TypedDict):
     """In byte order of the users' ids. Empty if the poll is secret."""
 
 
+class RelatedUser(TypedDict):
+    since_ms: int
+    user: str
+
+
+class RelatedUsers(TypedDict):
+    more: bool
+    """There are more entries after the last one."""
+    users: list[RelatedUser]
+
+
 class Requests(TypedDict):
     requests: list[RequestForm]
 
@@ -489,6 +504,7 @@ class ScheduledMessageForm(_ScheduledMessageForm, total=False):
     """A message that is sent later. The fields are those of `send`."""
 
     mentions: Mentioned
+    metadata: dict[str, Any]
     reply_to: int
     thread: int
 
@@ -671,3 +687,24 @@ class UserProfile(TypedDict):
     fields: dict[str, str]
     """Fields that the app defines."""
     name: str
+
+
+class UnreadConversation(TypedDict):
+    conversation: str
+    head: int
+    """The number of the conversation's last event."""
+    mentions: int
+    unread: int
+
+
+class UserUnread(TypedDict):
+    conversations: int
+    """The number of conversations with unread messages."""
+    counts: list[UnreadConversation]
+    """The conversations with unread messages or mentions."""
+    full: bool
+    """The user's list is full, so conversations that have left it are not counted."""
+    mentions: int
+    """Unread messages that mention the user."""
+    unread: int
+    """Unread messages in all conversations of the user's list, muted ones included."""
