@@ -33,17 +33,26 @@ class Document:
             yield from below("result", self.shape(schema["x-result"], sent=False))
         for part in schema.get("allOf", []):
             yield from self.shape(part, sent=sent)
-        for variant in schema.get("oneOf", []) + schema.get("anyOf", []):
+        for variant in map(self._variant, schema.get("oneOf", []) + schema.get("anyOf", [])):
             facts = self.shape(variant, sent=sent)
             yield from below(f"with {tag}", facts) if (tag := _tag(variant)) else facts
+
+    def _resolved(self, reference: str) -> Any:
+        schema = self.root
+        for step in reference.split("/")[1:]:
+            schema = schema[step]
+        return schema
+
+    def _variant(self, variant: Any) -> Any:
+        """A variant with a title is the same to programs whether it stands in its union or has a schema of its own."""
+        reference = variant.get("$ref", "")
+        named = self._resolved(reference) if reference.startswith("#") else {}
+        return named if "title" in named else variant
 
     def referenced(self) -> Iterator[Fact]:
         # The list grows while it is read.
         for reference, sent in self._references:
-            *_, name = steps = reference.split("/")[1:]
-            schema = self.root
-            for step in steps:
-                schema = schema[step]
+            name, schema = reference.split("/")[-1], self._resolved(reference)
             yield from below(f"{name}, {'sent' if sent else 'received'}", self.shape(schema, sent=sent))
 
 
