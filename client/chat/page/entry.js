@@ -92,6 +92,9 @@ async function admit(client, account, chat) {
   refuse(problem);
 }
 
+/** For a secret that was refused. The user has typed nothing, so no password was wrong. */
+export const expiredLogin = () => refusal({ name: "password_needed" });
+
 function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection, start) {
   at("login-state").textContent = "";
   if (isUnknownOrigin(connection.error)) return refuse(loginRefusal(connection.error));
@@ -123,5 +126,6 @@ function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection
   if (isOver || name === "factor_setup_required") setStaying(login, false);
   if (isLogout(connection.error)) forgetLogin(login);
   if (navigator.serviceWorker?.controller) asApp("forgetLoggedOut");
-  refuse(isOver ? deletionNotice(login) : ending(connection));
+  const expiry = name === "bad_credentials" ? expiredLogin() : undefined;
+  refuse(isOver ? (deletionNotice(login) ?? expiry) : ending(connection));
 }

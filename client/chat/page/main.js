@@ -12,7 +12,7 @@ import { deviceMemory, forgetUser } from "../src/memory.js";
 import { translate } from "../src/translate.js";
 import { followAddress } from "./address.js";
 import { brandLine, chatHeading, showBrand, showUnread } from "./brand.js";
-import { enterWith } from "./entry.js";
+import { enterWith, expiredLogin } from "./entry.js";
 import {
   asApp,
   askForLogin,
@@ -99,7 +99,8 @@ async function show(client, login) {
   });
   chat.addEventListener("campanile-closed", (/** @type {CustomEvent} */ { detail }) => {
     if (isLogout(detail.error)) forget();
-    if (!isLeaving) end(ending(detail), ELSEWHERE.includes(detail.error?.name));
+    const hasExpired = !login.token && detail.error?.name === "bad_credentials";
+    if (!isLeaving) end(hasExpired ? expiredLogin() : ending(detail), ELSEWHERE.includes(detail.error?.name));
   });
   // Password managers would find the fields of the first screen.
   at("welcome").replaceWith(make("main", {}, chatHeading, chat));

@@ -46,7 +46,7 @@ const REFUSALS = {
   device_logged_out:
     "This device was logged out. Let it in again under “My data” on another device, or ask the people who run this chat.",
   token_expired: "This login has ended. Open the chat from your app again.",
-  password_needed: "Please log in with your password.",
+  password_needed: "Your login has expired. Please log in again.",
   factor_required: "Please log in again.",
   factor_setup_required: "This chat requires a second factor. Log in to the chat with your password to set one up.",
   managed_by_directory: "Your organization manages this. It cannot be changed here.",

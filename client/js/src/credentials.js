@@ -60,6 +60,8 @@ export class Login {
   answered(secret) {
     if (this.#ticket || this.#factor || secret === null) this.#secret = secret;
     if (secret !== undefined && this.#options.stay) this.keep(secret);
+    // It would begin a new login that the user has not asked for.
+    if (secret === null) this.#password = undefined;
     this.#ticket = undefined;
     this.#factor = undefined;
     // The user is in: a new password is now the one that counts.

@@ -79,11 +79,11 @@ export function createLater(client) {
     get: list.get,
     subscribe: list.subscribe,
     schedule(target, content, when, options = {}) {
-      const { replyTo, mentions, more } = checkSendOptions(options, content) ?? {};
+      const { replyTo, mentions, metadata, more } = checkSendOptions(options, content) ?? {};
       const { id, conversation = id, thread } = client.getConversation(target);
       const to = recipientOf(client.user, conversation);
       const body = typeof content === "string" ? { kind: "text", text: content } : content;
-      const message = { to, body, thread, reply_to: replyTo, mentions, ...more };
+      const message = { to, body, thread, reply_to: replyTo, mentions, metadata, ...more };
       const original = message.reply_to ? client.getMessage(conversation, message.reply_to) : undefined;
       return put({ type: "schedule", when: timeOf(when), message: narrowed(message, original, client.user) });
     },

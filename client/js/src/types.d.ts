@@ -247,6 +247,8 @@ export interface Message {
   forwardedFrom?: string;
   /** Only these users and the author can read it. A reply inherits them, and `forward` rejects it. */
   onlyTo?: string[];
+  /** The app's own data. An edit keeps it, and it is removed with the body. */
+  metadata?: Record<string, unknown>;
   /** Staff imported it from another service. It is never unread, and may be older than the message before it. */
   imported?: boolean;
   /** The offline copy lacks its body, because it is deleted once it is read. */
@@ -375,6 +377,8 @@ export interface SendOptions {
   /** The seq of the message that this one answers. */
   replyTo?: number;
   mentions?: { users?: (string | number)[]; all?: boolean };
+  /** Your own data, up to 2,048 bytes as JSON. All readers get it as `message.metadata`. */
+  metadata?: object;
   /** Everything else that `send` frames may have: docs/build/send.md. */
   more?: Record<string, unknown>;
 }
@@ -518,6 +522,8 @@ export interface ChatClient {
 
   /** For how many milliseconds after its `time` a message can be edited, by `getServiceTime()`. */
   getEditWindow(): number;
+  /** The same for a recall by its author. Both are 0 in an app that keeps its messages. */
+  getRecallWindow(): number;
   /**
    * What waits of `edit`, `recall`, `react`, `pin`, `vote` and `closePoll`, in all tabs, oldest first. These are stored: one that rejects
    * with `closed` is sent at the next start. Refused edits, and changes that were refused after waiting, stay until `discard`.

@@ -139,6 +139,26 @@ test("without anything to log in with, the user has to enter a password", () => 
   assert.equal(state(does()).refusal.name, "password_needed");
 });
 
+test("a login that has reached its greatest age drops its secret and its password", async () => {
+  for (const stay of [true, false]) {
+    const login = new Login({ user: "alice", password: "p", stay }, new Kept(memoryStorage(), "alice"));
+    const { link, does, hello } = scripted({ stay });
+    link.start(0);
+    link.credentials(await login.credentials(), 0);
+    link.opened(0);
+    link.received(hello(sent(does(), "login").id, stay && { stay: "secret" }), 0);
+    const welcome = does();
+    login.answered(welcome[0].secret);
+    link.received({ type: "resumed", re: sent(welcome, "resume").id, conversations: [] }, 0);
+    does();
+    link.closed(4003, MINUTE_MS);
+    const end = does();
+    login.answered(end[0].secret);
+    assert.deepEqual([state(end).refusal.name, link.wakeAt()], ["password_needed", Infinity]);
+    assert.equal(await login.credentials(), undefined);
+  }
+});
+
 test("names as many positions as a frame holds, the first ones", () => {
   const positions = Object.fromEntries(
     Array.from({ length: 2_000 }, (_, at) => [`p:alice:${at}-${"x".repeat(40)}`, at]),

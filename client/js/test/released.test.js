@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { Server } from "@campanile/server";
 import { WebSocket } from "ws";
 import * as today from "../src/index.js";
 import { startNode, until } from "./node.js";
@@ -24,7 +25,7 @@ test("a message is sent without the options that restrict nothing", (t) => {
 const bundles = (await readdir(RELEASED)).filter((name) => name.endsWith(".mjs.gz"));
 assert.ok(bundles.length > 0, "no released client is stored");
 for (const name of bundles)
-  test(`${name} follows threads, polls and broadcasts as plain messages`, (t) => follows(t, new URL(name, RELEASED)));
+  test(`${name} follows threads, polls, broadcasts, metadata and streams`, (t) => follows(t, new URL(name, RELEASED)));
 
 /** @param {import("node:test").TestContext} t @param {URL} bundle */
 async function follows(t, bundle) {
@@ -81,4 +82,24 @@ async function follows(t, bundle) {
   });
   assert.ok(response.ok, await response.text());
   await until(() => heard.includes("We have moved"), "bob gets the broadcast");
+
+  const server = new Server({ url: node.api, apiKey: node.api_key });
+  await server.send({ group: team }, "Your appointment", { from: "alice", metadata: { appointment: 7 } });
+  await until(() => shown().at(-1).text === "Your appointment", "bob sees a message with metadata");
+
+  // Each request of a backend repeats the text from offset 0.
+  const streams = released.createStreams(again);
+  t.after(streams.subscribe(() => {}));
+  streams.select(team);
+  const streamed = () => streams.get().items.map(({ text }) => text);
+  async function* model() {
+    let text = "";
+    for (const part of ["It ", "is ", "Friday"]) {
+      yield part;
+      text += part;
+      await until(() => streamed()[0]?.trim() === text.trim(), `bob sees "${text}"`);
+    }
+  }
+  await server.stream({ group: team }, model(), { from: "alice" });
+  await until(() => shown().at(-1).text === "It is Friday" && !streamed().length, "the message replaces its parts");
 }

@@ -787,7 +787,7 @@ export default {
   "This password is good for one login alone. Choose a new one.": "كلمة المرور هذه صالحة لدخول واحد. اختر كلمة جديدة.",
   "This device was logged out. Let it in again under “My data” on another device, or ask the people who run this chat.":
     "سُجّل خروج هذا الجهاز. اسمح له مجددًا من «بياناتي» على جهاز آخر، أو تواصل مع المسؤولين.",
-  "Please log in with your password.": "يُرجى الدخول بكلمة مرورك.",
+  "Your login has expired. Please log in again.": "انتهت صلاحية تسجيل دخولك. يُرجى تسجيل الدخول مجددًا.",
   "You logged out.": "سجّلت الخروج.",
   "You were logged out from another device, or by the people who run this chat.":
     "سُجّل خروجك من جهاز آخر أو من قِبل المسؤولين.",

@@ -810,7 +810,7 @@ export default {
     "Dieses Passwort gilt nur für eine Anmeldung. Wählen Sie ein neues.",
   "This device was logged out. Let it in again under “My data” on another device, or ask the people who run this chat.":
     "Dieses Gerät wurde abgemeldet. Lassen Sie es auf einem anderen Gerät unter „Meine Daten“ wieder zu, oder wenden Sie sich an die Betreiber.",
-  "Please log in with your password.": "Bitte melden Sie sich mit Ihrem Passwort an.",
+  "Your login has expired. Please log in again.": "Ihre Anmeldung ist abgelaufen. Bitte melden Sie sich erneut an.",
   "You logged out.": "Sie haben sich abgemeldet.",
   "You were logged out from another device, or by the people who run this chat.":
     "Sie wurden von einem anderen Gerät oder von den Betreibern abgemeldet.",

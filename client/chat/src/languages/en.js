@@ -793,7 +793,7 @@ export default {
   "This password is good for one login alone. Choose a new one.": "This password is temporary. Choose a new one.",
   "This device was logged out. Let it in again under “My data” on another device, or ask the people who run this chat.":
     "This device was logged out. Allow it again under “My data” on another device, or ask your administrator.",
-  "Please log in with your password.": "Please log in with your password.",
+  "Your login has expired. Please log in again.": "Your login has expired. Please log in again.",
   "You logged out.": "You logged out.",
   "You were logged out from another device, or by the people who run this chat.":
     "You were logged out from another device, or by an administrator.",

@@ -808,7 +808,7 @@ export default {
   "This password is good for one login alone. Choose a new one.": "Esta contraseña solo vale una vez. Elige una nueva.",
   "This device was logged out. Let it in again under “My data” on another device, or ask the people who run this chat.":
     "Se cerró la sesión de este dispositivo. Vuelve a permitirlo en «Mis datos» desde otro dispositivo, o consulta a los responsables del chat.",
-  "Please log in with your password.": "Inicia sesión con tu contraseña.",
+  "Your login has expired. Please log in again.": "Tu sesión ha caducado. Vuelve a iniciar sesión.",
   "You logged out.": "Has cerrado la sesión.",
   "You were logged out from another device, or by the people who run this chat.":
     "Tu sesión se cerró desde otro dispositivo o por los responsables del chat.",

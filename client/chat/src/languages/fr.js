@@ -815,7 +815,7 @@ export default {
     "Ce mot de passe ne vaut que pour une connexion. Choisissez-en un nouveau.",
   "This device was logged out. Let it in again under “My data” on another device, or ask the people who run this chat.":
     "Cet appareil a été déconnecté. Autorisez-le à nouveau dans « Mes données » sur un autre appareil, ou adressez-vous aux responsables.",
-  "Please log in with your password.": "Veuillez vous connecter avec votre mot de passe.",
+  "Your login has expired. Please log in again.": "Votre session a expiré. Veuillez vous reconnecter.",
   "You logged out.": "Vous avez fermé votre session.",
   "You were logged out from another device, or by the people who run this chat.":
     "Votre session a été fermée depuis un autre appareil ou par les responsables.",

@@ -755,7 +755,7 @@ export default {
   "This password is good for one login alone. Choose a new one.": "这个密码只能用一次，请设置新密码。",
   "This device was logged out. Let it in again under “My data” on another device, or ask the people who run this chat.":
     "此设备已被登出。请在其他设备的“我的数据”中重新允许它登录，或联系管理员。",
-  "Please log in with your password.": "请用密码登录。",
+  "Your login has expired. Please log in again.": "登录已过期，请重新登录。",
   "You logged out.": "您已登出。",
   "You were logged out from another device, or by the people who run this chat.": "您已被其他设备或管理员登出。",
   "You logged in on another device.": "您已在其他设备上登录。",

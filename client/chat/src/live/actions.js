@@ -11,8 +11,8 @@ import { TEXT_MOST } from "./sending.js";
 
 const MUTE_MS = 600_000;
 
-/** @param {LiveRoom} room @param {{ user: string, notice: ReturnType<typeof import("./sending.js").makeNotice>, off?: Set<string> }} options */
-export function makeActions(room, { user, notice, off }) {
+/** @param {LiveRoom} room @param {{ user: string, notice: ReturnType<typeof import("./sending.js").makeNotice>, off?: Set<string>, isKept: () => boolean }} options */
+export function makeActions(room, { user, notice, off, isKept }) {
   const node = make("dialog", { "aria-label": t("More options") });
   let chosen = 0;
 
@@ -43,7 +43,9 @@ export function makeActions(room, { user, notice, off }) {
     const contents = [
       make("p", {}, make("b", {}, isolated(name)), " ", name !== from && make("small", { dir: "ltr" }, `(${from})`)),
       make("p", { className: "quoted", dir: "auto" }, saidIn(/** @type {any} */ (message)).slice(0, TEXT_MOST)),
-      (mayModerate || (from === user && !off?.has("deleting"))) && item(t("Delete"), () => room.recall(seq)),
+      !isKept() &&
+        (mayModerate || (from === user && !off?.has("deleting"))) &&
+        item(t("Delete"), () => room.recall(seq)),
       mayModerate && ![user, SYSTEM, ...admins].includes(from) && sanctions(message),
       from !== user && !off?.has("reports") && item(t("Report"), () => room.report(seq), reported),
       make("button", { type: "button", autofocus: true, onclick: () => node.close() }, t("Cancel")),

@@ -8,6 +8,7 @@ import { PATHS } from "../icons.js";
 import { counted, direction, language, locale, t } from "../language.js";
 import { parse } from "../markup.js";
 import "../refusals.js";
+import { keepsMessages } from "../kept-messages.js";
 import { addStyles } from "../styles.js";
 import { textNodes } from "../text.js";
 import { leadTyping } from "../writing/typing.js";
@@ -78,7 +79,8 @@ export function startRoom(stage, { viewer, group, site, refused, again, signal }
   const user = "user" in viewer ? viewer.user : undefined;
   const heading = makeHeading(site?.words.title);
   const notice = makeNotice();
-  const actions = user ? makeActions(room, { user, notice, off: site?.off }) : undefined;
+  const isKept = () => "user" in viewer && keepsMessages(viewer);
+  const actions = user ? makeActions(room, { user, notice, off: site?.off, isKept }) : undefined;
   const feed = makeFeed(room, { user, actions, mark: site?.words.staff ?? t("admin"), signal });
   const likes = makeLikes(room);
   likes.node.hidden = Boolean(site?.off.has("reactions"));

@@ -27,7 +27,8 @@ addStyles(css);
 /** Of a file that is its caption. @param {ChatClient} client @param {Message} message */
 export function canEdit(client, { type, from, seq, body, poll, call, time, onlyTo }) {
   const hasText = body?.kind === "text" || body?.kind === "action" || isFile(body);
-  const isTooOld = client.getEditWindow && client.getServiceTime() - time > client.getEditWindow();
+  // The clock is an estimate, so a new message may seem to be from the future.
+  const isTooOld = client.getEditWindow && Math.max(client.getServiceTime() - time, 1) > client.getEditWindow();
   return (
     isOn(client, "editing") &&
     type === "message" &&

@@ -29,6 +29,7 @@ const OWN = "link";
 const SECRET_ENDS = ["bad_credentials", "device_logged_out"];
 /** Fresh tokens refused in a row. The first may be as old as the logins that were just revoked: a token's time has seconds. */
 const REFUSED_TOKENS = 3;
+const PASSWORD_NEEDED = { name: "password_needed", message: "Please log in with your password." };
 
 /** Of a login that lasts: a new one, null if the last one is good for nothing any more. @typedef {string | null | undefined} Secret */
 
@@ -129,7 +130,7 @@ export class Link {
 
   /** Without any the user has to enter a password. @param {Credentials | undefined} credentials @param {number} now */
   credentials(credentials, now) {
-    if (!credentials) return this.#end({ name: "password_needed", message: "Please log in with your password." });
+    if (!credentials) return this.#end(PASSWORD_NEEDED);
     this.#credentials = credentials;
     this.#credentialsEndAt = Infinity;
     this.#freshCredentials = true;
@@ -162,6 +163,11 @@ export class Link {
     // Some runtimes report 1002 by themselves, such as for a proxy's 502.
     const final = (code >= 4500 && code < 5000) || code === 1007 || code === 4004;
     if (final && !refusal?.retryable) return this.#end(refusal ?? refusalOf(code));
+    // After a login, only a token is kept. Any other login has reached `[client] max_login_age`, and must not renew itself.
+    if (code === 4003 && !refusal && !this.#credentials) {
+      this.#effects.push({ secret: null });
+      return this.#end(PASSWORD_NEEDED);
+    }
     if (code === 4003) this.#credentials = undefined;
     this.#lost(refusal?.message ?? `the connection was lost (${code})`, now, refusal?.retry_after_ms ?? 0);
   }

@@ -77,6 +77,7 @@ export function shown(event, user) {
     mentions: mentions && { users: [], all: false, ...mentions },
     forwardedFrom: event.forwarded?.from,
     ...(Array.isArray(event.only_to) && event.only_to.length > 0 && { onlyTo: event.only_to }),
+    ...(body && event.metadata && { metadata: event.metadata }),
     ...callOf(event),
     ...(event.imported && { imported: true }),
   };

@@ -13,8 +13,8 @@ const TYPING_MS = 3_000;
 const RESTRICTED = { name: "invalid_field", code: 1003, message: "a restricted message cannot be forwarded" };
 
 /** @param {Store} store @param {Target} target @param {string | Body | FileContent} content @param {SendOptions} [options] */
-export function send(store, target, content, { replyTo, mentions, more } = {}) {
-  const frame = { reply_to: replyTo, mentions, ...more };
+export function send(store, target, content, { replyTo, mentions, metadata, more } = {}) {
+  const frame = { reply_to: replyTo, mentions, metadata, ...more };
   if (!isFile(content)) return queue(store, target, { body: bodyOf(content), ...frame });
   const { file } = content;
   return queue(store, target, { body: fileBody(content), ...frame }, { file, upload: { size: file.size } });

@@ -77,6 +77,8 @@ const SETTINGS = {
   Name: none("It is what staff call the app. Users see the team's title."),
   RecallWindowMs: view("refusals.js", "too_late"),
   EditWindowMs: view("writing/writing.js", "getEditWindow"),
+  KeepMessages: view("menu.js", "keepsMessages"),
+  ContactsByApp: view("refusals.js", "not_accepted"),
   Registration: none("It decides whether a backend's token makes an account, before there is a page to show."),
   LoginPolicy: view("refusals.js", "logged_in_elsewhere"),
   UsersMax: view("refusals.js", "limit_reached"),

@@ -1,5 +1,5 @@
-import "./page/kit-JGTTGJYP.js";
-import "./page/chunk-CMVYG2OR.js";
-import "./page/chunk-6YROVOZC.js";
-import "./page/chunk-OO5KWIBK.js";
+import "./page/kit-K5FAIFA5.js";
+import "./page/chunk-NCTCNL3I.js";
+import "./page/chunk-RNSYBUBB.js";
+import "./page/chunk-7TZ3MPJZ.js";
 import "./page/chunk-WOT6VMZA.js";
