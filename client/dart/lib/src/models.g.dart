@@ -2440,7 +2440,7 @@ sealed class WireEvent extends ChatModel {
 }
 
 final class MessageWireEvent extends WireEvent {
-  const MessageWireEvent({required this.conversation, required this.seq, required this.timeMs, required this.from, required this.clientMsgId, this.answers, this.body, this.burn, this.call, this.editedSeq, this.expiresMs, this.forwarded, this.imported, this.mentions, this.onlyTo, this.pinned, this.poll, this.reactions, this.recalled, this.replyTo, this.thread});
+  const MessageWireEvent({required this.conversation, required this.seq, required this.timeMs, required this.from, required this.clientMsgId, this.answers, this.body, this.burn, this.call, this.editedSeq, this.expiresMs, this.forwarded, this.imported, this.mentions, this.metadata, this.onlyTo, this.pinned, this.poll, this.reactions, this.recalled, this.replyTo, this.thread});
 
   factory MessageWireEvent.fromJson(Object? json) {
     final fields = json as Json;
@@ -2459,6 +2459,7 @@ final class MessageWireEvent extends WireEvent {
       forwarded: fields['forwarded'] == null ? null : Forwarded.fromJson(fields['forwarded']),
       imported: fields['imported'] as bool?,
       mentions: fields['mentions'] == null ? null : Mentions.fromJson(fields['mentions']),
+      metadata: fields['metadata'] as Map<String, Object?>?,
       onlyTo: fields['only_to'] == null ? null : readList(fields['only_to'], (item) => item as String),
       pinned: fields['pinned'] as bool?,
       poll: fields['poll'] == null ? null : ShownPoll.fromJson(fields['poll']),
@@ -2493,6 +2494,8 @@ final class MessageWireEvent extends WireEvent {
   /// may be older than earlier events.
   final bool? imported;
   final Mentions? mentions;
+  /// The app's own data. It is removed with the body.
+  final Map<String, Object?>? metadata;
   /// Only these users and the author can read the message. All members can if
   /// the list is empty.
   final List<String>? onlyTo;
@@ -2507,7 +2510,7 @@ final class MessageWireEvent extends WireEvent {
   final int? thread;
 
   @override
-  Map<String, Object?> toJson() => {'event': 'message', 'conversation': conversation, 'seq': seq, 'time_ms': timeMs, 'from': from, 'client_msg_id': clientMsgId, 'answers': ?answers, 'body': ?body, 'burn': ?burn, 'call': ?call, 'edited_seq': ?editedSeq, 'expires_ms': ?expiresMs, 'forwarded': ?forwarded, 'imported': ?imported, 'mentions': ?mentions, 'only_to': ?onlyTo, 'pinned': ?pinned, 'poll': ?poll, 'reactions': ?reactions, 'recalled': ?recalled, 'reply_to': ?replyTo, 'thread': ?thread};
+  Map<String, Object?> toJson() => {'event': 'message', 'conversation': conversation, 'seq': seq, 'time_ms': timeMs, 'from': from, 'client_msg_id': clientMsgId, 'answers': ?answers, 'body': ?body, 'burn': ?burn, 'call': ?call, 'edited_seq': ?editedSeq, 'expires_ms': ?expiresMs, 'forwarded': ?forwarded, 'imported': ?imported, 'mentions': ?mentions, 'metadata': ?metadata, 'only_to': ?onlyTo, 'pinned': ?pinned, 'poll': ?poll, 'reactions': ?reactions, 'recalled': ?recalled, 'reply_to': ?replyTo, 'thread': ?thread};
 }
 
 /// A message that the caller may not read or has hidden. The event only keeps

@@ -577,6 +577,7 @@ internal fun JsonElement.toWireEvent(): WireEvent = when (at("event").variant())
         at("forwarded").orNull()?.toForwarded(),
         at("imported").orNull()?.asBoolean,
         at("mentions").orNull()?.toMentions(),
+        at("metadata").orNull()?.asJsonObject,
         at("only_to").orNull()?.toList { it.asString },
         at("pinned").orNull()?.asBoolean,
         at("poll").orNull()?.toShownPoll(),

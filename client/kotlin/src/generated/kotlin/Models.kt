@@ -1118,6 +1118,8 @@ sealed interface WireEvent {
          */
         val imported: Boolean? = null,
         val mentions: Mentions? = null,
+        /** The app's own data. It is removed with the body. */
+        val metadata: JsonObject? = null,
         /** Only these users and the author can read the message. All members can if the list is empty. */
         val onlyTo: List<String>? = null,
         val pinned: Boolean? = null,

@@ -4047,6 +4047,8 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
     /// Staff imported the message from another service. It is never unread, and may be older than earlier events.
     public var imported: Bool?
     public var mentions: Mentions?
+    /// The app's own data. It is removed with the body.
+    public var metadata: JSON?
     /// Only these users and the author can read the message. All members can if the list is empty.
     public var onlyTo: [String]?
     public var pinned: Bool?
@@ -4073,6 +4075,7 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         forwarded: Forwarded? = nil,
         imported: Bool? = nil,
         mentions: Mentions? = nil,
+        metadata: JSON? = nil,
         onlyTo: [String]? = nil,
         pinned: Bool? = nil,
         poll: ShownPoll? = nil,
@@ -4095,6 +4098,7 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         self.forwarded = forwarded
         self.imported = imported
         self.mentions = mentions
+        self.metadata = metadata
         self.onlyTo = onlyTo
         self.pinned = pinned
         self.poll = poll
@@ -4120,6 +4124,7 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         self.forwarded = try values.optional("forwarded")
         self.imported = try values.optional("imported")
         self.mentions = try values.optional("mentions")
+        self.metadata = try values.optional("metadata")
         self.onlyTo = try values.optional("only_to")
         self.pinned = try values.optional("pinned")
         self.poll = try values.optional("poll")
@@ -4145,6 +4150,7 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         try values.encodeIfPresent(self.forwarded, forKey: "forwarded")
         try values.encodeIfPresent(self.imported, forKey: "imported")
         try values.encodeIfPresent(self.mentions, forKey: "mentions")
+        try values.encodeIfPresent(self.metadata, forKey: "metadata")
         try values.encodeIfPresent(self.onlyTo, forKey: "only_to")
         try values.encodeIfPresent(self.pinned, forKey: "pinned")
         try values.encodeIfPresent(self.poll, forKey: "poll")
