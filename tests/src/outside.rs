@@ -92,6 +92,16 @@ impl Drop for MailServer {
     }
 }
 
+/// The server's side of TLS, from PEM files.
+pub fn tls_acceptor(certificate: &Path, key: &Path) -> Result<TlsAcceptor> {
+    let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_file_iter(certificate)?.collect::<Result<_, _>>()?;
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+    let config =
+        ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?.with_no_client_auth();
+    let config = config.with_single_cert(chain, PrivateKeyDer::from_pem_file(key)?)?;
+    Ok(TlsAcceptor::from(Arc::new(config)))
+}
+
 /// A call of a webhook, or of a push carrier.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct HookCall {
@@ -149,13 +159,7 @@ struct Taking {
 
 impl HookReceiver {
     pub async fn start(certificate: &Path, key: &Path, refusals: usize) -> Result<Self> {
-        let chain: Vec<CertificateDer<'static>> =
-            CertificateDer::pem_file_iter(certificate)?.collect::<Result<_, _>>()?;
-        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
-        let config =
-            ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?.with_no_client_auth();
-        let config = config.with_single_cert(chain, PrivateKeyDer::from_pem_file(key)?)?;
-        Self::listen(Some(TlsAcceptor::from(Arc::new(config))), refusals).await
+        Self::listen(Some(tls_acceptor(certificate, key)?), refusals).await
     }
 
     /// Without TLS: for nodes that are allowed to call it so.

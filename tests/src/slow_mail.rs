@@ -36,6 +36,8 @@ impl SmtpStep {
 pub enum SmtpFault {
     Temporary,
     Permanent,
+    /// A permanent refusal whose code blames the recipient.
+    NoMailbox,
     /// At the end of the data, the server keeps the mail.
     Cut,
     Silence,
@@ -144,6 +146,7 @@ impl SlowMailServer {
                 return Ok(match fault {
                     SmtpFault::Temporary => "451 4.3.0 try again later\r\n",
                     SmtpFault::Permanent => "550 5.7.1 refused\r\n",
+                    SmtpFault::NoMailbox => "550 5.1.1 no such mailbox\r\n",
                     SmtpFault::Cut => "",
                     SmtpFault::Silence => lines.next_line().await.map(|_| "")?,
                 });
@@ -157,7 +160,7 @@ impl SlowMailServer {
                         line => text.push(line),
                     }
                 }
-                if !matches!(planned, Some((_, SmtpFault::Temporary | SmtpFault::Permanent))) {
+                if !matches!(planned, Some((_, SmtpFault::Temporary | SmtpFault::Permanent | SmtpFault::NoMailbox))) {
                     self.state().texts.push((recipient.clone(), text.join("\n")));
                 }
                 if recipient != SLOW_RECIPIENT {

@@ -12,6 +12,8 @@ mod services {
     mod clocks;
     mod helm;
     mod ldap;
+    mod mail;
+    mod mail_servers;
     mod moving_in;
     mod night;
     mod notices;

@@ -1,5 +1,5 @@
 //! Each kind of mail meets each fault at each step of SMTP, on a server that takes three mails at once. The mail arrives
-//! afterwards, unless its recipient or its text was refused for good.
+//! afterwards, unless the server says that its recipient has no mailbox.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -56,9 +56,9 @@ const KINDS: [(MailKind, &str); 8] = [
 const NEVER_MAILED: &str = "cac_initial cac_continuation cac_30d gdpr33 cra review fix restore verify_authority";
 
 const FINAL: [(SmtpStep, SmtpFault); 3] = [
-    (SmtpStep::Recipient, SmtpFault::Permanent),
-    (SmtpStep::Data, SmtpFault::Permanent),
-    (SmtpStep::EndOfData, SmtpFault::Permanent),
+    (SmtpStep::Recipient, SmtpFault::NoMailbox),
+    (SmtpStep::Data, SmtpFault::NoMailbox),
+    (SmtpStep::EndOfData, SmtpFault::NoMailbox),
 ];
 const UNANSWERED: (SmtpStep, SmtpFault) = (SmtpStep::EndOfData, SmtpFault::Cut);
 /// Exactly so many mails to absent users are accepted, so one is missing if a refused one counts.
@@ -72,7 +72,9 @@ impl MailKind {
     /// The final faults come first, so that first attempts meet them.
     fn faults(self) -> Vec<(SmtpStep, SmtpFault)> {
         let at = |step| [SmtpFault::Temporary, SmtpFault::Permanent, SmtpFault::Cut].map(|fault| (step, fault));
-        let passing = SmtpStep::ALL.into_iter().flat_map(at).filter(|fault| !FINAL.contains(fault));
+        // A mail that met two of these by chance would be given up. The tests with real mail servers cover them.
+        let may_be_final = FINAL.map(|(step, _)| (step, SmtpFault::Permanent));
+        let passing = SmtpStep::ALL.into_iter().flat_map(at).filter(|fault| !may_be_final.contains(fault));
         // Each of these mails costs a proof of work. The sample has a temporary refusal of the recipient.
         let step = if matches!(self, Self::SignUpCode | Self::ResetLink) { 4 } else { 1 };
         FINAL.into_iter().chain(sample(passing, step)).collect()
