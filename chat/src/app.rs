@@ -195,6 +195,15 @@ impl Default for AppSettings {
     }
 }
 
+/// What the app's users may not do (metadata shard). Other shards have a copy for their own decisions. Without a record,
+/// both are off.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct AppRules {
+    pub contacts_by_app: bool,
+    pub keep_messages: bool,
+}
+
 /// A change of one setting of an app.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -285,7 +294,7 @@ impl AppChange {
             #[cfg(feature = "latest")]
             Self::Team(change) => change.required_level(),
             #[cfg(feature = "latest")]
-            Self::ContactsByApp(_) | Self::KeepMessages(_) => crate::level::APP_RULES,
+            Self::ContactsByApp(_) | Self::KeepMessages(_) => 10,
         }
     }
 

@@ -100,7 +100,7 @@ pub enum Command {
     RecordAudience { app: AppId, conversation: ConversationId, seq: u64, audience: crate::event::EventAudience },
     /// Feature level 10, all shards except the metadata shard: the shard's copy of the app's rules.
     #[cfg(feature = "latest")]
-    SetRules { app: AppId, rules: crate::state::record::AppRules },
+    SetRules { app: AppId, rules: crate::app::AppRules },
     /// Feature level 10, all shards except the metadata shard: adds the groups that follow `after` to the index of
     /// attributes. The first of these commands has no groups, and makes the shard keep the index up to date.
     #[cfg(feature = "latest")]

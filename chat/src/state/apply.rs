@@ -216,7 +216,13 @@ fn dispatch<V: View>(
         ConversationCommand::AnswerContact { accept } => pair::answer(overlay, scope, *accept),
         ConversationCommand::RemoveContact => pair::remove_contact(overlay, scope),
         #[cfg(feature = "latest")]
-        ConversationCommand::SetContact { on } => pair::set_contact(overlay, scope, *on),
+        ConversationCommand::SetContact { on } => {
+            let outcome = pair::set_contact(overlay, scope, *on)?;
+            if !*on && rules::stored(overlay, scope.app)?.contacts_by_app {
+                call::end_open(overlay, scope)?;
+            }
+            Ok(outcome)
+        }
         ConversationCommand::Block { on } => {
             let outcome = pair::block(overlay, scope, *on)?;
             if *on && outcome == done(false) {

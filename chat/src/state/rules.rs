@@ -18,9 +18,17 @@ pub fn of_app<V: View>(view: &V, app: &AppId) -> Result<AppRules, V::Error> {
     Ok(view.get(&key::app_rules(app))?.as_deref().map(AppRules::from_bytes).unwrap_or_default())
 }
 
+pub(crate) fn stored<V: View>(overlay: &Overlay<'_, V>, app: &AppId) -> ApplyResult<AppRules, V> {
+    Ok(overlay.load(&key::app_rules(app))?.unwrap_or_default())
+}
+
 /// True if some rule can refuse the command. Most messages in groups need no read of the rules.
 pub fn concern<F: Form>(conversation: &ConversationId, actor: &UserId, command: &ConversationCommand<F>) -> bool {
-    !is_system(actor) && (removes_content(command) || is_between_users(conversation) && reaches_peer(command))
+    // Nobody else has read a note to oneself, and removing a saved message recalls one.
+    let is_note = conversation.peer_of(actor) == Some(actor);
+    !is_system(actor)
+        && !is_note
+        && (removes_content(command) || is_between_users(conversation) && reaches_peer(command))
 }
 
 /// Notes to oneself and conversations with the app itself need no contact.
@@ -75,7 +83,7 @@ fn refusal<V: View>(
     if overlay.level < APP_RULES || !concern(scope.conversation, scope.actor, command) {
         return Ok(None);
     }
-    let rules: AppRules = overlay.load(&key::app_rules(scope.app))?.unwrap_or_default();
+    let rules = stored(overlay, scope.app)?;
     let needs_contact = rules.contacts_by_app && is_between_users(scope.conversation) && reaches_peer(command);
     if rules.keep_messages && removes_content(command) || needs_contact && changes_contact(command) {
         return Ok(Some(ErrorCode::Forbidden));

@@ -6,7 +6,6 @@ import { isOn } from "./features.js";
 import { isFile } from "./files/about.js";
 import { save } from "./files/save.js";
 import { mayPin } from "./group-facts.js";
-import { keepsMessages } from "./kept-messages.js";
 import { direction, t } from "./language.js";
 import { copyText } from "./reading/code.js";
 import { hasReaders } from "./reading/readers.js";
@@ -138,7 +137,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
         }),
       (message.from === client.user || (kind === "group" && role !== "member")) &&
         isOn(client, "deleting") &&
-        !keepsMessages(client) &&
+        !client.keepsMessages?.() &&
         remove(conversation, seq),
     ].filter(Boolean);
   }

@@ -522,8 +522,8 @@ export interface ChatClient {
 
   /** For how many milliseconds after its `time` a message can be edited, by `getServiceTime()`. */
   getEditWindow(): number;
-  /** The same for a recall by its author. Both are 0 in an app that keeps its messages. */
-  getRecallWindow(): number;
+  /** True if the app lets no user edit or recall a message, not even an admin. */
+  keepsMessages(): boolean;
   /**
    * What waits of `edit`, `recall`, `react`, `pin`, `vote` and `closePoll`, in all tabs, oldest first. These are stored: one that rejects
    * with `closed` is sent at the next start. Refused edits, and changes that were refused after waiting, stay until `discard`.

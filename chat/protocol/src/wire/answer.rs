@@ -565,6 +565,10 @@ pub struct Limits {
     #[cfg(any(test, feature = "latest"))]
     #[serde(default, skip_serializing_if = "is_default")]
     pub rows_at_once: usize,
+    /// No user can edit or recall a message, not even an admin, or send one that expires.
+    #[cfg(any(test, feature = "latest"))]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub keeps_messages: bool,
 }
 
 impl Default for Limits {
@@ -585,6 +589,8 @@ impl Default for Limits {
             followed_threads: limits::FOLLOWED_THREADS,
             #[cfg(any(test, feature = "latest"))]
             rows_at_once: limits::ROWS_AT_ONCE,
+            #[cfg(any(test, feature = "latest"))]
+            keeps_messages: false,
         }
     }
 }

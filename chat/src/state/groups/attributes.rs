@@ -11,7 +11,7 @@ use crate::level::ATTRIBUTE_INDEX;
 use crate::state::key;
 use crate::state::overlay::{ApplyResult, CommandScope, Overlay};
 use crate::state::query::Page;
-use crate::state::record::{AttributeIndexing, GroupByAttribute, Record};
+use crate::state::record::{AttributeIndexing, GroupByAttribute};
 use crate::state::view::View;
 
 /// Groups that one command adds.
@@ -81,6 +81,7 @@ pub(crate) fn index<V: View>(
 /// The command that brings the shard's index nearer to completion. `None` if it is complete.
 #[cfg(feature = "latest")]
 pub fn next_step<V: View>(view: &V, app: &AppId) -> Result<Option<crate::command::Command>, V::Error> {
+    use crate::state::record::Record;
     let progress = view.get(&key::attribute_indexing(app))?.as_deref().map(AttributeIndexing::from_bytes);
     let (after, page) = match progress {
         Some(AttributeIndexing { is_complete: true, .. }) => return Ok(None),

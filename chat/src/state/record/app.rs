@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::app::AppRules;
 use crate::app::{AppSettings, FileLimits, ProfilesBy, Scope};
 use crate::app_client::AppClient;
 use crate::ids::{AppId, KeyId};
@@ -129,15 +130,6 @@ pub struct AppSpellings {
 pub struct AppLogins {
     pub password_reset: bool,
     pub require_factor: bool,
-}
-
-/// What the app's users may not do (metadata shard). Other shards have a copy for [`crate::state::rules`]. Without a record,
-/// both are off.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct AppRules {
-    pub contacts_by_app: bool,
-    pub keep_messages: bool,
 }
 
 /// The kind of an account. Accounts of people have no record.

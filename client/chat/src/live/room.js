@@ -8,7 +8,6 @@ import { PATHS } from "../icons.js";
 import { counted, direction, language, locale, t } from "../language.js";
 import { parse } from "../markup.js";
 import "../refusals.js";
-import { keepsMessages } from "../kept-messages.js";
 import { addStyles } from "../styles.js";
 import { textNodes } from "../text.js";
 import { leadTyping } from "../writing/typing.js";
@@ -79,7 +78,7 @@ export function startRoom(stage, { viewer, group, site, refused, again, signal }
   const user = "user" in viewer ? viewer.user : undefined;
   const heading = makeHeading(site?.words.title);
   const notice = makeNotice();
-  const isKept = () => "user" in viewer && keepsMessages(viewer);
+  const isKept = () => "user" in viewer && Boolean(viewer.keepsMessages?.());
   const actions = user ? makeActions(room, { user, notice, off: site?.off, isKept }) : undefined;
   const feed = makeFeed(room, { user, actions, mark: site?.words.staff ?? t("admin"), signal });
   const likes = makeLikes(room);

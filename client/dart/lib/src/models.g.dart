@@ -1252,7 +1252,7 @@ enum JoinMode {
 
 /// The limits for clients.
 final class Limits extends ChatModel {
-  const Limits({required this.frameBytes, required this.textBytes, required this.bodyBytes, required this.inFlight, required this.heartbeatMs, required this.historyPage, required this.listPage, required this.inviteUsers, required this.dedupeWindowMs, required this.editWindowMs, required this.recallWindowMs, this.fileBytes = 0, this.followedThreads = 0, this.rowsAtOnce});
+  const Limits({required this.frameBytes, required this.textBytes, required this.bodyBytes, required this.inFlight, required this.heartbeatMs, required this.historyPage, required this.listPage, required this.inviteUsers, required this.dedupeWindowMs, required this.editWindowMs, required this.recallWindowMs, this.fileBytes = 0, this.followedThreads = 0, this.rowsAtOnce, this.keepsMessages});
 
   factory Limits.fromJson(Object? json) {
     final fields = json as Json;
@@ -1271,6 +1271,7 @@ final class Limits extends ChatModel {
       fileBytes: fields['file_bytes'] == null ? 0 : readInt(fields['file_bytes']),
       followedThreads: fields['followed_threads'] == null ? 0 : readInt(fields['followed_threads']),
       rowsAtOnce: fields['rows_at_once'] == null ? null : readInt(fields['rows_at_once']),
+      keepsMessages: fields['keeps_messages'] as bool?,
     );
   }
 
@@ -1294,9 +1295,12 @@ final class Limits extends ChatModel {
   /// service ignores `only` and `unread` there, ignores `group` in
   /// `find_people`, and does not know `unread_counts`.
   final int? rowsAtOnce;
+  /// No user can edit or recall a message, not even an admin, or send one that
+  /// expires.
+  final bool? keepsMessages;
 
   @override
-  Map<String, Object?> toJson() => {'frame_bytes': frameBytes, 'text_bytes': textBytes, 'body_bytes': bodyBytes, 'in_flight': inFlight, 'heartbeat_ms': heartbeatMs, 'history_page': historyPage, 'list_page': listPage, 'invite_users': inviteUsers, 'dedupe_window_ms': dedupeWindowMs, 'edit_window_ms': editWindowMs, 'recall_window_ms': recallWindowMs, 'file_bytes': fileBytes, 'followed_threads': followedThreads, 'rows_at_once': ?rowsAtOnce};
+  Map<String, Object?> toJson() => {'frame_bytes': frameBytes, 'text_bytes': textBytes, 'body_bytes': bodyBytes, 'in_flight': inFlight, 'heartbeat_ms': heartbeatMs, 'history_page': historyPage, 'list_page': listPage, 'invite_users': inviteUsers, 'dedupe_window_ms': dedupeWindowMs, 'edit_window_ms': editWindowMs, 'recall_window_ms': recallWindowMs, 'file_bytes': fileBytes, 'followed_threads': followedThreads, 'rows_at_once': ?rowsAtOnce, 'keeps_messages': ?keepsMessages};
 }
 
 /// A file to send. Common photos and videos lose their metadata.
@@ -2440,7 +2444,7 @@ sealed class WireEvent extends ChatModel {
 }
 
 final class MessageWireEvent extends WireEvent {
-  const MessageWireEvent({required this.conversation, required this.seq, required this.timeMs, required this.from, required this.clientMsgId, this.answers, this.body, this.burn, this.call, this.editedSeq, this.expiresMs, this.forwarded, this.imported, this.mentions, this.metadata, this.onlyTo, this.pinned, this.poll, this.reactions, this.recalled, this.replyTo, this.thread});
+  const MessageWireEvent({required this.conversation, required this.seq, required this.timeMs, required this.from, required this.clientMsgId, this.answers, this.body, this.burn, this.call, this.editedSeq, this.expiresMs, this.forwarded, this.imported, this.mentions, this.onlyTo, this.pinned, this.poll, this.reactions, this.recalled, this.replyTo, this.thread, this.metadata});
 
   factory MessageWireEvent.fromJson(Object? json) {
     final fields = json as Json;
@@ -2459,7 +2463,6 @@ final class MessageWireEvent extends WireEvent {
       forwarded: fields['forwarded'] == null ? null : Forwarded.fromJson(fields['forwarded']),
       imported: fields['imported'] as bool?,
       mentions: fields['mentions'] == null ? null : Mentions.fromJson(fields['mentions']),
-      metadata: fields['metadata'] as Map<String, Object?>?,
       onlyTo: fields['only_to'] == null ? null : readList(fields['only_to'], (item) => item as String),
       pinned: fields['pinned'] as bool?,
       poll: fields['poll'] == null ? null : ShownPoll.fromJson(fields['poll']),
@@ -2467,6 +2470,7 @@ final class MessageWireEvent extends WireEvent {
       recalled: fields['recalled'] == null ? null : Recalled.fromJson(fields['recalled']),
       replyTo: fields['reply_to'] == null ? null : readInt(fields['reply_to']),
       thread: fields['thread'] == null ? null : readInt(fields['thread']),
+      metadata: fields['metadata'] as Map<String, Object?>?,
     );
   }
 
@@ -2494,8 +2498,6 @@ final class MessageWireEvent extends WireEvent {
   /// may be older than earlier events.
   final bool? imported;
   final Mentions? mentions;
-  /// The app's own data. It is removed with the body.
-  final Map<String, Object?>? metadata;
   /// Only these users and the author can read the message. All members can if
   /// the list is empty.
   final List<String>? onlyTo;
@@ -2508,9 +2510,11 @@ final class MessageWireEvent extends WireEvent {
   final int? replyTo;
   /// The message is an answer in the thread of the message with this `seq`.
   final int? thread;
+  /// The app's own data. It is removed with the body.
+  final Map<String, Object?>? metadata;
 
   @override
-  Map<String, Object?> toJson() => {'event': 'message', 'conversation': conversation, 'seq': seq, 'time_ms': timeMs, 'from': from, 'client_msg_id': clientMsgId, 'answers': ?answers, 'body': ?body, 'burn': ?burn, 'call': ?call, 'edited_seq': ?editedSeq, 'expires_ms': ?expiresMs, 'forwarded': ?forwarded, 'imported': ?imported, 'mentions': ?mentions, 'metadata': ?metadata, 'only_to': ?onlyTo, 'pinned': ?pinned, 'poll': ?poll, 'reactions': ?reactions, 'recalled': ?recalled, 'reply_to': ?replyTo, 'thread': ?thread};
+  Map<String, Object?> toJson() => {'event': 'message', 'conversation': conversation, 'seq': seq, 'time_ms': timeMs, 'from': from, 'client_msg_id': clientMsgId, 'answers': ?answers, 'body': ?body, 'burn': ?burn, 'call': ?call, 'edited_seq': ?editedSeq, 'expires_ms': ?expiresMs, 'forwarded': ?forwarded, 'imported': ?imported, 'mentions': ?mentions, 'only_to': ?onlyTo, 'pinned': ?pinned, 'poll': ?poll, 'reactions': ?reactions, 'recalled': ?recalled, 'reply_to': ?replyTo, 'thread': ?thread, 'metadata': ?metadata};
 }
 
 /// A message that the caller may not read or has hidden. The event only keeps

@@ -58,6 +58,9 @@ export function readModels(contract, asyncapi, { roots = Object.keys(contract.$d
   return [...reader.models.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
+/** Fields that released types have gained. They come last, so that calls with positional arguments still compile. */
+const ADDED_FIELDS = ["metadata", "keeps_messages"];
+
 class Reader {
   models = new Map();
   #sources = new Map();
@@ -150,7 +153,9 @@ class Reader {
   #fields(schema, owner) {
     const required = schema.required ?? [];
     const inherited = schema.$ref ? this.#fields(this.#resolve(schema.$ref), owner) : [];
-    const own = [...new Set([...required, ...Object.keys(schema.properties ?? {})])].map((name) => {
+    const names = Object.keys(schema.properties ?? {});
+    const place = (name) => ADDED_FIELDS.indexOf(name);
+    const own = [...new Set([...required, ...names.sort((a, b) => place(a) - place(b))])].map((name) => {
       const property = schema.properties[name];
       const type = this.type(property, owner + pascal(name));
       const field = { name, doc: docOf(property), type, required: required.includes(name), const: property.const };

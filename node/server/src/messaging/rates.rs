@@ -44,6 +44,12 @@ impl<K: Hash + Eq + Clone> PerKey<K> {
         Self(quota(per_second).map(RateLimiter::keyed))
     }
 
+    /// The burst keeps its ratio to the default rate.
+    fn for_api(per_second: u32) -> Self {
+        let burst = NonZeroU32::new(per_second.saturating_mul(limits::API_BURST / limits::API_REQUESTS_PER_S));
+        Self(quota(per_second).zip(burst).map(|(quota, burst)| RateLimiter::keyed(quota.allow_burst(burst))))
+    }
+
     /// The bucket holds a minute's worth.
     fn per_minute(count: u32) -> Self {
         Self(NonZeroU32::new(count).map(Quota::per_minute).map(RateLimiter::keyed))
@@ -176,7 +182,7 @@ impl RateLimits {
             logins: PerKey::new(config.logins_per_ip),
             users: PerKey::new(config.requests_per_user),
             conversations: PerKey::new(config.messages_per_conversation),
-            api_keys: PerKey::new(config.requests_per_api_key),
+            api_keys: PerKey::for_api(config.requests_per_api_key),
             ephemeral_kib: PerKey::new(limits::ASIDE_KIB_PER_S),
             previews: PerKey::per_minute(limits::PREVIEWS_PER_MINUTE),
             searches: PerKey::new(limits::SEARCHES_PER_S),

@@ -24,7 +24,7 @@ async fn names(backend: &HttpBackend, path: &str) -> Result<Value> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_matched_users_reach_each_other() -> Result<()> {
-    let stage = TestStage::start(1, 2).await?;
+    let stage = TestStage::configured(1, 2, "\n[calls]\nrelay_only = \"never\"\n").await?;
     let backend = HttpBackend::of(&stage, 1).await?;
     let mut ann = DoorUser::new(&stage, "ann").await?;
     let mut bob = DoorUser::new(&stage, "bob").await?;
@@ -63,7 +63,10 @@ async fn only_matched_users_reach_each_other() -> Result<()> {
     backend.done("DELETE", "/v1/users/bob/blocks/ann", None).await?;
     ann.says(&to_bob, "again").await?;
 
+    let call = json!({"type": "start_call", "user": "bob", "client_msg_id": Uuid::now_v7()});
+    ann.does(call).await?;
     backend.done("DELETE", "/v1/users/bob/contacts/ann", None).await?;
+    bob.hears(r#""state":"ended""#).await?;
     assert_eq!(names(&backend, "/v1/users/ann/contacts").await?, json!([]));
     for (user, to) in [(&mut ann, &to_bob), (&mut bob, &to_ann)] {
         for request in reaches(to, "p:ann:bob") {

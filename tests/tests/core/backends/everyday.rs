@@ -46,9 +46,7 @@ async fn streamed_reply_grows_across_nodes_without_a_filtered_word() -> Result<(
     let words = stage.cluster.dir().join("words");
     std::fs::write(&words, "darn\n")?;
     staff(&stage, &format!("filter words main rude {} --action mask", words.display())).await?;
-    backends[0]
-        .done("POST", "/v1/users/import", Some(json!({"users": [{"user": "bot", "kind": "bot"}, {"user": "eve"}]})))
-        .await?;
+    backends[0].done("POST", "/v1/users/import", Some(json!({"users": [{"user": "bot"}, {"user": "eve"}]}))).await?;
     let mut ann = DoorUser::on(&stage, "ann", 3).await?;
     let group = ann.creates("work", &["bot"]).await?;
     ann.says(&json!({"group": group}), "a question").await?;

@@ -47,7 +47,7 @@ async fn metadata_follows_its_message_and_ends_with_it() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn filters_read_a_users_metadata_and_keep_it() -> Result<()> {
+async fn filters_refuse_a_match_in_metadata_and_keep_other_metadata() -> Result<()> {
     let stage = TestStage::start(1, 2).await?;
     let mut ann = DoorUser::new(&stage, "ann").await?;
     let mut bob = DoorUser::new(&stage, "bob").await?;
@@ -55,9 +55,11 @@ async fn filters_read_a_users_metadata_and_keep_it() -> Result<()> {
     std::fs::write(&words, "darn\n")?;
     staff(&stage, &format!("filter words main rude {} --action mask", words.display())).await?;
     let body = json!({"kind": "text", "text": "darn it"});
-    let metadata = json!({"title": "darn", "id": 7});
-    ann.does(json!({"type": "send", "to": {"user": "bob"}, "client_msg_id": Uuid::now_v7(), "body": body, "metadata": metadata})).await?;
-    bob.hears(r#""metadata":{"id":7,"title":"****"}"#).await?;
+    let send = |title| json!({"type": "send", "to": {"user": "bob"}, "client_msg_id": Uuid::now_v7(), "body": body, "metadata": {"title": title}});
+    let refused = ann.asks(send("darn")).await?;
+    ensure!(refused["name"] == "message_refused" && refused.to_string().contains("metadata"), "{refused}");
+    ann.does(send("fine")).await?;
+    bob.hears(r#""metadata":{"title":"fine"}"#).await?;
     ensure!(!json!(bob.pushed).to_string().contains("darn"), "{:?}", bob.pushed);
     Ok(())
 }

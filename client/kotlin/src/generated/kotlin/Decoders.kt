@@ -285,6 +285,7 @@ internal fun JsonElement.toLimits(): Limits = Limits(
     at("file_bytes").orNull()?.toLong() ?: 0,
     at("followed_threads").orNull()?.toLong() ?: 0,
     at("rows_at_once").orNull()?.toLong(),
+    at("keeps_messages").orNull()?.asBoolean,
 )
 
 internal fun JsonElement.toLocalFile(): LocalFile = LocalFile(
@@ -577,7 +578,6 @@ internal fun JsonElement.toWireEvent(): WireEvent = when (at("event").variant())
         at("forwarded").orNull()?.toForwarded(),
         at("imported").orNull()?.asBoolean,
         at("mentions").orNull()?.toMentions(),
-        at("metadata").orNull()?.asJsonObject,
         at("only_to").orNull()?.toList { it.asString },
         at("pinned").orNull()?.asBoolean,
         at("poll").orNull()?.toShownPoll(),
@@ -585,6 +585,7 @@ internal fun JsonElement.toWireEvent(): WireEvent = when (at("event").variant())
         at("recalled").orNull()?.toRecalled(),
         at("reply_to").orNull()?.toLong(),
         at("thread").orNull()?.toLong(),
+        at("metadata").orNull()?.asJsonObject,
     )
     "hidden" -> WireEvent.Hidden(
         at("conversation").asString,

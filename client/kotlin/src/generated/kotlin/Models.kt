@@ -554,6 +554,8 @@ data class Limits(
      * `unread` there, ignores `group` in `find_people`, and does not know `unread_counts`.
      */
     val rowsAtOnce: Long? = null,
+    /** No user can edit or recall a message, not even an admin, or send one that expires. */
+    val keepsMessages: Boolean? = null,
 )
 
 /** A file to send. Common photos and videos lose their metadata. */
@@ -1118,8 +1120,6 @@ sealed interface WireEvent {
          */
         val imported: Boolean? = null,
         val mentions: Mentions? = null,
-        /** The app's own data. It is removed with the body. */
-        val metadata: JsonObject? = null,
         /** Only these users and the author can read the message. All members can if the list is empty. */
         val onlyTo: List<String>? = null,
         val pinned: Boolean? = null,
@@ -1130,6 +1130,8 @@ sealed interface WireEvent {
         val replyTo: Long? = null,
         /** The message is an answer in the thread of the message with this `seq`. */
         val thread: Long? = null,
+        /** The app's own data. It is removed with the body. */
+        val metadata: JsonObject? = null,
     ) : WireEvent
 
     /** A message that the caller may not read or has hidden. The event only keeps its `seq`. */

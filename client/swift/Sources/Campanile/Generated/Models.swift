@@ -1626,6 +1626,8 @@ public struct Limits: Codable, Hashable, Sendable {
     /// The conversations that `recent_conversations` takes as `only`. 0 if the service ignores `only` and `unread`
     /// there, ignores `group` in `find_people`, and does not know `unread_counts`.
     public var rowsAtOnce: Int?
+    /// No user can edit or recall a message, not even an admin, or send one that expires.
+    public var keepsMessages: Bool?
 
     public init(
         frameBytes: Int,
@@ -1641,7 +1643,8 @@ public struct Limits: Codable, Hashable, Sendable {
         recallWindowMs: Int,
         fileBytes: Int = 0,
         followedThreads: Int = 0,
-        rowsAtOnce: Int? = nil
+        rowsAtOnce: Int? = nil,
+        keepsMessages: Bool? = nil
     ) {
         self.frameBytes = frameBytes
         self.textBytes = textBytes
@@ -1657,6 +1660,7 @@ public struct Limits: Codable, Hashable, Sendable {
         self.fileBytes = fileBytes
         self.followedThreads = followedThreads
         self.rowsAtOnce = rowsAtOnce
+        self.keepsMessages = keepsMessages
     }
 
     public init(from decoder: any Decoder) throws {
@@ -1675,6 +1679,7 @@ public struct Limits: Codable, Hashable, Sendable {
         self.fileBytes = try values.optional("file_bytes") ?? 0
         self.followedThreads = try values.optional("followed_threads") ?? 0
         self.rowsAtOnce = try values.optional("rows_at_once")
+        self.keepsMessages = try values.optional("keeps_messages")
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -1693,6 +1698,7 @@ public struct Limits: Codable, Hashable, Sendable {
         try values.encodeIfPresent(self.fileBytes, forKey: "file_bytes")
         try values.encodeIfPresent(self.followedThreads, forKey: "followed_threads")
         try values.encodeIfPresent(self.rowsAtOnce, forKey: "rows_at_once")
+        try values.encodeIfPresent(self.keepsMessages, forKey: "keeps_messages")
     }
 }
 
@@ -4047,8 +4053,6 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
     /// Staff imported the message from another service. It is never unread, and may be older than earlier events.
     public var imported: Bool?
     public var mentions: Mentions?
-    /// The app's own data. It is removed with the body.
-    public var metadata: JSON?
     /// Only these users and the author can read the message. All members can if the list is empty.
     public var onlyTo: [String]?
     public var pinned: Bool?
@@ -4059,6 +4063,8 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
     public var replyTo: Int?
     /// The message is an answer in the thread of the message with this `seq`.
     public var thread: Int?
+    /// The app's own data. It is removed with the body.
+    public var metadata: JSON?
 
     public init(
         conversation: String,
@@ -4075,14 +4081,14 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         forwarded: Forwarded? = nil,
         imported: Bool? = nil,
         mentions: Mentions? = nil,
-        metadata: JSON? = nil,
         onlyTo: [String]? = nil,
         pinned: Bool? = nil,
         poll: ShownPoll? = nil,
         reactions: [Reaction]? = nil,
         recalled: Recalled? = nil,
         replyTo: Int? = nil,
-        thread: Int? = nil
+        thread: Int? = nil,
+        metadata: JSON? = nil
     ) {
         self.conversation = conversation
         self.seq = seq
@@ -4098,7 +4104,6 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         self.forwarded = forwarded
         self.imported = imported
         self.mentions = mentions
-        self.metadata = metadata
         self.onlyTo = onlyTo
         self.pinned = pinned
         self.poll = poll
@@ -4106,6 +4111,7 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         self.recalled = recalled
         self.replyTo = replyTo
         self.thread = thread
+        self.metadata = metadata
     }
 
     public init(from decoder: any Decoder) throws {
@@ -4124,7 +4130,6 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         self.forwarded = try values.optional("forwarded")
         self.imported = try values.optional("imported")
         self.mentions = try values.optional("mentions")
-        self.metadata = try values.optional("metadata")
         self.onlyTo = try values.optional("only_to")
         self.pinned = try values.optional("pinned")
         self.poll = try values.optional("poll")
@@ -4132,6 +4137,7 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         self.recalled = try values.optional("recalled")
         self.replyTo = try values.optional("reply_to")
         self.thread = try values.optional("thread")
+        self.metadata = try values.optional("metadata")
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -4150,7 +4156,6 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         try values.encodeIfPresent(self.forwarded, forKey: "forwarded")
         try values.encodeIfPresent(self.imported, forKey: "imported")
         try values.encodeIfPresent(self.mentions, forKey: "mentions")
-        try values.encodeIfPresent(self.metadata, forKey: "metadata")
         try values.encodeIfPresent(self.onlyTo, forKey: "only_to")
         try values.encodeIfPresent(self.pinned, forKey: "pinned")
         try values.encodeIfPresent(self.poll, forKey: "poll")
@@ -4158,6 +4163,7 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         try values.encodeIfPresent(self.recalled, forKey: "recalled")
         try values.encodeIfPresent(self.replyTo, forKey: "reply_to")
         try values.encodeIfPresent(self.thread, forKey: "thread")
+        try values.encodeIfPresent(self.metadata, forKey: "metadata")
     }
 }
 

@@ -18,7 +18,7 @@ pub(crate) struct Endpoint {
     pub(crate) scope: Option<Scope>,
     /// The names of its query parameters.
     parameters: Vec<String>,
-    body: Option<BodyShape>,
+    body: BodyShape,
     /// The response only confirms a change. Every other one is recorded as a read.
     pub(super) only_confirms: bool,
 }
@@ -101,13 +101,15 @@ impl Endpoint {
         let response = operation["responses"]["200"]["content"]["application/json"]["schema"]["$ref"].as_str();
         let only_confirms = matches!(response, Some("#/components/schemas/Done" | "#/components/schemas/Sent"));
         let body = operation["requestBody"]["content"]["application/json"].get("schema");
-        let body = body.map(|schema| BodyShape { schema: schema.clone(), schemas: schemas.clone() });
+        // A request without a body has no fields.
+        let schema = body.cloned().unwrap_or_else(|| serde_json::json!({ "properties": {} }));
+        let body = BodyShape { schema, schemas: schemas.clone() };
         Self { scope, parameters, body, only_confirms }
     }
 
     /// Returns the fields of the body that the endpoint does not have.
     pub(super) fn unknown_fields(&self, body: &[u8]) -> Option<String> {
-        self.body.as_ref()?.unknown_fields(body)
+        if body.is_empty() { None } else { self.body.unknown_fields(body) }
     }
 
     pub(super) fn check_scope(&self, scopes: &[Scope]) -> Result<(), ApiProblem> {

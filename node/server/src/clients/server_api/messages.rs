@@ -115,7 +115,7 @@ pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> R
     match call.run_action(conversation.clone(), from.clone(), action).await {
         Ok(done) => Ok(web::Json(Sent { conversation, seq: done.seq, duplicate: done.duplicate })),
         Err(problem) if problem.is(ErrorCode::IdConflict) && body.attachment().is_some() => {
-            match find_same_file(&call, &conversation, from, client_msg_id, body).await? {
+            match find_same_file(&call, &conversation, from, client_msg_id, (body, metadata)).await? {
                 Some(seq) => Ok(web::Json(Sent { conversation, seq, duplicate: true })),
                 None => Err(problem),
             }
@@ -152,7 +152,7 @@ async fn find_same_file(
     conversation: &ConversationId,
     from: UserId,
     id: ClientMsgId,
-    body: Body,
+    (body, metadata): (Body, Option<Metadata>),
 ) -> Result<Option<u64>, ApiProblem> {
     let view = call.fresh_conversation_view(conversation).await?;
     let conversation = conversation.clone();
@@ -166,6 +166,11 @@ async fn find_same_file(
         let viewer = Viewer::backend(&system, unix_ms());
         let Some(event) = span.events.first() else { return Ok(None) };
         let event = reader.encoder().show(event, &viewer).map_err(history_problem)?;
+        if let EventContent::Message { metadata: sent, .. } = &event.content
+            && sent.as_deref() != metadata.as_ref().filter(|metadata| !metadata.0.is_empty())
+        {
+            return Ok(None);
+        }
         let (EventContent::Message { body: Some(sent), .. } | EventContent::Edited { body: Some(sent), .. }) =
             event.content
         else {
@@ -319,7 +324,7 @@ pub(super) async fn edit_message(
     match call.run_action(conversation.clone(), by.clone(), action).await {
         Ok(done) => Ok(web::Json(done.into())),
         Err(problem) if problem.is(ErrorCode::IdConflict) && body.attachment().is_some() => {
-            match find_same_file(&call, &conversation, by, client_msg_id, body).await? {
+            match find_same_file(&call, &conversation, by, client_msg_id, (body, None)).await? {
                 Some(seq) => Ok(web::Json(Done { seq: Some(seq), duplicate: true })),
                 None => Err(problem),
             }

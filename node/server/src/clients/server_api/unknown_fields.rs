@@ -19,8 +19,8 @@ pub(super) struct BodyShape {
 
 /// A header takes visible ASCII only.
 pub(super) fn for_header(names: &[String]) -> Option<String> {
-    let is_plain = |c: &char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
-    let shown = names.iter().take(NAMES_SHOWN).map(|name| name.chars().filter(is_plain).take(NAME_CHARS).collect());
+    let plain = |c: char| if c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.') { c } else { '?' };
+    let shown = names.iter().take(NAMES_SHOWN).map(|name| name.chars().map(plain).take(NAME_CHARS).collect());
     (!names.is_empty()).then(|| shown.collect::<Vec<String>>().join(", "))
 }
 

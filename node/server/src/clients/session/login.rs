@@ -135,12 +135,13 @@ pub(super) async fn login(
     }
     services.usage.add_user(identity);
     let stay = keep_device(&services, (&auth, stays), &login, &device).await?;
-    // Clients offer edits and recalls by these times.
+    // Earlier clients offer edits and recalls by these times alone.
     let is_kept = node_base::apps::rules(&services.cluster, &identity.app).is_ok_and(|rules| rules.keep_messages);
     let [edit_window_ms, recall_window_ms] =
         if is_kept { [0; 2] } else { [settings.edit_window_ms, settings.recall_window_ms] };
     let followed_threads = if services.cluster.level() >= level::THREADS { limits::FOLLOWED_THREADS } else { 0 };
-    let limits = Limits { edit_window_ms, recall_window_ms, followed_threads, ..Limits::default() };
+    let limits =
+        Limits { edit_window_ms, recall_window_ms, followed_threads, keeps_messages: is_kept, ..Limits::default() };
     let device_flags = device_flags(new_device == Some(true), device_age == Some(DeviceAge::Recent));
     Ok(CompletedLogin { login, slot, limits, kind, device_flags, stay })
 }

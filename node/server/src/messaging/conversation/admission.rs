@@ -126,12 +126,13 @@ impl Addition<'_> {
             let has_written = query::conversation(view, app, &private)?.is_some();
             Ok((is_blocked?, has_written))
         };
+        let rules = node_base::apps::rules(cluster, app).or(Err(ActionFailure::Unavailable))?;
         let accepted = match read(cluster, cluster.conversation_shard(app, &private), of_pair).await? {
             // An owner cannot leave.
             (true, _) if makes_owner => return Err(NOT_ACCEPTED),
             (true, _) => Err(NOT_ACCEPTED),
-            (false, true) => Ok(()),
-            (false, false) => self.check_stranger(user, private).await,
+            (false, true) if !rules.contacts_by_app => Ok(()),
+            (false, _) => self.check_stranger(user, private).await,
         };
         if !matches!(accepted, Err(ActionFailure::Rejected(_))) {
             return accepted;

@@ -215,7 +215,7 @@ impl MessagePreparer {
         let Some(filters) = filters else { return Ok((action, MessageRate::NotCounted)) };
         if is_message(&action) {
             self.check_author(author, &action, order).await?;
-            filter_metadata(&filters, &mut action).map_err(|_| ActionFailure::Rejected(ErrorCode::MessageRefused))?;
+            filter_metadata(&filters, &action)?;
             return Ok((self.filter_message(&filters, author, action).await?, MessageRate::Counted));
         }
         // Names that a backend sets are the app's own, in whichever user's name it acts.
@@ -309,13 +309,18 @@ fn filter_other_text(filters: &AppFilters, action: &mut ConversationAction) -> R
     if is_exact && *text != written { Err(TextRefused) } else { Ok(()) }
 }
 
-/// Apps show what is in metadata, so words and links are filtered as in a custom body.
-fn filter_metadata(filters: &AppFilters, action: &mut ConversationAction) -> Result<(), TextRefused> {
+/// Apps show what is in metadata, so it is filtered. A mask would corrupt an id, and moderators do not see it, so any match
+/// refuses the message.
+fn filter_metadata(filters: &AppFilters, action: &ConversationAction) -> Result<(), ActionFailure> {
     let ConversationAction::Send { body, .. } = action else { return Ok(()) };
-    let Some(mut data) = metadata::read(&body.bytes) else { return Ok(()) };
-    data.0.values_mut().try_for_each(|value| filters.check_json(value))?;
-    body.bytes = metadata::join(Some(&data), body.bytes.slice_ref(metadata::body_bytes(&body.bytes)));
-    Ok(())
+    let Some(sent) = metadata::read(&body.bytes) else { return Ok(()) };
+    let mut checked = sent.clone();
+    let is_allowed = checked.0.values_mut().all(|value| filters.check_json(value).is_ok()) && checked == sent;
+    if is_allowed {
+        Ok(())
+    } else {
+        Err(ActionFailure::Refused("a filter refuses a text in the message's metadata".into()))
+    }
 }
 
 fn with_body(mut action: ConversationAction, changed: PlainBody) -> ConversationAction {

@@ -254,7 +254,9 @@ impl LaterService {
             return Err(ErrorCode::NotSwitchedOn);
         }
         // Otherwise the author would learn only when it is due that it cannot be sent.
-        if (message.burn || message.expires_in_ms.is_some())
+        let is_note = matches!(&message.to, chat::wire::Target::User(user) if *user == owner.user);
+        if !is_note
+            && (message.burn || message.expires_in_ms.is_some())
             && node_base::apps::rules(&self.cluster, &owner.app)?.keep_messages
         {
             return Err(ErrorCode::Forbidden);

@@ -331,7 +331,8 @@ impl Mailer {
     /// A permanent refusal is final only if it is about this mail.
     fn refusal(&self, error: &smtp::Error, to: &Address) -> SendError {
         let is_final = error.is_permanent()
-            && (blames_recipient(&innermost_cause(error)) || self.refusals.lock().is_final(&self.from.email, to));
+            && (blames_recipient(&innermost_cause(error))
+                || self.refusals.lock().is_final(&self.from.email, to, node_base::clock::unix_ms()));
         SendError { retry: !is_final, ..self.send_error(error) }
     }
 

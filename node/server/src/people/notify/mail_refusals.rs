@@ -9,6 +9,8 @@ use lettre::Address;
 const ABOUT_RECIPIENT: [&str; 7] = ["1.1", "1.2", "1.3", "1.6", "1.10", "2.1", "2.2"];
 /// Refusals that are remembered. Forgetting one only costs another attempt.
 const REMEMBERED: usize = 10_000;
+/// An older refusal was about another mail, and says nothing about a new fault of the server.
+const REMEMBERED_MS: u64 = 2 * 3_600 * 1_000;
 
 /// `answer` is the server's text after its code.
 pub(super) fn blames_recipient(answer: &str) -> bool {
@@ -22,8 +24,8 @@ pub(super) struct RefusalHistory {
     accepted: u64,
     /// A server that does not relay still takes mail for its own domain.
     relayed: u64,
-    /// The count of accepted mails at a recipient's first refusal.
-    refused: HashMap<Address, u64>,
+    /// The count of accepted mails at a recipient's first refusal, and the time of the last one.
+    refused: HashMap<Address, (u64, u64)>,
 }
 
 fn is_relayed(from: &Address, to: &Address) -> bool {
@@ -38,16 +40,17 @@ impl RefusalHistory {
     }
 
     /// Returns true if the server has accepted other mail since it first refused this recipient.
-    pub(super) fn is_final(&mut self, from: &Address, to: &Address) -> bool {
+    pub(super) fn is_final(&mut self, from: &Address, to: &Address, now_ms: u64) -> bool {
         let accepted = if is_relayed(from, to) { self.relayed } else { self.accepted };
         if self.refused.len() >= REMEMBERED {
             self.refused.clear();
         }
-        let is_final = *self.refused.entry(to.clone()).or_insert(accepted) < accepted;
-        if is_final {
-            self.refused.remove(to);
+        let recent = self.refused.remove(to).filter(|(_, last_ms)| now_ms < last_ms + REMEMBERED_MS);
+        let at_first = recent.map_or(accepted, |(at_first, _)| at_first);
+        if at_first == accepted {
+            self.refused.insert(to.clone(), (at_first, now_ms));
         }
-        is_final
+        at_first < accepted
     }
 }
 
@@ -57,7 +60,11 @@ pub(super) fn without_recipient(answer: &str, from: &Address, to: &Address) -> S
         let word = word.trim_matches(|c: char| !c.is_alphanumeric()).to_lowercase();
         word != from.to_string().to_lowercase() && (word.contains('@') || word == to.user().to_lowercase())
     };
-    answer.split(' ').map(|word| if is_named(word) { "(recipient)" } else { word }).collect::<Vec<_>>().join(" ")
+    answer
+        .split_whitespace()
+        .map(|word| if is_named(word) { "(recipient)" } else { word })
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 #[cfg(test)]
@@ -87,11 +94,14 @@ mod tests {
         let [from, colleague, bob, eve] = addresses();
         let mut history = RefusalHistory::default();
         history.on_accepted(&from, &eve);
-        assert!(!history.is_final(&from, &bob) && !history.is_final(&from, &bob), "earlier mail proves nothing");
+        assert!(!history.is_final(&from, &bob, 0) && !history.is_final(&from, &bob, 0), "earlier mail proves nothing");
         history.on_accepted(&from, &colleague);
-        assert!(!history.is_final(&from, &bob), "the server may not relay");
+        assert!(!history.is_final(&from, &bob, 0), "the server may not relay");
         history.on_accepted(&from, &eve);
-        assert!(history.is_final(&from, &bob));
+        assert!(history.is_final(&from, &bob, 0));
+        assert!(!history.is_final(&from, &bob, 0));
+        history.on_accepted(&from, &eve);
+        assert!(!history.is_final(&from, &bob, REMEMBERED_MS), "an old refusal is forgotten");
     }
 
     #[test]

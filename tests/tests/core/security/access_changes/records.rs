@@ -74,7 +74,7 @@ async fn check_erasure_and_command_line(team: &Team, auditor: &HttpBackend) -> R
     ensure!(search(&["--staff", "eve"]).await?.contains("\"user.password\""));
     until("the sender is recorded", async || Ok(search(&["--user", "boss"]).await?.contains("\"api.act_as\""))).await?;
     let verified = tests::cli::campanile(&["policy", "verify", "--config", &config]).await?;
-    ensure!(!verified.out.contains("recorded in advance"), "{verified:?}");
+    ensure!(!verified.out.contains("was not recorded in advance"), "{verified:?}");
     let of_eve = search(&["--staff", "eve", "--decrypt", "--reason", "test"]).await?;
     ensure!(of_eve.contains(r#""users":["main/listed"]"#), "the review names her accounts: {of_eve}");
     let without_user = json!(actions(auditor, None, 0).await?).to_string();

@@ -1,5 +1,5 @@
-import "./page/kit-K5FAIFA5.js";
-import "./page/chunk-NCTCNL3I.js";
-import "./page/chunk-RNSYBUBB.js";
+import "./page/kit-NAQUNMX3.js";
+import "./page/chunk-2RBGHP3Y.js";
+import "./page/chunk-RJYN6AMM.js";
 import "./page/chunk-7TZ3MPJZ.js";
 import "./page/chunk-WOT6VMZA.js";
