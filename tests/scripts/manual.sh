@@ -90,6 +90,7 @@ follow start
 
 # Apps, staff and users
 follow operate/apps 1
+stands 'limit shop ID' "limit shop $(campanile app api-key create shop --name old --scope messages:send --json | jq -r .id)"
 follow operate/app-keys
 follow operate/admins
 follow operate/access

@@ -49,9 +49,17 @@ async fn streamed_reply_grows_across_nodes_without_a_filtered_word() -> Result<(
     backends[0].done("POST", "/v1/users/import", Some(json!({"users": [{"user": "bot"}, {"user": "eve"}]}))).await?;
     let mut ann = DoorUser::on(&stage, "ann", 3).await?;
     let group = ann.creates("work", &["bot"]).await?;
-    ann.says(&json!({"group": group}), "a question").await?;
-    ann.hears("a question").await?;
+    ann.hears("conversation_added").await?;
     let at = |what: &str| format!("/v1/conversations/g:{group}/{what}");
+    // Nodes load new filters in the background.
+    std::fs::write(&words, "probe\n")?;
+    staff(&stage, &format!("filter words main probe {} --action refuse", words.display())).await?;
+    let probe = json!({"from": "bot", "client_msg_id": Uuid::now_v7(), "text": "probe"});
+    for backend in &backends {
+        let refuses =
+            async || Ok(backend.ask("POST", &at("stream"), Some(probe.clone())).await?.name() == "message_refused");
+        until("the node has both filters", refuses).await?;
+    }
     let id = Uuid::now_v7();
     for (backend, (text, shown)) in
         backends.iter().cycle().zip([("Oh, da", "Oh, da"), ("Oh, darn", "Oh, ****"), ("Oh, darn it", "Oh, **** it")])

@@ -70,7 +70,9 @@ impl DoorUser {
     /// Waits for a pushed frame that contains the text.
     pub(crate) async fn hears(&mut self, text: &str) -> Result<()> {
         while !self.pushed.iter().any(|frame| frame.to_string().contains(text)) {
-            let frame = self.raw.frame().await.with_context(|| format!("{} waits for {text}", self.name))?;
+            // Pings would keep a wait for one frame going.
+            let frame = tokio::time::timeout(tests::DEADLINE, self.raw.frame()).await;
+            let frame = frame.with_context(|| format!("{} waits for {text} after {:?}", self.name, self.pushed))??;
             self.pushed.push(frame);
         }
         Ok(())
