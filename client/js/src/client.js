@@ -88,7 +88,7 @@ export function createClient(given) {
     getFileLimit: () => store().limits.file_bytes,
     getFileUrl: async (message, which) => (await engine.files()).url(message, which),
     getEditWindow: () => store().limits.edit_window_ms,
-    keepsMessages: () => Boolean(store().limits.keeps_messages),
+    keepsMessages: () => "keeps_messages" in store().limits,
     getPendingChanges: () => store().acts.shown,
     getPendingRequests: () => store().acts.requests,
     async edit(target, seq, content, options) {

@@ -52,7 +52,7 @@ const COMMANDS = [
   ["awaited", "changePassword", ["old", "new"], "change_password"],
 ];
 const READS =
-  /^(get|load)[A-Z]|^(user|subscribe|on|conversationId|search|open|watchPresence|hasThreads|supports|linkPreview)$/;
+  /^(get|load)[A-Z]|^(user|subscribe|on|conversationId|search|open|watchPresence|hasThreads|keepsMessages|supports|linkPreview)$/;
 /** The situations are made of the first three. The next four act on what waits already. The last two have tests of their own. */
 const OTHERS = [
   "connect",

@@ -57,6 +57,8 @@ fn samples(schema: &'static Value, at: &str) -> Vec<Sample> {
             let items = samples(&schema["items"], &format!("{at}/0")).into_iter();
             items.map(|item| Sample { value: json!([item.value]), ..item }).collect()
         }
+        // An app's own keys.
+        "object" if at.ends_with("/metadata") => vec![Sample { value: json!({"a": 1}), optional: Vec::new() }],
         "object" => object_samples(schema, at),
         _ => vec![Sample { value: leaf(schema), optional: Vec::new() }],
     }

@@ -33,7 +33,6 @@ const LIMITS = {
   followed_threads: 0,
   rows_at_once: 0,
   edit_window_ms: 86_400_000,
-  keeps_messages: false,
   dedupe_window_ms: 604_800_000,
   /** @type {number | undefined} */
   file_bytes: undefined,

@@ -111,7 +111,12 @@ test("members get tokens for their group's room, and leave it when they lose the
   await sdk.createRoom({ name: room });
   await sdk.listRooms();
   await sdk.listParticipants(room);
-  await sdk.removeParticipant(room, "bob");
+  // The SDK writes this field in the other spelling of Protobuf's JSON, and as a text. LiveKit reads both.
+  const removal = ours.find(({ body }) => body.identity === "bob").body;
+  assert.ok(Math.abs(removal.revoke_token_ts - Date.now() / 1_000) < 600, "the present time, in seconds");
+  await sdk.removeParticipant(room, "bob", { revokeTokenTs: BigInt(removal.revoke_token_ts) });
+  removal.revokeTokenTs = `${removal.revoke_token_ts}`;
+  delete removal.revoke_token_ts;
   for (const request of livekit.requests) {
     assert.ok(
       ours.some((own) => isDeepStrictEqual(own, request)),

@@ -1,5 +1,5 @@
-import "./page/kit-NAQUNMX3.js";
-import "./page/chunk-2RBGHP3Y.js";
-import "./page/chunk-RJYN6AMM.js";
+import "./page/kit-5ZCJV7QK.js";
+import "./page/chunk-K64UPERD.js";
+import "./page/chunk-JXBUAQAZ.js";
 import "./page/chunk-7TZ3MPJZ.js";
 import "./page/chunk-WOT6VMZA.js";
