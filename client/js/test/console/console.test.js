@@ -442,10 +442,10 @@ for (let day = 0; day < days; day++) {
 const OF_PEOPLE = ["People", "Groups", "Privacy", "Incidents"];
 const PAGES = {
   operator: ["Overview", "Settings", "Incidents", "Compliance", "Apps", "Cluster"],
-  security: ["Overview", ...OF_PEOPLE, "Restrictions", "Audit log", "Compliance", "Apps", "Staff"],
+  security: ["Overview", ...OF_PEOPLE, "Restrictions", "Audit log", "Compliance", "Apps", "Staff", "Access"],
   privacy: ["Overview", ...OF_PEOPLE, "Compliance", "Apps"],
-  auditor: ["Overview", ...OF_PEOPLE, "Restrictions", "Audit log", "Compliance", "Apps", "Cluster", "Staff"],
-  app_admin: ["People", "Groups", "Settings", "Privacy", "Incidents", "Apps"],
+  auditor: ["Overview", ...OF_PEOPLE, "Restrictions", "Audit log", "Compliance", "Apps", "Cluster", "Staff", "Access"],
+  app_admin: ["People", "Groups", "Settings", "Privacy", "Incidents", "Apps", "Access"],
 };
 
 for (const [role, expected] of Object.entries(PAGES)) {
