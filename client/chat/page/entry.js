@@ -126,8 +126,6 @@ function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection
   if (isOver || name === "factor_setup_required") setStaying(login, false);
   if (isLogout(connection.error)) forgetLogin(login);
   if (navigator.serviceWorker?.controller) asApp("forgetLoggedOut");
-  // The reason why the login has ended, such as a logout on another device, stays on the screen.
-  const expiry =
-    name === "bad_credentials" && !at("login").querySelector(".problem")?.textContent ? expiredLogin() : undefined;
-  refuse(isOver ? (deletionNotice(login) ?? expiry) : ending(connection));
+  const fallback = name === "bad_credentials" ? expiredLogin() : undefined;
+  refuse(isOver ? deletionNotice(login) : ending(connection), false, fallback);
 }

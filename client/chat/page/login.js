@@ -310,15 +310,15 @@ export function chooseNew(login, begin) {
 }
 
 /**
- * Says why it did not work: without a `reason` as the page before said it. What was typed stays, but for the password. `isNew`: it is the
- * new password that is refused.
+ * Says why it did not work: without a `reason` as the page before said it, or else with `fallback`. What was typed
+ * stays, but for the password. `isNew`: it is the new password that is refused.
  */
-export function refuse(reason, isNew = false) {
+export function refuse(reason, isNew = false, fallback = t("Please log in again.")) {
   forgetToken();
   const form = isNew ? screens.choose : screens.login;
   turnTo(form);
   form.querySelector("button.main").disabled = false;
-  say(form, reason ?? (form.querySelector(".problem").textContent || t("Please log in again.")));
+  say(form, reason ?? (form.querySelector(".problem").textContent || fallback));
   if (isNew) form.elements.password.focus();
   else focusForm();
 }

@@ -154,7 +154,7 @@ test("an office has connected its provider, and connects its directory", async (
     await row(maria, "Everyone").click();
     await maria.locator("#details").click();
     await see(maria, "Your organization manages this group's name and members.");
-    await see(maria, "Sofia Okoye");
+    for (const { name } of PEOPLE) await maria.locator(".members bdi", { hasText: name }).waitFor();
     const names = await maria.locator(".members bdi").allTextContents();
     assert.deepEqual(names.sort(), PEOPLE.map(({ name }) => name).sort());
     assert.equal(await button(maria, "Leave group").count(), 0);

@@ -55,7 +55,7 @@ pub(super) const FILES: Assets = texts![
     "page/link-previews-PGM6GHGL.js",
     "page/login-YEMMFQNB.js",
     "page/logouts-FYNNYMCJ.js",
-    "page/main-5LO2XR6N.js",
+    "page/main-EKPDBNMJ.js",
     "page/media-CCFPZHF6.js",
     "page/moving-35C53BJ7.js",
     "page/my-data-DABBFFIQ.css",
