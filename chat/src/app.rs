@@ -195,13 +195,15 @@ impl Default for AppSettings {
     }
 }
 
-/// What the app's users may not do (metadata shard). Other shards have a copy for their own decisions. Without a record,
-/// both are off.
+/// The app's switches of feature level 10 (metadata shard). Other shards have a copy for their own decisions. Without a
+/// record, all are off.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct AppRules {
     pub contacts_by_app: bool,
     pub keep_messages: bool,
+    pub team_layout: bool,
+    pub read_before_joining: bool,
 }
 
 /// A change of one setting of an app.
@@ -247,6 +249,12 @@ pub enum AppChange {
     /// Feature level 10: users cannot edit or recall messages, or let them expire. Stored in a separate record.
     #[cfg(feature = "latest")]
     KeepMessages(bool),
+    /// Feature level 10: the node's chat page has the layout for teams. Stored in a separate record.
+    #[cfg(feature = "latest")]
+    TeamLayout(bool),
+    /// Feature level 10: users can read a public group without joining it. Stored in a separate record.
+    #[cfg(feature = "latest")]
+    ReadBeforeJoining(bool),
 }
 
 impl AppChange {
@@ -265,7 +273,7 @@ impl AppChange {
             #[cfg(feature = "latest")]
             Self::Team(change) => change.problem().is_none(),
             #[cfg(feature = "latest")]
-            Self::ContactsByApp(_) | Self::KeepMessages(_) => true,
+            Self::ContactsByApp(_) | Self::KeepMessages(_) | Self::TeamLayout(_) | Self::ReadBeforeJoining(_) => true,
             Self::UsersMax(max) => (1..=limits::APP_USERS).contains(max),
             Self::GroupsMax(max) => *max <= limits::APP_GROUPS,
             Self::CoolingOffMs(ms) => *ms <= limits::COOLING_OFF_MS_MAX,
@@ -294,7 +302,7 @@ impl AppChange {
             #[cfg(feature = "latest")]
             Self::Team(change) => change.required_level(),
             #[cfg(feature = "latest")]
-            Self::ContactsByApp(_) | Self::KeepMessages(_) => 10,
+            Self::ContactsByApp(_) | Self::KeepMessages(_) | Self::TeamLayout(_) | Self::ReadBeforeJoining(_) => 10,
         }
     }
 
@@ -305,7 +313,11 @@ impl AppChange {
             Self::Directory(_) | Self::ReadReceipts(_) | Self::OwnMailAddress(_) | Self::CaseSensitiveIds(_) => {}
             Self::PasswordReset(_) | Self::RequireFactor(_) => {}
             #[cfg(feature = "latest")]
-            Self::Team(_) | Self::ContactsByApp(_) | Self::KeepMessages(_) => {}
+            Self::Team(_)
+            | Self::ContactsByApp(_)
+            | Self::KeepMessages(_)
+            | Self::TeamLayout(_)
+            | Self::ReadBeforeJoining(_) => {}
             Self::RecallWindowMs(ms) => settings.recall_window_ms = *ms,
             Self::EditWindowMs(ms) => settings.edit_window_ms = *ms,
             Self::Registration(registration) => settings.registration = *registration,

@@ -86,7 +86,7 @@ impl GroupSettings {
     }
 
     /// The users with this role name.
-    pub(crate) fn users_with_role(&self, role: &str) -> Option<&BTreeSet<UserId>> {
+    pub fn users_with_role(&self, role: &str) -> Option<&BTreeSet<UserId>> {
         if role == ADMINS { Some(&self.admins) } else { self.permissions.get(role).map(|set| &set.users) }
     }
 

@@ -179,6 +179,12 @@ pub const ACCESS_RECORDS: u16 = 10;
 /// From this level on, apps have rules for contacts and for keeping messages, and backends make contacts.
 pub const APP_RULES: u16 = 10;
 
+/// From this level on, staff restore dissolved groups.
+pub const GROUP_RESTORE: u16 = 10;
+
+/// From this level on, all nodes can search for the messages that address a user.
+pub const MENTION_SEARCH: u16 = 10;
+
 /// From this level on, messages have metadata.
 pub const METADATA: u16 = 10;
 
@@ -316,7 +322,9 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  audit records of changes have the former value, and are found by user; \
                  messages carry metadata; \
                  backends make contacts, find groups by an attribute, change parts of profiles, and get user.created; \
-                 apps can let only contacts write privately, and keep users from removing messages",
+                 apps can let only contacts write privately, and keep users from removing messages; \
+                 the layout for teams, reading public groups before joining, and the list of mentions; \
+                 staff restore archived groups",
     },
 ];
 
@@ -403,6 +411,8 @@ pub fn required_to_forward(action: &ConversationAction) -> u16 {
         ConversationAction::Send { body, .. } if crate::metadata::is_in(&body.bytes) => METADATA,
         #[cfg(feature = "latest")]
         ConversationAction::SetContact { .. } => APP_RULES,
+        #[cfg(feature = "latest")]
+        ConversationAction::Restore => GROUP_RESTORE,
         ConversationAction::Send { body, .. } | ConversationAction::Edit { body, .. } if body.kind.is_poll() => POLLS,
         ConversationAction::Poll { .. } => POLLS,
         ConversationAction::Send { body, .. } if body.kind.is_call() => CALLS,
@@ -611,6 +621,8 @@ fn required_level_in_conversation(command: &ConversationCommand) -> u16 {
         ConversationCommand::ReportWith { .. } => REPORTED_MESSAGES,
         #[cfg(feature = "latest")]
         ConversationCommand::SetContact { .. } => APP_RULES,
+        #[cfg(feature = "latest")]
+        ConversationCommand::Restore => GROUP_RESTORE,
         ConversationCommand::Send { body, .. }
         | ConversationCommand::Edit { body, .. }
         | ConversationCommand::Hold { body, .. }

@@ -2095,7 +2095,10 @@ fn app_rules_and_attribute_index() {
     use chat::state::record::{AppRules, AttributeIndexing, GroupByAttribute};
     use serde_json::{from_value, json};
     let ConversationId::Group(id) = group() else { unreachable!() };
-    let rules: AppRules = from_value(json!({ "contacts_by_app": true, "keep_messages": false })).unwrap();
+    let rules: AppRules = from_value(json!({
+        "contacts_by_app": true, "keep_messages": false, "team_layout": true, "read_before_joining": false
+    }))
+    .unwrap();
     state("app_rules", rules);
     state("group_by_attribute", from_value::<GroupByAttribute>(json!({ "since_ms": TIME_MS })).unwrap());
     let mut progress = AttributeIndexing::default();
@@ -2104,7 +2107,12 @@ fn app_rules_and_attribute_index() {
     let mut change = chat::user::ProfileChange::default();
     change.name = Some(chat::sealed::SealedText::new("sealed"));
     change.fields.insert("team".to_owned(), None);
-    let changes = vec![AppChange::ContactsByApp(true), AppChange::KeepMessages(true)];
+    let changes = vec![
+        AppChange::ContactsByApp(true),
+        AppChange::KeepMessages(true),
+        AppChange::TeamLayout(true),
+        AppChange::ReadBeforeJoining(true),
+    ];
     let alice = UserId::new("alice").unwrap();
     let command = ConversationCommand::SetContact { on: true };
     let commands = vec![
@@ -2113,6 +2121,12 @@ fn app_rules_and_attribute_index() {
         Command::IndexAttributes { app: app(), after: Some(id), groups: vec![id], is_last: true },
         Command::Conversation { app: app(), conversation: group(), actor: alice.clone(), command },
         Command::User { app: app(), user: alice, command: UserCommand::ChangeProfile { change: Box::new(change) } },
+        Command::Conversation {
+            app: app(),
+            conversation: group(),
+            actor: chat::app::system_user(),
+            command: ConversationCommand::Restore,
+        },
     ];
     golden(Kind::Entry, "entry_app_rules", &EntryBatch { time_ms: TIME_MS, commands });
     let created =

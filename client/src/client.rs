@@ -316,7 +316,16 @@ impl Client {
         read: ReadMode,
     ) -> Result<HistoryPage, RequestError> {
         let (after, before) = range.bounds();
-        self.history_page(&Request::History { conversation, after, before, limit: None, read }).await
+        let request = Request::History {
+            conversation,
+            after,
+            before,
+            limit: None,
+            read,
+            #[cfg(feature = "latest")]
+            preview: false,
+        };
+        self.history_page(&request).await
     }
 
     pub(crate) async fn history_page(&self, request: &Request) -> Result<HistoryPage, RequestError> {

@@ -44,7 +44,14 @@ impl Client {
         cursor: Option<String>,
         limit: Option<usize>,
     ) -> Result<SearchPage, RequestError> {
-        match *self.ask(&Request::Search { query: query.clone(), cursor, limit }).await? {
+        let request = Request::Search {
+            query: query.clone(),
+            cursor,
+            limit,
+            #[cfg(feature = "latest")]
+            mentions: false,
+        };
+        match *self.ask(&request).await? {
             ServerFrame::SearchResults { hits, cursor, partial, .. } => Ok(SearchPage { hits, cursor, partial }),
             _ => Err(RequestError::UnexpectedAnswer),
         }

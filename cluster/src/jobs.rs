@@ -88,6 +88,7 @@ jobs! {
     PushIndex = "push_index", 360;
     ReplicaComparison = "replica_comparison", 360;
     Replicas = "replicas", 60;
+    ReviewNotices = "review_notices", 60;
     Retention = "retention", 360;
     RuleMutes = "rule_mutes", 5;
     Scheduled = "scheduled", 30;

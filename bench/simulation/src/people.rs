@@ -287,7 +287,7 @@ impl Person {
             (acked, ReadMode::Linearizable, PersonTicket::Read(conversation.clone(), acked))
         };
         let after = after.saturating_sub(1);
-        let request = Request::History { conversation, after, before: None, limit: Some(2), read };
+        let request = Request::History { conversation, after, before: None, limit: Some(2), read, preview: false };
         self.ask(&request, Purpose::Caller(ticket, None));
     }
 

@@ -122,6 +122,8 @@ fn validate(request: Request) -> Result<Request, Problem> {
             return Err(Problem::Field { field: "choices", message });
         }
         Request::Edit { body, .. } => check_message_body(body)?,
+        #[cfg(feature = "latest")]
+        Request::Search { query, mentions: true, .. } if query.text.trim().is_empty() => {}
         Request::Search { query, .. } => in_field("text", query.check_text())?,
         Request::React { reaction, .. } => in_field("reaction", text::check_reaction(reaction))?,
         Request::CreateGroup { name, members, .. } => {

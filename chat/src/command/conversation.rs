@@ -281,6 +281,9 @@ pub enum ConversationCommand<F: Form = SealedForm> {
     SetContact {
         on: bool,
     },
+    /// Feature level 10: the app reopens a dissolved group.
+    #[cfg(feature = "latest")]
+    Restore,
 }
 
 /// A change of a member's part in a thread.
@@ -504,6 +507,8 @@ impl ConversationAction {
             Self::Block { on } => C::Block { on },
             #[cfg(feature = "latest")]
             Self::SetContact { on } => C::SetContact { on },
+            #[cfg(feature = "latest")]
+            Self::Restore => C::Restore,
             Self::MarkDelivered { seq } => C::MarkDelivered { seq },
             Self::MarkReadFor { seq, viewers } => C::MarkReadFor { seq, viewers },
             Self::Thread { thread, change } => C::Thread { thread, change },

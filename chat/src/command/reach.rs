@@ -105,7 +105,7 @@ impl<F: Form> ConversationCommand<F> {
             | Self::Call { command: CallCommand::Answer { .. } | CallCommand::Renew { .. } }
             | Self::SetLive { rate: Some(_) } => Reach::Shows,
             #[cfg(feature = "latest")]
-            Self::CreateGroupWith { .. } | Self::SetContact { on: true } => Reach::Shows,
+            Self::CreateGroupWith { .. } | Self::SetContact { on: true } | Self::Restore => Reach::Shows,
             #[cfg(feature = "latest")]
             Self::ReportWith { .. } | Self::SetContact { on: false } => Reach::Protects,
         }
@@ -121,6 +121,8 @@ impl<F: Form> ConversationCommand<F> {
             Self::ReportWith { .. } => CommandFamily::Report,
             #[cfg(feature = "latest")]
             Self::SetContact { .. } => CommandFamily::BackendContact,
+            #[cfg(feature = "latest")]
+            Self::Restore => CommandFamily::Other,
             Self::Send { .. }
             | Self::Join { .. }
             | Self::Leave
@@ -244,7 +246,7 @@ impl ConversationAction {
             | Self::SetLive { .. } => None,
             // Only the app's backend creates such a group, and its names are the app's own.
             #[cfg(feature = "latest")]
-            Self::CreateGroupWith { .. } | Self::ReportWith { .. } | Self::SetContact { .. } => None,
+            Self::CreateGroupWith { .. } | Self::ReportWith { .. } | Self::SetContact { .. } | Self::Restore => None,
         }
     }
 }

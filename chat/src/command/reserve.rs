@@ -136,7 +136,9 @@ fn of_conversation(command: &ConversationCommand) -> bool {
         #[cfg(feature = "latest")]
         ConversationCommand::SetContact { on } => !on,
         #[cfg(feature = "latest")]
-        ConversationCommand::CreateGroupWith { .. } | ConversationCommand::ReportWith { .. } => false,
+        ConversationCommand::CreateGroupWith { .. }
+        | ConversationCommand::ReportWith { .. }
+        | ConversationCommand::Restore => false,
         ConversationCommand::SetLive { rate } => rate.is_none(),
         // Open calls go on and end. A renewal only replaces records.
         ConversationCommand::Call { command } => !matches!(command, CallCommand::Answer { .. }),

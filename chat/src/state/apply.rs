@@ -201,6 +201,8 @@ fn dispatch<V: View>(
         }
         ConversationCommand::RevokeInvite { code } => joining::revoke_invite(overlay, scope, code),
         ConversationCommand::Dissolve => group::dissolve(overlay, scope),
+        #[cfg(feature = "latest")]
+        ConversationCommand::Restore => group::restore(overlay, scope),
         ConversationCommand::Edit { original, client_msg_id, digest, body } => {
             annotate::edit(overlay, scope, original, *client_msg_id, *digest, body, None)
         }

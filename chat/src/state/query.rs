@@ -56,7 +56,7 @@ pub use directory::{
 };
 pub use erasure::{certificate, conversations_that_know, erasure, erasures, own_erasure};
 pub use feed::{account_events, consumer, consumers, feed, feed_head, feed_since, webhook, webhook_options, webhooks};
-pub use findable::{findable_names, findable_version, has_asked_to_join, is_findable};
+pub use findable::{findable_names, findable_version, has_asked_to_join, is_findable, public_range};
 pub use import::{imported_history, imported_id, imported_person};
 pub use incident::{incident, incident_lines, incident_runs, incidents, lowering};
 pub use later::{
@@ -86,8 +86,8 @@ pub use poll::{ballot, open_ballots, poll, polls, polls_due};
 pub use privacy::{consent, consent_lines, known_conversations, policies, request, requests, requests_due};
 pub use reaction::{reactions, reactors};
 pub use review::{
-    ReviewPosition, ScannedReviews, StoredReview, filters, held_message, is_held_from_backend, reported_message,
-    reported_messages, reports_of, reviews, scan_reviews,
+    ReviewPosition, ScannedReviews, StoredReview, filters, held_message, is_held_from_backend, is_reported,
+    reported_message, reported_messages, reports_of, reviews, scan_reviews,
 };
 pub use standing::{member_since_ms, refused_until_ms};
 pub use thread::{

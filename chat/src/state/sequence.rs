@@ -62,7 +62,7 @@ pub(crate) fn require_allowed_for_app<E>(
     let is_allowed = match command {
         ConversationCommand::Recall { .. } => true,
         #[cfg(feature = "latest")]
-        ConversationCommand::CreateGroupWith { .. } => is_group,
+        ConversationCommand::CreateGroupWith { .. } | ConversationCommand::Restore => is_group,
         ConversationCommand::Poll { command } => !matches!(command, PollCommand::Vote { .. }),
         ConversationCommand::Call { command } => matches!(command, CallCommand::End { .. } | CallCommand::Due { .. }),
         ConversationCommand::Send { .. }

@@ -450,6 +450,8 @@ impl<T> Core<T> {
                 before: None,
                 limit: None,
                 read: ReadMode::default(),
+                #[cfg(feature = "latest")]
+                preview: false,
             };
             self.requests.push_front(Pending::new(encode(&request), Purpose::Backfill(page), u64::MAX, true));
         }

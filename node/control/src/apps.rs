@@ -133,6 +133,12 @@ pub struct AppSettingsInfo {
     /// Users cannot edit or recall messages, or let them expire.
     #[serde(default)]
     pub keep_messages: bool,
+    /// The node's chat page has the layout for teams.
+    #[serde(default)]
+    pub team_layout: bool,
+    /// Users can read a public group without joining it.
+    #[serde(default)]
+    pub read_before_joining: bool,
     #[serde(default)]
     pub team: TeamSettings,
 }
@@ -213,6 +219,8 @@ impl From<chat::app::AppSettings> for AppSettingsInfo {
             require_factor: false,
             contacts_by_app: false,
             keep_messages: false,
+            team_layout: false,
+            read_before_joining: false,
             team: TeamSettings::default(),
         }
     }

@@ -147,6 +147,13 @@ fn of_notices(config: &NodeConfig) -> Vec<DataRecipient> {
             "[notify.privacy]",
             everybody(&notify.privacy),
         ),
+        row(
+            "moderators",
+            "that a message in an app waits for a review",
+            "reports are handled in time",
+            "[notify.reviews]",
+            everybody(&notify.reviews),
+        ),
     ]
 }
 

@@ -16,6 +16,7 @@ const PROTECTIVE_ACTS: &str = "\
     webhook.move webhook.off webhook.secret incoming_hook.remove push.remove push.texts push.mail filter.set \
     invitation.revoke user.mail-address user.kind user.password user.password.reset user.deactivate user.revoke-logins \
     user.factor.reset user.erase user.keep group.change group.dissolve group.remove group.role group.revoke security.block \
+    review.remove \
     deferred.stop staff.revoke staff.assign staff.factor.change staff.factor.reset staff.factor.require request.answer \
     retention.set keys.destroy disclosure.end api.broadcast.stop api.invitation.revoke api.request.file api.request.move \
     api.user.revoke_logins api.user.reset_factors api.user.password api.user.password_reset api.user.withdraw \

@@ -291,7 +291,14 @@ mod tests {
 
     fn history(of: u128) -> Request {
         let conversation = ConversationId::Group(group(of));
-        Request::History { conversation, after: 0, before: None, limit: None, read: ReadMode::Linearizable }
+        Request::History {
+            conversation,
+            after: 0,
+            before: None,
+            limit: None,
+            read: ReadMode::Linearizable,
+            preview: false,
+        }
     }
 
     #[test]

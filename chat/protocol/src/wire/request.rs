@@ -145,6 +145,9 @@ requests! {
         limit: Option<usize>,
         #[serde(default, skip_serializing_if = "ReadMode::is_linearizable")]
         read: ReadMode,
+        /// Reads a public group without being its member, if the app allows that.
+        #[serde(default, skip_serializing_if = "is_default")]
+        preview if "latest": bool,
     },
     /// Lists the user's conversations after `after`, in the order of their ids.
     Conversations = "conversations" -> "conversations", Reads {
@@ -532,6 +535,9 @@ requests! {
         cursor: Option<String>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<usize>,
+        /// Only messages of others that mention the user, or reply to one of the user's messages.
+        #[serde(default, skip_serializing_if = "is_default")]
+        mentions if "latest": bool,
     },
     /// Replaces the user's vote in the poll at `seq`. `choices` are options, counted from 0. None take the vote back.
     Vote = "vote" -> "ack", Messages { conversation: ConversationId, seq: u64, choices: Vec<u8> },

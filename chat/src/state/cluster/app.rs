@@ -14,6 +14,8 @@ use crate::ids::{AppId, KeyId};
 use crate::level::IDENTITIES;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::privacy::consent;
+#[cfg(feature = "latest")]
+use crate::state::record::AppRules;
 use crate::state::record::{
     ApiKey, App, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts, AppSpellings,
     HookMaker, IncomingHook, Profiles, ReadsAll, Record, ScimKey, TokenKey,
@@ -172,17 +174,26 @@ fn set_separate_record<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, chang
         #[cfg(feature = "latest")]
         AppChange::Team(ref change) => super::team::change(overlay, app, change),
         #[cfg(feature = "latest")]
-        AppChange::ContactsByApp(contacts_by_app) => {
-            use crate::state::record::AppRules;
-            replace(overlay, key::app_rules(app), AppRules::default(), |stored| AppRules { contacts_by_app, ..*stored })
-        }
+        AppChange::ContactsByApp(on) => change_rules(overlay, app, |rules| AppRules { contacts_by_app: on, ..*rules }),
         #[cfg(feature = "latest")]
-        AppChange::KeepMessages(keep_messages) => {
-            use crate::state::record::AppRules;
-            replace(overlay, key::app_rules(app), AppRules::default(), |stored| AppRules { keep_messages, ..*stored })
+        AppChange::KeepMessages(on) => change_rules(overlay, app, |rules| AppRules { keep_messages: on, ..*rules }),
+        #[cfg(feature = "latest")]
+        AppChange::TeamLayout(on) => change_rules(overlay, app, |rules| AppRules { team_layout: on, ..*rules }),
+        #[cfg(feature = "latest")]
+        AppChange::ReadBeforeJoining(on) => {
+            change_rules(overlay, app, |rules| AppRules { read_before_joining: on, ..*rules })
         }
         _ => Ok(true),
     }
+}
+
+#[cfg(feature = "latest")]
+fn change_rules<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    app: &AppId,
+    change: impl FnOnce(&AppRules) -> AppRules,
+) -> ApplyResult<bool, V> {
+    replace(overlay, key::app_rules(app), AppRules::default(), change)
 }
 
 /// Returns true if the app had this setting before.

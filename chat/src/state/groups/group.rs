@@ -203,6 +203,24 @@ pub(crate) fn dissolve<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandSco
     sequence::append(overlay, scope, conversation, Event::Dissolved { by: scope.actor.clone() }).map(made)
 }
 
+/// The app reopens a dissolved group. Its picture, its live room and its entry in the search do not return.
+#[cfg(feature = "latest")]
+pub(crate) fn restore<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandScope<'_>) -> ApplyResult<Outcome, V> {
+    require_group(scope)?;
+    let (mut conversation, _) = sequence::require_member(overlay, scope)?;
+    require(crate::app::is_system(scope.actor), ErrorCode::Forbidden)?;
+    let mut settings = settings(overlay, scope)?;
+    if !settings.dissolved {
+        return Ok(done(true));
+    }
+    settings.dissolved = false;
+    conversation.guarded = settings.restricts_messages();
+    store_settings(overlay, scope, &settings)?;
+    // Released clients know no event for this. After this one they ask again whether they may write.
+    let event = Event::GroupChanged { change: GroupChange::MuteAll(settings.mute_all), by: scope.actor.clone() };
+    sequence::append(overlay, scope, conversation, event).map(made)
+}
+
 /// Only the owner or the app can assign roles. When the ownership is transferred, the previous owner becomes an admin,
 /// with the same event.
 pub(crate) fn set_role<V: View>(

@@ -423,6 +423,18 @@ mod tests {
     }
 
     #[test]
+    fn restore_by_the_app_reopens_a_dissolved_group() {
+        use crate::command::ConversationCommand::Restore;
+        let (mut shard, g) = (Shard::upgraded(), group(1));
+        shard.act("owner", &g, create("g", &["bob"]));
+        assert_eq!(shard.act("system", &g, Restore), duplicate(0));
+        assert_eq!(shard.act("owner", &g, Dissolve), ok(2));
+        assert_eq!(shard.act("owner", &g, Restore), rejected(ErrorCode::Forbidden));
+        assert_eq!(shard.act("system", &g, Restore), ok(3));
+        assert_eq!(shard.act("bob", &g, send(1, "back")), ok(4));
+    }
+
+    #[test]
     fn a_dissolved_group_takes_nothing_and_everybody_may_go() {
         let (mut shard, g) = team();
         assert_eq!(shard.act("admin", &g, Dissolve), rejected(ErrorCode::Forbidden));

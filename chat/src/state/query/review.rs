@@ -78,6 +78,17 @@ pub fn held_message<V: View>(
     load(view, &key::held(app, conversation, author, id))
 }
 
+/// Returns true if the user's report of the event at `seq` is open.
+pub fn is_reported<V: View>(
+    view: &V,
+    app: &AppId,
+    conversation: &ConversationId,
+    by: &UserId,
+    seq: u64,
+) -> Result<bool, V::Error> {
+    Ok(view.get(&key::report(app, conversation, by, seq))?.is_some())
+}
+
 /// The message as it was when the user reported it. Reports from before feature level 9 have none.
 pub fn reported_message<V: View>(
     view: &V,

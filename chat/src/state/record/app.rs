@@ -156,5 +156,5 @@ stored! {
     AppSpellings in AppSpellings: OPERATION { generation: G1, is_complete: G1 } => BOOKKEEPING;
     AppIds in AppIds: OPERATION { are_case_sensitive: G1 } => APP_SETTINGS;
     AppLogins in AppLogins: OPERATION { password_reset: G1, require_factor: G1 } => APP_SETTINGS;
-    AppRules in AppRules: OPERATION { contacts_by_app: G1, keep_messages: G1 } => APP_SETTINGS;
+    AppRules in AppRules: OPERATION { contacts_by_app: G1, keep_messages: G1, team_layout: G1, read_before_joining: G1 } => APP_SETTINGS;
 }

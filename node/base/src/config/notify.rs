@@ -37,6 +37,9 @@ pub struct NotifySection {
     /// Recipients of users' requests about their data.
     #[serde(default)]
     pub privacy: Recipients,
+    /// Moderators, who are told that messages wait for a review.
+    #[serde(default)]
+    pub reviews: Recipients,
     #[serde(default)]
     pub apps: Vec<AppRecipients>,
 }
@@ -160,7 +163,7 @@ impl NotifySection {
 
     /// All recipients in this section.
     pub fn recipients(&self) -> impl Iterator<Item = &Recipients> {
-        [&self.page, &self.drill, &self.privacy].into_iter().chain(self.apps.iter().map(|app| &app.to))
+        [&self.page, &self.drill, &self.privacy, &self.reviews].into_iter().chain(self.apps.iter().map(|app| &app.to))
     }
 
     /// All webhooks in this section.

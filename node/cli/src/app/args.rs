@@ -160,6 +160,12 @@ pub(crate) struct AppSetArgs {
     /// Keep users from editing or recalling messages, and from sending messages that expire
     #[arg(long)]
     keep_messages: Option<OnOff>,
+    /// Give the node's chat page the layout for teams: a compact list, and messages at full width
+    #[arg(long)]
+    team_layout: Option<OnOff>,
+    /// Let users read a public group without joining it. Its members do not see who reads
+    #[arg(long)]
+    read_before_joining: Option<OnOff>,
     /// The name on the chat page, which everybody can read. '' removes it, like the next values
     #[arg(long)]
     title: Option<String>,
@@ -308,6 +314,8 @@ impl AppSetArgs {
             self.require_factor.map(|arg| AppChange::RequireFactor(arg == OnOff::On)),
             self.contacts_by_app.map(|arg| AppChange::ContactsByApp(arg == OnOff::On)),
             self.keep_messages.map(|arg| AppChange::KeepMessages(arg == OnOff::On)),
+            self.team_layout.map(|arg| AppChange::TeamLayout(arg == OnOff::On)),
+            self.read_before_joining.map(|arg| AppChange::ReadBeforeJoining(arg == OnOff::On)),
             self.file_size.map(|bytes| AppChange::Files(FileLimit::FileBytes(bytes))),
             self.files_per_user.map(|bytes| AppChange::Files(FileLimit::UserBytes(bytes))),
             self.files_of_app.map(|bytes| AppChange::Files(FileLimit::AppBytes(bytes))),

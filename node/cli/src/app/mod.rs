@@ -168,6 +168,8 @@ fn describe(app: &AppInfo) -> String {
         vec!["second factor required".into(), yes_or_no(settings.require_factor)],
         vec!["only the backend makes contacts".into(), yes_or_no(settings.contacts_by_app)],
         vec!["users cannot remove messages".into(), yes_or_no(settings.keep_messages)],
+        vec!["team layout".into(), yes_or_no(settings.team_layout)],
+        vec!["public groups readable before joining".into(), yes_or_no(settings.read_before_joining)],
         vec!["messages".into(), rate(settings.messages_per_second)],
         vec!["files".into(), files(&settings.files)],
         vec!["users erased after".into(), format!("{} s", settings.cooling_off_ms / 1_000)],

@@ -126,12 +126,17 @@ pub(crate) enum GroupSubcommand {
         #[arg(value_parser = ["invite", "approval", "open", "listed"])]
         join: String,
     },
-    /// Dissolve a group permanently. Its members can still read its messages
+    /// Archive a group: its members can only read it. Its picture is deleted
     Dissolve {
         #[command(flatten)]
         target: GroupTarget,
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
+    },
+    /// Reopen a dissolved group. `group access` lists it in the search again
+    Restore {
+        #[command(flatten)]
+        target: GroupTarget,
     },
 }

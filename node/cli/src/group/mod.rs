@@ -74,11 +74,16 @@ pub(super) async fn run(command: GroupSubcommand) -> Result<(), CommandFailure> 
         }
         GroupSubcommand::Dissolve { target, yes } => {
             let (admin, group) = find(&target).await?;
-            if !yes && !confirm(&format!("This cannot be undone. Dissolve {}? (yes) ", target.group), "yes") {
+            if !yes && !confirm(&format!("Members can then only read. Dissolve {}? (yes) ", target.group), "yes") {
                 return Err(wrong_argument("nothing was changed".to_owned()).next("--yes dissolves without asking"));
             }
             admin.dissolve_group(&target.app, &group).await?;
             done(&target, &group, "is dissolved")
+        }
+        GroupSubcommand::Restore { target } => {
+            let (admin, group) = find(&target).await?;
+            admin.restore_group(&target.app, &group).await?;
+            done(&target, &group, "is restored")
         }
     }
 }

@@ -56,6 +56,7 @@ pub(super) fn configuration(config: &NodeConfig) -> Value {
         "notify": {
             "mail_is_set": notify.mail.is_some(), "webhook_key_is_set": notify.webhook_key.is_some(),
             "page": recipients(&notify.page), "drill": recipients(&notify.drill), "privacy": recipients(&notify.privacy),
+            "reviews": recipients(&notify.reviews),
             "apps": notify.apps.len(),
         },
         "calls": {

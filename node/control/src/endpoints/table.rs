@@ -394,6 +394,9 @@ endpoints! {
     /// dissolves it. Command: `group dissolve`
     DELETE "/v1/apps/{app}/groups/{group}" dissolve_group(app, group) => Value,
         [Security, AppAdmin], Change("group.dissolve", "app={app} group={group}");
+    /// reopens it. Command: `group restore`
+    POST "/v1/apps/{app}/groups/{group}/restore" restore_group(app, group) => Value,
+        [AppAdmin], Change("group.restore", "app={app} group={group}");
     /// its members. Command: `group members`
     GET "/v1/apps/{app}/groups/{group}/members" list_members(app, group) query: Value => Value,
         [Security, Privacy, AppAdmin], Read("group.read", "app={app} group={group}");
@@ -414,6 +417,12 @@ endpoints! {
         [Security, AppAdmin], Change("group.revoke", "app={app} group={group} invite={invite}");
     /// held and reported messages
     GET "/v1/apps/{app}/reviews" list_reviews(app) query: Value => Value, [AppAdmin], Read("review.read", "app={app}");
+    /// their numbers, `held` and `reported`, up to 100 in all
+    GET "/v1/apps/{app}/reviews/count" count_reviews(app) => Value, [AppAdmin], None;
+    /// the bytes of a reported message's first file, or of the one in the query's `file`
+    GET "/v1/apps/{app}/reviews/{review}/file" reported_file(app, review) => Value, [AppAdmin], Read("review.read", "app={app} review={review}");
+    /// deletes a reported message for everybody, and ends its review
+    POST "/v1/apps/{app}/reviews/{review}/remove" remove_reported(app, review) => Value, [AppAdmin], Change("review.remove", "app={app} review={review}");
     /// approves one
     POST "/v1/apps/{app}/reviews/{review}/approve" approve_review(app, review) => Value, [AppAdmin], Change("review.approve", "app={app} review={review}");
     /// ends its review

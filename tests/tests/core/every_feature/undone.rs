@@ -21,7 +21,7 @@ const OTHER_ACTS: &str = "\
     app.key.add app.client.add app.api_key.make app.scim_key.make app.thaw ldap.try ldap.sync webhook.add webhook.on \
     webhook.test webhook.replay incoming_hook.add push.set push.on push.test filter.test filter.on filter.remove user.add \
     user.import user.compare user.profile user.activate user.allow-device invitation.add identity.link group.create \
-    group.add review.approve review.end security.unblock security.mute security.unmute security.trial security.end_trial \
+    group.add group.restore review.approve review.end security.unblock security.mute security.unmute security.trial security.end_trial \
     deferred.resume log.agree log.search staff.add staff.allow staff.forget staff.link staff.login staff.factor.prepare \
     request.correct policy.publish retention.ids keys.rotate disclosure.ask disclosure.agree disclosure.copy export.ask \
     export.agree export.copy export.erased api.broadcast.start api.invitation.add api.policy.publish api.user.consent \

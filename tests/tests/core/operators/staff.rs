@@ -125,6 +125,10 @@ GET    /v1/apps/{app}/groups/{group}/invites   security privacy app_admin
 DELETE /v1/apps/{app}/groups/{group}/invites/{invite}  security app_admin
 PUT    /v1/apps/{app}/groups/{group}/members/{user}/role  security app_admin
 GET    /v1/apps/{app}/reviews                  app_admin
+GET    /v1/apps/{app}/reviews/count            app_admin
+GET    /v1/apps/{app}/reviews/{review}/file    app_admin
+POST   /v1/apps/{app}/reviews/{review}/remove  app_admin
+POST   /v1/apps/{app}/groups/{group}/restore   app_admin
 POST   /v1/apps/{app}/reviews/{review}/approve app_admin
 DELETE /v1/apps/{app}/reviews/{review}         app_admin
 GET    /v1/evidence                    operator security privacy auditor

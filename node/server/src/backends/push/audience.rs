@@ -23,6 +23,8 @@ use crate::people::containment::hits_owner;
 
 /// Maximum length of the names of unread conversations in a notification.
 const UNREAD_BYTES: usize = 1_000;
+/// The field of a profile that pauses the user's notifications until a time, in Unix milliseconds.
+const PAUSE_FIELD: &str = "notifications_paused_until_ms";
 /// Members in one read.
 const PAGE: usize = 256;
 /// Maximum number of conversations that are counted for a badge.
@@ -281,7 +283,15 @@ impl Audience {
         }
         let is_wanted =
             message.passes_mute(self.muted_until_ms(app, user, &message.conversation)?, message.mentions(user));
+        let is_wanted = is_wanted && self.paused_until_ms(&home, app, user)? <= message.notified_ms;
         Ok(is_wanted.then(|| PushRecipient { user: user.clone(), devices }))
+    }
+
+    fn paused_until_ms(&self, home: &ShardView, app: &AppId, user: &UserId) -> Result<u64, StorageError> {
+        let Some(ItemValue::Profile(profile)) = query::item(home, app, user, &ItemKey::Profile)? else { return Ok(0) };
+        let Some(sealed) = profile.fields.get(PAUSE_FIELD) else { return Ok(0) };
+        let text = self.texts.open(app, user, TextKind::Profile(&format!("field {PAUSE_FIELD}")), sealed);
+        Ok(text.parse().unwrap_or(0))
     }
 
     /// An account that is locked or deactivated has none: they may be a stranger's.

@@ -1,5 +1,5 @@
-//! What an app has chosen to show before the login: its title and logo, and whether people can sign up. An app that has
-//! chosen nothing looks like one that does not exist.
+//! What an app has chosen to show before the login: its title, logo and layout, and whether people can sign up. An app
+//! that has chosen nothing looks like one that does not exist.
 
 use actix_web::http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, CACHE_CONTROL};
 use actix_web::{HttpResponse, web};
@@ -34,6 +34,8 @@ struct AppBranding {
     logo: Option<String>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     sign_up: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    layout: Option<&'static str>,
 }
 
 impl ChatPage {
@@ -57,7 +59,9 @@ pub(super) async fn describe(page: web::Data<ChatPage>, query: Option<web::Query
     let app = named_app(query);
     let team = page.team(&app);
     let sign_up = !team.sign_up_domains.is_empty() && page.config.notify.mail.is_some();
-    let branding = AppBranding { logo: logo_url(&app, &team), name: team.title, sign_up };
+    let rules = page.cluster.as_ref().and_then(|cluster| node_base::apps::rules(cluster, &app).ok());
+    let layout = rules.is_some_and(|rules| rules.team_layout).then_some("team");
+    let branding = AppBranding { logo: logo_url(&app, &team), name: team.title, sign_up, layout };
     let body = serde_json::to_string(&branding).expect("texts serialize");
     secure_response(POLICY, "application/json").insert_header((ACCESS_CONTROL_ALLOW_ORIGIN, "*")).body(body)
 }

@@ -46,6 +46,7 @@ mod polls;
 mod privacy;
 mod problem;
 mod profiles;
+mod reports;
 mod reviews;
 mod scheduled;
 mod scim;

@@ -28,7 +28,7 @@ use crate::messaging::history::{HistoryReader, ShownEvent, Viewer};
 
 /// Identifies a review. Encoded, this is the review's id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-enum ReviewKey {
+pub(super) enum ReviewKey {
     Held(ConversationId, UserId, ClientMsgId),
     Reported(ConversationId, UserId, u64),
 }
@@ -38,7 +38,7 @@ impl ReviewKey {
         URL_SAFE_NO_PAD.encode(serde_json::to_vec(self).expect("ids serialize"))
     }
 
-    fn read(id: &str) -> Result<Self, ApiProblem> {
+    pub(super) fn read(id: &str) -> Result<Self, ApiProblem> {
         let bytes = URL_SAFE_NO_PAD.decode(id).ok();
         let key = bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok());
         key.ok_or_else(|| ApiProblem::new(ErrorCode::InvalidField, "review: not the id of a review"))
@@ -64,6 +64,9 @@ pub(crate) struct Review {
     /// The time since which it waits, Unix milliseconds.
     time_ms: u64,
     conversation: ConversationId,
+    /// The name of the conversation, if it is a group.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    group_name: Option<String>,
     /// The author of the message. Missing if the message is deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
     author: Option<UserId>,
@@ -152,7 +155,7 @@ pub(super) async fn list_reviews(
 type PlacedReview = (ReviewPosition, StoredReview);
 
 /// Returns the oldest reviews of all shards after `after`, and whether there are more. Blocks on storage.
-fn read_page(
+pub(super) fn read_page(
     views: &[ShardView],
     app: &AppId,
     mut after: Option<ReviewPosition>,
@@ -202,6 +205,7 @@ fn to_review(
                 cursor,
                 kind,
                 time_ms,
+                group_name: group_name(history.cluster(), app, &conversation)?,
                 conversation,
                 author,
                 body,
@@ -238,6 +242,7 @@ fn to_review(
                 cursor,
                 kind,
                 time_ms,
+                group_name: group_name(history.cluster(), app, &conversation)?,
                 conversation,
                 author,
                 body,
@@ -253,8 +258,14 @@ fn to_review(
     })
 }
 
+/// Blocks on storage.
+fn group_name(cluster: &Cluster, app: &AppId, conversation: &ConversationId) -> Result<Option<String>, ApiProblem> {
+    let view = view(cluster, cluster.conversation_shard(app, conversation)).map_err(storage_problem)?;
+    Ok(query::conversation(&view, app, conversation).map_err(storage_problem)?.and_then(|record| record.name))
+}
+
 /// The message that a report is about. A report of an edit is about the edited message. Blocks on storage.
-fn reported_event(
+pub(super) fn reported_event(
     history: &HistoryReader,
     app: &AppId,
     conversation: &ConversationId,
@@ -270,7 +281,7 @@ fn reported_event(
 
 /// The author and the body that a report has kept, unless the message still has that body, whose id is `current`. `None`
 /// once the author is erased. Blocks on storage.
-fn changed_message(
+pub(super) fn changed_message(
     history: &HistoryReader,
     app: &AppId,
     (conversation, by, seq): (&ConversationId, &UserId, u64),
@@ -331,7 +342,7 @@ pub(super) async fn end_review(call: ApiCall, review: web::Path<String>) -> Resu
 }
 
 /// Ends a review by this command of the message's author, or of the user who reported it.
-async fn end(
+pub(super) async fn end(
     call: &ApiCall,
     conversation: &ConversationId,
     user: &UserId,

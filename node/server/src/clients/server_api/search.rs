@@ -80,7 +80,7 @@ pub(super) async fn search_messages(
         return Err(invalid("user: name the user whose messages are searched, or a `conversation`".to_owned()));
     }
     let query = MessageQuery { text, conversation, from, since_ms, before_ms, files };
-    let wanted = WantedHits::new(query, cursor.as_deref(), limit).map_err(invalid)?;
+    let wanted = WantedHits::new(query, false, cursor.as_deref(), limit).map_err(invalid)?;
     // The app itself has conversations and no account.
     if let Some(user) = user.as_ref().filter(|user| !is_system(user)) {
         call.account(user).await.map_err(|problem| problem.about_user(user))?;

@@ -355,6 +355,14 @@ pub(crate) struct User {
     /// The approximate end of the user's last session.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_seen_ms: Option<u64>,
+    /// For the console: the user is connected now.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(ignore)]
+    online: bool,
+    /// For the console.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(ignore)]
+    never_logged_in: bool,
     /// The organization's directory that owns the account.
     #[serde(skip_serializing_if = "Option::is_none")]
     directory: Option<String>,
@@ -394,7 +402,9 @@ impl User {
         let mail_address = query::mail_address(home, app, &user);
         let last_seen_ms = query::last_seen(home, app, &user);
         let link = query::linked_account(home, app, &user);
+        let devices = call.staff.as_ref().map(|_| query::devices(home, app, &user)).transpose();
         let mail_address = mail_address?;
+        let last_seen_ms = last_seen_ms?;
         let shown_address = mail_address.as_ref().filter(|_| call.staff.is_some());
         let shown_address = shown_address.map(|sealed| texts.open(app, &user, TextKind::MailAddress, sealed));
         let is_admin = call.staff.as_ref().is_some_and(|staff| staff.reads_messages);
@@ -408,7 +418,9 @@ impl User {
             has_mail_address: mail_address.is_some(),
             mail_address: shown_address
                 .filter(|address| !address.is_empty() && (is_admin || address.to_lowercase() == searched)),
-            last_seen_ms: last_seen_ms?,
+            last_seen_ms,
+            online: false,
+            never_logged_in: last_seen_ms.is_none() && devices?.is_some_and(|devices| devices.is_empty()),
             directory: link?.map(|link| link.directory.to_string()),
             whole: false,
         })
@@ -423,7 +435,22 @@ pub(super) async fn get_user(call: ApiCall, user: web::Path<UserId>) -> Result<w
         let account = query::account(home, &call.app, &user)?;
         account.map(|account| User::read(&call, home, user.clone(), &account, "")).transpose()
     };
-    Ok(web::Json(call.read_home(&user, read).await?.ok_or(ErrorCode::UserNotFound)?))
+    let mut found = call.read_home(&user, read).await?.ok_or(ErrorCode::UserNotFound)?;
+    mark_online(&call, std::slice::from_mut(&mut found)).await;
+    Ok(web::Json(found))
+}
+
+/// It may ask every node, so backends do not get it.
+async fn mark_online(call: &ApiCall, users: &mut [User]) {
+    if call.staff.is_none() {
+        return;
+    }
+    let ids: Vec<UserId> = users.iter().map(|user| user.user.clone()).collect();
+    let connected = Box::pin(call.services().connected_devices.devices_of(&call.app, &ids)).await;
+    for user in users {
+        user.online = connected.contains_key(&user.user);
+        user.never_logged_in &= !user.online;
+    }
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -468,7 +495,7 @@ pub(super) async fn list_users(
         let message = format!("skip: at most {SKIPPED_USERS}: search, or list by id");
         return Err(ApiProblem::new(ErrorCode::InvalidField, message));
     }
-    let page = match search.filter(|text| !text.trim().is_empty()) {
+    let mut page = match search.filter(|text| !text.trim().is_empty()) {
         Some(text) => find_users(&call, text, 0, limit).await?,
         None if is_by_name => match find_users(&call, String::new(), skip.unwrap_or(0), limit).await {
             Err(problem) if problem.is(ErrorCode::LimitReached) => read_page(&call, after, limit).await?,
@@ -476,6 +503,7 @@ pub(super) async fn list_users(
         },
         None => read_page(&call, after, limit).await?,
     };
+    mark_online(&call, &mut page.users).await;
     call.count_rows(page.users.len());
     Ok(web::Json(page))
 }

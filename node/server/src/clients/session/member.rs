@@ -158,8 +158,17 @@ impl<'a> MemberReader<'a> {
         conversation: &ConversationId,
         range: RequestedEvents,
     ) -> Result<HistoryPage, ErrorCode> {
+        self.page(conversation, range, self.readable_range(conversation)?)
+    }
+
+    /// The caller has checked that the user may read from `visible` to `head`.
+    pub(super) fn page(
+        &self,
+        conversation: &ConversationId,
+        range: RequestedEvents,
+        (head, visible): (u64, u64),
+    ) -> Result<HistoryPage, ErrorCode> {
         let RequestedEvents { after, before, limit } = range;
-        let (head, visible) = self.readable_range(conversation)?;
         let (from, limit) = match before {
             None => ((after + 1).max(visible), limit),
             Some(before) => {

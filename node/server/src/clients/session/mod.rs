@@ -34,6 +34,7 @@ mod passwords;
 mod people;
 mod pictures;
 mod polls;
+mod preview;
 mod privacy;
 mod proofs;
 mod push;

@@ -17,7 +17,7 @@ use super::reads::SessionReader;
 use super::shelves::ListFilter;
 use super::watching::RoomRequest;
 use super::work::{Checked, PageRead, SessionTask};
-use super::{account, factors, files, find_groups, groups, later, passwords, people, polls, privacy, reads};
+use super::{account, factors, files, find_groups, groups, later, passwords, people, polls, preview, privacy, reads};
 use super::{pictures, push, recent, search, threads, user_data, user_reads};
 use crate::messaging::conversation::ActionFailure;
 
@@ -139,12 +139,15 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
         R::Report { conversation, seq, text } => act(conversation, A::Report { seq, text }),
         R::Read { conversation, seq } => act(conversation, A::MarkRead { seq }),
         R::Delivered { conversation, seq } => act(conversation, A::MarkDelivered { seq }),
-        R::History { conversation, after, before, limit, read } => {
+        R::History { conversation, after, before, limit, preview: true, read: _ } => {
+            Page(preview::history(conversation, after, before, limit)?)
+        }
+        R::History { conversation, after, before, limit, read, preview: false } => {
             Page(reads::history(conversation, after, before, limit, read)?)
         }
         R::Pins { conversation, read } => Page(reads::pins(conversation, read)),
         R::Readers { conversation, seq, after, limit } => Page(user_reads::readers(conversation, seq, after, limit)?),
-        R::Search { query, cursor, limit } => Page(search::find(query, cursor, limit)?),
+        R::Search { query, cursor, limit, mentions } => Page(search::find(query, mentions, cursor, limit)?),
         R::Upload { size } => Page(files::upload(size)),
         R::Download { conversation, seq, file } => Page(files::download(conversation, seq, file)),
         R::LinkPreview { url } => Route::LinkPreview(url),

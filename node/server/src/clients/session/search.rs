@@ -7,8 +7,13 @@ use node_base::net::frames::encode;
 use super::work::{Checked, PageRead, RequestRefusal};
 use crate::messaging::search::{FoundMessages, MessageSearcher, WantedHits};
 
-pub(super) fn find(query: MessageQuery, cursor: Option<String>, limit: Option<usize>) -> Checked<PageRead> {
-    let wanted = WantedHits::new(query, cursor.as_deref(), limit).map_err(RequestRefusal::invalid)?;
+pub(super) fn find(
+    query: MessageQuery,
+    only_mentions: bool,
+    cursor: Option<String>,
+    limit: Option<usize>,
+) -> Checked<PageRead> {
+    let wanted = WantedHits::new(query, only_mentions, cursor.as_deref(), limit).map_err(RequestRefusal::invalid)?;
     // Searches wait for turns of their own, and must not keep other pages waiting meanwhile.
     Ok(PageRead::without_permit(async move |reader, re| {
         reader

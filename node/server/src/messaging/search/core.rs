@@ -9,7 +9,7 @@ use std::sync::Arc;
 use chat::ids::{AppId, ConversationId, UserId};
 use chat::limits;
 use chat::state::record::Deleted;
-use chat::wire::{SearchHit, WireEvent};
+use chat::wire::{EventContent, SearchHit, WireEvent};
 use serde::{Deserialize, Serialize};
 
 use super::cache::{ConversationBlocks, SignatureCache};
@@ -35,6 +35,9 @@ pub(crate) struct ScanRequest {
     pub(super) since_ms: u64,
     pub(super) before_ms: u64,
     pub(super) only_files: bool,
+    /// Only messages that mention the user or reply to them. The kind of the message between nodes carries it.
+    #[serde(skip)]
+    pub(super) only_mentions: bool,
     /// The request names its conversation, so it is an error if the user is not a member.
     pub(super) is_named: bool,
     pub(super) cursor: Option<HitPosition>,
@@ -47,6 +50,8 @@ pub(super) trait MessageSource {
     fn events(&self, conversation: &ConversationId, seqs: RangeInclusive<u64>) -> Result<Vec<WireEvent>, HistoryError>;
     /// An event as the history shows it to the user who searches.
     fn shown(&self, range: &ReadableRange, seq: u64) -> Result<Option<WireEvent>, HistoryError>;
+    /// Returns true if the user has this role, or this set of permissions, in the group.
+    fn has_role(&self, group: &ConversationId, user: &UserId, role: &str) -> Result<bool, HistoryError>;
     /// The number by which the vault knows the user.
     fn number_of(&self, user: &UserId) -> u64;
     /// The stored blocks of a span that are up to date.
@@ -140,6 +145,7 @@ impl<'a, S: MessageSource> MessageScan<'a, S> {
             reader: request.user.as_ref().map(|user| source.number_of(user)),
             from: request.from.as_ref().map(|user| source.number_of(user)),
             only_files: request.only_files,
+            only_mentions: request.only_mentions,
             now_ms,
         };
         let until_ms = request.cursor.as_ref().map_or(u64::MAX, |cursor| cursor.time_ms).min(request.before_ms);
@@ -166,7 +172,11 @@ impl<'a, S: MessageSource> MessageScan<'a, S> {
             let walk = &mut walks[index];
             if walk.is_candidate {
                 let hit = self.source.shown(&walk.range, walk.next_seq)?.and_then(|message| self.hit(message));
-                page.hits.extend(hit.map(|hit| ScannedHit::new(position, hit)));
+                if let Some(hit) = hit
+                    && (!self.request.only_mentions || self.addresses_user(&walk.range, &hit.message)?)
+                {
+                    page.hits.push(ScannedHit::new(position, hit));
+                }
                 walk.next_seq -= 1;
             } else if !self.load_span(&walk.range, walk.next_seq)? {
                 self.build_block(walk)?;
@@ -192,6 +202,25 @@ impl<'a, S: MessageSource> MessageScan<'a, S> {
         }
         let marks = self.terms.marks(&found.texts)?;
         Some(SearchHit { message, marks })
+    }
+
+    /// Returns true if another user's message mentions the user who searches, or replies to one of their messages.
+    fn addresses_user(&self, range: &ReadableRange, message: &WireEvent) -> Result<bool, HistoryError> {
+        let (Some(user), Some(message)) = (&self.request.user, searchable(message)) else { return Ok(false) };
+        if message.from == user {
+            return Ok(false);
+        }
+        if message.mentions.all || message.mentions.users.contains(user) {
+            return Ok(true);
+        }
+        for role in &message.mentions.roles {
+            if self.source.has_role(&range.conversation, user, role)? {
+                return Ok(true);
+            }
+        }
+        let Some(seq) = message.reply_to else { return Ok(false) };
+        let original = self.source.shown(range, seq)?.map(|event| event.content);
+        Ok(matches!(original, Some(EventContent::Message { from, .. }) if from == *user))
     }
 
     /// Moves to the next candidate, or to the next event without a signature. Returns false if there is neither.

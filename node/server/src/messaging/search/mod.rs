@@ -64,8 +64,21 @@ const CLEANUPS_PER_SWEEP: u64 = 5;
 /// Messages between nodes. The order of variants is the format.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum ScanMessage {
-    Ask { number: u64, request: ScanRequest, conversations: Vec<ConversationId> },
-    Answer { number: u64, page: Result<ScannedPage, ErrorCode> },
+    Ask {
+        number: u64,
+        request: ScanRequest,
+        conversations: Vec<ConversationId>,
+    },
+    Answer {
+        number: u64,
+        page: Result<ScannedPage, ErrorCode>,
+    },
+    /// Feature level 10: the request has `only_mentions`.
+    AskMentions {
+        number: u64,
+        request: ScanRequest,
+        conversations: Vec<ConversationId>,
+    },
 }
 
 /// The caller whose view of the messages is searched.
@@ -79,19 +92,27 @@ pub(crate) enum MessageSearcher {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct WantedHits {
     query: MessageQuery,
+    only_mentions: bool,
     cursor: Option<HitPosition>,
     limit: usize,
 }
 
 impl WantedHits {
     /// The error names the invalid field, and never quotes its value.
-    pub(crate) fn new(query: MessageQuery, cursor: Option<&str>, limit: Option<usize>) -> Result<Self, String> {
-        query.check_text().map_err(|error| format!("text: {error}"))?;
+    pub(crate) fn new(
+        query: MessageQuery,
+        only_mentions: bool,
+        cursor: Option<&str>,
+        limit: Option<usize>,
+    ) -> Result<Self, String> {
+        if !(only_mentions && query.text.trim().is_empty()) {
+            query.check_text().map_err(|error| format!("text: {error}"))?;
+        }
         let position = |cursor| HitPosition::of_cursor(cursor).ok_or("cursor: use the value of an earlier answer");
         let cursor = cursor.map(position).transpose()?;
         match limit.unwrap_or(limits::SEARCH_HITS).min(limits::SEARCH_HITS_MAX) {
             0 => Err("limit: must be at least 1".to_owned()),
-            limit => Ok(Self { query, cursor, limit }),
+            limit => Ok(Self { query, only_mentions, cursor, limit }),
         }
     }
 }
@@ -156,7 +177,7 @@ impl MessageSearch {
             MessageSearcher::User(caller) => (caller.app.clone(), Some(caller.user.clone())),
             MessageSearcher::Backend(tenant) => (AppId::clone(&tenant), None),
         };
-        let WantedHits { query, cursor, limit } = wanted;
+        let WantedHits { query, only_mentions, cursor, limit } = wanted;
         let MessageQuery { text, conversation, from, since_ms, before_ms, files } = query;
         let request = ScanRequest {
             app,
@@ -166,6 +187,7 @@ impl MessageSearch {
             since_ms: since_ms.unwrap_or(0),
             before_ms: before_ms.unwrap_or(u64::MAX),
             only_files: files,
+            only_mentions,
             is_named: conversation.is_some(),
             cursor,
             limit,
@@ -241,10 +263,13 @@ impl MessageSearch {
         if node == cluster.node() {
             return self.scan_here(cluster, request.clone(), conversations).await;
         }
-        if cluster.level() < level::MESSAGE_SEARCH {
+        if cluster.level() < if request.only_mentions { level::MENTION_SEARCH } else { level::MESSAGE_SEARCH } {
             return Err(ErrorCode::NotSwitchedOn);
         }
-        let ask = |number| ScanMessage::Ask { number, request: request.clone(), conversations };
+        let ask = |number| match request.clone() {
+            request if request.only_mentions => ScanMessage::AskMentions { number, request, conversations },
+            request => ScanMessage::Ask { number, request, conversations },
+        };
         let send = |number| cluster.send_message(node, Topic::MessageSearch.encode(&ask(number)));
         self.0.pending_calls.ask(node, ANSWER_TIMEOUT, send).await.unwrap_or_else(|error| {
             tracing::debug!(peer = node, %error, "a node does not answer a search for messages");
@@ -278,6 +303,10 @@ impl MessageSearch {
     pub(crate) fn on_message(&self, from: NodeId, message: ScanMessage) {
         match message {
             ScanMessage::Answer { number, page } => self.0.pending_calls.answered(from, number, page),
+            ScanMessage::AskMentions { number, request, conversations } => {
+                let request = ScanRequest { only_mentions: true, ..request };
+                self.on_message(from, ScanMessage::Ask { number, request, conversations });
+            }
             ScanMessage::Ask { number, request, conversations } => {
                 let Some((cluster, runtime)) = self.0.cluster.with_runtime() else { return };
                 let search = self.clone();

@@ -118,6 +118,13 @@ impl MessageSource for ReplicaSource<'_> {
         Ok(self.read(&range.conversation, seq..=seq, &viewer)?.pop())
     }
 
+    fn has_role(&self, group: &ConversationId, user: &UserId, role: &str) -> Result<bool, HistoryError> {
+        let cluster = self.history.cluster();
+        let view = cluster.view_here(cluster.conversation_shard(&self.request.app, group));
+        let settings = query::group_settings(&view.ok_or(HistoryError::NoShard)?, &self.request.app, group)?;
+        Ok(settings.is_some_and(|settings| settings.users_with_role(role).is_some_and(|users| users.contains(user))))
+    }
+
     fn number_of(&self, user: &UserId) -> u64 {
         self.vault.name(self.request.app.as_str(), Some(user.as_str())).user.unwrap_or_default()
     }

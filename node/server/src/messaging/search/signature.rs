@@ -27,7 +27,7 @@ pub(super) const BLOCK_EVENTS: u64 = 64;
 /// Events whose blocks share a file. No block reaches into a second span.
 const SPAN_EVENTS: u64 = 64 * BLOCK_EVENTS;
 /// Raise this when the fields of a block, the searched texts, the folding or the tokens change.
-const LAYOUT: u32 = 1;
+const LAYOUT: u32 = 2;
 /// A text whose filters show most changes of the folding and the tokens, even if [`LAYOUT`] stays.
 const SAMPLE: &str = "Grüße, Þór! e-mail O’Brien C++ 1.299,00 € ORD004711 5550 1234 Schluss**rechnung** [a](https://example.org) \
     ΟΔΌΣ Ёж 价格表 ｶﾞｲﾄﾞ API문서 ราคา ५०९ 🇩🇪👍 \u{648}\u{627}\u{644}\u{643}\u{62a}\u{627}\u{628} \u{5d4}\u{5d1}\u{5d9}\u{5ea}";
@@ -211,6 +211,7 @@ pub(super) struct SignatureProbe {
     pub(super) reader: Option<u64>,
     pub(super) from: Option<u64>,
     pub(super) only_files: bool,
+    pub(super) only_mentions: bool,
     pub(super) now_ms: u64,
 }
 
@@ -225,6 +226,8 @@ struct MessageSignature {
     /// An index of [`SignatureBlock::authors`].
     author: u8,
     has_file: bool,
+    /// It mentions somebody, or is a reply.
+    has_addressee: bool,
 }
 
 /// Limits of a message that not all members can read, or not for ever.
@@ -309,6 +312,7 @@ impl SignatureBlock {
                 offset: (event.seq - first_seq) as u8,
                 author: author as u8,
                 has_file: message.has_file,
+                has_addressee: !message.mentions.is_empty() || message.reply_to.is_some(),
             });
         }
         let mut common_filter = Zeroizing::new(Vec::new());
@@ -383,6 +387,7 @@ impl SignatureBlock {
             let is_candidate = seqs.contains(&seq)
                 && self.restriction(index).map_or(may_match, |restriction| restriction.allows(probe))
                 && (message.has_file || !probe.only_files)
+                && (message.has_addressee || !probe.only_mentions)
                 && probe.from.is_none_or(|from| self.authors[usize::from(message.author)] == from)
                 && OF_MESSAGE.has_all(self.filter(index), &probe.tokens)
                 && is_wanted(seq, message.time_ms);

@@ -48,6 +48,7 @@ fn request(text: &str) -> ScanRequest {
         since_ms: 0,
         before_ms: u64::MAX,
         only_files: false,
+        only_mentions: false,
         is_named: false,
         cursor: None,
         limit: 7,
@@ -79,6 +80,10 @@ impl MessageSource for Chats {
     fn shown(&self, range: &ReadableRange, seq: u64) -> Result<Option<WireEvent>, HistoryError> {
         self.candidates.borrow_mut().push(seq);
         Ok(Some(self.events[&range.conversation][seq as usize - 1].clone()))
+    }
+
+    fn has_role(&self, _: &ConversationId, _: &UserId, _: &str) -> Result<bool, HistoryError> {
+        Ok(false)
     }
 
     fn number_of(&self, user: &UserId) -> u64 {

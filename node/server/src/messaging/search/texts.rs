@@ -2,7 +2,7 @@
 
 use chat::body::{BodyKind, kind_of};
 use chat::ids::UserId;
-use chat::wire::{Body, EventContent, WireEvent};
+use chat::wire::{Body, EventContent, Mentions, WireEvent};
 use node_base::fold::{FoldedLetter, MatchStart, spellings};
 use node_base::markup::shown_text;
 
@@ -11,6 +11,8 @@ pub(super) struct SearchableMessage<'a> {
     /// Each text with the path of its field in the body.
     pub(super) texts: Vec<(String, &'a str)>,
     pub(super) has_file: bool,
+    pub(super) mentions: &'a Mentions,
+    pub(super) reply_to: Option<u64>,
     pub(super) only_to: &'a [UserId],
     pub(super) expires_ms: Option<u64>,
     pub(super) edited_seq: Option<u64>,
@@ -20,7 +22,16 @@ pub(super) struct SearchableMessage<'a> {
 /// message without ending it. Calls are left out too, because nobody wrote their text, and it changes.
 pub(super) fn searchable(event: &WireEvent) -> Option<SearchableMessage<'_>> {
     let EventContent::Message {
-        from, body: Some(body), only_to, expires_ms, edited_seq, burn: false, call: None, ..
+        from,
+        body: Some(body),
+        only_to,
+        expires_ms,
+        edited_seq,
+        mentions,
+        reply_to,
+        burn: false,
+        call: None,
+        ..
     } = &event.content
     else {
         return None;
@@ -30,6 +41,8 @@ pub(super) fn searchable(event: &WireEvent) -> Option<SearchableMessage<'_>> {
         from,
         texts: searchable_texts(body),
         has_file,
+        mentions,
+        reply_to: *reply_to,
         only_to,
         expires_ms: *expires_ms,
         edited_seq: *edited_seq,

@@ -125,6 +125,8 @@ fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<
             require_factor: logins.require_factor,
             contacts_by_app: rules.contacts_by_app,
             keep_messages: rules.keep_messages,
+            team_layout: rules.team_layout,
+            read_before_joining: rules.read_before_joining,
             team,
             ..record.settings.into()
         },

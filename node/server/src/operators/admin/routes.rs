@@ -255,6 +255,10 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         | Name::revoke_invitation
         | Name::revoke_invite
         | Name::list_reviews
+        | Name::count_reviews
+        | Name::reported_file
+        | Name::remove_reported
+        | Name::restore_group
         | Name::approve_review
         | Name::end_review => return None,
     })

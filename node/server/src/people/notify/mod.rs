@@ -5,6 +5,7 @@
 //! - `mail`, `webhook`, `app`: the three channels. `once`: each notice is sent once, whichever node coordinates.
 //! - `mail_queue`: repeats mails. `mail_refusals`: decides when to give up. `waiting`: keeps notices over a restart, in `files`.
 //! - `plain`: notices about other subjects than incidents. `requests`: reminders of users' requests about their data.
+//! - `reviews`: tells moderators of reported and held messages.
 //! - [`service`]: the requests of operators. `gather`: evidence of an incident. `victims`: whom it has hit.
 //! - `account`: notices about the ways into an account. `unsubscribe`: lets users end mails about missed messages.
 //! - `facts`: the variables of notices and reports. `drafts`: reports that an operator may send after reading.
@@ -29,6 +30,7 @@ mod once;
 mod places;
 mod plain;
 mod requests;
+mod reviews;
 pub mod service;
 mod tell;
 mod unsubscribe;
@@ -66,6 +68,7 @@ use mail::Mailer;
 pub(crate) use mail::try_mail;
 use once::NoticeLedger;
 pub(crate) use requests::remind;
+pub(crate) use reviews::tell_moderators;
 pub(crate) use unsubscribe::{UNSUBSCRIBE_PATH, UnsubscribeError};
 pub(crate) use victims::parse_login;
 use webhook::Webhooks;

@@ -146,6 +146,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     tokio::spawn(parts.people.claims.clone().run(cluster.jobs().clone()));
     tokio::spawn(parts.notifier.clone().resume_notices());
     tokio::spawn(notify::remind(cluster.clone(), parts.people.privacy.clone(), parts.notifier.clone()));
+    tokio::spawn(notify::tell_moderators(cluster.clone(), parts.notifier.clone()));
     tokio::spawn(replicas.key_sync.clone().run(cluster.clone()));
     tokio::spawn(parts.people.eraser.clone().run());
     tokio::spawn(compaction::release_turn(cluster.clone()));

@@ -155,13 +155,14 @@ pub(crate) fn configured(config: &NodeConfig) -> Vec<AccessEntry> {
         let webhooks = recipients.webhooks.iter().map(|url| host_in_url(url).to_owned());
         webhooks.chain(recipients.mail.iter().cloned()).collect()
     };
-    let all: [(&str, Vec<String>); 8] = [
+    let all: [(&str, Vec<String>); 9] = [
         ("security.syslog", security.syslog.iter().map(|syslog| syslog.address.clone()).collect()),
         ("security.evidence_recipients", security.evidence_recipients.iter().map(|key| format!("{key:?}")).collect()),
         ("notify.mail", notify.mail.iter().map(|mail| mail.server.clone()).collect()),
         ("notify.page", hosts(&notify.page)),
         ("notify.drill", hosts(&notify.drill)),
         ("notify.privacy", hosts(&notify.privacy)),
+        ("notify.reviews", hosts(&notify.reviews)),
         ("notify.apps", notify.apps.iter().flat_map(|app| hosts(&app.to)).collect()),
         ("bucket", bucket.iter().map(|bucket| format!("{} {}", bucket.name, host_in_url(&bucket.endpoint))).collect()),
     ];
