@@ -7,6 +7,7 @@ use campanile_client::{Client, ClientEvent, Events};
 use chat::ids::{ConversationId, DeviceId, NodeId, ShardId};
 use chat::wire::{Body, EventContent, Target};
 use node_control::keys::KeysStatus;
+use node_control::nodes::ShardPlacement;
 use node_control::reconcile::is_erased;
 use serde_json::{Value, json};
 use tests::attachments::ask;
@@ -294,9 +295,17 @@ async fn accepted_loss_of_a_home_shard_repairs_its_lists() -> Result<()> {
     let mut stage = TestStage::start(5, SHARDS).await?;
     let status = ["cluster", "status", "--config", &stage.config_file(1), "--wait"];
     done(&status).await?;
-    let shards = stage.cluster.admin(1)?.status().await?.cluster.shards;
     let home = ShardId::of_user(&app(), &user("alice"), SHARDS);
-    let rolled_back = shards[usize::from(home.0)].voters.clone();
+    let rolled_back = vec![1, 2, 3];
+    // If two founders start late, both shards begin on the other three, and the conversation would be lost too.
+    let admin = stage.cluster.admin(1)?;
+    for shard in (1..=SHARDS).map(ShardId) {
+        let voters = if shard == home { rolled_back.clone() } else { vec![3, 4, 5] };
+        admin.call(&ShardPlacement { shard, voters: voters.clone() }).await?;
+        let has_moved = async || Ok(admin.status().await?.cluster.shards[usize::from(shard.0)].voters == voters);
+        until("the shard has moved", has_moved).await?;
+    }
+    done(&status).await?;
     let private = |name: &String| ConversationId::private(user("alice"), user(name));
     let mut names = (0..).map(|number| format!("friend-{number}"));
     let friend =
