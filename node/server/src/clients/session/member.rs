@@ -136,9 +136,13 @@ impl<'a> MemberReader<'a> {
         let deleted = query::deleted(&view, app, &conversation, user).map_err(internal)?;
         let viewer = Viewer::member(user, oldest_seq, deleted, unix_ms()).with_threads(self.knows_threads);
         let seen = member.seen(oldest_seq);
-        let mentions = self.history.unread_mentions(app, &conversation, &viewer, None, seen);
-        let unread = self.history.unread(app, &conversation, &viewer, seen + 1).map_err(internal)?;
-        let mentions = mentions.map_err(internal)?;
+        // Most conversations of a list are read, and need no count.
+        let (mut unread, mut mentions) = (0, 0);
+        if seen < record.head {
+            let mentioned = self.history.unread_mentions(app, &conversation, &viewer, None, seen);
+            unread = self.history.unread(app, &conversation, &viewer, seen + 1).map_err(internal)?;
+            mentions = mentioned.map_err(internal)?;
+        }
         let item = ConversationItem {
             mentions,
             conversation,
