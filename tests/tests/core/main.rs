@@ -30,6 +30,7 @@ mod backends {
     mod lock_screens;
     mod marketplace;
     mod metadata;
+    mod moderators;
     mod notifications;
     mod parity;
     mod push;
@@ -114,6 +115,7 @@ mod messaging {
     mod recent;
     mod scripts;
     mod search;
+    mod team;
     mod threads;
     mod unread;
 }

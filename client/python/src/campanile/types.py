@@ -465,6 +465,8 @@ class Review(_Review, total=False):
     """The author has edited the reported message, before or after the report."""
     filter: str
     """The filter that holds the message."""
+    group_name: str
+    """The name of the conversation, if it is a group."""
     recalled: bool
     """The reported message was recalled, has expired, or is deleted."""
     reported_body: Any

@@ -105,6 +105,32 @@ async fn one_value_of_the_mute_keeps_mentions_out_too() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pause_in_the_profile_holds_back_notifications_until_its_end() -> Result<()> {
+    let (stage, carrier) = with_carrier().await?;
+    staff(&stage, "push texts main on").await?;
+    let mut ann = DoorUser::new(&stage, "ann").await?;
+    let pause = |until_ms: &str| {
+        let fields = json!({"notifications_paused_until_ms": until_ms});
+        json!({"type": "set_profile", "profile": {"name": "", "avatar": "", "fields": fields}})
+    };
+    for (name, until_ms) in [("paused", "9000000000000"), ("resumed", "1000")] {
+        let mut phone = start_app(&stage, name, json!({"id": "phone", "platform": "ios"}), name).await?;
+        ensure!(ask(&mut phone, 3, pause(until_ms)).await?["type"] == "done");
+    }
+    let group = ann.creates("work", &["paused", "resumed"]).await?;
+    let body = json!({"kind": "text", "text": "Look"});
+    let mention = ann.does(message(&json!({"group": group}), &body, &["paused", "resumed"])).await?;
+    notified(&carrier, "resumed", &mention).await?;
+    // A later notification shows that the first one is not merely late.
+    let mut tablet = stage.logged_in("paused", "tablet", 1).await?;
+    ensure!(ask(&mut tablet, 3, pause("")).await?["type"] == "done");
+    drop(tablet);
+    notified(&carrier, "paused", &ann.does(message(&json!({"user": "paused"}), &body, &[])).await?).await?;
+    assert_eq!(content_of(&carrier, "paused", &mention), None);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_logout_also_ends_the_registration_of_the_apps_earlier_installation() -> Result<()> {
     let (stage, _carrier) = with_carrier().await?;
     let backend = HttpBackend::of(&stage, 1).await?;

@@ -94,6 +94,7 @@ user.password           user=ute          | user password ute --password-file @b
 user.password.reset     user=ute          | user reset ute
 user.revoke-logins      user=ute          | user log-out ute
 user.factor.reset       user=ute          | user reset-factors ute
+review.remove           review=$REVIEW    | admin POST /v1/apps/main/reviews/$REVIEW/remove {}
 group.change            group=$G          | group access $G invite
 group.role              user=ute          | group role $G ute admin
 group.revoke            invite=$INVITE    | group revoke $G $INVITE
@@ -160,6 +161,11 @@ async fn prepare(scene: &Scene) -> Result<Vec<(&'static str, String)>> {
         .await?
         .does(json!({"type": "add_invite", "group": group, "code": "a-long-code-for-late-guests", "life_ms": 3_600_000, "uses": 1}))
         .await?;
+    let sent = json!({"from": "ute", "to": {"group": group}, "client_msg_id": Uuid::now_v7(), "body": plain("Spam")});
+    let seq = scene.api("POST /v1/messages", sent).await?["seq"].take();
+    scene.user("tina").await?.does(json!({"type": "report", "conversation": format!("g:{group}"), "seq": seq})).await?;
+    let reviews = scene.api("GET /v1/reviews", Value::Null).await?;
+    let review = reviews["reviews"].as_array().and_then(|all| all.iter().find(|it| it["group_name"] == "Late"));
     let invites = scene.run_json(&format!("group invites {group}")).await?;
     let scim_key = made("app api-key create main --name later --directory later", "key").await?;
     let scim = scene.backend()?.with_key(&scim_key);
@@ -184,6 +190,7 @@ async fn prepare(scene: &Scene) -> Result<Vec<(&'static str, String)>> {
             made("disclosure ask udo --part logins --reason court --case T-9 --token-file @sam.token", "number")
                 .await?,
         ),
+        ("$REVIEW", text(&review.context("no report")?["id"])?.to_owned()),
         ("$ISSUER", scene.provider.issuer.clone()),
         ("$LDAP", format!("--url ldap://127.0.0.1:{} --no-tls --base dc=bell", super::ldap::start().await?)),
         ("$OFFER", text(&offer)?.to_owned()),

@@ -445,6 +445,7 @@ fn change_of_access(action: &ConversationAction) -> Option<(&'static str, Vec<Us
             ("api.group.revoke", Vec::new(), format!("invite={}", invite_id(code)))
         }
         ConversationAction::Dissolve => of_group("api.group.dissolve"),
+        ConversationAction::Restore => of_group("api.group.restore"),
         _ => return None,
     })
 }

@@ -16,7 +16,7 @@ use serde_json::json;
 
 use super::Notifier;
 
-const CHECK_INTERVAL: Duration = Duration::from_secs(30);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The newest review that moderators know of. Shards have their own clocks, so each has a position.
 type Announced = HashMap<(AppId, ShardId), ReviewPosition>;
