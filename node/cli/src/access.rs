@@ -198,7 +198,7 @@ pub(crate) fn decision_advice(owner: &str, options: &str) -> String {
     )
 }
 
-/// What a staff member who was just revoked has left behind: the entries, and a text about them.
+/// The entries that a revoked staff member still owns, and a text that lists them.
 pub(crate) async fn left_by(admin: &AdminClient, name: &str, options: &str) -> (Vec<AccessEntry>, String) {
     let all = match admin.list_access().await {
         Ok(list) => list.entries,

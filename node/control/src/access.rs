@@ -33,20 +33,20 @@ pub struct AccessEntry {
     pub state: AccessState,
     /// A staff account, `root`, `API key ID`, `configuration` or [`UNKNOWN`].
     pub creator: String,
-    /// The creator, unless somebody has taken it over.
+    /// The current owner: the creator, or the staff member who took the entry over.
     pub owner: String,
     pub created_ms: Option<u64>,
     /// `None` if no use is recorded.
     pub used_ms: Option<u64>,
     pub expires_ms: Option<u64>,
-    /// What decides its reach. Secrets and the paths of addresses appear as fingerprints.
+    /// The settings that determine its permissions. Secrets and the paths of addresses appear as fingerprints.
     pub settings: Value,
     /// The method and the path of the request that ends it.
     pub end: Option<(String, String)>,
 }
 
 impl AccessEntry {
-    /// True until somebody ends it or takes it over.
+    /// Stays true until the entry is ended or taken over.
     pub fn needs_decision(&self) -> bool {
         matches!(self.state, AccessState::OwnerLeft | AccessState::NeedsReview)
     }

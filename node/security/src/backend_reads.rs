@@ -47,12 +47,17 @@ impl BackendReader {
     /// The name in the audit log.
     pub fn name(&self) -> String {
         let kind = match self.kind {
-            BackendReaderKind::ApiKey | BackendReaderKind::ActingKey => "api key",
+            BackendReaderKind::ApiKey | BackendReaderKind::ActingKey => return api_key_name(&self.id, &self.app),
             BackendReaderKind::Webhook => "webhook",
             BackendReaderKind::Filter => "filter",
         };
         format!("{kind} {} of app {}", self.id, self.app)
     }
+}
+
+/// An API key's name in the audit log, by which searches find its records.
+pub fn api_key_name(key: impl std::fmt::Display, app: impl std::fmt::Display) -> String {
+    format!("api key {key} of app {app}")
 }
 
 /// What a record says about the caller with an API key.

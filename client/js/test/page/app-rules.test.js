@@ -1,4 +1,4 @@
-// What the page offers in an app that keeps its messages, and what it says when a login has become too old.
+// The page's menus in an app with `--keep-messages`, and its message for an expired login.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -278,7 +278,9 @@ impl RecordFilter {
         indexes.extend(args.ip.map(|ip| of(Indexed::Ip, "", &ip.to_string())));
         indexes.extend(args.staff.as_ref().map(|name| of(Indexed::By, "", &format!("staff {name}"))));
         indexes.extend(
-            args.api_key.as_ref().map(|key| of(Indexed::By, "", &format!("api key {key} of app {}", args.app))),
+            args.api_key
+                .as_ref()
+                .map(|key| of(Indexed::By, "", &security::backend_reads::api_key_name(key, &args.app))),
         );
         indexes.extend(args.net.map(|ip| of(Indexed::Net, "", &net_of(ip))));
         indexes.extend(args.session.as_deref().map(|session| {

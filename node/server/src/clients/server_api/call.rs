@@ -611,7 +611,7 @@ impl ApiCall {
             Uuid::from_u128(self.api.session_base.as_u128().wrapping_add(u128::from(ticket % ORDER_SESSIONS)));
         let order = RequestOrder { session, ticket, after: None };
         let user = self.app.user(actor);
-        // A restriction holds against the user, whoever passes her words on.
+        // A user's restriction also applies when a backend acts for the user.
         if !chat::app::is_system(&user.user)
             && let Some(code) = self.services().containments.restraint(&user, 0).forbids(&conversation, &action)
         {

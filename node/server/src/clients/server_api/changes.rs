@@ -16,7 +16,7 @@ use crate::people::privacy::differences::result_records;
 use crate::people::privacy::subject::people_in;
 
 impl ApiCall {
-    /// Records an operation that changes nobody's access, before it is carried out. If that fails, it is refused.
+    /// Records an operation that does not change access rights, before it is carried out. If that fails, it is refused.
     pub(super) async fn write_audit_record(&self, verb: &str, subject: &str) -> Result<(), ApiProblem> {
         self.record_pending(verb, subject, &self.watched_in(subject), None).await
     }

@@ -33,9 +33,10 @@ pub(super) async fn prepare(
 
 async fn complete_index(call: &ApiCall, shard: ShardId) -> Result<(), ApiProblem> {
     let cluster = &call.services().cluster;
+    // Only the rules of the new level keep the index up to date.
+    let mut upgrade = Some(Command::Upgrade { level: cluster.level() });
     while let Some(step) = call.read(shard, |view| attributes::next_step(view, &call.app)).await? {
-        // Only the rules of the new level keep the index up to date.
-        for command in [Command::Upgrade { level: cluster.level() }, step] {
+        for command in upgrade.take().into_iter().chain([step]) {
             if let Outcome::Rejected(code) = cluster.submit(shard, command).await?.outcome {
                 return Err(code.into());
             }

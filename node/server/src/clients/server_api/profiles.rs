@@ -158,8 +158,15 @@ pub(crate) struct ProfileUpdate {
 impl ProfileUpdate {
     /// The profile of an account that has none yet.
     pub(super) fn as_profile(&self) -> Profile {
-        let fields = self.fields.iter().filter_map(|(key, value)| Some((key.clone(), value.clone()?))).collect();
-        Profile { name: self.name.clone().unwrap_or_default(), avatar: self.avatar.clone().unwrap_or_default(), fields }
+        self.as_change().applied_to(Profile::default())
+    }
+
+    fn as_change(&self) -> ProfileChange<String> {
+        let mut change = ProfileChange::default();
+        change.name.clone_from(&self.name);
+        change.avatar.clone_from(&self.avatar);
+        change.fields.clone_from(&self.fields);
+        change
     }
 }
 
@@ -170,8 +177,7 @@ pub(super) async fn profile_update(
     update: ProfileUpdate,
 ) -> Result<Option<UserCommand>, ApiProblem> {
     let stored = stored_profile(call, user).await?;
-    let mut change = ProfileChange::default();
-    (change.name, change.avatar, change.fields) = (update.name, update.avatar, update.fields);
+    let change = update.as_change();
     let mut new = change.applied_to(stored.clone());
     let Profile { name, avatar, mut fields } = seal_profile(call, user, new.clone())?;
     new.name = profile_name(&new.name, NamedBy::App).unwrap_or(new.name);

@@ -9,6 +9,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::call::ApiCall;
 use super::input::Parameters;
 use super::problem::{ApiProblem, Refusals};
+use crate::clients::session::unread::UnreadTotals;
 
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -61,11 +62,6 @@ pub(super) async fn user_unread(
         unread,
         mentions,
     };
-    Ok(web::Json(UserUnread {
-        unread: counts.iter().map(|count| count.unread).sum(),
-        mentions: counts.iter().map(|count| count.mentions).sum(),
-        conversations: counts.iter().filter(|count| count.unread > 0).count() as u64,
-        counts: counts.into_iter().map(shown).collect(),
-        full,
-    }))
+    let UnreadTotals { unread, mentions, conversations } = UnreadTotals::of(&counts);
+    Ok(web::Json(UserUnread { unread, mentions, conversations, counts: counts.into_iter().map(shown).collect(), full }))
 }

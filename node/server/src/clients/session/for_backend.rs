@@ -67,7 +67,7 @@ impl RepresentedUser {
         ephemeral::send(self.0, message).await
     }
 
-    /// A restriction holds against the user, whoever passes her words on.
+    /// A user's restriction also applies when a backend acts for the user.
     fn check_restraint(&self, message: &EphemeralMessage) -> Result<(), ErrorCode> {
         let SessionReader { services, caller, .. } = &self.0;
         let refusal = message.forbidden_by(&services.containments.restraint(caller, 0));

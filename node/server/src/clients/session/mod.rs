@@ -51,7 +51,7 @@ mod shelves;
 mod standings;
 mod strangers;
 mod threads;
-mod unread;
+pub(crate) mod unread;
 mod user_data;
 mod user_reads;
 mod watching;

@@ -9,12 +9,27 @@ use super::question::ReadPart;
 use super::reads::{SessionReader, read_all};
 use crate::messaging::lists::is_full;
 
+pub(crate) struct UnreadTotals {
+    pub(crate) unread: u64,
+    pub(crate) mentions: u64,
+    /// The number of conversations with unread messages.
+    pub(crate) conversations: u64,
+}
+
+impl UnreadTotals {
+    pub(crate) fn of(counts: &[UnreadCount]) -> Self {
+        Self {
+            unread: counts.iter().map(|count| count.unread).sum(),
+            mentions: counts.iter().map(|count| count.mentions).sum(),
+            conversations: counts.iter().filter(|count| count.unread > 0).count() as u64,
+        }
+    }
+}
+
 impl SessionReader {
     pub(super) async fn unread_total(self, re: u64) -> Result<ByteString, ErrorCode> {
         let (counts, full) = self.count_unread().await?;
-        let unread = counts.iter().map(|count| count.unread).sum();
-        let mentions = counts.iter().map(|count| count.mentions).sum();
-        let conversations = counts.iter().filter(|count| count.unread > 0).count() as u64;
+        let UnreadTotals { unread, mentions, conversations } = UnreadTotals::of(&counts);
         Ok(encode(&ServerFrame::UnreadTotal { re, unread, mentions, conversations, full }))
     }
 

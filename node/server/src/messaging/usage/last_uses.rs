@@ -46,8 +46,9 @@ impl LastUses {
         self.0.lock().add(entry, unix_ms(), PRECISION_MS);
     }
 
-    pub(crate) fn get(&self, entry: &AccessId) -> Option<u64> {
-        self.0.lock().all.get(entry).copied()
+    /// Ignores a use from before `created_ms`: an earlier entry may have had the same id.
+    pub(crate) fn get(&self, entry: &AccessId, created_ms: Option<u64>) -> Option<u64> {
+        self.0.lock().all.get(entry).copied().filter(|at_ms| Some(at_ms + PRECISION_MS) > created_ms)
     }
 
     /// The form in the file, and between nodes.

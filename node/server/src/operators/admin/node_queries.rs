@@ -134,7 +134,7 @@ fn query(filter: RecordsFilter, root: &str) -> Result<(RecordsQuery, Option<Stri
         return Err(invalid("reason: required to search for a user or an address"));
     }
     let by_key = match (&app, api_key) {
-        (Some(app), Some(key)) if staff.is_none() => Some(format!("api key {key} of app {app}")),
+        (Some(app), Some(key)) if staff.is_none() => Some(security::backend_reads::api_key_name(key, app)),
         (_, Some(_)) => return Err(invalid("api_key: it needs app, and cannot be combined with staff")),
         (_, None) => None,
     };

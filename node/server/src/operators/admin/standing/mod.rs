@@ -87,8 +87,7 @@ impl StandingAccess {
     /// Adds the owner, the last use, and the state that follows from them.
     async fn complete(&self, meta: &ShardView, mut entry: AccessEntry) -> Result<AccessEntry, OperatorRefusal> {
         let id: AccessId = entry.entry.parse().map_err(OperatorRefusal::internal)?;
-        // An earlier entry may have had the same id.
-        let used_ms = self.node.usage.last_uses.get(&id).filter(|at_ms| Some(at_ms + 60_000) > entry.created_ms);
+        let used_ms = self.node.usage.last_uses.get(&id, entry.created_ms);
         entry.used_ms = entry.used_ms.max(used_ms);
         let mut since_ms = entry.created_ms.filter(|_| id.kind == AccessKind::Export);
         if let Some(stored) = access::owner(meta, &id)? {
