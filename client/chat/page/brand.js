@@ -4,7 +4,7 @@
 import { at, make, set } from "../src/dom.js";
 import { deviceMemory } from "../src/memory.js";
 
-/** @typedef {{ name?: string, logo?: string, sign_up?: boolean }} Brand */
+/** @typedef {{ name?: string, logo?: string, sign_up?: boolean, layout?: string }} Brand */
 
 const USUAL_NAME = "Campanile";
 const kept = deviceMemory("brand");
@@ -56,10 +56,13 @@ async function load(app) {
     if (asked?.app === app) asked = undefined;
     return {};
   }
-  if (brand.name || brand.logo || kept.get(app)) kept.set(app, brand);
+  if (brand.name || brand.logo || brand.layout || kept.get(app)) kept.set(app, brand);
   if (asked?.app === app) draw(brand);
   return brand;
 }
+
+/** The layout that the app had last time. @param {string} app @returns {string | undefined} */
+export const keptLayout = (app) => kept.get(app)?.layout;
 
 /** Resolves to what the service says of the app. @param {string} app */
 export function showBrand(app) {

@@ -11,7 +11,7 @@ import { bestLanguage, number, setLanguage } from "../src/language.js";
 import { deviceMemory, forgetUser } from "../src/memory.js";
 import { translate } from "../src/translate.js";
 import { followAddress } from "./address.js";
-import { brandLine, chatHeading, showBrand, showUnread } from "./brand.js";
+import { brandLine, chatHeading, keptLayout, showBrand, showUnread } from "./brand.js";
 import { enterWith, expiredLogin } from "./entry.js";
 import {
   asApp,
@@ -83,7 +83,7 @@ async function show(client, login) {
     else addEventListener("pageshow", () => end(""));
   }
 
-  const chat = make("campanile-chat", { client });
+  const chat = make("campanile-chat", { client, layout: keptLayout(app) });
   if (isApp) chat.setAttribute("worker", "push-worker.js");
   const way = login.token ? { getToken: () => login.token } : { hasPassword: !provider, provider, usedRecoveryCode };
   // In a frame it is the site that logs its users out.
@@ -106,7 +106,8 @@ async function show(client, login) {
   at("welcome").replaceWith(make("main", {}, chatHeading, chat));
   loadRestSoon();
   offerToInstall(app);
-  showBrand(app);
+  // A browser may refuse to store the answer, and without a network there is none.
+  showBrand(app).then(({ layout = keptLayout(app) }) => Object.assign(chat, { layout }));
   if (isApp) setTimeout(() => asApp("keepInstalled"), IDLE_MS);
 }
 

@@ -105,10 +105,13 @@ const fewFiles = {
     esbuild.onLoad({ filter: /(page.main|my-data)\.js$/ }, async ({ path }) => ({
       contents: `import "#chat/time.js";\nimport "#chat/connection.js";\nimport "#chat/people.js";\n${await withEnglish(path)}`,
     }));
+    esbuild.onLoad({ filter: /team.tools\.js$/ }, async ({ path }) => ({
+      contents: `import "#chat/extras.js";\n${await withEnglish(path)}`,
+    }));
     esbuild.onLoad(
       {
         filter:
-          /page.(install|sign-up)\.js$|src.(extras|site.site|files.viewer|calls.window|live.room|emoji.picker|login.index|push|offline.keeper|core.thread-views)\.js$/,
+          /page.(install|sign-up)\.js$|src.(extras|site.site|team.layout|files.viewer|calls.window|live.room|emoji.picker|login.index|push|offline.keeper|core.thread-views)\.js$/,
       },
       async ({ path }) => ({
         contents: `import "#chat/index.js";\n${await withEnglish(path)}`,
@@ -124,6 +127,7 @@ const CLIENT_PARTS = {
   "streams.js": ["streams.js"],
   "room.js": ["live.js"],
   "search.js": ["search.js"],
+  "file-list.js": ["search.js"],
   "uploaded.js": ["pictures.js"],
   "schedule.js": ["later.js", "saved.js"],
   "providers.js": ["providers.js"],

@@ -250,7 +250,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   for (const button of [at("new"), at("begin").querySelector("button")])
     on(button, "click", () => withExtras(({ showNew }) => showNew()));
   for (const button of [at("about"), at("details")])
-    on(button, "click", () => withExtras(({ showDetails }) => showDetails()));
+    on(button, "click", ({ target }) => withExtras(({ showDetails }) => showDetails(target)));
   on(at("back"), "click", () => open(undefined));
   on(at("again"), "click", () => again());
   for (const root of [views.chat, ...Object.values(parts)])

@@ -291,6 +291,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     }
     rows = next;
     if (changed) reading?.placed(id);
+    if (changed) client.layout?.placed(id, list);
     if (atEnd || !stop?.isConnected)
       stopUnlessInside([...rows.values()].findLast((row) => row.item?.type === "message")?.node);
     return changed;

@@ -43,6 +43,7 @@ const ATTRIBUTES = {
   conversation: "conversation",
   thread: "thread",
   worker: "worker",
+  layout: "layout",
 };
 const SWITCHES = ["launcher", "visitor", "expanded", "ask-mail"];
 /** Properties that hold more than a text. */
@@ -50,6 +51,8 @@ const VALUES = ["getToken", "words", "renderCustom"];
 
 /** Those in the document: they speak one language. @type {Set<ChatElement>} */
 const connected = new Set();
+/** The layout for teams, once a chat has asked for it. If it does not arrive, the usual one is shown. @type {Partial<typeof import("./team/layout.js")> | undefined} */
+let team;
 
 export class ChatElement extends Base {
   static observedAttributes = [...Object.values(ATTRIBUTES), "lang", "words"];
@@ -178,6 +181,11 @@ export class ChatElement extends Base {
     return this.#site;
   }
 
+  async #loadTeam() {
+    team = await import("./team/layout.js").catch(() => ({}));
+    this.#updateSoon();
+  }
+
   /** @param {string} name @param {unknown} detail */
   #emit(name, detail) {
     this.dispatchEvent(new CustomEvent(`campanile-${name}`, { detail, bubbles: true }));
@@ -201,7 +209,8 @@ export class ChatElement extends Base {
     const only = peer ? client?.conversationId({ user: peer }) : group ? client?.conversationId({ group }) : undefined;
     const room = this.getAttribute("room");
     const guest = this.isConnected && this.#hasLanguage && this.#site?.isGuest() && service;
-    const shows = [client, only, language, site, stage, room, guest];
+    const isTeam = this.getAttribute("layout") === "team";
+    const shows = [client, only, language, site, stage, room, guest, isTeam];
     if (this.#running?.shows.some((value, place) => value !== shows[place])) this.#stop();
     outdated?.close();
     this.#site?.watch(service, Boolean(this.#made));
@@ -211,6 +220,7 @@ export class ChatElement extends Base {
       return this.#site?.showRoom(stage, { viewer, group: room, again: this.#again, signal: this.#running.end.signal });
     }
     if (!client) return this.#gated?.part?.draw(stage);
+    if (isTeam && !team) return this.#loadTeam();
     this.#running ??= this.#start(
       site ? /** @type {ChatClient} */ ({ ...client, site, send: site.sendOf(client) }) : client,
       {
@@ -327,15 +337,18 @@ export class ChatElement extends Base {
     const account = { element: this, service, ...own, ...this.#gated?.part?.gate.account, ...this.account };
     this.#stage.replaceChildren(views.chat);
     setViews(this, views.parts);
-    const chat = startChat(client, {
-      views,
-      account,
-      stored,
-      only,
-      emit,
-      again: this.#made ? this.#again : undefined,
-      signal: end.signal,
-    });
+    const chat = startChat(
+      (this.getAttribute("layout") === "team" && team?.withLayout?.(client, views, end.signal)) || client,
+      {
+        views,
+        account,
+        stored,
+        only,
+        emit,
+        again: this.#made ? this.#again : undefined,
+        signal: end.signal,
+      },
+    );
     return { shows, end, chat, stored };
   }
 

@@ -28,6 +28,7 @@ import { PATHS } from "./icons.js";
 import { makeCards } from "./kinds.js";
 import { t } from "./language.js";
 import { later } from "./later.js";
+import { makePresenceWatch } from "./list-presence.js";
 import { makeMembers } from "./members.js";
 import { makeMenu } from "./menu.js";
 import { MENU_PATHS } from "./menu-icons.js";
@@ -57,6 +58,7 @@ import { addStyles } from "./styles.js";
 import { makeSuggestions } from "./suggestions.js";
 import { makeAround } from "./team/around.js";
 import { makeMeetingButton } from "./team/meeting.js";
+import { makePreview } from "./team/preview.js";
 import team from "./team/team.css";
 import { makeThreads } from "./threads/threads.js";
 import { leadTypingToField } from "./writing/typing.js";
@@ -103,6 +105,7 @@ export function makeExtras(client, chat) {
   const members = makeMembers(client, chat);
   const group = makeGroupFacts(client, chat, members.all);
   list.extend({
+    makePresenceWatch,
     makeSearch: (/** @type {unknown} */ _, /** @type {any} */ { answered }) =>
       makeSearch(client, { at, only, open, opened, answered, signal }),
   });
@@ -176,6 +179,23 @@ export function makeExtras(client, chat) {
   const pickEmoji = (source, take) => later(import("./emoji/picker.js"), ({ pick }) => pick(emojiDialog, source, take));
   /** @type {ReturnType<typeof import("./files/viewer.js").makeViewer> | undefined} */
   let viewer;
+  const messageMenu = makeMenu(client, { menu, dialog, compose, pickEmoji, threads, moreActions });
+  const detailTools = {
+    open: only ? undefined : open,
+    jumpTo: conversation.jumpTo,
+    pictures,
+    pickEmoji,
+    arranging,
+    showInvitations: sharing.showInvitations,
+  };
+  if (!only) drawers.push(makePreview(client, chat));
+  /** What the team layout adds. If it does not arrive, the dialog shows the details. */
+  const teamTools =
+    "layout" in client &&
+    import("./team/tools.js").then(
+      ({ makeTools }) => makeTools(client, { ...chat, threads, detailTools, drawers, replies: messageMenu.replies }),
+      () => {},
+    );
   const extras = {
     threads,
     members,
@@ -187,7 +207,7 @@ export function makeExtras(client, chat) {
     drawPersonal() {
       for (const draw of drawers) draw();
     },
-    openMenu: makeMenu(client, { menu, dialog, compose, pickEmoji, threads, moreActions }).open,
+    openMenu: messageMenu.open,
     /** @param {Message} message @param {HTMLElement} source */
     view: (message, source) =>
       later(import("./files/viewer.js"), ({ makeViewer }) => {
@@ -196,18 +216,12 @@ export function makeExtras(client, chat) {
         viewer.open(message, source, threads.composeAt(source) && threads.openId());
       }),
     showNew: () => newConversation(client, dialog, open),
-    showDetails() {
+    /** @param {Element} [source] What was pressed. */
+    async showDetails(source) {
+      const tools = teamTools && (await teamTools);
       const id = opened.id();
-      if (id)
-        details(client, dialog, id, {
-          open: only ? undefined : open,
-          jumpTo: conversation.jumpTo,
-          pictures,
-          pickEmoji,
-          arranging,
-          showDetails: extras.showDetails,
-          showInvitations: sharing.showInvitations,
-        });
+      if (tools) tools.showDetails(source);
+      else if (id) details(client, dialog, id, { ...detailTools, showDetails: extras.showDetails });
     },
     async showOwn() {
       const policy = account.service && (await appNotice(withApp().app, account.service)).policy;

@@ -11,7 +11,7 @@ import { isLimited } from "./own-account.js";
 /** @import { ChatClient } from "@campanile/client" */
 /**
  * Of the answer to `group`.
- * @typedef {{ join?: string, findable?: boolean, guests?: number, apps?: number, rights?: Record<string, string>,
+ * @typedef {{ join?: string, findable?: boolean, guests?: number, apps?: number, rights?: Record<string, string>, announcement?: string,
  *   attributes?: Record<string, string>, permissions?: Record<string, { may: string[], users: string[] }> }} Facts
  */
 
@@ -26,7 +26,7 @@ const FOLLOWED_MEMBERS_MAX = 500;
 const known = new WeakMap();
 
 /** Of a group that was open in this chat. @param {ChatClient} client @param {string} id @returns {Facts} */
-const factsOf = (client, id) => known.get(client.subscribe)?.get(id) ?? {};
+export const factsOf = (client, id) => known.get(client.subscribe)?.get(id) ?? {};
 
 /** @param {ChatClient} client @param {string} id */
 export const appsIn = (client, id) => factsOf(client, id).apps ?? 0;

@@ -27,7 +27,7 @@ export const PATHS = {
 };
 
 /** @param {string} tag @param {Record<string, string | number>} attributes @returns {any} */
-function shape(tag, attributes) {
+export function shape(tag, attributes) {
   const element = document.createElementNS("http://www.w3.org/2000/svg", tag);
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, `${value}`);
   return element;
@@ -38,7 +38,6 @@ export function icon(name, label) {
   /** @type {Record<string, string>} */
   const meaning = label ? { role: "img", "aria-label": label } : { "aria-hidden": "true" };
   const drawing = shape("svg", { viewBox: "0 0 24 24", class: "drawing", "data-icon": name, ...meaning });
-  const circle = () => shape("circle", { cx: 12, cy: 12, r: 10.5, pathLength: 100 });
-  drawing.append(...(name === "ring" ? [circle(), circle()] : [shape("path", { d: PATHS[name] })]));
+  drawing.append(shape("path", { d: PATHS[name] }));
   return drawing;
 }

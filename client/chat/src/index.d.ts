@@ -94,6 +94,8 @@ export interface ChatOptions {
   conversation?: string;
   /** The open thread of that conversation, by the seq of its first message; empty for none. Once it is set, it follows the user. */
   thread?: number | string;
+  /** `team`: a compact list with sections, messages without bubbles, and a side panel for details. */
+  layout?: "team";
   /** Shows a button in the page's corner, which opens the chat as a box. */
   launcher?: boolean;
   /** Whether that box is open. It follows the user. */

@@ -11,12 +11,11 @@ import { fold } from "./text.js";
 import { dayOf, shortTime } from "./time.js";
 import { distinctTitle } from "./titles.js";
 
-/** As in style.css: rows grow with the text. */
-const ROW_EM = 4.5;
+/** The height of a row is as in style.css, and grows with the text. team/list.js has another look, with headings between the rows. */
+const USUAL_LOOK = { rowEm: 4.5, slotOf: (index) => index, contents };
 /** Rows above and below the visible ones. */
 const SPARE = 6;
 const PAGE_ROWS = 8;
-const REST_MS = 150;
 
 /** Those whom a row shows. */
 const peopleOf = ({ peer, typing = [], message = {}, lastMessage = message }) =>
@@ -33,17 +32,18 @@ export function makeList(client, { box, search, open, drawn, signal }) {
   let selected;
   let active;
   let height = 0;
-  let rowPx = 68;
+  let emPx = 15;
+  let rowPx;
+  let look;
   /** Enter came before the service had answered. */
   let entered = false;
-  let watched = "";
-  let endWatch = () => {};
-  let watchTimer;
   const learnt = new Set();
   /** What finds people and messages. It comes with extras.js. */
   let searcher;
   /** What counts the requests to join. The same. */
   let joins;
+  /** What follows the presence of those on the screen. The same. */
+  let watch;
   /** Says which conversations the shown folder or shelf has. It is missing for the main list. */
   let inPart;
 
@@ -61,10 +61,15 @@ export function makeList(client, { box, search, open, drawn, signal }) {
 
   const isSearching = () => searcher?.isWaiting();
 
+  const topOf = (index) => look.slotOf(index) * rowPx;
+
   function draw() {
     shown = entries();
+    look = client.layout?.arrange(shown, search.value.trim() || searcher?.isFiltered()) ?? USUAL_LOOK;
+    shown = look.entries ?? shown;
+    rowPx = look.rowEm * emPx;
     set(box, "hidden", shown.length === 0);
-    sheet.style.height = `${shown.length * rowPx}px`;
+    sheet.style.height = `${topOf(shown.length)}px`;
     const now = Date.now();
     const first = Math.max(0, Math.floor(box.scrollTop / rowPx) - SPARE);
     const last = Math.min(shown.length, Math.ceil((box.scrollTop + height) / rowPx) + SPARE);
@@ -84,7 +89,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
       if (name) holder.setAttribute("aria-activedescendant", name);
       else holder.removeAttribute("aria-activedescendant");
     }
-    watch(peers);
+    watch?.(peers);
     learn(people);
     if (last === shown.length) searcher?.reachedEnd();
     const more = client.getConversations();
@@ -103,10 +108,10 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const draft = entry.kind && !isOpen && draftOf(client, entry.id);
     const drawn = [entry, presence, names.join(), dayOf(now), isOpen, draft];
     drawn.push(entry.mutedUntil > now, searcher?.drawn(entry), entry.peer && distinctTitle(client, entry));
-    drawn.push(joins?.count(entry.id));
+    drawn.push(joins?.count(entry.id), look.drawn?.(entry));
     if (!row.drawn || drawn.some((value, place) => value !== row.drawn[place])) {
       const nodes = entry.kind
-        ? contents(client, entry, { presence, isOpen, now, joins })
+        ? look.contents(client, entry, { presence, isOpen, now, joins })
         : searcher.contents(entry, now);
       row.node.replaceChildren(...nodes);
       searcher?.mark(row.node, entry);
@@ -122,24 +127,10 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     for (const [name, value] of Object.entries(attributes)) {
       if (row.node.getAttribute(name) !== String(value)) row.node.setAttribute(name, value);
     }
-    if (row.top !== index * rowPx) row.node.style.transform = `translateY(${index * rowPx}px)`;
-    row.top = index * rowPx;
+    row.node.style.transform = `translateY(${topOf(index)}px)`;
     row.node.dataset.id = entry.id;
     if (!row.node.isConnected) sheet.append(row.node);
     return row;
-  }
-
-  /** Presence of those on the screen, once it rests. The new ones first: who is in both stays known. */
-  function watch(peers) {
-    const wanted = peers.toSorted().join(" ");
-    if (wanted === watched) return;
-    watched = wanted;
-    clearTimeout(watchTimer);
-    watchTimer = setTimeout(() => {
-      const end = endWatch;
-      endWatch = client.watchPresence(peers);
-      end();
-    }, REST_MS);
   }
 
   /** Names and marks of the people in the rows. Each is asked for once. */
@@ -166,8 +157,8 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     if (!shown.length) return;
     const place = Math.max(0, Math.min(shown.length - 1, index));
     active = shown[place].id;
-    const top = place * rowPx;
-    if (top < box.scrollTop) box.scrollTop = top;
+    const top = topOf(place);
+    if (top < box.scrollTop) box.scrollTop = place && top;
     if (top + rowPx > box.scrollTop + height) box.scrollTop = top + rowPx - height;
     draw();
   }
@@ -199,16 +190,12 @@ export function makeList(client, { box, search, open, drawn, signal }) {
   });
   const resized = new ResizeObserver(() => {
     height = box.clientHeight;
-    rowPx = ROW_EM * Number.parseFloat(getComputedStyle(box).fontSize) || rowPx;
+    emPx = Number.parseFloat(getComputedStyle(box).fontSize) || emPx;
     // In the next frame: drawing may hide the box, which is a change of its size again.
     requestAnimationFrame(() => signal.aborted || draw());
   });
   resized.observe(box);
-  signal.addEventListener("abort", () => {
-    resized.disconnect();
-    clearTimeout(watchTimer);
-    endWatch();
-  });
+  signal.addEventListener("abort", () => resized.disconnect());
 
   return {
     draw,
@@ -229,7 +216,8 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     /** The service is still looking for the first row. */
     isSearching,
     isFiltered: () => searcher?.isFiltered(),
-    extend({ makeSearch }) {
+    extend({ makeSearch, makePresenceWatch }) {
+      watch = makePresenceWatch(client, signal);
       const answered = () => {
         draw();
         if (entered && !isSearching()) choose(shown[0]?.id);
@@ -240,7 +228,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
 }
 
 function contents(client, entry, { presence, isOpen, now, joins }) {
-  const { id, avatar, activeAt, unread, mentions, pinned, mutedUntil } = entry;
+  const { id, avatar, activeAt, unread, pinned, mutedUntil } = entry;
   const title = titleIn(entry);
   const muted = mutedUntil > now;
   const top = make(
@@ -255,19 +243,23 @@ function contents(client, entry, { presence, isOpen, now, joins }) {
     { className: "line" },
     lastLine(client, entry, isOpen),
     joins?.badge(id),
-    mentions > 0 &&
-      make("span", { className: "badge" }, "@", make("span", { className: "unseen" }, t("you are mentioned"))),
-    unread > 0 &&
-      make(
-        "span",
-        { className: `badge${muted ? " quiet" : ""}` },
-        unread > 999 ? `${number(999)}+` : number(unread),
-        make("span", { className: "unseen" }, ` ${t("unread")}`),
-      ),
+    ...badges(entry, muted),
     pinned && !unread && icon("pin", t("pinned")),
   );
   return [face(entry.peer ?? id, title, avatar, presence), lines(top, bottom)];
 }
+
+export const badges = ({ unread, mentions }, muted) => [
+  mentions > 0 &&
+    make("span", { className: "badge" }, "@", make("span", { className: "unseen" }, t("you are mentioned"))),
+  unread > 0 &&
+    make(
+      "span",
+      { className: `badge${muted ? " quiet" : ""}` },
+      unread > 999 ? `${number(999)}+` : number(unread),
+      make("span", { className: "unseen" }, ` ${t("unread")}`),
+    ),
+];
 
 export const lines = (...children) => make("span", { className: "lines" }, ...children);
 export const isolatedTitle = (title) => make("bdi", { className: "name" }, title);

@@ -21,7 +21,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
   /** `point` is where it was asked for; without it the menu stands at `source`. */
   function open(message, source, point) {
     back = source;
-    menu.replaceChildren(reactionRow(message), ...actions(message));
+    menu.replaceChildren(reactionRow(message), ...(source.matches(".add-reaction") ? [] : actions(message)));
     if (!menu.querySelector("button")) return;
     menu.showPopover();
     const from = source.getBoundingClientRect();
@@ -69,25 +69,39 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
     return make("div", { className: "reactions", role: "group", "aria-label": t("React") }, buttons, more);
   }
 
+  /** The team layout also has them at the message itself. `source` tells whether that is in a thread. */
+  function replies(message, source) {
+    if (client.getConversation(message.conversation).readOnly) return [];
+    const inThread = threads.composeAt(source);
+    return [
+      isOn(client, "replies") && {
+        drawing: "answer",
+        label: t("Answer"),
+        act: () => (inThread ?? compose).answer(message),
+      },
+      !inThread &&
+        threads.canBeginAt(message) && {
+          drawing: "thread",
+          label: t("Answer in a thread"),
+          act: () => threads.openAt(message),
+        },
+    ].filter(Boolean);
+  }
+
+  const closingItem = ({ drawing, label, act }) =>
+    item(drawing, label, () => {
+      close();
+      act();
+    });
+
+  /** The style sheet hides the line of an empty group. */
   function actions(message) {
     const { conversation, seq, body, call } = message;
     const text = isFile(body) ? body.text : !call && message.text;
-    const { kind, role, readOnly } = client.getConversation(conversation);
+    const { kind, role } = client.getConversation(conversation);
     const field = threads.composeAt(back) ?? compose;
     return [
-      !readOnly &&
-        isOn(client, "replies") &&
-        item("answer", t("Answer"), () => {
-          close(null);
-          field.answer(message);
-        }),
-      !readOnly &&
-        field === compose &&
-        threads.canBeginAt(message) &&
-        item("thread", t("Answer in a thread"), () => {
-          close();
-          threads.openAt(message);
-        }),
+      ...replies(message, back).map(closingItem),
       !call &&
         !message.onlyTo &&
         isOn(client, "forwarding") &&
@@ -95,6 +109,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
           close(null);
           forward(client, dialog, message);
         }),
+      make("hr"),
       isFile(body) &&
         item("download", t("Download"), () => {
           close();
@@ -116,12 +131,8 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
           close();
           showReaders(client, dialog, message);
         }),
-      ...moreActions(message).map(({ drawing, label, act }) =>
-        item(drawing, label, () => {
-          close();
-          act();
-        }),
-      ),
+      make("hr"),
+      ...moreActions(message).map(closingItem),
       mayPin(client, conversation) &&
         !call &&
         isOn(client, "pins") &&
@@ -129,6 +140,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
           close();
           run(client.pin(conversation, seq, !message.pinned));
         }),
+      make("hr"),
       message.from !== client.user &&
         isOn(client, "reports") &&
         item("failed", t("Report"), () => {
@@ -153,6 +165,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
       close();
       run(client.recall(conversation, seq));
     });
+    button.className = "destructive";
     return button;
   }
 
@@ -179,5 +192,5 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
     event.stopPropagation();
   });
 
-  return { open };
+  return { open, replies };
 }

@@ -98,7 +98,7 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
   const speaker =
     (grouped || own || !(isGroup || mark)) &&
     make("span", { className: "unseen" }, `${own ? t("You") : personText(client, message.from)}: `);
-  return [
+  const nodes = [
     isGroup &&
       !own &&
       (grouped
@@ -131,6 +131,7 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
         icon("more"),
       ),
   ].filter(Boolean);
+  return client.layout?.message(message, nodes, grouped) ?? nodes;
 }
 
 /** Names all who can read a restricted message, or a reply to it. */
@@ -184,7 +185,7 @@ function foot(message, { own, read, time }) {
     "span",
     { className: "foot" },
     message.pinned && icon("pin", t("pinned")),
-    message.imported && make("span", {}, t("imported")),
+    message.imported && make("span", { className: "imported" }, t("imported")),
     message.edited && message.body && make("span", {}, t("edited")),
     time,
     own && !isInReview(message) && icon(state, t(state === "failed" ? "not sent" : state)),

@@ -52,6 +52,7 @@ export const Chat = defineComponent(
       "room",
       "conversation",
       "thread",
+      "layout",
       "launcher",
       "expanded",
       "visitor",

@@ -48,9 +48,8 @@ function setting(label, options, value, change) {
   return make("label", {}, label, field);
 }
 
-/** This part of a group's details. @param {ChatClient} client @param {string} id */
-export function access(client, id) {
-  const { role } = client.getConversation(id);
+/** This part of a group's details, as somebody with that role sees it. @param {ChatClient} client @param {string} id */
+export function access(client, id, role = client.getConversation(id).role) {
   const group = id.slice(2);
   const node = make("div", { className: "access", hidden: true });
   /** @param {any} frame @returns {Promise<any>} */

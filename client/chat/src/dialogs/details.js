@@ -22,42 +22,70 @@ import { groupInfo } from "./group-info.js";
 import { addMember, memberList, twoSteps } from "./members.js";
 
 /** `open` shows another conversation, if the page has others. `jumpTo` is called with the seq of a pinned message. */
-export function details(
-  client,
-  dialog,
-  id,
-  { open, jumpTo, pickEmoji, pictures, arranging, showDetails, showInvitations },
-) {
-  const { kind, peer, pinned, role } = client.getConversation(id);
-  const group = kind === "group" ? id.slice(2) : undefined;
-  const about = make("div", { className: "person large" });
-  function drawAbout() {
-    const conversation = client.getConversation(id);
-    const person = asPerson(client, conversation, titleIn(conversation));
-    if (about.dataset.drawn === JSON.stringify(person)) return;
-    about.dataset.drawn = JSON.stringify(person);
-    about.classList.toggle("pictured", Boolean(person.avatar));
-    about.replaceChildren(...personRow(person, { note: group ? t("Group") : person.address }).children);
-  }
-  drawAbout();
-  const contents = [
-    open && choice(t("Keep at the top of the list"), pinned, (on) => client.mark(id, { pinned: on })),
-    muteField(client, id),
-    arranging?.(id),
-    group && access(client, id),
-  ];
+export function details(client, dialog, id, tools) {
+  const { peer } = client.getConversation(id);
+  const about = heading(client, id);
+  const contents = [ownSettings(client, id, tools), !peer && access(client, id)].flat();
   const pins = make("div", { hidden: true });
-  fillPins(client, pins, id, (seq) => {
+  const jump = (seq) => {
     dialog.close();
-    jumpTo(seq);
-  });
-  if (!group) {
-    const status = make("p", { className: "description", dir: "auto" }, peer !== client.user && statusOf(client, peer));
+    tools.jumpTo(seq);
+  };
+  pinRows(client, id, jump).then(
+    (rows) => {
+      pins.replaceChildren(make("h3", {}, t("Pinned messages")), ...rows);
+      pins.hidden = !rows.length;
+    },
+    () => {},
+  );
+  if (peer) {
     const relation = [contactChoice(client, peer), ...blocking(client, dialog, peer)];
-    return show(dialog, t("Details"), about, status, contents, pins, relation);
+    return show(dialog, t("Details"), about.node, peerStatus(client, peer), contents, pins, relation);
   }
 
-  const { description, ways } = groupInfo(client, id, { dialog, showDetails, showInvitations });
+  const { description, ways } = groupInfo(client, id, { dialog, ...tools });
+  const { settings, owned, members, invite, leave } = groupParts(client, dialog, id, tools);
+  const people = [make("h3", {}, t("Members")), owned, members.node, ...invite];
+  show(dialog, t("Details"), about.node, description, settings, ways, contents, pins, people, leave);
+  members.load();
+  const unsubscribe = client.subscribe(() => {
+    if (!about.node.isConnected || !dialog.open) return unsubscribe();
+    about.draw();
+    members.draw();
+  });
+}
+
+/** Picture and name. */
+export function heading(client, id) {
+  const node = make("div", { className: "person large" });
+  function draw() {
+    const conversation = client.getConversation(id);
+    const person = asPerson(client, conversation, titleIn(conversation));
+    if (node.dataset.drawn === JSON.stringify(person)) return;
+    node.dataset.drawn = JSON.stringify(person);
+    node.classList.toggle("pictured", Boolean(person.avatar));
+    node.replaceChildren(...personRow(person, { note: conversation.peer ? person.address : t("Group") }).children);
+  }
+  draw();
+  return { node, draw };
+}
+
+export const peerStatus = (client, peer) =>
+  make("p", { className: "description", dir: "auto" }, peer !== client.user && statusOf(client, peer));
+
+/** What holds for this user alone. */
+export const ownSettings = (client, id, { open, arranging }) => [
+  open &&
+    choice(t("Keep at the top of the list"), client.getConversation(id).pinned, (on) =>
+      client.mark(id, { pinned: on }),
+    ),
+  muteField(client, id),
+  arranging?.(id),
+];
+
+/** The controls that are hidden if a directory manages the group. */
+export function groupParts(client, dialog, id, { open, pickEmoji, pictures }) {
+  const group = id.slice(2);
   const members = memberList(client, id, open && ((user) => open({ user })));
   const add = async ({ user, name, standing }) => {
     try {
@@ -76,7 +104,7 @@ export function details(
       (error) => tell(refusal(error)),
     ),
   );
-  const settings = role !== "member" && groupSettings(client, id, pickEmoji, pictures);
+  const settings = client.getConversation(id).role !== "member" && groupSettings(client, id, pickEmoji, pictures);
   const owned = make("small", { hidden: true }, t("Your organization manages the name and the members of this group."));
   withAnswer(client, { type: "group", group }, ({ directory }) => {
     if (!directory) return;
@@ -84,27 +112,7 @@ export function details(
     for (const node of [settings?.[0], ...invite.nodes, leave]) if (node) node.hidden = true;
     members.fix();
   });
-  show(
-    dialog,
-    t("Details"),
-    about,
-    description,
-    settings,
-    ways,
-    contents,
-    pins,
-    make("h3", {}, t("Members")),
-    owned,
-    members.node,
-    !isLimited(client) && invite.nodes,
-    leave,
-  );
-  members.load();
-  const unsubscribe = client.subscribe(() => {
-    if (!about.isConnected || !dialog.open) return unsubscribe();
-    drawAbout();
-    members.draw();
-  });
+  return { settings, owned, members, invite: isLimited(client) ? [] : invite.nodes, leave };
 }
 
 /** A group's picture is an address of at most 512 bytes: enough for a drawing of one emoji. */
@@ -144,11 +152,10 @@ function emptyPin(client, id, seq) {
   return row;
 }
 
-async function fillPins(client, pins, id, jumpTo) {
-  const { events } = await client.request({ type: "pins", conversation: id }).catch(() => ({ events: [] }));
+export async function pinRows(client, id, jumpTo) {
+  const { events } = await client.request({ type: "pins", conversation: id });
   const shown = events.filter((event) => event.body || mayPin(client, id));
-  if (!shown.length) return;
-  const rows = shown.map((event) => {
+  return shown.map((event) => {
     if (!event.body) return emptyPin(client, id, event.seq);
     const said = make("span", { dir: "auto" }, pinText(client, event));
     return make(
@@ -158,6 +165,4 @@ async function fillPins(client, pins, id, jumpTo) {
       said,
     );
   });
-  pins.replaceChildren(make("h3", {}, t("Pinned messages")), ...rows);
-  pins.hidden = false;
 }

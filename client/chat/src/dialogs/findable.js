@@ -9,6 +9,7 @@ import { counted, t } from "../language.js";
 import { isLimited } from "../own-account.js";
 import { personRow, toldApart } from "../person-row.js";
 import { JOINS_MOST } from "../relations/joins.js";
+import { previewGroup } from "../team/preview.js";
 import { refusal } from "../words.js";
 
 /** @import { ChatClient } from "@campanile/client" */
@@ -79,7 +80,8 @@ function groupRow(client, { group, name, members, join, avatar, member, asked },
     }
   };
   const note = counted(members, "1 member", "{count} members");
-  return personRow({ user: id, name, avatar }, { tag: "li", note }, button);
+  const onclick = () => previewGroup(client, { group, name, members, join, avatar, member, asked });
+  return make("li", { className: "found-group" }, personRow({ user: id, name, avatar }, { note, onclick }), button);
 }
 
 /** The owner's switch. What it does depends on who may join. @param {boolean} findable @param {string} join @param {(change: object) => Promise<unknown>} change */

@@ -2,6 +2,7 @@
 // sound goes on when something else in the message changes.
 
 import { icon, make, set, tell } from "../dom.js";
+import { shape } from "../icons.js";
 import { t } from "../language.js";
 import { refusal } from "../words.js";
 import { isVoice, plainName } from "./about.js";
@@ -159,7 +160,9 @@ export function makeAttachments(client, { scroller, messages }) {
 
 /** The ring that fills while a file is sent, with what stops it for a while and for good. */
 function makeTransfer() {
-  const ring = icon("ring");
+  const circle = () => shape("circle", { cx: 12, cy: 12, r: 10.5, pathLength: 100 });
+  const ring = shape("svg", { viewBox: "0 0 24 24", class: "drawing", "aria-hidden": "true" });
+  ring.append(circle(), circle());
   const done = ring.lastElementChild;
   const share = make("span", { className: "ring", role: "progressbar", "aria-label": t("Sending") }, ring);
   const pause = make("button", { className: "round", type: "button" });

@@ -16,7 +16,7 @@ export function listenForShortcuts(client, { at, open, opened, isOurs, signal })
     const from = opened.id();
     for (let known = -1; !signal.aborted && opened.id() === from; ) {
       const { items, hasMore } = client.getConversations();
-      const next = nextUnread(items, from, step, Date.now());
+      const next = nextUnread(/** @type {any} */ (client).layout?.inOrder(items) ?? items, from, step, Date.now());
       if (next) return open(next.id);
       if (!hasMore || items.length === known || !client.getUnread().messages || !isOnline(client))
         return tell(t("No other conversation is unread."));

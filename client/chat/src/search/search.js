@@ -6,10 +6,11 @@ import { iconButton, make, onceAFrame, set } from "../dom.js";
 import { makeFinder } from "../finder.js";
 import { t } from "../language.js";
 import { addStyles } from "../styles.js";
+import { previewGroup } from "../team/preview.js";
 import { titleOf } from "../title-of.js";
 import { refusal } from "../words.js";
 import { makeFilters } from "./filters.js";
-import { findGroups, offerToJoin } from "./groups.js";
+import { findGroups } from "./groups.js";
 import { nameParts } from "./marks.js";
 import { foundGroup, foundMessage, foundPerson, partNodes } from "./rows.js";
 import css from "./search.css";
@@ -109,12 +110,7 @@ export function makeSearch(client, { at, only, open, opened, answered, signal })
       if (name) name.replaceChildren(...partNodes(nameParts(name.textContent, field.value)));
     },
     /** @param {import("./groups.js").Group} group */
-    chooseGroup(group) {
-      offerToJoin(client, at("dialog"), group, () => {
-        field.value = "";
-        open({ group: group.group });
-      });
-    },
+    chooseGroup: (group) => previewGroup(client, group),
   };
 }
 

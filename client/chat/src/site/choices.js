@@ -125,6 +125,8 @@ export function wrongAttributes(attributes, known) {
   if (peer && !isUserId(peer)) bad(`peer="${peer}" is no user id. Give the id, not a name or a mail address.`);
   if (group && !GROUP_ID.test(group)) bad(`group="${group}" is no group id. Give the group's UUID in lower case.`);
   if (room && !GROUP_ID.test(room)) bad(`room="${room}" is no group id. Give the group's UUID in lower case.`);
+  if (attributes.layout && attributes.layout !== "team")
+    bad(`layout="${attributes.layout}" is no layout. Write "team", or remove it.`);
   if (peer && group) bad("peer and group are both set. Remove one.");
   return problems;
 }

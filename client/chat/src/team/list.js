@@ -1,0 +1,115 @@
+// @ts-check
+// The compact look of the list: sections, and one line for each conversation.
+
+import { icon, make, set } from "../dom.js";
+import { locale, t } from "../language.js";
+import { badges, isolatedTitle } from "../list.js";
+import { isOnline } from "../offline.js";
+import { draftOf } from "../own-account.js";
+import { face, personName, titleIn } from "../people.js";
+import { distinctTitle } from "../titles.js";
+import { isDirect, sectionOf, sectionStarts, sorted } from "./sections.js";
+
+/** @import { ChatClient, Conversation } from "@campanile/client" */
+/** @typedef {ReturnType<typeof import("./group-marks.js").makeGroupMarks>} Marks */
+
+/** The service sends the most recent conversations first. So many are loaded at once, or quiet groups would be missing in their section. */
+const LOADED_MIN = 300;
+
+/** @param {ChatClient} client @param {readonly Conversation[]} conversations */
+export const inOrder = (client, conversations) => sorted(conversations, (one) => distinctTitle(client, one), locale);
+
+/** Returns what gives list.js its look. What a search finds needs two lines, and keeps the usual one. @param {ChatClient} client @param {HTMLElement} box @param {Marks} marks */
+export function makeArrange(client, box, marks) {
+  // A finger needs more room than a pointer.
+  const rowEm = globalThis.matchMedia?.("(pointer: coarse)").matches ? 2.8 : 1.9;
+  box.style.setProperty("--height", `${rowEm}em`);
+  const titles = [t("Pinned"), t("Groups"), t("Direct messages")];
+  // A listbox has only options. Screen readers learn the kind from each row.
+  const headings = titles.map((title) =>
+    make("div", { className: "section", "aria-hidden": "true" }, make("span", {}, title)),
+  );
+  box.firstElementChild?.append(...headings);
+  /** @type {Conversation[]} */
+  let given = [];
+  /** @type {string[]} */
+  let givenTitles = [];
+  /** @type {Conversation[]} */
+  let entries = [];
+  /** @type {number[]} */
+  let starts = [];
+  /** Each length of the list asks once, so a refusal is not repeated. */
+  let askedAt = -1;
+
+  function loadMore() {
+    const { items, hasMore, loading } = client.getConversations();
+    if (!hasMore || loading || !isOnline(client) || items.length >= LOADED_MIN || items.length === askedAt) return;
+    askedAt = items.length;
+    client.loadMoreConversations().catch(() => {});
+  }
+
+  /** @param {Conversation[]} conversations */
+  function sort(conversations) {
+    given = conversations;
+    givenTitles = given.map(titleIn);
+    entries = inOrder(client, given);
+    starts = sectionStarts(entries);
+  }
+
+  function placeHeadings() {
+    for (const [section, heading] of headings.entries()) {
+      const place = starts.findIndex((start) => sectionOf(entries[start]) === section);
+      set(heading, "hidden", place < 0);
+      if (place >= 0) heading.style.top = `${(starts[place] + place) * rowEm}em`;
+    }
+  }
+
+  /** @param {Conversation[]} conversations @param {unknown} isSearch */
+  return function arrange(conversations, isSearch) {
+    box.classList.toggle("compact", !isSearch);
+    if (isSearch) return undefined;
+    loadMore();
+    // Scrolling draws the list, too.
+    const isSame = (/** @type {Conversation} */ one, /** @type {number} */ index) =>
+      one === given[index] && titleIn(one) === givenTitles[index];
+    if (conversations.length !== given.length || !conversations.every(isSame)) sort(conversations);
+    placeHeadings();
+    return {
+      entries,
+      rowEm,
+      slotOf: (/** @type {number} */ index) => index + starts.filter((start) => start <= index).length,
+      drawn: (/** @type {Conversation} */ entry) => marks.of(entry) ?? "compact",
+      /** @param {unknown} _ @param {Conversation} entry @param {any} state */
+      contents: (_, entry, state) => contents(client, entry, { ...state, mark: marks.of(entry) }),
+    };
+  };
+}
+
+/** @param {Conversation} group @param {import("./group-marks.js").Mark | undefined} mark */
+function groupSign(group, mark) {
+  if (mark?.access === "private") return icon(isDirect(group) ? "people" : "lock", t("Private"));
+  if (mark?.access === "public") return icon("hash", t("Public"));
+  return mark ? icon("link", t("Unlisted")) : icon("people", t("Group"));
+}
+
+/**
+ * @param {ChatClient} client @param {Conversation} entry
+ * @param {{ presence?: string, isOpen: boolean, now: number, joins?: any, mark?: import("./group-marks.js").Mark }} state
+ */
+function contents(client, entry, { presence, isOpen, now, joins, mark }) {
+  const { id, peer, avatar, mutedUntil, typing } = entry;
+  const muted = mutedUntil > now;
+  const line = make(
+    "span",
+    { className: muted ? "row-line muted" : "row-line" },
+    personName(client, peer, isolatedTitle(distinctTitle(client, entry))),
+    mark?.hasGuests && make("span", { className: "standing limited" }, t("Guests")),
+    make("span", { className: "gap" }),
+    typing.length > 0 && icon("more", t("typing…")),
+    !isOpen && draftOf(client, id) && icon("edit", t("Draft: ")),
+    muted && icon("muted", t("muted")),
+    joins?.badge(id),
+    badges(entry, muted),
+  );
+  return [peer ? face(peer, titleIn(entry), avatar, presence) : groupSign(entry, mark), line];
+}
