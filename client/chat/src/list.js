@@ -65,7 +65,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
 
   function draw() {
     shown = entries();
-    look = client.layout?.arrange(shown, search.value.trim() || searcher?.isFiltered()) ?? USUAL_LOOK;
+    look = client.layout?.arrange(shown, search.value.trim() || searcher?.isFiltered(), emPx) ?? USUAL_LOOK;
     shown = look.entries ?? shown;
     rowPx = look.rowEm * emPx;
     set(box, "hidden", shown.length === 0);

@@ -27,7 +27,7 @@ test("lists take commas, capitals and whole addresses", () => {
 test("a value that cannot be used is one problem", () => {
   const words = ["{title: 1}", "null", "[]", '{"title": 1}'].map((text) => ({ words: text }));
   const origins = ["*", "https://*.example.org", "ftp://a"].map((text) => ({ "picture-origins": text }));
-  for (const given of [...words, ...origins, { peer: "help@example.org" }, { group: "Sales" }]) {
+  for (const given of [...words, ...origins, { peer: "help@example.org" }, { group: "Sales" }, { layout: "teams" }]) {
     const problems = [...readChoices(given).problems, ...wrongAttributes(given, KNOWN)];
     assert.deepEqual(
       problems.map(({ name }) => name),

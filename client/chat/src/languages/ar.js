@@ -258,6 +258,8 @@ export default {
   Pinned: "المثبّتة",
   Settings: "الإعدادات",
   "Direct messages": "الرسائل المباشرة",
+  "Unread above": "غير مقروءة في الأعلى",
+  "Unread below": "غير مقروءة في الأسفل",
   Guests: "ضيوف",
   "Only for you": "لك وحدك",
   "For all members": "لجميع الأعضاء",

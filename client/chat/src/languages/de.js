@@ -266,6 +266,8 @@ export default {
   Pinned: "Angeheftet",
   Settings: "Einstellungen",
   "Direct messages": "Direktnachrichten",
+  "Unread above": "Ungelesene oben",
+  "Unread below": "Ungelesene unten",
   Guests: "Gäste",
   "Only for you": "Nur für Sie",
   "For all members": "Für alle Mitglieder",

@@ -262,6 +262,8 @@ export default {
   Pinned: "Pinned",
   Settings: "Settings",
   "Direct messages": "Direct messages",
+  "Unread above": "Unread above",
+  "Unread below": "Unread below",
   Guests: "Guests",
   "Only for you": "Only for you",
   "For all members": "For all members",

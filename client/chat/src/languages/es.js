@@ -266,6 +266,8 @@ export default {
   Pinned: "Fijados",
   Settings: "Ajustes",
   "Direct messages": "Mensajes directos",
+  "Unread above": "No leídas arriba",
+  "Unread below": "No leídas abajo",
   Guests: "Invitados",
   "Only for you": "Solo para ti",
   "For all members": "Para todos los miembros",

@@ -264,6 +264,8 @@ export default {
   Pinned: "Épinglés",
   Settings: "Paramètres",
   "Direct messages": "Messages directs",
+  "Unread above": "Non lues plus haut",
+  "Unread below": "Non lues plus bas",
   Guests: "Invités",
   "Only for you": "Pour vous uniquement",
   "For all members": "Pour tous les membres",

@@ -246,6 +246,8 @@ export default {
   Pinned: "已置顶",
   Settings: "设置",
   "Direct messages": "私信",
+  "Unread above": "上方有未读",
+  "Unread below": "下方有未读",
   Guests: "访客",
   "Only for you": "仅对您生效",
   "For all members": "对所有成员生效",

@@ -62,7 +62,7 @@ export function following(client, node, read, contents) {
   }
   node.tabIndex = -1;
   draw();
-  const unsubscribe = client.subscribe(() => (node.closest("dialog[open]") ? draw() : unsubscribe()));
+  const unsubscribe = client.subscribe(() => (node.closest("dialog[open], #panel") ? draw() : unsubscribe()));
   return node;
 }
 

@@ -9,6 +9,7 @@ import { draftOf } from "../own-account.js";
 import { face, personName, titleIn } from "../people.js";
 import { distinctTitle } from "../titles.js";
 import { isDirect, sectionOf, sectionStarts, sorted } from "./sections.js";
+import { makeUnreadBeyond } from "./unread-beyond.js";
 
 /** @import { ChatClient, Conversation } from "@campanile/client" */
 /** @typedef {ReturnType<typeof import("./group-marks.js").makeGroupMarks>} Marks */
@@ -30,6 +31,7 @@ export function makeArrange(client, box, marks) {
     make("div", { className: "section", "aria-hidden": "true" }, make("span", {}, title)),
   );
   box.firstElementChild?.append(...headings);
+  const drawBeyond = makeUnreadBeyond(box);
   /** @type {Conversation[]} */
   let given = [];
   /** @type {string[]} */
@@ -64,20 +66,31 @@ export function makeArrange(client, box, marks) {
     }
   }
 
-  /** @param {Conversation[]} conversations @param {unknown} isSearch */
-  return function arrange(conversations, isSearch) {
+  /** @param {number} index */
+  const slotOf = (index) => index + starts.filter((start) => start <= index).length;
+
+  /** @param {number} rowPx */
+  function unreadMiddles(rowPx) {
+    const now = Date.now();
+    const isNew = (/** @type {Conversation} */ one) => one.mentions > 0 || (one.unread > 0 && one.mutedUntil <= now);
+    return entries.flatMap((entry, index) => (isNew(entry) ? (slotOf(index) + 0.5) * rowPx : []));
+  }
+
+  /** @param {Conversation[]} conversations @param {unknown} isSearch @param {number} emPx */
+  return function arrange(conversations, isSearch, emPx) {
     box.classList.toggle("compact", !isSearch);
-    if (isSearch) return undefined;
+    if (isSearch) return void drawBeyond([]);
     loadMore();
     // Scrolling draws the list, too.
     const isSame = (/** @type {Conversation} */ one, /** @type {number} */ index) =>
       one === given[index] && titleIn(one) === givenTitles[index];
     if (conversations.length !== given.length || !conversations.every(isSame)) sort(conversations);
     placeHeadings();
+    drawBeyond(unreadMiddles(rowEm * emPx));
     return {
       entries,
       rowEm,
-      slotOf: (/** @type {number} */ index) => index + starts.filter((start) => start <= index).length,
+      slotOf,
       drawn: (/** @type {Conversation} */ entry) => marks.of(entry) ?? "compact",
       /** @param {unknown} _ @param {Conversation} entry @param {any} state */
       contents: (_, entry, state) => contents(client, entry, { ...state, mark: marks.of(entry) }),

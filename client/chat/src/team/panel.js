@@ -3,6 +3,7 @@
 
 import { focused, iconButton, make, set } from "../dom.js";
 import { direction, t } from "../language.js";
+import { blockedBy } from "../personal/blocked-list.js";
 import { distinctTitle } from "../titles.js";
 import { tabsOf } from "./tabs.js";
 
@@ -15,9 +16,15 @@ export function makePanel(client, chat) {
   const head = make("header", {}, make("h2", {}, title), iconButton("close", t("Close"), { onclick: leave }));
   const node = make("section", { id: "panel", "aria-label": t("Details") }, head, bar, body);
   const openers = [at("about"), at("details")];
-  /** @type {{ id: string, role: string, tab: string, end: AbortController, draw?: () => void } | undefined} */
+  /** @type {{ id: string, state: string, tab: string, end: AbortController, draw?: () => void } | undefined} */
   let shown;
   let opener = openers[0];
+
+  /** What decides which controls there are. @param {string} id */
+  function stateOf(id) {
+    const { role, shelf, peer = "" } = client.getConversation(id);
+    return JSON.stringify([role, shelf, blockedBy(client).includes(peer), client.getFolders()]);
+  }
 
   /** @param {boolean} isOpen */
   function setOpen(isOpen) {
@@ -30,6 +37,7 @@ export function makePanel(client, chat) {
   function close() {
     shown?.end.abort();
     shown = undefined;
+    body.replaceChildren();
     setOpen(false);
   }
 
@@ -52,7 +60,7 @@ export function makePanel(client, chat) {
     const tabs = tabsOf(client, id, { ...chat, jumpTo, signal: end.signal, renew: () => show(id, wanted) });
     const tab = tabs.find(({ name }) => name === wanted) ?? tabs[0];
     const { nodes, draw } = tab.make();
-    shown = { id, role: client.getConversation(id).role, tab: tab.name, end, draw };
+    shown = { id, state: stateOf(id), tab: tab.name, end, draw };
     const buttons = tabs.map(({ name, label }) => {
       const state = {
         "aria-selected": `${name === tab.name}`,
@@ -73,10 +81,8 @@ export function makePanel(client, chat) {
   function drawPanel() {
     if (!shown) return;
     if (shown.id !== opened.id() || opened.thread()) return close();
-    const now = client.getConversation(shown.id);
-    // Another role has other controls.
-    if (now.role !== shown.role) return show(shown.id, shown.tab, node.contains(focused()));
-    set(title, "textContent", distinctTitle(client, now));
+    if (stateOf(shown.id) !== shown.state) return show(shown.id, shown.tab, node.contains(focused()));
+    set(title, "textContent", distinctTitle(client, client.getConversation(shown.id)));
     shown.draw?.();
   }
 

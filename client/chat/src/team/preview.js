@@ -21,8 +21,8 @@ const previews = new WeakMap();
 /** Shows a group that was found. If the service does not let the user read it, a dialog offers to join. @param {ChatClient} client @param {Found} found */
 export const previewGroup = (client, found) => previews.get(client.subscribe)?.(found);
 
-/** @param {ChatClient} client @param {string} group @param {number} [before] @returns {Promise<any>} */
-const history = (client, group, before) =>
+/** @param {ChatClient} client @param {string} group @returns {Promise<any>} */
+const history = (client, group, before = Number.MAX_SAFE_INTEGER) =>
   client.request(
     /** @type {any} */ ({ type: "history", conversation: `g:${group}`, before, limit: PAGE, preview: true }),
   );

@@ -1,13 +1,14 @@
 // A client without a service, with sample data: for tests of what the page draws, and to look at it.
 // The address says what is there: ?many=10000 conversations, ?messages=500, ?state=recovering, ?empty, ?policy, ?questions, ?threads,
-// ?requests, ?relations, ?standings=bob:limited,carol:app, ?addresses, ?member (of the group, which is then no admin), ?pins
+// ?requests, ?relations, ?standings=bob:limited,carol:app, ?addresses, ?member (of the group, which is then no admin), ?pins,
+// ?team (more groups)
 // A test lets others write by window.service.
 // Files that the page sends stay on their way until a test says how far they are: window.uploads.
 
 import { addressesOf, makeAccount, refusalOf, standingsOf } from "./fake-account.js";
 import { bodyOf, FILES, fileUrl } from "./fake-files.js";
 import { addLater } from "./fake-later.js";
-import { addPollsAndFolders } from "./fake-polls.js";
+import { addPollsAndFolders, OWN_GROUPS } from "./fake-polls.js";
 import { addSearch } from "./fake-search.js";
 import { addThreads } from "./fake-threads.js";
 
@@ -219,6 +220,9 @@ export function createClient(options) {
     add("p:alice:carol", 4000, "See you there", { typing: ["carol"] });
     add("p:alice:dave", 30_000, "👍", {});
   }
+  if (wanted.has("team"))
+    for (const { group, name, unread = 0 } of OWN_GROUPS)
+      add(`g:${group}`, 500, "Noted", { title: name, members: 7, unread });
   for (let index = 0; index < Number(wanted.get("many") ?? 0); index++)
     add(`p:alice:user-${index}`, 40_000 + index, `Message number ${index}`, { unread: index % 7 ? 0 : 3 });
   const long = Number(wanted.get("messages") ?? 0);

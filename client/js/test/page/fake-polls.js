@@ -7,6 +7,15 @@ const GROUPS = [
   { group: CHOIR, name: "Bell choir", members: 12, join: "open" },
   { group: "01936f3e-7c00-7000-8000-00000000000c", name: "Bell founders", members: 1_204, join: "approval" },
 ];
+const PUBLIC = { join: "open", findable: true };
+/** With ?team the user is in these, too. */
+export const OWN_GROUPS = [
+  { name: "general", ...PUBLIC },
+  { name: "concerts", unread: 3, ...PUBLIC },
+  { name: "foundry", guests: 1 },
+  { name: "finance" },
+  { name: "tower-repairs", ...PUBLIC },
+].map((facts, index) => ({ group: `01936f3e-7c00-7000-8000-00000000001${index}`, ...facts }));
 
 /** Adds them to a client. `alter` changes a message, `update` a conversation. */
 export function addPollsAndFolders(client, { wanted, alter, update, changed }) {
@@ -21,11 +30,13 @@ export function addPollsAndFolders(client, { wanted, alter, update, changed }) {
       if (group === CHOIR) update(`g:${CHOIR}`, { title: "Bell choir", activeAt: Date.now() });
       return { seq: Number(group === CHOIR) };
     },
-    group() {
+    group({ group }) {
       const { limited, apps } = kindsOf(wanted, ["bob", "carol"]);
       const attributes = wanted.has("pins") ? { "@pins": "member" } : {};
       const rights = { invite: "member" };
-      return { join: "approval", history: "all", rights, attributes, guests: limited.length, apps: apps.length };
+      const facts = { join: "approval", history: "all", rights, attributes, guests: limited.length, apps: apps.length };
+      const announcement = wanted.has("team") ? "Practice is on Thursdays" : undefined;
+      return { ...facts, announcement, ...OWN_GROUPS.find((one) => one.group === group) };
     },
     change_group: ({ type, change }) => ({ seq: window.service.requests.push({ type, change }) }),
     readers: () => ({ read: 2, readers: [{ user: "bob", read: 99 }] }),

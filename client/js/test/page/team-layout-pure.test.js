@@ -1,0 +1,60 @@
+// The decisions of the team layout, without a browser.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { isOutdated } from "../../../chat/src/team/group-marks.js";
+import { importEdges } from "../../../chat/src/team/imports.js";
+import { sectionStarts, sorted } from "../../../chat/src/team/sections.js";
+
+test("sorting gives pinned conversations, groups, then direct messages, each by name", () => {
+  const one = (title, kind, pinned = false) => ({ id: title, title, kind, pinned });
+  const entries = [
+    one("Zoe", "private", true),
+    one("Ábel", "private"),
+    one("Group of 3 since 2027-01-02", "group"),
+    one("team-10", "group"),
+    one("team-9", "group"),
+    one("Design", "group"),
+  ];
+  const inOrder = sorted(entries, ({ title }) => title, "en");
+  assert.deepEqual(
+    inOrder.map(({ title }) => title),
+    ["Zoe", "Design", "team-9", "team-10", "Ábel", "Group of 3 since 2027-01-02"],
+  );
+  assert.deepEqual([sectionStarts(inOrder), sectionStarts(inOrder.slice(4)), sectionStarts([])], [[0, 1, 4], [0], []]);
+});
+
+test("an import has a line at each edge that is known", () => {
+  /** `i` is an imported message, `m` another one, and `c` a change of the group. */
+  function edges(letters, hasLater = false) {
+    const items = [...letters].map((sign, id) => ({
+      id,
+      type: sign === "c" ? "change" : "message",
+      imported: sign === "i",
+    }));
+    const { first, last } = importEdges({ items, hasLater });
+    return [[...first], [...last]];
+  }
+  assert.deepEqual(edges("ciicim"), [[], [4]]);
+  assert.deepEqual(edges("miimi"), [
+    [1, 4],
+    [2, 4],
+  ]);
+  assert.deepEqual(edges("ii", true), [[], []]);
+  assert.deepEqual(edges("mm"), [[], []]);
+});
+
+test("a group's mark is outdated by age, or by a change of its members unless it is large", () => {
+  const mark = { members: 5, time: 0 };
+  const cases = [
+    [mark, 5, 1_000],
+    [mark, 501, 0],
+    [mark, 6, 0],
+    [mark, 5, 7 * 3_600_000],
+    [undefined, 5, 0],
+  ];
+  assert.deepEqual(
+    cases.map((given) => isOutdated(...given)),
+    [false, false, true, true, true],
+  );
+});
