@@ -274,8 +274,10 @@ test("when the node that served a page dies, pictures and emoji go on at another
   const [ann, ben] = await Promise.all([visit("ann"), visit("ben")]);
 
   // All that a page may ever load, so that a new part cannot be forgotten. Only a site shows live rooms, and only a newcomer signs up.
+  // A page with the team layout loads its two parts at the start.
   const needed = readdirSync(join(NODE_PAGE, "built/page")).filter(
-    (name) => name.endsWith(".js") && !/^(ar|de|es|fr|zh|my-data|chinese|site|room|push|sign-up)-/.test(name),
+    (name) =>
+      name.endsWith(".js") && !/^(ar|de|es|fr|zh|my-data|chinese|site|room|push|sign-up|layout|tools)-/.test(name),
   );
   for (const page of [ann, ben]) {
     const loaded = () =>
