@@ -126,7 +126,7 @@ const CLIENT_PARTS = {
   "calls.js": ["calls.js"],
   "streams.js": ["streams.js"],
   "room.js": ["live.js"],
-  "search.js": ["search.js"],
+  "message-search.js": ["search.js"],
   "file-list.js": ["search.js"],
   "uploaded.js": ["pictures.js"],
   "schedule.js": ["later.js", "saved.js"],

@@ -6,11 +6,12 @@ import { language } from "./language.js";
 import { accountName, deviceMemory } from "./memory.js";
 import { inShort } from "./message.js";
 import { notifies } from "./notifications/levels.js";
+import { pausedUntil } from "./notifications/pause.js";
 import { isQuiet } from "./notifications/quiet.js";
 import { makeShown } from "./notifications/shown.js";
 import { makeSubscription, notificationWords } from "./notifications/subscription.js";
 import { notificationOf } from "./notifications/wording.js";
-import { personText } from "./people.js";
+import { personText, titleIn } from "./people.js";
 import { whereIs } from "./place.js";
 
 const LOCK_MS = 5_000;
@@ -92,13 +93,13 @@ export function makeAlerts(client, { said, only, isOpen, account, reminderIn, si
   async function announce(message) {
     if (only && message.conversation !== only) return;
     const looking = !document.hidden && document.hasFocus();
-    const { id, title, kind, mutedUntil } = client.getConversation(whereIs(client, message));
+    const { id, kind, mutedUntil } = client.getConversation(whereIs(client, message));
     if (looking && isOpen(id)) {
       said.textContent = `${personText(client, message.from)}: ${inShort(client, message)}`;
       return;
     }
     const named = message.mentions?.all || message.mentions?.users.includes(client.user);
-    if (!notifies(mutedUntil, named, Date.now())) return;
+    if (pausedUntil(client) || !notifies(mutedUntil, named, Date.now())) return;
     const { sound, notifications, quiet } = settings();
     const isQuietNow = isQuiet(quiet, new Date());
     const data = { conversation: message.conversation, thread: message.thread, seq: message.seq };
@@ -110,7 +111,7 @@ export function makeAlerts(client, { said, only, isOpen, account, reminderIn, si
     const content = {
       ...data,
       from: message.from,
-      group: kind === "group" ? title : undefined,
+      group: kind === "group" ? titleIn(client.getConversation(message.conversation)) : undefined,
       text: inShort(client, message),
       call: message.call,
       reminder: reminderIn(message),
@@ -132,7 +133,8 @@ export function makeAlerts(client, { said, only, isOpen, account, reminderIn, si
       const { notifications, quiet } = settings();
       // A push has the same tag, so its notification ends here, too.
       until.addEventListener("abort", () => shown.close(`call:${conversation}`));
-      if (client.getConversation(conversation).mutedUntil > Date.now() || isQuiet(quiet, new Date())) return false;
+      const isMuted = client.getConversation(conversation).mutedUntil > Date.now();
+      if (isMuted || pausedUntil(client) || isQuiet(quiet, new Date())) return false;
       const silent = !isOn(client, "sound");
       const content = { conversation, from: peer, call: { state: "ringing", video } };
       // Each tab shows the call, and only the first notification may sound.

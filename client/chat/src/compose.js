@@ -2,7 +2,7 @@
 // both change in one step, so nothing typed to one person ever stands in front of another.
 
 import { replyReaders } from "../../js/src/core/recipients.js";
-import { make, set, tell } from "./dom.js";
+import { make, set } from "./dom.js";
 import { emoji, loadEmoji, mayHaveShortcode, withEmoji } from "./emoji/shortcodes.js";
 import { isOn } from "./features.js";
 import { isFile } from "./files/about.js";
@@ -188,7 +188,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     const { edits, typed, answers } = desk();
     const message = answers?.seq && client.getMessage(id, answers.seq);
     if (message && (!answers.type || message.id !== answers.id)) return found(message);
-    const { peer, title, thread } = client.getConversation(id);
+    const conversation = client.getConversation(id);
     const draft = draftOf(client, id);
     const hadText = field.value;
     // Begun on another device.
@@ -198,22 +198,15 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     if (hadText && !field.value) tray?.restore();
     const files = !edits && tray?.count();
     form.classList.toggle("editing", Boolean(edits));
-    const prompt = isPhone() ? t("Message") : t("Message to {title}", { title: titleIn({ id, peer, title }) });
-    const usual = thread ? t("Answer in the thread") : (client.site?.words.placeholder ?? prompt);
+    const prompt = isPhone() ? t("Message") : t("Message to {title}", { title: titleIn(conversation) });
+    const usual = conversation.thread ? t("Answer in the thread") : (client.site?.words.placeholder ?? prompt);
     set(field, "placeholder", files || isFile(edits?.body) ? t("Add a caption") : usual);
     const nothing = !field.value.trim() && !files && !isFile(edits?.body);
     set(send, "disabled", nothing);
     set(speak, "hidden", !nothing || Boolean(edits) || !canRecord() || !isOn(client, "voice"));
     set(send, "hidden", !speak.hidden);
     sendLater?.draw(id, !nothing && !edits && !files);
-    fit();
     writing?.draw(id);
-  }
-
-  function fit() {
-    if (CSS.supports("field-sizing", "content")) return;
-    field.style.height = "auto";
-    field.style.height = `${field.scrollHeight + 2}px`;
   }
 
   function stop() {
@@ -224,25 +217,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     field.focus();
   }
 
-  /** Those of a message that wait or were refused. */
-  const pendingEdits = ({ conversation, seq }) =>
-    (client.getPendingChanges?.() ?? []).filter(
-      ({ request }) => request.type === "edit" && request.conversation === conversation && request.seq === seq,
-    );
-
-  /** As the user last wrote it. */
-  const latestText = (message) =>
-    (pendingEdits(message).findLast(({ error }) => !error)?.request ?? message).body.text ?? "";
-
-  /** The text returns to the field, unless the client keeps it. */
-  function editFailed(where, message, text, error) {
-    if (error.name === "discarded" || client.getConnection().status === "closed") return;
-    if (pendingEdits(message).some(({ request }) => request.body.text === text)) return;
-    tell(`${t("The message stays as it was.")} ${refusal(error)}`);
-    if (where === id && !desk().edits) edit(message, text);
-  }
-
-  function edit(message, text = latestText(message)) {
+  function edit(message, text = writing.latestText(message)) {
     const { edits, before } = desk();
     const aside = edits ? before : field.value;
     field.value = text;
@@ -287,7 +262,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     named.search.then(finish);
   }
 
-  async function sendField({ mentions, notice = "" } = {}) {
+  async function sendField({ mentions, unsure, notice = "" } = {}) {
     const here = id;
     const text = withEmoji(field.value.trim());
     const bytes = new TextEncoder().encode(text).length;
@@ -304,6 +279,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
     if (isFile(edits?.body) && !isOnline(client)) return set(problem, "textContent", refusal(OFFLINE));
     field.value = edits ? (before ?? "") : "";
     problem.textContent = notice;
+    writing?.sent(here, text, unsure);
     change({
       text: field.value,
       typed: true,
@@ -317,12 +293,7 @@ export function makeCompose(client, { form, about, memory, wrote, withExtras, si
       setDraft(client, here, "");
       sendAll(here, text, replying(answers), mentions);
       wrote();
-    } else if (text !== latestText(edits)) {
-      const renamed = { ...edits.mentions, users: [], all: false, ...mentions };
-      await client
-        .edit(here, edits.seq, isFile(edits.body) ? text : { ...edits.body, text }, { mentions: renamed })
-        .catch((error) => editFailed(here, edits, text, error));
-    }
+    } else if ((await writing.saveEdit(here, edits, text, mentions)) && here === id && !desk().edits) edit(edits, text);
   }
 
   /** What `submit` would send, for sending it later. The text stays in the field until the service has it. */

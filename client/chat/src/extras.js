@@ -10,6 +10,7 @@ import { ask } from "./dialogs/asks.js";
 import { details } from "./dialogs/details.js";
 import { own, show } from "./dialogs/dialogs.js";
 import { newConversation } from "./dialogs/new-conversation.js";
+import pickers from "./dialogs/pickers.css";
 import { iconButton, make } from "./dom.js";
 import css from "./extras.css";
 import { showUploaded } from "./faces/uploaded.js";
@@ -24,6 +25,7 @@ import { makeTabs } from "./folders/tabs.js";
 import forms from "./forms.css";
 import { isFramed } from "./framing.js";
 import { appsIn, makeGroupFacts } from "./group-facts.js";
+import { makeGroupLinks } from "./group-links.js";
 import { PATHS } from "./icons.js";
 import { makeCards } from "./kinds.js";
 import { t } from "./language.js";
@@ -32,6 +34,7 @@ import { makePresenceWatch } from "./list-presence.js";
 import { makeMembers } from "./members.js";
 import { makeMenu } from "./menu.js";
 import { MENU_PATHS } from "./menu-icons.js";
+import { showPause } from "./notifications/pause.js";
 import { alertChoices } from "./notifications/settings.js";
 import { makeOffers } from "./offers/bar.js";
 import { makeMailOffer } from "./offers/mail.js";
@@ -61,6 +64,7 @@ import { makeMeetingButton } from "./team/meeting.js";
 import { makePreview } from "./team/preview.js";
 import team from "./team/team.css";
 import { makeThreads } from "./threads/threads.js";
+import { makeUnnamedTitles } from "./unnamed.js";
 import { leadTypingToField } from "./writing/typing.js";
 import { makeWriting } from "./writing/writing.js";
 
@@ -88,7 +92,7 @@ import { makeWriting } from "./writing/writing.js";
 
 Object.assign(PATHS, MENU_PATHS);
 addStyles(forms + files + css + personal + polls + folders + pending);
-addStyles(team + offers);
+addStyles(team + offers + pickers);
 
 /** Adds all of this to a chat. Returns what its buttons call. @param {ChatClient} client @param {Chat} chat */
 export function makeExtras(client, chat) {
@@ -104,11 +108,16 @@ export function makeExtras(client, chat) {
     !dialog.closest("[inert]") && (id === opened.id() || id === threads.openId());
   const members = makeMembers(client, chat);
   const group = makeGroupFacts(client, chat, members.all);
+  /** @type {ReturnType<typeof makeSearch>} */
+  let searcher;
   list.extend({
     makePresenceWatch,
-    makeSearch: (/** @type {unknown} */ _, /** @type {any} */ { answered }) =>
-      makeSearch(client, { at, only, open, opened, answered, signal }),
+    makeSearch(/** @type {unknown} */ _, /** @type {any} */ { answered }) {
+      searcher = makeSearch(client, { at, only, open, opened, answered, signal });
+      return searcher;
+    },
   });
+  const linkGroups = makeGroupLinks(client, { open, visit: (found) => searcher.chooseGroup(found), signal });
   const { makeSendLater, makeReferences, actions, reminderIn } = makeSchedule(client, { at, only, open, signal });
   const alerts = makeAlerts(client, { ...chat, said, isOpen, reminderIn });
   const calls = makeCalls(client, chat, alerts);
@@ -137,13 +146,15 @@ export function makeExtras(client, chat) {
     const box = /** @type {any} */ (client).site?.element;
     box?.addEventListener("campanile-toggle", () => compose.show(opened.id()), { signal });
     relations.extend({ at, opened, compose });
+    if (!only) linkGroups(at("messages"));
     offerPolls(client, { at, opened, conversation, signal }, members);
   }
   extend(chat);
   leadTypingToField(chat);
   showPending(client, chat);
   const pictures = showUploaded(client, [chat.views.chat, ...Object.values(chat.views.parts)], signal);
-  const drawers = [makeBlockedBar(client, chat), makeStatusLine(client, chat)];
+  const drawers = [makeUnnamedTitles(client, chat), makeBlockedBar(client, chat), makeStatusLine(client, chat)];
+  drawers.push(showPause(client, chat));
   if (calls) drawers.push(calls.draw);
   drawers.push(group.draw, relations.draw);
   if (!only) drawers.push(members.keepRecent);

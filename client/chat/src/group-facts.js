@@ -45,7 +45,7 @@ export function allows(client, id, right, { rights, attributes, permissions = {}
 export const mayPin = (client, id) => client.getConversation(id).kind === "private" || allows(client, id, "pin");
 
 /** An open group that is not listed is no private one: everybody who learns its address can read it. @param {Facts} facts */
-function accessOf({ join, findable }) {
+export function accessOf({ join, findable }) {
   if (join !== "open") return { drawing: "lock", label: t("Private") };
   return findable ? { drawing: "hash", label: t("Public") } : { drawing: "link", label: t("Unlisted") };
 }

@@ -3,8 +3,17 @@
 import { set } from "./dom.js";
 import { counted, t } from "./language.js";
 import { face, isDeactivated, personName, personText, SYSTEM, titleIn } from "./people.js";
-import { lastSeen } from "./time.js";
+import { clock, dayName, dayOf } from "./time.js";
 import { distinctTitle } from "./titles.js";
+
+/** "last seen 5 minutes ago". @param {number} time @param {number} now */
+export function lastSeen(time, now) {
+  const minutes = Math.floor((now - time) / 60_000);
+  if (minutes < 1) return t("last seen just now");
+  if (minutes < 60) return counted(minutes, "last seen 1 minute ago", "last seen {count} minutes ago");
+  if (dayOf(now) === dayOf(time)) return t("last seen at {time}", { time: clock(time) });
+  return t("last seen on {day}", { day: dayName(time, now) });
+}
 
 export function makeHead(client, { title, state, about, typing }) {
   function stateOf({ kind, members, peer }, presence, apps) {

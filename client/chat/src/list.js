@@ -107,7 +107,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const isOpen = entry.id === selected;
     const draft = entry.kind && !isOpen && draftOf(client, entry.id);
     const drawn = [entry, presence, names.join(), dayOf(now), isOpen, draft];
-    drawn.push(entry.mutedUntil > now, searcher?.drawn(entry), entry.peer && distinctTitle(client, entry));
+    drawn.push(entry.mutedUntil > now, searcher?.drawn(entry), distinctTitle(client, entry));
     drawn.push(joins?.count(entry.id), look.drawn?.(entry));
     if (!row.drawn || drawn.some((value, place) => value !== row.drawn[place])) {
       const nodes = entry.kind

@@ -1,6 +1,7 @@
 // What one can do with a message: by a click, a long press or the keyboard.
 
 import { forward } from "./dialogs/forward.js";
+import { report } from "./dialogs/report.js";
 import { focused, icon, make, placeAt, tell } from "./dom.js";
 import { isOn } from "./features.js";
 import { isFile } from "./files/about.js";
@@ -145,7 +146,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
         isOn(client, "reports") &&
         item("failed", t("Report"), () => {
           close();
-          run(client.report(conversation, seq).then(() => tell(t("Reported. A moderator will look at it."))));
+          report(client, dialog, message);
         }),
       (message.from === client.user || (kind === "group" && role !== "member")) &&
         isOn(client, "deleting") &&

@@ -95,12 +95,16 @@ export function personText(client, user) {
 export const actorName = (client, user) =>
   user === SYSTEM && !client.getProfile(user)?.name ? t("The system") : nameOf(client, user);
 
+/** unnamed.js puts the members' names here, for each state of a group without a name. @type {WeakMap<object, string | undefined>} */
+export const groupTitles = new WeakMap();
+
 /** How a conversation is called. Only members learn a group's name. @param {{ id?: string, peer?: string, title: string }} conversation */
-export function titleIn({ id, peer, title }) {
+export function titleIn(conversation) {
+  const { id, peer, title } = conversation;
   if (peer === SYSTEM && title === SYSTEM) return t("Notices");
   if (id === `p:${peer}:${peer}`) return t("My notes");
   if (peer && title === DELETED_USER) return t("Deleted user");
-  return !peer && title === id ? t("Group") : title;
+  return !peer && title === id ? t("Group") : (groupTitles.get(conversation) ?? title);
 }
 
 /** Whom a message mentions, with their names. @param {ChatClient} client @param {{ mentions?: { users?: string[], all?: boolean } }} message */

@@ -39,7 +39,7 @@ export function toldApart(people) {
 /** For the label of a button. @param {Person} person */
 export const labelOf = ({ name, handle }) => (handle ? `${name} (${handle})` : name);
 
-/** @param {Person} person @param {string | false} [note] A further line. */
+/** @param {Person} person @param {string | Node | false} [note] A further line. */
 export const personLines = ({ name, standing, handle }, note) =>
   make(
     "div",
@@ -51,7 +51,7 @@ export const personLines = ({ name, standing, handle }, note) =>
 
 /**
  * With an `onclick` among the properties it is a button.
- * @param {Person} person @param {{ note?: string | false, tag?: string, [property: string]: unknown }} [options]
+ * @param {Person} person @param {{ note?: string | Node | false, tag?: string, [property: string]: unknown }} [options]
  * @param {...any} after Buttons at its end.
  */
 export const personRow = (person, { note, tag = "div", ...properties } = {}, ...after) =>

@@ -1,9 +1,11 @@
-// What is offered while one writes: members of the group after an @, commands of bots after a /, and emoji after a colon.
+// What is offered while one writes: members of the group after an @, public groups after a #, commands of bots after a /, and emoji after a colon.
 
 import { make } from "./dom.js";
 import { findEmoji } from "./emoji/find.js";
 import { emoji, loadEmoji } from "./emoji/shortcodes.js";
-import { t } from "./language.js";
+import { makeFinder } from "./finder.js";
+import { publicGroups, tagOf } from "./group-links.js";
+import { counted, t } from "./language.js";
 import { mayMentionAll } from "./mentioning.js";
 import { WORDS_FOR_ALL } from "./mentions.js";
 import { isDeactivated } from "./people.js";
@@ -11,9 +13,11 @@ import { personOf, personRow, toldApart } from "./person-row.js";
 import { fold } from "./text.js";
 import { replaceIn } from "./writing/field.js";
 import { openFence } from "./writing/formats.js";
+import { findColleagues, mayAdd } from "./writing/outsiders.js";
 
 const MOST = 6;
-const BEGUN = /(?<![\w.@/])[@＠][\p{L}\p{N}._-]*(?: [\p{L}\p{N}]+)?$|^\/[\p{L}\p{N}_-]*$|(?<!\S):[a-z+][\w+-]+$/u;
+const BEGUN =
+  /(?<![\w.@/])[@＠][\p{L}\p{N}._-]*(?: [\p{L}\p{N}]+)?$|^\/[\p{L}\p{N}_-]*$|(?<!\S)#\p{L}[\p{L}\p{M}\p{N}_-]*$|(?<!\S):[a-z+][\w+-]+$/u;
 
 /**
  * `opened` has the open conversation's `id()`. `members` is what members.js makes.
@@ -23,15 +27,62 @@ export function makeSuggestions(client, { field, box, opened, members, picked, s
   /** {text: what is put into the field, nodes: what is shown, user} */
   let found = [];
   let chosen = 0;
-  /** The user is writing a name, and further members may arrive. */
+  /** The user is writing a name, and further people or groups may arrive. */
   let isNaming = false;
+  /** What the service has found: public groups, and colleagues who may not be members. */
+  let groups = [];
+  let colleagues = [];
+  const findGroups = makeFinder(
+    client,
+    (answer) => {
+      groups = answer.groups ?? [];
+      refresh();
+    },
+    publicGroups,
+  );
+  const findOutsiders = makeFinder(
+    client,
+    (people) => {
+      colleagues = people;
+      refresh();
+    },
+    findColleagues,
+  );
 
   const begun = () => field.value.slice(0, field.selectionStart).match(BEGUN)?.[0] ?? "";
 
+  const fits = ({ user, name }, wanted) => ` ${fold(name)} ${fold(user)}`.includes(` ${wanted}`);
+
+  /** They have no `user`, because a text cannot mention them yet. */
+  const outsiders = (wanted) =>
+    colleagues
+      .filter((person) => fits(person, wanted) && !members.all().includes(person.user))
+      .map((person) => ({
+        text: `@${person.name}`,
+        nodes: [...personRow(person, { note: t("Not in this group") }).children],
+      }));
+
+  /** Only if all members are known is it certain that a colleague is none. */
+  function wantsOutsiders(wanted) {
+    const { id, conversation = id } = client.getConversation(opened.id());
+    const isWhole = members.all().length >= client.getConversation(conversation).members;
+    return wanted.length > 1 && mayAdd(client, conversation) && isWhole && !people(wanted).length;
+  }
+
+  /** A private group's name would tell all readers of it. */
+  const groupsNamed = (wanted) =>
+    groups
+      .filter(({ name }) => fold(tagOf(name)).replace("#", "-").includes(`-${wanted}`))
+      .map(({ group, name, avatar, members: count }) => {
+        const note = `${t("Public")} · ${counted(count, "1 member", "{count} members")}`;
+        const row = personRow({ user: `g:${group}`, name, avatar }, { note });
+        row.firstChild.textContent = "#";
+        return { text: tagOf(name), nodes: [...row.children] };
+      });
+
   function people(wanted) {
     const others = members.all().filter((user) => user !== client.user && !isDeactivated(client, user));
-    const fits = ({ user, name }) => ` ${fold(name)} ${fold(user)}`.includes(` ${wanted}`);
-    const fitting = others.map((user) => personOf(client, user)).filter(fits);
+    const fitting = others.map((user) => personOf(client, user)).filter((person) => fits(person, wanted));
     const rows = toldApart(fitting.slice(0, MOST)).map((person) => ({
       user: person.user,
       text: `@${person.name}`,
@@ -55,7 +106,8 @@ export function makeSuggestions(client, { field, box, opened, members, picked, s
     const word = fold(begun());
     // In code, `@name` and `:name` are meant as they are, and Enter is a new line.
     if (openFence(field.value.slice(0, field.selectionStart))) return [];
-    if (word.startsWith("@")) return people(word.slice(1));
+    if (word.startsWith("@")) return [...people(word.slice(1)), ...outsiders(word.slice(1))];
+    if (word.startsWith("#")) return groupsNamed(word.slice(1));
     if (word.startsWith("/")) {
       const fitting = commands().filter(([name]) => fold(name).startsWith(word));
       return fitting.map(([text, about]) => ({ text, nodes: [make("b", {}, text), make("small", {}, about)] }));
@@ -84,11 +136,15 @@ export function makeSuggestions(client, { field, box, opened, members, picked, s
   }
 
   function update() {
+    const word = fold(begun());
+    isNaming = false;
+    findGroups(word.startsWith("#") ? word.slice(1) : "");
+    findOutsiders(word.startsWith("@") && wantsOutsiders(word.slice(1)) ? word.slice(1) : "");
     found = find().slice(0, MOST);
     chosen = 0;
     draw();
-    isNaming = /^[@＠]/.test(begun());
-    if (isNaming) members.search(begun().slice(1), refresh);
+    isNaming = /^[@#]/.test(word);
+    if (word.startsWith("@")) members.search(begun().slice(1), refresh);
   }
 
   /** The chosen row stays chosen, so that Enter takes the one that the user saw. */

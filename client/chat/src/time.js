@@ -1,6 +1,6 @@
 // Times as people say them. `now` comes in, so that all of this is plain arithmetic.
 
-import { counted, locale, t } from "./language.js";
+import { locale, t } from "./language.js";
 
 const DAY_MS = 86_400_000;
 /** A format is costly to make, and the language may change. @param {Intl.DateTimeFormatOptions} options */
@@ -51,13 +51,4 @@ export function shortTime(time, now) {
   if (days <= 0) return clock(time);
   if (days === 1) return t("Yesterday");
   return days < 7 ? shortWeekdayFormat.format(time) : dateFormat.format(time);
-}
-
-/** "last seen 5 minutes ago". @param {number} time @param {number} now */
-export function lastSeen(time, now) {
-  const minutes = Math.floor((now - time) / 60_000);
-  if (minutes < 1) return t("last seen just now");
-  if (minutes < 60) return counted(minutes, "last seen 1 minute ago", "last seen {count} minutes ago");
-  if (dayOf(now) === dayOf(time)) return t("last seen at {time}", { time: clock(time) });
-  return t("last seen on {day}", { day: dayName(time, now) });
 }

@@ -7,7 +7,7 @@ import { distinctTitle } from "./titles.js";
 
 /** The conversation may be beyond the loaded part of the list. @param {ChatClient} client @param {string} id */
 export function titleOf(client, id) {
-  const { title, peer } = client.getConversation(id);
-  if (peer) client.loadProfiles([peer]);
-  return distinctTitle(client, { id, peer, title });
+  const conversation = client.getConversation(id);
+  if (conversation.peer) client.loadProfiles([conversation.peer]);
+  return distinctTitle(client, conversation);
 }

@@ -8,6 +8,9 @@ export const DELETED_USER = "deleted-user";
 /** The app itself, which sends reminders. It is no person, and has a name only if the app gave it one. */
 export const SYSTEM = "system";
 
+/** The stored name of a group without one, as the importer gives it. No erasure changes a name, so it has no people in it. */
+export const UNNAMED = /^Group of \d+( since \d{4}-\d\d-\d\d)?$/;
+
 /** @type {Record<string, string>} */
 const REFUSALS = {
   offline: "This needs a connection. Try again when it is back.",
@@ -69,7 +72,7 @@ export function changeParts(event) {
   const name = { name: event.name ?? event.nickname ?? event.change?.name };
   switch (event.event) {
     case "group_created":
-      return parts("{by} created the group {name}", { by, name });
+      return parts(UNNAMED.test(event.name) ? "{by} created the group" : "{by} created the group {name}", { by, name });
     case "joined":
       if (event.users.length === 1 && event.users[0] === event.by) return parts("{by} joined", { by });
       // Nobody added them: they came by an invitation, or the group takes all newcomers.

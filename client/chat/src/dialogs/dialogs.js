@@ -5,6 +5,7 @@ import { icon, make, tell } from "../dom.js";
 import { ownFace, pictureButtons } from "../faces/buttons.js";
 import { form, passwordForm, rename } from "../forms.js";
 import { t } from "../language.js";
+import { pauseChoices } from "../notifications/pause.js";
 import { alertChoices } from "../notifications/settings.js";
 import { nameOf } from "../people.js";
 import { appearanceFields } from "../personal/appearance.js";
@@ -116,6 +117,7 @@ export function own(client, dialog, { alerts, pictures, account, showFactors }) 
     statusForm(client),
     account.isWholePage && appearanceFields(dialog.getRootNode().host),
     make("h3", {}, t("New messages")),
+    pauseChoices(client),
     alertChoices(alerts),
     make("h3", {}, t("Account")),
     make(

@@ -1,24 +1,55 @@
-// The picker of people, whom the service finds by name. Only people who exist are offered.
+// The picker of people, whom the service finds by name, and of the user's conversations. Only people who exist are offered.
 
 import { focused, make } from "../dom.js";
 import { findPeople, makeFinder } from "../finder.js";
 import { counted, t } from "../language.js";
-import { SYSTEM } from "../people.js";
-import { personOf, personRow, toldApart } from "../person-row.js";
+import { SYSTEM, titleIn } from "../people.js";
+import { asPerson, personOf, personRow, toldApart } from "../person-row.js";
+import { fold } from "../text.js";
 import { refusal } from "../words.js";
 
+/** @import { ChatClient, Conversation, Target } from "@campanile/client" */
+/** @import { Person } from "../person-row.js" */
+/** Which conversations a picker offers, and what marks a group. @typedef {{ offers: (conversation: Conversation) => boolean, marksOf: (id: string) => Node }} Conversations */
+
 const MOST = 20;
+/** The marks of each group cost a request. */
+const CONVERSATIONS_MOST = 12;
+
+/** The `user` of a group is its conversation. @param {Person} person @returns {Target} */
+export const targetOf = ({ user }) => (user.startsWith("g:") ? user : { user });
+
+/** @param {ChatClient} client @param {string} text @param {Conversations["offers"]} offers @returns {Person[]} */
+export function conversationsNamed(client, text, offers) {
+  const wanted = fold(text).replace(/^#/, "");
+  const fits = (item) => offers(item) && (!wanted || fold(`${titleIn(item)}\n${item.peer ?? ""}`).includes(wanted));
+  return client
+    .getConversations()
+    .items.filter(fits)
+    .map((item) => asPerson(client, item, titleIn(item)));
+}
+
+/** `rest` follows `first`, and knows better what its people are. */
+function merged(first, rest) {
+  const found = new Map(rest.map((one) => [one.user, one]));
+  const others = rest.filter(({ user }) => !first.some((one) => one.user === user));
+  return toldApart([...first.map((one) => found.get(one.user) ?? one), ...others]);
+}
 
 /**
  * A field, and below it the people that it finds: at first those whom one has talked with. `choose(person)` gets the one that is pressed.
  * `isChosen(user)` marks those who are chosen already. Without `atFirst` the list is empty until the user types.
- * With `browses`, colleagues follow those whom one has talked with.
+ * With `browses`, colleagues follow those whom one has talked with. With `conversations` it also offers the user's groups and notes.
+ * @param {ChatClient} client
+ * @param {{ label: string, choose: (person: Person) => unknown, isChosen?: (user: string) => boolean, atFirst?: boolean, browses?: boolean,
+ *   conversations?: Conversations }} options
  */
-export function peopleField(client, { label, choose, isChosen = (_) => false, atFirst = true, browses = false }) {
+export function peopleField(client, options) {
+  const { label, choose, isChosen = () => false, atFirst = true, browses = false, conversations } = options;
   const field = make("input", {
     type: "search",
     name: "people",
-    placeholder: t("Name or mail address"),
+    placeholder: conversations ? t("Person or group") : t("Name or mail address"),
     autocomplete: "off",
     autocapitalize: "none",
     autocorrect: false,
@@ -33,30 +64,35 @@ export function peopleField(client, { label, choose, isChosen = (_) => false, at
 
   let colleagues = [];
 
+  const own = (text) =>
+    conversations ? conversationsNamed(client, text, conversations.offers).slice(0, CONVERSATIONS_MOST) : [];
+
   const known = () => {
     if (!atFirst) return [];
+    if (conversations) return merged(own(""), colleagues);
     const peers = client.getConversations().items.filter(({ peer }) => peer && peer !== client.user && peer !== SYSTEM);
-    const found = new Map(colleagues.map((one) => [one.user, one]));
-    const recent = peers.slice(0, MOST).map(({ peer }) => found.get(peer) ?? personOf(client, peer));
-    return toldApart([...recent, ...colleagues.filter(({ user }) => !recent.some((one) => one.user === user))]);
+    const recent = peers.slice(0, MOST).map(({ peer }) => personOf(client, peer));
+    return merged(recent, colleagues);
   };
 
   function draw() {
     const rows = shown.map((person) => {
       const marks = isChosen(person.user) ? { "aria-pressed": "true" } : {};
-      return make("li", {}, personRow(person, { ...marks, onclick: () => choose(person) }));
+      const access = person.user.startsWith("g:") && conversations.marksOf(person.user);
+      return make("li", {}, personRow(person, { ...marks, onclick: () => choose(person) }, access));
     });
     list.replaceChildren(...rows);
     list.hidden = !rows.length;
   }
 
   const find = makeFinder(client, (people, text, error) => {
-    shown = text ? people : known();
-    const none = error
-      ? refusal(error)
+    shown = text ? merged(own(text), people) : known();
+    const nobody = conversations
+      ? t("No person or group found.")
       : t("Nobody was found. People with whom you share no conversation may be found only by their complete user id.");
-    state.textContent = !text ? "" : people.length ? counted(people.length, "1 person", "{count} people") : none;
-    state.classList.toggle("unseen", people.length > 0);
+    const some = conversations ? "" : counted(people.length, "1 person", "{count} people");
+    state.textContent = !text ? "" : shown.length ? some : error ? refusal(error) : nobody;
+    state.classList.toggle("unseen", shown.length > 0);
     draw();
     if (entered) enter();
   });
@@ -109,7 +145,7 @@ export function peopleField(client, { label, choose, isChosen = (_) => false, at
   }
 
   shown = known();
-  client.loadProfiles(shown.map(({ user }) => user));
+  client.loadProfiles(shown.flatMap(({ user }) => (user.startsWith("g:") ? [] : user)));
   draw();
   if (browses) browse();
   const unsubscribe = client.subscribe(() => (list.closest("dialog[open]") ? renewKnown() : unsubscribe()));

@@ -11,6 +11,7 @@ import { personRow, toldApart } from "../person-row.js";
 import { JOINS_MOST } from "../relations/joins.js";
 import { previewGroup } from "../team/preview.js";
 import { refusal } from "../words.js";
+import { makeAccessMarks } from "./access-marks.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 /** @typedef {{ group: string, name: string, members: number, join: string, avatar?: string, member?: boolean, asked?: boolean }} Found */
@@ -79,7 +80,8 @@ function groupRow(client, { group, name, members, join, avatar, member, asked },
       else tell(joinRefusal(error));
     }
   };
-  const note = counted(members, "1 member", "{count} members");
+  const marks = makeAccessMarks(client).marksOf(id, member ? undefined : { join, findable: true });
+  const note = make("span", {}, marks, " · ", counted(members, "1 member", "{count} members"));
   const onclick = () => previewGroup(client, { group, name, members, join, avatar, member, asked });
   return make("li", { className: "found-group" }, personRow({ user: id, name, avatar }, { note, onclick }), button);
 }

@@ -1,18 +1,80 @@
-// Sends a message once more, to another conversation.
+// @ts-check
+// Sends a message once more, to other conversations. Choosing them sends nothing.
 
-import { tell } from "../dom.js";
+import { make, tell } from "../dom.js";
+import { form } from "../forms.js";
 import { t } from "../language.js";
+import { isDeactivated, SYSTEM } from "../people.js";
+import { quoteOf } from "../schedule/quotes.js";
 import { refusal } from "../words.js";
-import { chooseConversation } from "./choose-conversation.js";
+import { hasGuests, makeAccessMarks } from "./access-marks.js";
+import { severalField } from "./chosen.js";
+import { show } from "./dialogs.js";
+import { targetOf } from "./find-people.js";
 
-/** Asks to whom. */
+/** @import { ChatClient, Conversation, Message } from "@campanile/client" */
+/** @import { Person } from "../person-row.js" */
+
+/** It fits into a message in any script. */
+const COMMENT_LENGTH = 4_000;
+
+/** @param {ChatClient} client @param {HTMLDialogElement} dialog @param {Message} message */
 export function forward(client, dialog, message) {
-  async function send({ id, title }) {
-    dialog.close();
-    tell(t("Forwarded to “{title}”.", { title }));
-    const { status, error } = await client.forward(id, message);
-    if (status === "refused") tell(`${t("“{title}” did not get it.", { title })} ${refusal(error)}`);
+  const { factsOf, marksOf } = makeAccessMarks(client);
+  const offers = (/** @type {Conversation} */ { peer, readOnly }) =>
+    !readOnly && peer !== SYSTEM && !isDeactivated(client, peer);
+  const recipients = severalField(client, {
+    label: t("With whom?"),
+    listLabel: t("Recipients"),
+    conversations: { offers, marksOf },
+    changed: check,
+  });
+  const comment = make("textarea", { rows: 2, maxLength: COMMENT_LENGTH, dir: "auto" });
+  const warnings = make("div", { className: "warnings", role: "status" });
+  const commentField = make("label", {}, t("Comment (optional)"), comment);
+  const fields = form(send, t("Forward"), recipients.nodes, quoteOf(client, message), commentField, warnings);
+  const submit = fields.lastChild;
+  let round = 0;
+
+  /** @param {Person} recipient */
+  async function warningOf({ user, name, standing }) {
+    if (!user.startsWith("g:")) return standing === "limited" && t("{name} is a guest.", { name });
+    const facts = await factsOf(user);
+    if (!facts) return t("Could not check whether “{name}” has guests.", { name });
+    return hasGuests(client, facts) && t("Guests in “{name}” will see this message.", { name });
   }
 
-  chooseConversation(client, dialog, t("Forward to"), send);
+  /** The button waits for the warnings, so that nobody is quicker than they are. */
+  async function check() {
+    const own = ++round;
+    submit.disabled = true;
+    const sentences = await Promise.all(recipients.chosen().map(warningOf));
+    if (own !== round) return;
+    warnings.replaceChildren(...sentences.filter(Boolean).map((sentence) => make("p", {}, sentence)));
+    submit.disabled = !sentences.length;
+  }
+
+  /** Both are queued at once, so that a reload loses neither. @param {Person} recipient */
+  async function sendTo(recipient) {
+    const text = comment.value.trim();
+    const target = targetOf(recipient);
+    const sent = [...(text ? [client.send(target, text)] : []), client.forward(target, message)];
+    /** @type {{ status: string, error?: unknown }[]} */
+    const results = await Promise.all(sent.map((one) => one.catch((error) => ({ status: "refused", error }))));
+    const refused = results.find(({ status }) => status === "refused");
+    if (refused) tell(`${t("“{title}” did not get it.", { title: recipient.name })} ${refusal(refused.error)}`);
+  }
+
+  function send() {
+    const chosen = recipients.chosen();
+    dialog.close();
+    const names = chosen.map(({ name }) => name).join(t(", "));
+    tell(chosen.length > 1 ? t("Forwarded to {names}.", { names }) : t("Forwarded to “{title}”.", { title: names }));
+    for (const recipient of chosen) sendTo(recipient);
+  }
+
+  fields.className = "forward";
+  check();
+  show(dialog, t("Forward to"), fields);
+  recipients.field.focus();
 }

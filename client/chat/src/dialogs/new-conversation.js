@@ -1,14 +1,14 @@
 // @ts-check
 // The dialogs that begin a private chat, and that make a group.
 
-import { icon, make, tell } from "../dom.js";
+import { make, tell } from "../dom.js";
 import { form } from "../forms.js";
 import { PINS } from "../group-facts.js";
 import { t } from "../language.js";
 import { isLimited } from "../own-account.js";
-import { isolated, marked } from "../people.js";
-import { labelOf, toldApart } from "../person-row.js";
+import { isUnnamed, placeholderName } from "../unnamed.js";
 import { refusal } from "../words.js";
+import { severalField } from "./chosen.js";
 import { show, way } from "./dialogs.js";
 import { peopleField } from "./find-people.js";
 import { foundGroups } from "./findable.js";
@@ -53,6 +53,14 @@ async function createGroup(client, name, members, isPublic) {
   return id;
 }
 
+/** The same people have one chat, as two people do. @param {ChatClient} client @param {string[]} members */
+async function unnamedGroup(client, members) {
+  const isSame = (/** @type {readonly string[]} */ others = []) =>
+    others.length === members.length && others.every((user) => members.includes(user));
+  const known = client.getConversations().items.find((one) => isUnnamed(one) && !one.readOnly && isSame(one.others));
+  return known?.id ?? createGroup(client, placeholderName(members.length + 1, new Date()), members, false);
+}
+
 /** @param {string} value @param {string} label @param {string} meaning */
 const accessChoice = (value, label, meaning) =>
   make(
@@ -64,42 +72,22 @@ const accessChoice = (value, label, meaning) =>
 
 /** @param {ChatClient} client @param {HTMLDialogElement} dialog @param {(target: Target) => void} begin */
 function newGroup(client, dialog, begin) {
-  /** @type {Map<string, Person>} */
-  const members = new Map();
-  const chosen = make("ul", { className: "chosen", "aria-label": t("Members"), hidden: true });
-  const people = peopleField(client, {
-    label: t("Add a member"),
-    browses: true,
-    isChosen: (/** @type {string} */ user) => members.has(user),
-    choose: toggle,
-  });
-
-  /** @param {Person} person */
-  function toggle(person) {
-    if (!members.delete(person.user)) members.set(person.user, person);
-    chosen.hidden = !members.size;
-    chosen.replaceChildren(...toldApart([...members.values()]).map(chip));
-    people.clear();
-    people.draw();
+  const people = severalField(client, { label: t("Add a member"), listLabel: t("Members"), changed });
+  const name = make("input", { maxLength: 100, placeholder: t("Bell ringers"), dir: "auto" });
+  /** @param {{ access: { value: string } }} elements */
+  async function create({ access }) {
+    const members = people.chosen().map(({ user }) => user);
+    const isPublic = access.value === "public";
+    if (name.value.trim()) return begin(await createGroup(client, name.value.trim(), members, isPublic));
+    if (!isPublic && members.length > 1) return begin(await unnamedGroup(client, members));
+    name.focus();
+    throw { sentence: isPublic ? t("A public group needs a name.") : t("Enter a name, or add at least two people.") };
   }
-
-  /** @param {Person} person */
-  function chip(person) {
-    const label = t("Leave out {name}", { name: labelOf(person) });
-    const properties = { className: "chip", type: "button", "aria-label": label, onclick: () => toggle(person) };
-    return make(
-      "li",
-      {},
-      make("button", properties, marked(isolated(labelOf(person)), person.standing), icon("close")),
-    );
-  }
-
-  const name = make("input", { required: true, maxLength: 100, placeholder: t("Bell ringers"), dir: "auto" });
+  const optional = make("small", {}, t("Without a name, a private group is shown under its members' names."));
   const fields = form(
-    async ({ access }) =>
-      begin(await createGroup(client, name.value.trim(), [...members.keys()], access.value === "public")),
+    create,
     t("Create the group"),
-    make("label", {}, t("Name of the group"), name),
+    make("div", { className: "group-name" }, make("label", {}, t("Name of the group"), name), optional),
     make(
       "fieldset",
       { "aria-label": t("Who may join") },
@@ -107,8 +95,12 @@ function newGroup(client, dialog, begin) {
       accessChoice("private", t("Private"), t("Only people who are added or invited can see it.")),
     ),
     people.nodes,
-    chosen,
   );
+  /** The refusal of a missing name may no longer hold. */
+  function changed() {
+    fields.querySelector(".problem").textContent = "";
+  }
+  fields.addEventListener("input", changed);
   fields.className = "new-group";
   show(dialog, t("As a group"), fields);
   name.focus();

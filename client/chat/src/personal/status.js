@@ -5,6 +5,8 @@ import { textField } from "../dialogs/text-field.js";
 import { make, set } from "../dom.js";
 import { form } from "../forms.js";
 import { t } from "../language.js";
+import { dueText, minutesText, morningAfter } from "../schedule/times.js";
+import { changeFields, serviceTime } from "./profile-fields.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 
@@ -12,8 +14,29 @@ const FIELD_BYTES = 512;
 /** The service does not announce changes of other users' profiles. A chat is drawn at least once a minute. */
 const FRESH_MS = 55_000;
 
-/** @param {ChatClient} client @param {string} user */
-export const statusOf = (client, user) => client.getProfile(user)?.fields?.status_text ?? "";
+/** 0 if it has no end. @param {ChatClient} client @param {string} user */
+const endOf = (client, user) => Number(client.getProfile(user)?.fields?.status_until_ms) || 0;
+
+/** Nothing deletes a status at its end, so each reader hides it. @param {ChatClient} client @param {string} user */
+export function statusOf(client, user) {
+  const end = endOf(client, user);
+  return end && end <= serviceTime(client) ? "" : (client.getProfile(user)?.fields?.status_text ?? "");
+}
+
+/** The first one is chosen. @param {ChatClient} client @returns {{ label: string, end: (now: number) => number }[]} */
+function endChoices(client) {
+  const current = statusOf(client, client.user) && endOf(client, client.user);
+  return [
+    ...(current ? [{ label: dueText(current, serviceTime(client)), end: () => current }] : []),
+    { label: t("Never"), end: () => 0 },
+    ...[30, 60, 240].map((minutes) => ({
+      label: minutesText(minutes),
+      end: (/** @type {number} */ now) => now + minutes * 60_000,
+    })),
+    { label: t("End of today"), end: (now) => morningAfter(now, 1, 0) },
+    { label: t("End of this week"), end: (now) => morningAfter(now, (8 - new Date(now).getDay()) % 7 || 7, 0) },
+  ];
+}
 
 /** @param {ChatClient} client */
 export function statusForm(client) {
@@ -23,17 +46,17 @@ export function statusForm(client) {
     placeholder: t("On holiday until Monday"),
     "aria-label": t("Status"),
   });
+  const choices = endChoices(client);
+  const options = choices.map(({ label }) => make("option", {}, label));
+  const ends = make("select", {}, options);
   async function save() {
     const text = field.value.trim();
-    // The other fields belong to the app.
-    const { profiles } = /** @type {any} */ (await client.request({ type: "profiles", users: [client.user] }));
-    const { status_text, ...others } = profiles[0]?.fields ?? {};
-    await client.setProfile({ fields: text ? { ...others, status_text: text } : others }).catch((error) => {
-      throw error.name === "forbidden" ? { name: "not_switched_on" } : error;
-    });
+    const end = text && choices[ends.selectedIndex].end(serviceTime(client));
+    await changeFields(client, { status_text: text, status_until_ms: end ? `${Math.round(end)}` : "" });
     return t(text ? "Others see your status." : "You have no status now.");
   }
-  return Object.assign(form(save, t("Save"), field), { className: "row" });
+  const endField = make("label", { className: "status-end" }, t("Clear after"), ends);
+  return Object.assign(form(save, t("Save"), field, endField), { className: "row" });
 }
 
 /** The other person's status above a private chat. Returns what draws it. @param {ChatClient} client @param {import("../extras.js").Chat} chat */

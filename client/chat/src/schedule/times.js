@@ -19,12 +19,18 @@ export function dueText(time, now) {
   return new Date(time).toLocaleString(locale, { ...date, hour: "numeric", minute: "2-digit" });
 }
 
-/** What one press chooses. Days are counted on the calendar: one of them may have 23 hours. @param {number} now @returns {{ label: string, time: number, when: When }[]} */
+/** Days are counted on the calendar: one of them may have 23 hours. @param {number} now @param {number} days */
+export function morningAfter(now, days, hour = MORNING_HOUR) {
+  const today = new Date(now);
+  return new Date(today.getFullYear(), today.getMonth(), today.getDate() + days, hour).getTime();
+}
+
+/** What one press chooses. @param {number} now @returns {{ label: string, time: number, when: When }[]} */
 export function usualTimes(now) {
   const today = new Date(now);
   /** @param {string} label @param {number} days */
   function morning(label, days) {
-    const time = new Date(today.getFullYear(), today.getMonth(), today.getDate() + days, MORNING_HOUR).getTime();
+    const time = morningAfter(now, days);
     return { label, time, when: { local: localText(time) } };
   }
   const toMonday = (8 - today.getDay()) % 7 || 7;
@@ -34,6 +40,12 @@ export function usualTimes(now) {
     ...(toMonday > 1 ? [morning(t("Monday morning"), toMonday)] : []),
   ];
 }
+
+/** "30 minutes", "2 hours". @param {number} minutes */
+export const minutesText = (minutes) =>
+  minutes < 60
+    ? minutes.toLocaleString(locale, { style: "unit", unit: "minute", unitDisplay: "long" })
+    : durationText(minutes / 60);
 
 /** "8 hours", "7 days". @param {number} hours */
 export function durationText(hours) {

@@ -1,9 +1,9 @@
 // @ts-check
 // The filters below the search field: person, conversation, time and files.
 
-import { chooseConversation } from "../dialogs/choose-conversation.js";
+import { makeAccessMarks } from "../dialogs/access-marks.js";
 import { show } from "../dialogs/dialogs.js";
-import { peopleField } from "../dialogs/find-people.js";
+import { peopleField, targetOf } from "../dialogs/find-people.js";
 import { icon, iconButton, make } from "../dom.js";
 import { form } from "../forms.js";
 import { locale, parts, t } from "../language.js";
@@ -11,50 +11,71 @@ import { isolated, marked } from "../people.js";
 import { titleOf } from "../title-of.js";
 
 /** @import { ChatClient, SearchQuery } from "@campanile/client" */
-/** What a filter adds to the query, and what its button says then. @typedef {{ query: SearchQuery, label: any }} Filter */
+/** @import { Person } from "../person-row.js" */
+/** @import { Word } from "./words.js" */
+/** What a filter adds to the query, what its button says then, and the `words` if it was typed. @typedef {{ query: SearchQuery, label: any, words?: Word[] }} Filter */
 /** @typedef {(filter: Filter) => void} Take */
 
-/** @param {ChatClient} client @param {{ dialog: HTMLDialogElement, changed: () => void, end: () => void }} options */
-export function makeFilters(client, { dialog, changed, end }) {
-  /** @type {Map<HTMLElement, Filter>} */
-  const chosen = new Map();
-  /** @type {Map<HTMLElement, string>} */
-  const names = new Map();
+/** @param {ChatClient} client @param {string} target @returns {Filter} */
+export const inConversation = (client, target) => ({
+  query: { target },
+  label: parts("In {title}", { title: isolated(titleOf(client, target)) }),
+});
 
-  /** @param {HTMLElement} chip @param {Filter} [filter] */
-  function put(chip, filter) {
-    if (filter) chosen.set(chip, filter);
-    else chosen.delete(chip);
-    chip.setAttribute("aria-pressed", `${Boolean(filter)}`);
-    chip.replaceChildren(make("span", {}, filter?.label ?? names.get(chip)), filter ? icon("close") : "");
-  }
+/** @param {ChatClient} client @param {Person} person @returns {Filter} */
+export const fromPerson = (client, { user, name, standing }) => ({
+  query: { from: user },
+  label: user === client.user ? t("From me") : parts("From {name}", { name: marked(isolated(name), standing) }),
+});
 
-  /** A press sets the filter, and the next one takes it away. @param {string} name @param {(take: Take) => void} choose */
-  function makeChip(name, choose) {
-    /** @param {Filter} [filter] */
-    const take = (filter) => {
+/** @returns {Filter} */
+export const withFiles = () => ({ query: { files: true }, label: t("Files") });
+
+/**
+ * `erase` takes words out of the search field.
+ * @param {ChatClient} client @param {{ dialog: HTMLDialogElement, changed: () => void, erase: (words: Word[]) => void, end: () => void }} options
+ */
+export function makeFilters(client, { dialog, changed, erase, end }) {
+  /** By the key of the chip. @type {Record<string, Filter>} */
+  let chosen = {};
+  /** They take the place of those that were chosen. @type {Record<string, Filter>} */
+  let typed = {};
+  /** @type {(() => void)[]} */
+  const drawers = [];
+  const all = () => ({ ...chosen, ...typed });
+
+  /** A press sets the filter, and the next one takes it away. @param {string} key @param {string} name @param {(take: Take) => void} choose */
+  function makeChip(key, name, choose) {
+    /** @param {Filter} filter */
+    function take(filter) {
       dialog.close();
-      put(chip, filter);
+      chosen[key] = filter;
       changed();
-    };
-    const onclick = () => (chosen.has(chip) ? take() : choose(take));
+    }
+    function onclick() {
+      if (!all()[key]) return choose(take);
+      erase(typed[key]?.words ?? []);
+      delete chosen[key];
+      changed();
+    }
     const chip = make("button", { className: "chip", type: "button", onclick });
-    names.set(chip, name);
-    put(chip);
+    /** @type {string | undefined} */
+    let drawn;
+    drawers.push(() => {
+      const filter = all()[key];
+      const now = JSON.stringify(filter?.query ?? {});
+      if (now === drawn) return;
+      drawn = now;
+      chip.setAttribute("aria-pressed", `${Boolean(filter)}`);
+      chip.replaceChildren(make("span", {}, filter?.label ?? name), filter ? icon("close") : "");
+    });
     return chip;
   }
 
-  /** @param {string} target @returns {Filter} */
-  const inConversation = (target) => ({
-    query: { target },
-    label: parts("In {title}", { title: isolated(titleOf(client, target)) }),
-  });
-  const person = makeChip(t("Person"), (take) => choosePerson(client, dialog, take));
-  const conversation = makeChip(t("Chat"), (take) =>
-    chooseConversation(client, dialog, t("Messages in"), ({ id }) => take(inConversation(id))),
-  );
-  const time = makeChip(t("Date"), (take) => chooseDays(dialog, take));
-  const files = makeChip(t("Files"), (take) => take({ query: { files: true }, label: t("Files") }));
+  const person = makeChip("person", t("Person"), (take) => choosePerson(client, dialog, take));
+  const conversation = makeChip("conversation", t("Chat"), (take) => chooseConversation(client, dialog, take));
+  const time = makeChip("time", t("Date"), (take) => chooseDays(dialog, take));
+  const files = makeChip("files", t("Files"), (take) => take(withFiles()));
   const node = make(
     "div",
     { className: "filters", role: "group", "aria-label": t("Filters"), hidden: true },
@@ -64,16 +85,24 @@ export function makeFilters(client, { dialog, changed, end }) {
 
   return {
     node,
-    isSet: () => chosen.size > 0,
+    isSet: () => Object.keys(all()).length > 0,
     /** @returns {SearchQuery} */
-    query: () => Object.assign({}, ...[...chosen.values()].map(({ query }) => query)),
+    query: () => Object.assign({}, ...Object.values(all()).map(({ query }) => query)),
+    /** @param {Record<string, Filter>} filters Those that the words in the field stand for. */
+    draw(filters) {
+      typed = filters;
+      for (const draw of drawers) draw();
+    },
     /** @param {string | undefined} id */
     narrowTo(id) {
-      if (id) put(conversation, inConversation(id));
+      if (id) {
+        erase(typed.conversation?.words ?? []);
+        chosen.conversation = inConversation(client, id);
+      }
       changed();
     },
     clear() {
-      for (const chip of names.keys()) put(chip);
+      chosen = {};
       changed();
     },
   };
@@ -84,14 +113,22 @@ const quick = (label, onclick) => make("button", { className: "quiet", type: "bu
 
 /** @param {ChatClient} client @param {HTMLDialogElement} dialog @param {Take} take */
 function choosePerson(client, dialog, take) {
-  const people = peopleField(client, {
-    label: t("Person"),
-    choose: (/** @type {import("../person-row.js").Person} */ { user, name, standing }) =>
-      take({ query: { from: user }, label: parts("From {name}", { name: marked(isolated(name), standing) }) }),
-  });
-  const own = quick(t("From me"), () => take({ query: { from: client.user }, label: t("From me") }));
+  const choose = (/** @type {Person} */ person) => take(fromPerson(client, person));
+  const people = peopleField(client, { label: t("Person"), choose });
+  const own = quick(t("From me"), () => choose({ user: client.user, name: "" }));
   show(dialog, t("Messages from"), people.nodes, make("div", { className: "buttons" }, own));
   people.field.focus();
+}
+
+/** @param {ChatClient} client @param {HTMLDialogElement} dialog @param {Take} take */
+function chooseConversation(client, dialog, take) {
+  const picker = peopleField(client, {
+    label: t("Search conversations"),
+    conversations: { offers: () => true, marksOf: makeAccessMarks(client).marksOf },
+    choose: (person) => take(inConversation(client, client.conversationId(targetOf(person)))),
+  });
+  show(dialog, t("Messages in"), picker.nodes);
+  picker.field.focus();
 }
 
 /** When the day begins that is so many days after a date, in the user's zone. @param {Date} date */

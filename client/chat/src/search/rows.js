@@ -2,6 +2,8 @@
 // The rows of what a search has found.
 
 import { make } from "../dom.js";
+import { plainName } from "../files/about.js";
+import { accessOf } from "../group-facts.js";
 import { t } from "../language.js";
 import { isolatedTitle, lines } from "../list.js";
 import { fileIcon, inShort } from "../message.js";
@@ -31,16 +33,31 @@ export const foundPerson = ({ user, name, avatar, standing, handle }) => [
 /** @param {import("./groups.js").Group} group */
 export const foundGroup = (group) => [
   face(`g:${group.group}`, group.name, group.avatar),
-  named(isolatedTitle(group.name), [joinLabel(group), memberCount(group)]),
+  named(isolatedTitle(group.name), [
+    joinLabel(group),
+    accessOf({ ...group, findable: true }).label,
+    memberCount(group),
+  ]),
 ];
 
-/** @param {ChatClient} client @param {SearchHit} hit @param {number} now */
-export function foundMessage(client, { message, parts }, now) {
+/** The file's name, and then the caption. @param {SearchHit} hit @param {any} said What the row would show otherwise. */
+function withFileName({ message, parts }, said) {
+  const { name, text } = /** @type {{ name?: string, text?: string }} */ (message.body ?? {});
+  if (!name) return said;
+  const isInName = parts.some(({ marked }) => marked) && parts.map((part) => part.text).join("") === name;
+  const file = make("bdi", { className: "file-name" }, isInName ? said : plainName(name));
+  return text && !isInName ? [file, " · ", isolated(said)] : file;
+}
+
+/** @param {ChatClient} client @param {SearchHit} hit @param {number} now @param {boolean} [isFileSearch] */
+export function foundMessage(client, hit, now, isFileSearch) {
+  const { message, parts } = hit;
   const conversation = client.getConversation(message.conversation);
   const { avatar, peer } = conversation;
   const title = titleOf(client, message.conversation);
   const author = (message.from === client.user || !peer) && authorName(client, message.from);
-  const text = parts.some(({ marked }) => marked) ? partNodes(excerpt(parts)) : inShort(client, message);
+  const said = parts.some(({ marked }) => marked) ? partNodes(excerpt(parts)) : inShort(client, message);
+  const text = isFileSearch ? withFileName(hit, said) : said;
   return [
     face(peer ?? message.conversation, titleIn(conversation), avatar),
     lines(

@@ -1,19 +1,21 @@
 // @ts-check
 // What the list's search finds besides the user's conversations: people, other groups and messages.
 
-import { createSearch } from "@campanile/client";
 import { iconButton, make, onceAFrame, set } from "../dom.js";
 import { makeFinder } from "../finder.js";
 import { t } from "../language.js";
 import { addStyles } from "../styles.js";
 import { previewGroup } from "../team/preview.js";
+import { fold } from "../text.js";
 import { titleOf } from "../title-of.js";
 import { refusal } from "../words.js";
 import { makeFilters } from "./filters.js";
 import { findGroups } from "./groups.js";
 import { nameParts } from "./marks.js";
+import { makeMessageSearch } from "./message-search.js";
 import { foundGroup, foundMessage, foundPerson, partNodes } from "./rows.js";
 import css from "./search.css";
+import { makeTyped } from "./typed.js";
 
 /** @import { ChatClient, Conversation, SearchHit, SearchResults } from "@campanile/client" */
 /** @import { Chat } from "../extras.js" */
@@ -28,10 +30,12 @@ export function makeSearch(client, { at, only, open, opened, answered, signal })
   const field = at("search");
   const drawSoon = onceAFrame(() => signal.aborted || answered());
   const beginAnew = () => field.dispatchEvent(new InputEvent("input"));
-  const messages = createSearch(client);
+  const messages = makeMessageSearch(client, drawSoon, signal);
+  const readTyped = makeTyped(client, drawSoon, signal);
+  const problem = make("p", { id: "search-problem", className: "problem", role: "alert" });
   const people = makeNames(client, drawSoon, signal);
   const groups = makeNames(client, drawSoon, signal, findGroups);
-  const filters = makeFilters(client, { dialog: at("dialog"), changed: beginAnew, end });
+  const filters = makeFilters(client, { dialog: at("dialog"), changed: beginAnew, erase, end });
   const status = makeStatus(messages.loadMore);
   const loadList = makeListLoader(client);
   /** A row is drawn again if its entry is another object. @type {WeakMap<SearchHit, object>} */
@@ -42,6 +46,15 @@ export function makeSearch(client, { at, only, open, opened, answered, signal })
     field.value = "";
     filters.clear();
     field.focus();
+  }
+
+  /** @param {import("./words.js").Word[]} words */
+  function erase(words) {
+    if (!words.length) return;
+    let text = field.value.trim();
+    for (const { start, written } of words.toReversed())
+      text = text.slice(0, start) + text.slice(start + written.length).trimStart();
+    field.value = text.trim();
   }
 
   function searchHere() {
@@ -62,13 +75,12 @@ export function makeSearch(client, { at, only, open, opened, answered, signal })
 
   const here = iconButton("search", t("Search in this conversation"), { onclick: searchHere, hidden: true });
   at("details").before(here);
-  field.parentNode.after(filters.node);
+  field.parentNode.after(filters.node, problem);
   at("none").role = "status";
   at("none").after(status.node);
   field.addEventListener("keydown", (/** @type {KeyboardEvent} */ { key }) => key === "Escape" && filters.clear());
   // The same text may find something else by now: no event tells that an author was erased.
   for (const name of ["focus", "input"]) field.addEventListener(name, messages.refresh);
-  signal.addEventListener("abort", messages.subscribe(drawSoon));
 
   return {
     /** The first row is not known yet. */
@@ -76,17 +88,24 @@ export function makeSearch(client, { at, only, open, opened, answered, signal })
     isFiltered: filters.isSet,
     /** The rows of the list for a text. @param {readonly Conversation[]} conversations those that have it @param {string} wanted */
     withFound(conversations, wanted) {
+      const typed = readTyped(wanted);
+      filters.draw(typed.filters);
+      set(problem, "textContent", typed.problem ?? "");
       // Filters are about messages.
-      const name = filters.isSet() ? "" : wanted.replace(/^@/, "");
-      const isAsking = [people.find(name), groups.find(name)].includes(true);
-      messages.find({ text: wanted, ...filters.query() });
+      const isFiltered = filters.isSet() || typed.words.some(({ name }) => name !== "@");
+      const name = isFiltered ? "" : wanted.replace(/^[@#]/, "");
+      const isAsking = [people.find(name), groups.find(name), typed.isWaiting].includes(true);
+      if (typed.problem || typed.isWaiting) messages.find({});
+      else messages.find({ text: typed.text, ...filters.query() }, typed.mentioned);
       const results = messages.get();
       const isSearch = Boolean(wanted) || filters.isSet();
       // A site may leave the list out.
       set(here, "hidden", Boolean(only) || !field.isConnected);
       set(filters.node, "hidden", !isSearch);
       status.draw(results);
-      const own = filters.isSet() ? [] : conversations;
+      const tagged = ({ peer = "", title = "" }) => !peer && fold(title).includes(fold(name));
+      const listed = wanted.startsWith("#") ? client.getConversations().items.filter(tagged) : conversations;
+      const own = isFiltered ? [] : listed;
       const isOther = (/** @type {any} */ { user, group }) =>
         !own.some(({ id, peer }) => (user ? peer === user : id === `g:${group}`));
       const named = isSearch ? [...own, ...[...people.found(), ...groups.found()].filter(isOther)] : own;
@@ -103,7 +122,11 @@ export function makeSearch(client, { at, only, open, opened, answered, signal })
     drawn: ({ message }) => (message ? titleOf(client, message.conversation) : field.value),
     /** @param {any} entry @param {number} now */
     contents: (entry, now) =>
-      entry.hit ? foundMessage(client, entry.hit, now) : entry.group ? foundGroup(entry) : foundPerson(entry),
+      entry.hit
+        ? foundMessage(client, entry.hit, now, filters.query().files)
+        : entry.group
+          ? foundGroup(entry)
+          : foundPerson(entry),
     /** Marks what was typed in the name of a row. @param {HTMLElement} row @param {any} entry */
     mark(row, { hit }) {
       const name = !hit && field.value && row.querySelector(".name");

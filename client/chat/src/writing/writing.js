@@ -1,18 +1,22 @@
 // @ts-check
 // What the field can do beyond plain typing: formats, pasted links, and the line about the message that is answered or edited.
 
-import { icon, iconButton, make, set } from "../dom.js";
+import { focused, icon, iconButton, make, set } from "../dom.js";
 import { isOn } from "../features.js";
 import { isFile } from "../files/about.js";
 import { parts, t } from "../language.js";
 import { audience, inShort } from "../message.js";
 import { personName } from "../people.js";
 import { addStyles } from "../styles.js";
+import { makeEditLast } from "./edit-last.js";
+import { latestText, saveEdit } from "./edits.js";
 import { replaceIn, selectedIn } from "./field.js";
 import { makeFormatBar } from "./format-bar.js";
 import { openFence } from "./formats.js";
+import { makeFit } from "./height.js";
 import { keepReplies } from "./kept-replies.js";
 import { isApple } from "./keys.js";
+import { offerToAdd } from "./outsiders.js";
 import { pasted } from "./pasted.js";
 import { offerAsFile } from "./too-long.js";
 import css from "./writing.css";
@@ -51,6 +55,9 @@ export function makeWriting(client, composer) {
   field.parentElement?.before(hint);
   const drawBar = isOn(client, "formatting") ? makeFormatBar(field) : undefined;
   const isInCode = () => openFence(field.value.slice(0, field.selectionStart));
+  const fit = makeFit(field);
+  const isIdle = () => !field.value && !desk().edits && focused() === field;
+  const editLast = makeEditLast(client, { isIdle, canEdit: (message) => canEdit(client, message), edit });
 
   function draw() {
     drawBar?.();
@@ -75,8 +82,13 @@ export function makeWriting(client, composer) {
     /** @param {string} id */
     draw(id) {
       keepReply(id);
+      fit(id);
       draw();
+      editLast.draw(id);
     },
+    sent: offerToAdd.bind(null, client, field),
+    latestText: latestText.bind(null, client),
+    saveEdit: saveEdit.bind(null, client),
     insert: (/** @type {string} */ text) => replaceIn(field, { text }),
     /** Returns true for an Enter that must not send. @param {KeyboardEvent} event @param {string} id */
     pressed(event, id) {
@@ -86,12 +98,7 @@ export function makeWriting(client, composer) {
         // One stray key must not turn what was written for some into a message for all.
         const hasContent = field.value || field.form?.querySelector(".tray li");
         if (edits || !(answers?.onlyTo && hasContent)) stop();
-      } else if (event.key === "ArrowUp" && !field.value && !edits) {
-        const own = /** @type {Message[]} */ (client.getMessages(id).items).findLast((item) => canEdit(client, item));
-        if (!own) return false;
-        event.preventDefault();
-        edit(own);
-      }
+      } else if (event.key === "ArrowUp" && !field.value && !edits && editLast.press(id)) event.preventDefault();
       if (event.key !== "Enter" || !isInCode()) return false;
       if (!event.ctrlKey && !event.metaKey) return true;
       // Without its end, the block would be shown as backticks.

@@ -213,6 +213,7 @@ test("a message is forwarded to somebody else", async () => {
   await page.getByRole("menuitem", { name: "Forward" }).click();
   await page.keyboard.type("okafor");
   await page.keyboard.press("Enter");
+  await page.getByRole("button", { name: "Forward", exact: true }).click();
   await page.getByText("Forwarded to “Bob Okafor”.").waitFor();
   await row(page, "Bob Okafor").click();
   await page.locator(".message", { hasText: "Page two is about us." }).getByText("1.2 MB").waitFor();

@@ -8,7 +8,7 @@ use crate::report;
 const UNTYPED: &str = "
     page/early.js page/entry.js page/login.js src/account.js src/alerts.js src/app.js src/compose.js
     src/connection.js src/consent.js src/conversation.js src/dialogs/asks.js src/dialogs/details.js
-    src/dialogs/dialogs.js src/dialogs/find-people.js src/dialogs/forward.js src/dom.js src/files/about.js
+    src/dialogs/dialogs.js src/dialogs/find-people.js src/dom.js src/files/about.js
     src/files/attachments.js src/files/intake.js src/files/pictures.js src/files/player.js src/files/recorder.js
     src/files/save.js src/files/tray.js src/files/viewer.js src/finder.js src/forms.js src/head.js src/language.js
     src/languages/ar.js src/languages/de.js src/languages/en.js src/languages/es.js src/languages/fr.js

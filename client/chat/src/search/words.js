@@ -1,0 +1,55 @@
+// @ts-check
+// The words of a search that are filters, such as `from:ben`, `in:#finance`, `has:file`, `after:2027-01-31` and `@ana`.
+
+import { fold } from "../text.js";
+
+/** `written` is the whole word, and `start` its place. @typedef {{ name: string, value: string, written: string, start: number }} Word */
+
+/** A phrase in quotation marks comes first, so that nothing in it is a filter. */
+const WORD = /["“„][^"“”]*["“”]?|(?<!\S)(?:(from|in|has|before|after|on):|[@＠](?=\S))(["“„][^"“”]*["“”]?|\S*)/gi;
+
+/** The filter words of a search, and the rest of its text. A mention has the name `@`. @param {string} typed */
+export function splitWords(typed) {
+  /** @type {Word[]} */
+  const words = [];
+  const rest = typed.replace(WORD, (written, name, value, start) => {
+    if (value === undefined) return written;
+    const bare = value.replace(/["“”„]/g, "").replace(/^[@＠#]/, "");
+    words.push({ name: name?.toLowerCase() ?? "@", value: bare.trim(), written, start });
+    return "";
+  });
+  return { words, text: words.length ? rest.replace(/\s+/g, " ").trim() : typed };
+}
+
+/** A name as one word. @param {string} name */
+export const slugOf = (name) => fold(name).replace(/^#/, "").replace(/\s+/g, "-");
+
+/**
+ * Those that a typed name fits best: by id or whole name, else by a whole word, else by the beginning of one.
+ * @template {{ user: string, name: string }} One @param {string} typed @param {One[]} all @returns {One[]}
+ */
+export function bestFits(typed, all) {
+  const wanted = slugOf(typed);
+  /** @type {((one: One) => boolean)[]} */
+  const rules = [
+    ({ user, name }) => fold(user) === wanted || slugOf(name) === wanted,
+    ({ name }) => `-${slugOf(name)}-`.includes(`-${wanted}-`),
+    ({ name }) => `-${slugOf(name)}`.includes(`-${wanted}`),
+  ];
+  return rules.map((fits) => all.filter(fits)).find((found) => found.length) ?? [];
+}
+
+/**
+ * The day so many days after a typed one, as date fields have it. Undefined if the text is no day.
+ * @param {string} typed @param {number} days @param {Date} now
+ */
+export function dayAfter(typed, days, now) {
+  const ago = ["today", "yesterday"].indexOf(typed.toLowerCase());
+  const today = [now.getFullYear(), now.getMonth() + 1, now.getDate()];
+  const [year, month, day] = ago < 0 ? (/^(\d{4})-(\d\d?)-(\d\d?)$/.exec(typed)?.slice(1).map(Number) ?? []) : today;
+  const at = (/** @type {number} */ more) => new Date(Date.UTC(year, month - 1, day + more));
+  if (!(year > 1970 && year < 9999) || at(0).getUTCMonth() !== month - 1) return undefined;
+  return at(days - Math.max(ago, 0))
+    .toISOString()
+    .slice(0, 10);
+}
