@@ -24,8 +24,8 @@ export function forward(client, dialog, message) {
   const offers = (/** @type {Conversation} */ { peer, readOnly }) =>
     !readOnly && peer !== SYSTEM && !isDeactivated(client, peer);
   const recipients = severalField(client, {
-    label: t("With whom?"),
-    listLabel: t("Recipients"),
+    label: t("Recipients"),
+    listLabel: t("Forward to"),
     conversations: { offers, marksOf },
     changed: check,
   });

@@ -5,7 +5,7 @@ import { show } from "../dialogs/dialogs.js";
 import { make, tell } from "../dom.js";
 import { choice } from "../forms.js";
 import { t } from "../language.js";
-import { isolated } from "../people.js";
+import { isolated, titleIn } from "../people.js";
 import { refusal } from "../words.js";
 import { newFolderForm } from "./manage.js";
 import { markItems } from "./marks.js";
@@ -22,7 +22,8 @@ export function makeArranging(client, { at, open, opened, signal }) {
 
   /** @param {string} id @param {Shelf} shelf */
   async function move(id, shelf) {
-    const { title, mutedUntil } = client.getConversation(id);
+    const { mutedUntil } = client.getConversation(id);
+    const title = titleIn(client.getConversation(id));
     dialog.close();
     if (shelf !== "main" && opened.id() === id) open(undefined);
     try {

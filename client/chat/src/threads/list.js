@@ -6,7 +6,7 @@ import { focused, iconButton, make, set } from "../dom.js";
 import { counted, number, t } from "../language.js";
 import { lines, said } from "../list.js";
 import { answersIn, inShort } from "../message.js";
-import { face, isolated, personName, personText } from "../people.js";
+import { face, groupTitles, isolated, personName, personText } from "../people.js";
 import { shortTime } from "../time.js";
 
 /** @import { ChatClient, Target, Thread } from "@campanile/client" */
@@ -75,7 +75,8 @@ export function makeThreadList(client, { beside, dialog, open }) {
 
 /** @param {ChatClient} client @param {Thread} thread */
 function contents(client, thread) {
-  const { conversation, peer, title, avatar, first, lastMessage, activeAt, unread, mentions } = thread;
+  const { conversation, peer, avatar, first, lastMessage, activeAt, unread, mentions } = thread;
+  const title = groupTitles.get(client.getConversation(conversation)) ?? thread.title;
   const line = (/** @type {any[]} */ ...children) => make("span", { className: "line" }, ...children);
   const badge = (/** @type {string} */ sign, /** @type {string} */ meaning) =>
     make("span", { className: "badge" }, sign, make("span", { className: "unseen" }, ` ${meaning}`));

@@ -8,6 +8,7 @@ import { makeIntake } from "../files/intake.js";
 import { t } from "../language.js";
 import { userMemory } from "../memory.js";
 import { inShort } from "../message.js";
+import { titleIn } from "../people.js";
 import { makeViews } from "../views.js";
 import { refusal } from "../words.js";
 
@@ -97,8 +98,8 @@ function makeHead(client, { close, toFirst }) {
     node: make("header", {}, back, about, follow, end),
     /** @param {string} id */
     draw(id) {
-      const { title: name, first, following, thread = 0 } = client.getConversation(id);
-      set(title, "textContent", name);
+      const { conversation = id, first, following, thread = 0 } = client.getConversation(id);
+      set(title, "textContent", titleIn(client.getConversation(conversation)));
       set(said, "textContent", first ? inShort(client, first) : "");
       set(follow, "textContent", t(following ? "Unfollow" : "Follow"));
       about.onclick = () => toFirst(thread);

@@ -62,7 +62,7 @@ const PLACES = [
   { place: "#pane #about-message", name: "Bob Okafor", go: (page) => choose(page, "Look", "Reply") },
   { place: "#pane #suggestions .person", name: "Bob Okafor", go: (page) => field(page).fill("@bo"), isOffer: true },
   { place: ".person-card", name: "Bob Okafor", go: (page) => choose(page, "Look", "View profile") },
-  { place: ".choose .person", name: "Bob Okafor", go: (page) => choose(page, "Look", "Forward") },
+  { place: ".choose .person", name: "Bob Okafor", go: (page) => choose(page, "Look", "Forward"), isOffer: true },
   { place: ".when-form .quote", name: "Bob Okafor", go: (page) => choose(page, "Look", "Remind me") },
   { place: ".people .person", name: "Bob Okafor", go: (page) => choose(page, "Of course.", "Read by") },
   {
