@@ -1,10 +1,12 @@
 // @ts-check
 // The order of the compact list.
 
+import { UNNAMED } from "../words.js";
+
 /** @typedef {{ id: string, kind: string, title: string, pinned: boolean }} Entry */
 
-/** The service needs a name for each group, so a chat of several people has one of this form. @param {Entry} entry */
-export const isDirect = ({ kind, title }) => kind !== "group" || /^Group of \d+( since [\d-]{10})?$/.test(title);
+/** The service needs a name for each group, so a chat of several people has a placeholder. @param {Entry} entry */
+export const isDirect = ({ kind, title }) => kind !== "group" || UNNAMED.test(title);
 
 /** 0 is for pinned conversations, 1 for groups and 2 for direct messages. @param {Entry} entry */
 export const sectionOf = (entry) => (entry.pinned ? 0 : isDirect(entry) ? 2 : 1);

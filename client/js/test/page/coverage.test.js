@@ -79,6 +79,8 @@ const SETTINGS = {
   EditWindowMs: view("writing/writing.js", "getEditWindow"),
   KeepMessages: view("menu.js", "keepsMessages"),
   ContactsByApp: view("refusals.js", "not_accepted"),
+  TeamLayout: view("../page/brand.js", "layout"),
+  ReadBeforeJoining: view("team/preview.js", "preview: true"),
   Registration: none("It decides whether a backend's token makes an account, before there is a page to show."),
   LoginPolicy: view("refusals.js", "logged_in_elsewhere"),
   UsersMax: view("refusals.js", "limit_reached"),
