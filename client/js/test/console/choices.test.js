@@ -81,9 +81,9 @@ const contents = (part) =>
 
 for (const desk of DESKS.slice(0, 2)) {
   test(`the second client is not invited into the group of the first: ${desk.name}`, async (t) => {
-    const { say, unfold, submit, look, flaws } = desk;
+    const { say, openDialog, submit, look, flaws } = desk;
     const page = await open(t, "people", desk);
-    const form = await unfold(page, "Invite people");
+    const form = await openDialog(page, "Invite people");
     await form.getByRole("checkbox", { name: "Case 0" }).waitFor();
     const empty = await contents(form);
     const notes = [];
@@ -110,13 +110,13 @@ for (const desk of DESKS.slice(0, 2)) {
     const row = into.getByRole("row", { name: notes[0] });
     await row.waitFor();
     assert.equal(await into.getByRole("row", { name: notes[1] }).count(), 0);
-    await submit(await unfold(row, "Revoke"), {}, "Revoke link");
+    await submit(await openDialog(row, "Revoke"), {}, "Revoke link");
     await row.waitFor({ state: "detached" });
     assert.deepEqual(flaws, []);
   });
 }
 
-const { go, unfold, submit } = DESKS[0];
+const { go, openDialog, submit } = DESKS[0];
 
 test("each picker shows its choices beside the results of another search", async (t) => {
   /** @type {[string, string, string[]][]} */
@@ -127,7 +127,7 @@ test("each picker shows its choices beside the results of another search", async
     [`groups/main/${ids.Acme}`, "Add members", ["bo", "cy"]],
   ];
   for (const [place, title, names] of pickers) {
-    const form = await unfold(await open(t, place), title);
+    const form = await openDialog(await open(t, place), title);
     for (const name of names) await pick(form, name);
     await form.getByRole("searchbox").fill("nothing");
     await form.getByText(/^No \w+ found/).waitFor();
@@ -139,7 +139,7 @@ test("the saved groups for newcomers are shown, also those that a search would n
   cluster.run(["app", "set", "main", ...["Acme", "Cedar", "Dune"].flatMap((name) => ["--welcome-group", name])]);
   await api("DELETE", `/groups/${ids.Dune}`);
   const page = await open(t, "settings");
-  const form = await unfold(page, "Sign-up and default groups");
+  const form = await openDialog(page, "Sign-up and default groups");
   await form.getByRole("checkbox", { name: "Case 0" }).waitFor();
   assert.deepEqual(await ticked(form), ["Acme", "Cedar"]);
   await form.getByRole("checkbox", { name: "Acme" }).uncheck();
@@ -148,14 +148,14 @@ test("the saved groups for newcomers are shown, also those that a search would n
   assert.deepEqual((await api("GET", "")).settings.team.welcome_groups, [ids.Cedar]);
 
   await go(page, "People");
-  const inviting = await unfold(page, "Invite people");
+  const inviting = await openDialog(page, "Invite people");
   await submit(inviting, {}, "Invite");
   assert.equal(await inviting.locator(".secret li").innerText(), `Cedar ${ALL}`);
 });
 
 test("a logo is saved once, and the chat's name stays in its field", async (t) => {
   const page = await open(t, "settings");
-  const form = await unfold(page, "Name and logo");
+  const form = await openDialog(page, "Name and logo");
   const buffer = await page.locator(".home svg").screenshot();
   await form.getByLabel("Logo", { exact: true }).setInputFiles({ name: "bell.png", mimeType: "image/png", buffer });
   await submit(form, { "Team name": "Bells" }, "Save");

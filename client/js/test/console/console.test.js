@@ -59,7 +59,7 @@ async function signIn(token, options = {}) {
     .fill(token)
     .catch((error) => assert.fail([error, ...failed, ...problems].join("\n")));
   await page.keyboard.press("Enter");
-  await page.locator("#pages a").first().waitFor();
+  await page.locator("#bar").waitFor();
   return { page, problems };
 }
 
@@ -102,15 +102,15 @@ const DAY = [];
 const task = (name, run) => DAY.push({ name, run });
 
 task("an attack is noticed, decided, told, proven and closed without a terminal", async (desk) => {
-  const { options, say, button, go, look, part, unfold, submit } = desk;
+  const { options, say, button, go, look, part, openDialog, sidebar, submit } = desk;
   const root = await signIn(cluster.token, options);
   await go(root.page, "Staff");
-  await unfold(root.page, "Add staff member");
+  await openDialog(root.page, "Add staff member");
   for (const role of ["security", "privacy"])
     await root.page.getByRole("checkbox", { name: new RegExp(`^${say(role)}`) }).check();
   await submit(root.page, { Name: "ann" }, "Create account");
   const token = await root.page.locator(".secret code").textContent();
-  await root.page.getByRole("button", { name: say("Log out {name}", { name: "root" }) }).click();
+  await (await sidebar(root.page)).getByRole("button", { name: say("Log out {name}", { name: "root" }) }).click();
 
   // One of the attacker's stolen passwords is bob's.
   assert.equal(await tryPassword(cluster.clients, "127.0.0.9", "bob", PASSWORD), "hello");
@@ -129,7 +129,7 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
   await submit(decision, { Reason: "bob's password is known to others" }, "Approve");
   await decision.waitFor({ state: "detached" });
 
-  const notice = await unfold(page, "Write notice");
+  const notice = await openDialog(page, "Write notice");
   assert.match(await notice.getByLabel(say("Users")).inputValue(), /bob/);
   const text = await notice.locator("textarea[name=body_en]").elementHandle();
   await page.waitForFunction((area) => area && "value" in area && area.value, text);
@@ -140,13 +140,14 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
     .getByRole("status")
     .getByText(say(desk.options.locale === "en" ? "1 notices were sent" : "{1} notices were sent", { 1: 1 }))
     .waitFor();
-  await page.locator("details[open]").waitFor({ state: "detached" });
+  await page.locator("dialog[open]").waitFor({ state: "detached" });
 
   await submit(page, {}, "Create all drafts");
-  const report = await unfold(page, "gdpr33");
+  const report = await openDialog(page, "gdpr33");
   await report.getByText(say("Replace the placeholders in these lines:")).waitFor();
   assert.match(await report.getByRole("textbox", { name: say("Text") }).inputValue(), /DRAFT|草稿/);
 
+  await button(report, "Close").click();
   const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download evidence")]);
   const file = join(cluster.dir, download.suggestedFilename());
   await download.saveAs(file);
@@ -161,7 +162,7 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
   for (const stage of ["eradicated", "recovered", "reviewed"]) await moveTo(stage);
   const owed = part(page, "Obligations");
   for (let left = await owed.locator("tbody tr").count(); left > 0; left--) {
-    await submit(await unfold(owed, "Mark as done"), { Reference: "letter of today" }, "Mark as done");
+    await submit(await openDialog(owed, "Mark as done"), { Reference: "letter of today" }, "Mark as done");
     await page.waitForFunction((count) => document.querySelectorAll('input[name="reference"]').length < count, left);
   }
   await moveTo("closed");
@@ -171,7 +172,7 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
 });
 
 task("who logged in is found, and a correction is answered", async (desk) => {
-  const { options, say, go, look, unfold, submit } = desk;
+  const { options, say, go, look, openDialog, submit } = desk;
   const person = await browser.newPage({ ignoreHTTPSErrors: true, locale: "en" });
   person.setDefaultTimeout(PATIENCE_MS);
   const enter = async () => {
@@ -200,7 +201,7 @@ task("who logged in is found, and a correction is answered", async (desk) => {
   const request = page.locator("tr", { hasText: "I am called Carola" });
   // The present name comes late, and would overwrite what is typed meanwhile.
   const asked = new Promise((resolve) => page.route("**/person", resolve, { times: 1 }));
-  const correction = await unfold(request, "Correct data");
+  const correction = await openDialog(request, "Correct data");
   const held = await asked;
   assert.ok(await correction.locator("input[name=name]").isDisabled());
   await held.fallback();
@@ -214,14 +215,14 @@ task("who logged in is found, and a correction is answered", async (desk) => {
 });
 
 task("an officer finds a person by name, holds an address back, answers a court and an auditor", async (desk) => {
-  const { options, say, go, look, unfold, submit } = desk;
+  const { options, say, go, look, openDialog, submit } = desk;
   const { page, problems } = await signIn(hire("olga", "security", "privacy"), options);
   await go(page, "People");
   await submit(page, { "Name or email": "nuñez" }, "Search");
   await desk.part(page, "All people").getByRole("link", { name: "bob" }).waitFor({ state: "detached" });
   await page.getByRole("link", { name: /Carola Ñuñez/ }).click();
   await page.getByRole("heading", { name: "Carola Ñuñez" }).waitFor();
-  await submit(await unfold(page, "Reset password"), {}, "Reset password");
+  await submit(await openDialog(page, "Reset password"), {}, "Reset password");
   // These roles read no messages, so they get no way into the account.
   await page.getByRole("alert").getByText("app_admin").waitFor();
   await look(page, "a refused reset");
@@ -230,14 +231,14 @@ task("an officer finds a person by name, holds an address back, answers a court 
 
   await go(page, "Restrictions");
   const block = { "IP address or range": "203.0.113.7", Reason: "guesses passwords" };
-  await submit(await unfold(page, "Add restriction"), block, "Restrict");
+  await submit(await openDialog(page, "Add restriction"), block, "Restrict");
   const row = page.locator("tr", { hasText: "203.0.113.7" });
   await row.getByText("guesses passwords").waitFor();
-  await submit(await unfold(row, "Lift restriction"), {}, "Lift restriction");
+  await submit(await openDialog(row, "Lift restriction"), {}, "Lift restriction");
   await row.waitFor({ state: "detached" });
 
   await go(page, "Privacy");
-  const copy = await unfold(page, "Request disclosure");
+  const copy = await openDialog(page, "Request disclosure");
   await copy.locator("select[name=to]").selectOption("authority");
   await copy.getByRole("textbox", { name: say("Authority"), exact: true }).fill("District Court");
   await copy.getByRole("checkbox", { name: say("messages") }).check();
@@ -262,7 +263,7 @@ task("an officer finds a person by name, holds an address back, answers a court 
 });
 
 task("a vulnerability is reported, a false alarm ends a block, and a group is handed over", async (desk) => {
-  const { options, say, go, look, part, unfold, submit } = desk;
+  const { options, say, go, look, part, openDialog, submit } = desk;
   const dora = await logIn(cluster.clients, "dora", PASSWORD);
   await dora.ask({ type: "create_group", group: crypto.randomUUID(), name: "Night shift", members: ["bob"] });
   dora.close();
@@ -272,7 +273,7 @@ task("a vulnerability is reported, a false alarm ends a block, and a group is ha
 
   const { page, problems } = await signIn(hire("vera", "security", "privacy"), options);
   await go(page, "Incidents");
-  const report = await unfold(page, "Report vulnerability");
+  const report = await openDialog(page, "Report vulnerability");
   await report.getByLabel(say("CVSS score, 0 to 10")).fill("9.8");
   await report.getByText(say("It must be fixed within {days} days.", { days: 7 })).waitFor();
   await submit(report, { "Advisory ID": "CVE-2026-1234" }, "Submit report");
@@ -280,10 +281,13 @@ task("a vulnerability is reported, a false alarm ends a block, and a group is ha
 
   await go(page, "Groups");
   await page.getByRole("link", { name: "Night shift" }).click();
-  const handOver = await unfold(page, "Transfer ownership");
+  const handOver = await openDialog(page, "Transfer ownership");
   await handOver.getByLabel(say("New owner")).selectOption("bob");
   await submit(handOver, {}, "Make owner");
-  await part(page, "Owner").getByRole("link", { name: "bob" }).waitFor();
+  await page
+    .locator(".setting", { hasText: say("Owner") })
+    .getByRole("link", { name: "bob" })
+    .waitFor();
 
   await go(page, "Incidents");
   await page.getByRole("link", { name: "CVE-2026-1234" }).click();
@@ -295,7 +299,7 @@ task("a vulnerability is reported, a false alarm ends a block, and a group is ha
   const held = part(page, "Restrictions").locator("tr", { hasText: office });
   await held.getByRole("cell", { name: say("net_blocked") }).waitFor();
   assert.notEqual(await tryPassword(cluster.clients, office, "dora", PASSWORD, "new-pc"), "hello");
-  await submit(await unfold(page, "False alarm"), { Reason: "old passwords of our office" }, "Mark as false alarm");
+  await submit(await openDialog(page, "False alarm"), { Reason: "old passwords of our office" }, "Mark as false alarm");
   await page.locator(".title .badge", { hasText: say("false_positive") }).waitFor();
   await held.waitFor({ state: "detached" });
   await go(page, "Restrictions");
@@ -307,7 +311,7 @@ task("a vulnerability is reported, a false alarm ends a block, and a group is ha
 });
 
 task("a leak pauses a copy that waited, and users get the notice that two officers approved", async (desk) => {
-  const { options, say, button, go, look, part, unfold, submit } = desk;
+  const { options, say, button, go, look, part, openDialog, submit } = desk;
   const dora = await logIn(cluster.clients, "dora", PASSWORD);
   await dora.ask({ type: "ask_right", request: crypto.randomUUID(), right: "access", auth: dora.auth });
   const { page, problems } = await signIn(hire("nina", "security", "privacy"), options);
@@ -321,7 +325,7 @@ task("a leak pauses a copy that waited, and users get the notice that two office
 
   await go(page, "Incidents");
   const leak = { "Affected app (optional)": "main", Description: "A laptop with profiles was stolen" };
-  await submit(await unfold(page, "Declare incident"), leak, "Declare incident");
+  await submit(await openDialog(page, "Declare incident"), leak, "Declare incident");
   const notice = part(page, "notify.announce");
   await notice.getByText(say("Complete the text before you approve it.")).waitFor();
   // All users read English, so there is one text.
@@ -329,7 +333,7 @@ task("a leak pauses a copy that waited, and users get the notice that two office
     Subject: "A laptop was stolen",
     Text: "It held your name.\n\nBe careful with calls about your account.",
   };
-  await submit(await unfold(notice, "Edit"), text, "Save");
+  await submit(await openDialog(notice, "Edit"), text, "Save");
   await notice.getByRole("heading", { name: text.Subject }).waitFor();
   await submit(notice, { Reason: "I wrote it" }, "Approve");
   await notice.getByText(say("You have approved. A second approval is needed.")).waitFor();
@@ -352,7 +356,7 @@ task("a leak pauses a copy that waited, and users get the notice that two office
   await paused.waitFor();
   await look(page, "a paused copy");
   await go(page, "Audit log");
-  await submit(await unfold(page, "Approve"), { "Staff member": "sam", Reason: "the leak" }, "Approve");
+  await submit(await openDialog(page, "Approve"), { "Staff member": "sam", Reason: "the leak" }, "Approve");
   await page.getByText(say("Your colleague has extended access on this node for an hour.")).waitFor();
   assert.deepEqual([...problems, ...second.problems], []);
 });
@@ -368,11 +372,11 @@ function oneTimeCode(key, later = 0) {
 }
 
 task("a role requires a second factor, which is set up, used, lost and reset", async (desk) => {
-  const { options, say, button, go, look, part, unfold, submit } = desk;
+  const { options, say, button, go, look, part, openDialog, sidebar, submit } = desk;
   const token = hire("uma", "auditor");
   const root = (await signIn(cluster.token, options)).page;
   await go(root, "Staff");
-  const roles = await unfold(root, "Require for roles");
+  const roles = await openDialog(root, "Require for roles");
   await roles.getByRole("checkbox", { name: say("auditor") }).check();
   await submit(roles, {}, "Save");
   await root.getByText(say("Required for these roles: {roles}", { roles: say("auditor") })).waitFor();
@@ -386,7 +390,8 @@ task("a role requires a second factor, which is set up, used, lost and reset", a
   await devTools.send("WebAuthn.addVirtualAuthenticator", { options: { protocol: "ctap2", transport: "usb" } });
   await page.goto(cluster.console(2).replace("127.0.0.1", "localhost"));
   const enter = () => submit(page, { Token: token }, "Log in");
-  const signOut = () => page.getByRole("button", { name: say("Log out {name}", { name: "uma" }) }).click();
+  const signOut = async () =>
+    (await sidebar(page)).getByRole("button", { name: say("Log out {name}", { name: "uma" }) }).click();
   const confirm = (/** @type {string} */ code) => submit(page, { "Authenticator or recovery code": code }, "Confirm");
   await enter();
   await submit(page, {}, "Set up authenticator app");
@@ -397,7 +402,7 @@ task("a role requires a second factor, which is set up, used, lost and reset", a
   const recovery = await page.locator(".codes code").allTextContents();
   await look(page, "recovery codes");
   await button(page, "I have saved them").click();
-  await page.getByRole("link", { name: say("Two-factor authentication") }).click();
+  await go(page, "Two-factor authentication");
   await submit(page, { "Device name": "Key" }, "Add passkey");
   await page.getByRole("cell", { name: /Key$/ }).waitFor();
   await look(page, "own factors");
@@ -413,7 +418,7 @@ task("a role requires a second factor, which is set up, used, lost and reset", a
   await page.getByText(say("Unused codes: {n}", { n: 9 })).waitFor();
 
   await root.reload();
-  await submit(await unfold(root, "Reset two-factor authentication"), {}, "Reset two-factor authentication");
+  await submit(await openDialog(root, "Reset two-factor authentication"), {}, "Reset two-factor authentication");
   await root.getByText(say("Still to set it up: {names}", { names: "uma" })).waitFor();
   await page.reload();
   await page.getByText(say("Your role requires two-factor authentication. Set it up to continue.")).waitFor();
@@ -439,13 +444,14 @@ for (let day = 0; day < days; day++) {
   });
 }
 
-const OF_PEOPLE = ["People", "Groups", "Privacy", "Incidents"];
+const OF_PEOPLE = ["Overview", "People", "Groups"];
+const OF_SECURITY = ["Incidents", "Restrictions", "Audit log", "Privacy", "Compliance", "Staff", "Access"];
 const PAGES = {
   operator: ["Overview", "Settings", "Incidents", "Compliance", "Apps", "Cluster"],
-  security: ["Overview", ...OF_PEOPLE, "Restrictions", "Audit log", "Compliance", "Apps", "Staff", "Access"],
-  privacy: ["Overview", ...OF_PEOPLE, "Compliance", "Apps"],
-  auditor: ["Overview", ...OF_PEOPLE, "Restrictions", "Audit log", "Compliance", "Apps", "Cluster", "Staff", "Access"],
-  app_admin: ["People", "Groups", "Settings", "Privacy", "Incidents", "Apps", "Access"],
+  security: [...OF_PEOPLE, ...OF_SECURITY, "Apps"],
+  privacy: [...OF_PEOPLE, "Incidents", "Privacy", "Compliance", "Apps"],
+  auditor: [...OF_PEOPLE, ...OF_SECURITY, "Apps", "Cluster"],
+  app_admin: [...OF_PEOPLE, "Reports", "Settings", "Incidents", "Privacy", "Access", "Apps"],
 };
 
 for (const [role, expected] of Object.entries(PAGES)) {
@@ -471,44 +477,54 @@ const SCREENS = [{ locale: "zh-CN", viewport: { width: 390, height: 844 } }, { l
 
 // Pages take turns at being dark and light. At full size a second round, on a wide screen, gives each page the other colours.
 for (const [round, options] of SCREENS.slice(0, isFullSize ? 2 : 1).entries()) {
-  test(`everybody can use it: ${options.locale}`, async () => {
-    const { page } = await signIn(cluster.token, /** @type {any} */ ({ ...options, bypassCSP: true }));
-    await page.evaluate(await readFile(axe, "utf8"));
-    for (const [place, path] of [
-      "",
-      "incidents",
-      "incidents/1",
-      "blocks",
-      "logs",
-      "people",
-      "people/main/carol",
-      "groups",
-      "settings",
-      "setup",
-      "privacy",
-      "promises",
-      "apps",
-      "apps/main",
-      "cluster",
-      "staff",
-    ].entries()) {
-      await page.emulateMedia({ colorScheme: SCHEMES[(round + place) % 2] });
-      await open(page, path);
-      await page.locator("main details").evaluateAll((folds) => {
-        for (const fold of folds) fold.setAttribute("open", "");
-      });
-      if (options.viewport) assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390, path);
-      // @ts-expect-error: what the script defines
-      const { violations } = await page.evaluate(() => axe.run({ resultTypes: ["violations"] }));
-      assert.deepEqual(
-        violations.map(
-          (/** @type {any} */ one) => `${one.id}: ${one.nodes.map((/** @type {any} */ node) => node.html).join("\n")}`,
-        ),
-        [],
-        path,
-      );
-    }
+  test(`axe-core finds nothing on any page or in any dialog, which all fit the screen: ${options.locale}`, async () => {
+    const { page } = await signIn(
+      hire(`ida-${round}`, "operator", "security", "privacy", "auditor"),
+      /** @type {any} */ ({ ...options, bypassCSP: true }),
+    );
+    await inspectPages(page, round, ["factor", "privacy"]);
+    const root = (await signIn(cluster.token, /** @type {any} */ ({ ...options, bypassCSP: true }))).page;
+    const { groups } = JSON.parse(cluster.run(["group", "list", "--json"]));
+    const linked = await root.locator("#pages a").evaluateAll((all) => all.map(({ hash }) => hash.slice(2)));
+    const others = ["incidents/1", "people/main/carol", `groups/main/${groups[0].group}`, "setup", "apps/main"];
+    await inspectPages(root, round, [...linked, ...others]);
   });
+}
+
+/** Runs in the page: checks it, then its drawer if it has one, and one dialog of each title. */
+async function findFlaws() {
+  const flaws = [];
+  async function check(part) {
+    if (part.scrollWidth > part.clientWidth) flaws.push(`too wide: ${part.ariaLabel ?? part.tagName}`);
+    const { violations } = await window.axe.run(part, { resultTypes: ["violations"] });
+    for (const { id, nodes } of violations) flaws.push(`${id}: ${nodes.map(({ html }) => html).join("\n")}`);
+  }
+  for (const fold of document.querySelectorAll("main details")) fold.open = true;
+  await check(document.documentElement);
+  if (location.hash === "#/") {
+    const drawer = document.getElementById("side");
+    drawer.showPopover();
+    await check(drawer);
+    drawer.hidePopover();
+  }
+  for (const dialog of new Map([...document.querySelectorAll("dialog")].map((one) => [one.ariaLabel, one])).values()) {
+    dialog.previousElementSibling.click();
+    await check(dialog);
+    dialog.close();
+  }
+  return flaws;
+}
+
+/** @param {import("playwright-core").Page} page @param {number} round @param {string[]} paths */
+async function inspectPages(page, round, paths) {
+  await page.evaluate(await readFile(axe, "utf8"));
+  for (const [place, path] of paths.entries()) {
+    await page.emulateMedia({ colorScheme: SCHEMES[(round + place) % 2] });
+    await open(page, path);
+    // A page is not drawn anew while a control in it has the focus.
+    await page.locator("main :is(a, button):visible").evaluateAll((all) => all[0]?.focus());
+    assert.deepEqual(await page.evaluate(findFlaws), [], path);
+  }
 }
 
 test("with a node dead, the others' console says so at once", async (t) => {

@@ -27,9 +27,9 @@ const STAFF = [
 ];
 
 /** @param {Day} day @returns {Promise<Record<string, string>>} The passwords. */
-async function addPeople({ page, say, go, part, unfold, submit, check }) {
+async function addPeople({ page, say, go, part, openDialog, submit, check }) {
   await go(page, "People");
-  const one = await unfold(page, "Create account");
+  const one = await openDialog(page, "Create account");
   const ann = { "Full name": "Berg, Ann", Email: "ann@bell.example" };
   await submit(one, ann, "Create account");
   await one
@@ -41,7 +41,7 @@ async function addPeople({ page, say, go, part, unfold, submit, check }) {
   assert.equal(await one.locator(".secret").count(), 1);
   assert.equal(await one.locator(".secret").getByTitle(say("Copy command")).count(), 0);
 
-  const many = await unfold(page, "Import from a spreadsheet");
+  const many = await openDialog(page, "Import from a spreadsheet");
   const buffer = Buffer.from(STAFF.join("\r\n"), "latin1");
   await many.locator("[type=file]").setInputFiles({ name: "staff.csv", mimeType: "text/csv", buffer });
   await submit(many, {}, "Preview");
@@ -55,7 +55,7 @@ async function addPeople({ page, say, go, part, unfold, submit, check }) {
 
   await go(page, "Settings");
   await submit(
-    await unfold(page, "Push notifications"),
+    await openDialog(page, "Push notifications"),
     { "Contact email": "it@bell.example" },
     "Enable push notifications",
   );
@@ -68,22 +68,22 @@ async function addPeople({ page, say, go, part, unfold, submit, check }) {
 }
 
 /** @param {Day} day @returns {Promise<string>} The group's id. */
-async function makeGroup({ page, cluster, say, go, unfold, submit, check }) {
+async function makeGroup({ page, cluster, say, go, openDialog, submit, check }) {
   await go(page, "Groups");
-  const form = await unfold(page, "New group");
+  const form = await openDialog(page, "New group");
   for (const name of ["Bo Lind", "Cy Tan"]) await form.getByRole("checkbox", { name }).check();
   await check("a new group");
   await submit(form, { "Group name": "Sale" }, "Create group");
-  const adding = await unfold(page, "Add members");
+  const adding = await openDialog(page, "Add members");
   await adding.getByRole("checkbox", { name: "Jürgen" }).check();
   await check("members");
   await submit(adding, {}, "Add to group");
   const row = (/** @type {string} */ hasText) => page.locator("tr", { hasText });
-  await submit(await unfold(row("Jürgen"), "Manage"), {}, "Make group admin");
+  await submit(await openDialog(row("Jürgen"), "Manage"), {}, "Make group admin");
   await row("Jürgen").getByText(say("group admin"), { exact: true }).waitFor();
-  await submit(await unfold(row("Cy Tan"), "Manage"), {}, "Remove from group");
+  await submit(await openDialog(row("Cy Tan"), "Manage"), {}, "Remove from group");
   await row("Cy Tan").waitFor({ state: "detached" });
-  await submit(await unfold(page, "Rename group"), { "Group name": "Sales" }, "Save");
+  await submit(await openDialog(page, "Rename group"), { "Group name": "Sales" }, "Save");
   await page.getByRole("heading", { name: "Sales" }).waitFor();
   assert.match(cluster.run(["group", "members", "sales"]), /\nbo .* owner.*\njm .* admin.*\n$/);
   return page.url().slice(-36);
@@ -156,7 +156,7 @@ for (const desk of DESKS.slice(0, 2)) {
       await page.goto(cluster.console(1));
       await page.locator("[name=token]").waitFor();
       await page.goto(`${cluster.console(1)}/#token=${cluster.token}`);
-      await page.locator("#pages a").first().waitFor();
+      await page.locator("#bar").waitFor();
       await page.evaluate(await readFile(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8"));
       const check = async (/** @type {string} */ moment) => {
         await desk.look(page, moment);
@@ -177,12 +177,10 @@ for (const desk of DESKS.slice(0, 2)) {
       checkCounts(cluster);
       await page.goto(`${cluster.console(1)}/#/apps/main`);
       await page.getByRole("img", { name: desk.say("Active users") }).waitFor();
-      await desk.unfold(page, "Show as table");
+      await page.getByText(desk.say("Show as table")).click();
       await check("usage");
       await page.goBack();
-      const ending = await desk.unfold(page, "Archive group permanently");
-      await ending.getByRole("textbox").fill("Sales");
-      await desk.submit(ending, {}, "Archive group permanently");
+      await desk.submit(await desk.openDialog(page, "Archive group"), {}, "Archive group");
       await page.getByText(desk.say("archived"), { exact: true }).waitFor();
       await page.close();
       await restart(cluster);

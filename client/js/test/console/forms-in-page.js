@@ -39,6 +39,7 @@ const STATES = [
     }),
   ],
   [/^\/apps\/main$/, ({ settings }) => ({ settings: { ...settings, team: { ...settings.team, logo_version: "1" } } })],
+  [/\/groups\/[\da-f-]+-000000000002$/, () => ({ dissolved: true, join: "open" })],
   [/\/webhooks$/, () => [{ id: "crm", url: "https://crm.example/" }]],
   [/\/identities$/, () => ({ directory: "acme", identities: [LINKED], waiting: [LINKED] })],
   [
@@ -159,7 +160,7 @@ const SCREENS = {
   },
 };
 
-/** Draws a screen anew, with everything unfolded. @param {string} screen */
+/** Draws a screen anew, with every form filled as if it had been opened. @param {string} screen */
 async function go(screen) {
   if (SCREENS[screen]) await SCREENS[screen]();
   else {
@@ -168,6 +169,7 @@ async function go(screen) {
   }
   await settle();
   for (const fold of document.querySelectorAll("details")) fold.open = true;
+  for (const action of document.querySelectorAll(".action")) action.dispatchEvent(new Event("open"));
   await settle();
 }
 
@@ -237,10 +239,10 @@ async function submit(form, turn) {
   if (invalid) throw new Error(`the sample for ${invalid.name} is not valid`);
   requests = [];
   form.requestSubmit();
-  await settle(form.querySelector("button.main"));
+  await settle(form.querySelector("[type=submit]"));
   const problem = form.querySelector(".problem")?.textContent;
   if (problem || !requests.length)
-    throw new Error(`${form.querySelector("button.main")?.textContent}: ${problem || "nothing was sent"}`);
+    throw new Error(`${form.querySelector("[type=submit]")?.textContent}: ${problem || "nothing was sent"}`);
   for (const label of form.querySelectorAll("label")) tried.add(origins.get(label));
   const changes = requests.filter(({ method }) => method !== "GET");
   return (changes.length ? changes : requests.slice(0, 1)).map(({ line }) => line);
@@ -269,7 +271,7 @@ async function tryForms(screen) {
       return forms()[place];
     };
     const form = await fresh();
-    const name = form.querySelector("button.main")?.textContent;
+    const name = form.querySelector("[type=submit]")?.textContent;
     const before = contents(form);
     await submit(form, 0);
     const after = form.isConnected && form.parentElement?.querySelector(".secret") ? contents(form) : before;

@@ -11,11 +11,20 @@ import { startCluster } from "./cluster.js";
 
 const sources = new URL("../../../../node/server/src/operators/admin/console/", import.meta.url);
 const ACME = "01936f3e-7c00-7000-8000-000000000001";
-/** The bar leads to the others. */
+/** forms-in-page.js shows it as archived. */
+const BIRCH = "01936f3e-7c00-7000-8000-000000000002";
+/** The sidebar leads to the others. */
 const SCREENS = [
-  ...["setup", "people/main/ann", `groups/main/${ACME}`, "apps/main", "incidents/1", "incidents/2", "factor"].map(
-    (path) => `#/${path}`,
-  ),
+  ...[
+    "setup",
+    "people/main/ann",
+    `groups/main/${ACME}`,
+    `groups/main/${BIRCH}`,
+    "apps/main",
+    "incidents/1",
+    "incidents/2",
+    "factor",
+  ].map((path) => `#/${path}`),
   ...["authenticator", "proof", "login"],
 ];
 
@@ -46,7 +55,7 @@ test("no form inherits a choice from its last use", async (t) => {
   const users = ["ann", "bo", "cy", "di"].map((user) => ({ user, mail_address: `${user}@bell.example` }));
   for (const app of ["main", "shop"]) await post(`/apps/${app}/users/import`, { users });
   await post("/apps/main/groups", { group: ACME, name: "Acme", owner: "ann", members: ["di"] });
-  await post("/apps/main/groups", { name: "Birch", owner: "ann" });
+  await post("/apps/main/groups", { group: BIRCH, name: "Birch", owner: "ann" });
   for (const category of ["NA", "EF"])
     await post("/incidents", { id: crypto.randomUUID(), category, level: "IV", reason: category });
   await page.goto(`${cluster.console(1)}/#token=${cluster.token}`);

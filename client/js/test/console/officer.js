@@ -29,6 +29,10 @@ const textsOn = (page) =>
     return texts;
   });
 
+/** A form that is done may be closing its dialog at this moment, so there is no button to wait for. @param {Page} page */
+const closeDialog = (page) =>
+  page.evaluate(() => /** @type {HTMLDialogElement | null} */ (document.querySelector("dialog[open]"))?.close());
+
 /** @param {number} width @param {"en" | "zh-CN"} locale */
 function desk(width, locale) {
   /** What the console shows for one of its texts. @param {string} text @param {Record<string, string | number>} [values] */
@@ -53,13 +57,27 @@ function desk(width, locale) {
       await page.evaluate(() => scrollTo(0, 0));
       await page.screenshot({ path: join(pictures, `${name}.png`), fullPage: true });
     }
-    if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth))
+    if (
+      await page.evaluate(() =>
+        [document.documentElement, ...document.querySelectorAll("dialog[open]")].some(
+          (one) => one.scrollWidth > one.clientWidth,
+        ),
+      )
+    )
       flaws.push(`too wide at "${moment}"`);
     if (locale === "en") return;
     const longestFirst = [...written].sort((one, other) => other.length - one.length);
     const isEnglish = (/** @type {string} */ text) =>
       /[a-z]+ [a-z]+ [a-z]+/i.test(longestFirst.reduce((rest, own) => rest.replaceAll(own, "…"), text));
     for (const text of (await textsOn(page)).filter(isEnglish)) flaws.push(`English at "${moment}": ${text}`);
+  }
+
+  /** Closes what is open, and opens the drawer if the screen has one. @param {Page} page */
+  async function sidebar(page) {
+    await closeDialog(page);
+    await page.locator("#bar").waitFor();
+    if (await page.locator("#menu").isVisible()) await button(page, "Menu").click();
+    return page.locator("#side");
   }
 
   return {
@@ -69,22 +87,25 @@ function desk(width, locale) {
     button,
     flaws,
     look,
-    /** Goes to a page by the bar. @param {Page} page @param {string} title */
+    sidebar,
+    /** Goes to a page by the sidebar. A count may follow the name of its link. @param {Page} page @param {string} title */
     async go(page, title) {
-      await page.getByRole("navigation").getByRole("link", exactly(title)).click();
+      const name = new RegExp(`^${say(title)}( \\d+)?$`);
+      await (await sidebar(page)).getByRole("link", { name }).click();
       await page.getByRole("heading", { level: 1, ...exactly(title) }).waitFor();
     },
     /** The innermost part with this heading. @param {Page} page @param {string} title */
-    part: (page, title) => page.getByRole("heading", exactly(title)).locator("xpath=parent::section"),
-    /** Opens the first fold of this title, and returns it. @param {Scope} scope @param {string} title */
-    async unfold(scope, title) {
-      const summary = scope.getByText(say(title), { exact: true }).and(scope.locator("summary")).first();
-      await summary.click();
-      return summary.locator("..");
+    part: (page, title) => page.getByRole("heading", exactly(title)).locator("xpath=ancestor::section[1]"),
+    /** Opens the first dialog of this title by its button, and returns it. @param {Scope} scope @param {string} title */
+    async openDialog(scope, title) {
+      await closeDialog("page" in scope ? scope.page() : scope);
+      const dialog = scope.locator(`dialog[aria-label="${say(title)}"]`).first();
+      await dialog.locator("xpath=preceding-sibling::button").click();
+      return dialog;
     },
     /** Fills fields by their labels, and presses a button. @param {Scope} scope @param {Record<string, string>} fields @param {string} verb */
     async submit(scope, fields, verb) {
-      const form = button(scope, verb).first().locator("xpath=ancestor::form");
+      const form = button(scope, verb).and(scope.locator("[type=submit]")).first().locator("xpath=ancestor::form");
       for (const [label, value] of Object.entries(fields)) {
         await form.getByLabel(say(label)).first().fill(value);
         written.add(value);

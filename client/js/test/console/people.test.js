@@ -13,7 +13,7 @@ import { DESKS } from "./officer.js";
 /** @typedef {import("node:test").TestContext} TestContext */
 
 const ADMIN = { "Team name": "Bells", "Your name": "Ada Lind", "Your email": "admin@bell.example" };
-const { go, part, unfold, submit } = DESKS[0];
+const { go, part, openDialog, submit } = DESKS[0];
 
 /** @type {import("playwright-core").Browser} */
 let browser;
@@ -111,6 +111,7 @@ test("the setup is repeated after each lost answer, and doubles nothing", async 
   const { title, welcome_groups, direct_calls, show_emails } = settings.team;
   assert.deepEqual([title, welcome_groups], ["Bells", [group]]);
   assert.deepEqual([direct_calls, show_emails, settings.directory, settings.password_reset], [true, true, true, true]);
+  assert.deepEqual([settings.team_layout, settings.read_before_joining], [true, true]);
   (await logIn(cluster.clients, ADMIN["Your email"], "seven bells at noon", password)).close();
 });
 
@@ -169,7 +170,15 @@ test("people appear with names, addresses and marks, and their ids do not", asyn
   const { group } = await api("POST", "/groups", { name: "Case", owner: "u-4", members: ["u-1", "u-2"] });
   await api("POST", "/incoming-hooks", { group, name: "Alerts" });
   await api("POST", "/users/u-4/deactivate", {});
-  const report = { id: "1", kind: "reported", time_ms: 0, author: "u-2", by: "u-1", text: "rude" };
+  const report = {
+    id: "1",
+    kind: "reported",
+    conversation: "p:u-1:u-2",
+    time_ms: 0,
+    author: "u-2",
+    by: "u-1",
+    text: "rude",
+  };
   const body = (/** @type {string} */ text) => ({ kind: "text", text });
   const reviews = [
     { ...report, edited: true, reported_body: body("You fool"), body: body("Hello") },
@@ -190,37 +199,38 @@ test("people appear with names, addresses and marks, and their ids do not", asyn
   await enter();
   await go(page, "People");
   assert.deepEqual(await rows("People"), [
-    "Ann Berg ann@bell.example",
-    "Gil Acme Guest gil@acme.example",
-    "Zoe Park zoe@bell.example",
-    "Dan Left Deactivated dan@bell.example",
-    "Alerts App",
+    "Ann Berg ann@bell.example Member Active Never logged in",
+    "Gil Acme gil@acme.example Guest Active Never logged in",
+    "Zoe Park zoe@bell.example Member Active Never logged in",
+    "Dan Left dan@bell.example Member Deactivated Never logged in",
+    "Alerts Webhook Active –",
   ]);
 
   await go(page, "Groups");
   await page.getByRole("cell", { name: "Deactivated" }).waitFor();
-  assert.deepEqual(await rows("Groups"), ["Case Private Dan Left Deactivated 3"]);
+  assert.deepEqual(await rows("Groups"), ["Case Private Dan Left Deactivated 3 Active"]);
   await page.getByRole("link", { name: "Case" }).click();
   await page.getByText("3 members, 1 app").waitFor();
   assert.deepEqual(await rows("Members"), [
     "Dan Left Deactivated dan@bell.example Owner",
-    "Gil Acme Guest gil@acme.example member",
-    "Zoe Park zoe@bell.example member",
-    "Alerts App member",
+    "Gil Acme Guest gil@acme.example Member",
+    "Zoe Park zoe@bell.example Member",
+    "Alerts App Member",
   ]);
 
   await go(page, "Groups");
-  const form = await unfold(page, "New group");
+  const form = await openDialog(page, "New group");
   await form.getByRole("radio", { name: "Public" }).check();
   for (const name of ["Gil Acme Guest", "Zoe Park"]) await form.getByRole("checkbox", { name }).check();
   const command = "campanile group create --app main NAME gil@acme.example --owner zoe@bell.example --listed";
-  assert.equal(await form.locator(".command code").innerText(), command);
+  assert.equal(await form.locator(".command code").textContent(), command);
   await submit(form, { "Group name": "Lunch" }, "Create group");
   await page.locator(".title", { hasText: "Lunch" }).getByText("Public").waitFor();
 
-  await go(page, "Apps");
-  await page.getByRole("link", { name: "main" }).click();
-  const [edited, recalled] = await rows("Reported and held messages");
+  await go(page, "Reports");
+  await page.getByText("…", { exact: true }).first().waitFor({ state: "detached" });
+  const [edited, recalled] = (await page.getByRole("article").allInnerTexts()).map((text) => text.replace(/\s+/g, " "));
+  assert.match(edited, /Direct message: Zoe Park · Gil Acme/);
   assert.match(
     edited,
     /Gil Acme Guest gil@acme.example You fool Edited after the report Hello Reported by Zoe Park: rude/,
@@ -230,7 +240,7 @@ test("people appear with names, addresses and marks, and their ids do not", asyn
   await page.getByRole("link", { name: "Gil Acme" }).first().click();
   await page.getByRole("heading", { name: "Gil Acme Guest" }).waitFor();
   await page.getByText("User ID: u-2").waitFor();
-  const erasure = await unfold(page, "Erase account");
+  const erasure = await openDialog(page, "Erase account");
   await erasure.getByLabel("Type “gil@acme.example” to confirm").fill("zoe@bell.example");
   await submit(erasure, {}, "Erase account");
   await erasure.getByText("What you typed does not match.").waitFor();

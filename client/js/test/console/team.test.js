@@ -10,13 +10,13 @@ import { startCluster } from "./cluster.js";
 import { DESKS } from "./officer.js";
 
 const COLLEAGUES = ["Ann Berg", "Bo Lind", "Cy Tan", "Di Roy", "Eli Novak"];
-const { go, look, submit, unfold, flaws } = DESKS[0];
+const { go, look, submit, openDialog, flaws } = DESKS[0];
 
 const press = (place, name) => place.getByRole("button", { name, exact: true }).click();
 
 async function invite(desk, fields, boxes = []) {
   await go(desk, "People");
-  const form = await unfold(desk, "Invite people");
+  const form = await openDialog(desk, "Invite people");
   for (const name of boxes) await form.getByRole("checkbox", { name }).check();
   await submit(form, fields, "Invite");
   return form.locator(".secret code").innerText();
@@ -38,7 +38,7 @@ async function signUp({ browser, mails }, link, name, context) {
 
 async function makeGroup(desk, name, members) {
   await go(desk, "Groups");
-  const form = await unfold(desk, "New group");
+  const form = await openDialog(desk, "New group");
   for (const member of members) await form.getByRole("checkbox", { name: member }).check();
   await submit(form, { "Group name": name }, "Create group");
   await desk.getByRole("heading", { name }).waitFor();
@@ -73,7 +73,7 @@ test("one link brings in five colleagues, two call, an alert arrives, and a clie
   await press(eli.locator("#call"), "Hang up");
 
   await makeGroup(desk, "Operations", ["Ann Berg", "Bo Lind"]);
-  const tool = await unfold(desk, "Add incoming webhook");
+  const tool = await openDialog(desk, "Add incoming webhook");
   await submit(tool, { "Display name": "Alerts" }, "Create webhook");
   const data = { attachments: [{ title: "Disk full", title_link: "https://alerts.example/1" }] };
   assert.equal(await (await desk.request.post(await tool.locator(".secret code").innerText(), { data })).text(), "ok");

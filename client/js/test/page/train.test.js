@@ -30,19 +30,20 @@ const tick = (tab, label) => tab.see("label:has([type=checkbox])", label, (node)
 async function administer(tab) {
   const passwords = {};
   await tab.press("#pages a", "People");
-  await tab.press("summary", "Create account");
+  await tab.press(".header button", "Create account");
   for (const name of PEOPLE) {
     const user = name.split(" ")[0].toLowerCase();
-    await tab.see("button:enabled", "Create account");
+    await tab.see("dialog button:enabled", "Create account");
     await fill(tab, { name, user });
     passwords[user] = await tab.see(".secret", name, (node) => node.querySelector("code").textContent);
   }
+  await tab.press("dialog[open] .close");
   await tab.press("#pages a", "Settings");
-  await tab.press("summary", "Push notifications");
+  await tab.press("button[aria-label='Change: Push notifications']");
   await fill(tab, { contact: "it@bell.example" });
   await tab.see("p", "Push notifications are enabled.");
   await tab.press("#pages a", "Groups");
-  await tab.press("summary", "New group");
+  await tab.press(".header button", "New group");
   for (const name of PEOPLE) await tick(tab, name);
   await fill(tab, { name: "Ringers" });
   await tab.see("tr", "Boris Lind");

@@ -1,8 +1,9 @@
 // Standing access: the keys, tokens, links, webhooks and providers that staff have set up.
 
 import { ask, get, may, part, who } from "./api.js";
-import { badge, make, section, table } from "./dom.js";
-import { deed, fold } from "./forms.js";
+import { dialogButton } from "./dialog.js";
+import { badge, header, make, section, table } from "./dom.js";
+import { deed } from "./forms.js";
 import { ago, t, time } from "./words.js";
 
 /**
@@ -86,10 +87,10 @@ function actions(one, redraw) {
   return [
     mayTakeOver &&
       may("POST", "/apps/{app}/access/{kind}/{id}") &&
-      fold(takeOver.verb, deed(takeOver, [make("p", null, advice)], redraw)),
+      dialogButton(takeOver.verb, deed(takeOver, [make("p", null, advice)], redraw)),
     ending &&
       mayRequest(...end) &&
-      fold(ending.verb, deed(ending, [make("p", null, t("Everything that uses it stops at once."))], redraw)),
+      dialogButton(ending.verb, deed(ending, [make("p", null, t("Everything that uses it stops at once."))], redraw)),
   ];
 }
 
@@ -124,5 +125,5 @@ export async function draw(_rest, redraw) {
     return entryTable(name, under, redraw);
   });
   const warning = make("p", { className: "problem" }, t("Some nodes did not respond, so a last use may be later."));
-  return [make("h1", null, title()), ...(silent.length ? [warning] : []), ...tables];
+  return [header(title()), ...(silent.length ? [warning] : []), ...tables];
 }

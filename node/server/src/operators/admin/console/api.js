@@ -68,6 +68,9 @@ export const get = (path) => ask("GET", path);
 /** @param {string} path */
 export const text = async (path) => (await answerOf("GET", path)).text();
 
+/** @param {string} path */
+export const bytes = async (path) => (await answerOf("GET", path)).blob();
+
 /**
  * Saves what a path gives as a file. Its headers come back.
  * @param {string} method @param {string} path @param {string} name

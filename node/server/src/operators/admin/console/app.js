@@ -1,11 +1,11 @@
 // The console: who is signed in, which pages that account may see, and the one that is open.
 
 import * as access from "./access.js";
-import { ask, isPerson, look, may, Refusal, who } from "./api.js";
+import { ask, look, may, Refusal } from "./api.js";
 import * as apps from "./apps.js";
 import * as blocks from "./blocks.js";
 import * as cluster from "./cluster.js";
-import { at, hideToast, make } from "./dom.js";
+import { at, header, hideToast, make } from "./dom.js";
 import * as factor from "./factor.js";
 import * as groups from "./groups.js";
 import * as incident from "./incident.js";
@@ -17,11 +17,13 @@ import * as people from "./people.js";
 import * as privacy from "./privacy.js";
 import * as promises from "./promises.js";
 import { endProviderLogin } from "./providers.js";
+import * as reports from "./reports.js";
 import * as settings from "./settings.js";
 import * as setup from "./setup.js";
+import { drawSidebar, updateSidebar } from "./sidebar.js";
 import { signIn, signInByLink } from "./sign-in.js";
 import * as staff from "./staff.js";
-import { choose, language, t } from "./words.js";
+import { language, t } from "./words.js";
 
 /**
  * A page. `needs`: the request that an account has to have the right to.
@@ -37,6 +39,7 @@ const PAGES = {
   "": overview,
   people,
   groups,
+  reports,
   settings,
   privacy,
   incidents,
@@ -51,11 +54,12 @@ const PAGES = {
   setup,
 };
 
-/** What each page is for: the title of its link. @type {Record<string, string>} */
+/** What each page is for. It stands below the title, unless the page has something else there. @type {Record<string, string>} */
 const PURPOSES = {
   "": t("The health of the service, and what needs your attention."),
   people: t("Everyone who has a chat account."),
   groups: t("Group conversations and their members."),
+  reports: t("Messages that people have reported, or that a filter holds. Each view is recorded in the audit log."),
   settings: t("The team's name, permissions and limits."),
   privacy: t("Requests for personal data, from users and authorities."),
   incidents: t("Security events, such as attacks and data leaks, and your response to them."),
@@ -67,8 +71,6 @@ const PURPOSES = {
   staff: t("Staff are the admins and auditors who can use this console. Chat accounts are under People."),
   access: t("Every key, token, link, webhook and provider that reaches people's data, and who set it up."),
 };
-/** Newcomers misread the names of these pages, so they open with their purpose. @type {Page[]} */
-const INTRODUCED = [incidents, blocks, promises, apps, staff, access];
 
 const allowed = () => Object.entries(PAGES).filter(([, page]) => may(...page.needs));
 
@@ -77,7 +79,9 @@ let timer = 0;
 
 /** The reader writes, or has opened something: what stands there must not go away. */
 function isInUse() {
-  return Boolean(at("main").querySelector(":is(a, button, input, select, summary, textarea):focus, details[open]"));
+  return Boolean(
+    at("main").querySelector(":is(a, button, input, select, summary, textarea):focus, details[open], dialog[open]"),
+  );
 }
 
 /** Because the reader went there, because something was done there, or because time has passed. @param {"new" | "done" | "later"} why */
@@ -91,10 +95,7 @@ async function draw(why = "new") {
   const turn = ++drawn;
   clearTimeout(timer);
   if (isNew) at("main").setAttribute("aria-busy", "true");
-  for (const link of at("pages").children) {
-    if (link.getAttribute("href") === `#/${known}`) link.setAttribute("aria-current", "page");
-    else link.removeAttribute("aria-current");
-  }
+  updateSidebar(known);
   document.title = `${page.title()} · Campanile`;
   if (why !== "later") forgetAccounts();
   let nodes;
@@ -103,7 +104,7 @@ async function draw(why = "new") {
   } catch (error) {
     if (error instanceof Refusal && error.status === 401) return;
     const words = error instanceof Error ? error.message : String(error);
-    nodes = [make("h1", null, page.title()), make("p", { className: "problem", role: "alert" }, words)];
+    nodes = [header(page.title()), make("p", { className: "problem", role: "alert" }, words)];
   }
   if (turn !== drawn) return;
   const again = () => {
@@ -115,13 +116,20 @@ async function draw(why = "new") {
   if (why === "later" && isInUse()) return;
   // Keyboards and screen readers go on where they are.
   const isThere = isNew || at("main").contains(document.activeElement);
-  if (INTRODUCED.includes(page)) nodes.splice(1, 0, make("p", { className: "faint" }, PURPOSES[known]));
   at("main").replaceChildren(...nodes);
+  at("main")
+    .querySelector(".about:empty")
+    ?.append(PURPOSES[known] ?? "");
+  // A decision on the page may have changed a count.
+  updateSidebar(known);
   at("main").setAttribute("aria-busy", "false");
   const heading = at("main").querySelector("h1");
   heading?.setAttribute("tabindex", "-1");
   if (isThere) heading?.focus({ preventScroll: true });
-  if (isNew) scrollTo(0, 0);
+  if (!isNew) return;
+  scrollTo(0, 0);
+  // A link may lead straight to a form.
+  /** @type {HTMLElement | null} */ (at("main").querySelector(".action[data-open] > button"))?.click();
 }
 
 async function signOut() {
@@ -129,29 +137,6 @@ async function signOut() {
   await ask("DELETE", "/session");
   if (providerPage) location.assign(providerPage);
   else location.reload();
-}
-
-function frame() {
-  const links = allowed()
-    .filter(([, page]) => page !== factor && page !== setup)
-    .map(([path, page]) => make("a", { href: `#/${path}`, title: PURPOSES[path] }, page.title()));
-  at("pages").replaceChildren(...links);
-  at("pages").setAttribute("aria-label", t("Pages"));
-  const other = language === "zh" ? "English" : "中文";
-  at("account").replaceChildren(
-    ...(isPerson() ? [make("a", { href: "#/factor" }, factor.title())] : []),
-    make(
-      "button",
-      {
-        className: "plain",
-        lang: language === "zh" ? "en" : "zh",
-        onclick: () => choose(language === "zh" ? "en" : "zh"),
-      },
-      other,
-    ),
-    make("button", { className: "plain", onclick: signOut }, t("Log out {name}", { name: who().name })),
-  );
-  at("bar").hidden = false;
 }
 
 async function begin() {
@@ -167,8 +152,8 @@ async function begin() {
     return;
   }
   const isAtStart = () => /^(#\/?)?$/.test(location.hash);
-  if (isAtStart() && (await setup.isDue()) && isAtStart()) history.replaceState(null, "", "#/setup");
-  frame();
+  if (isAtStart() && (await setup.hasNoUsers()) && isAtStart()) history.replaceState(null, "", "#/setup");
+  drawSidebar(new Map(allowed().map(([path, page]) => [path, page.title()])), signOut);
   await draw();
 }
 
@@ -187,6 +172,7 @@ async function setUpFactor() {
 document.documentElement.lang = language;
 at("skip").textContent = t("Skip to content");
 addEventListener("signed-out", () => {
+  at("side").togglePopover(false);
   at("bar").hidden = true;
   clearTimeout(timer);
   drawn++;
@@ -197,7 +183,9 @@ addEventListener("setup-required", setUpFactor);
 // A link with a token may be pasted into a tab that shows the console already.
 addEventListener("hashchange", () => (location.hash.startsWith("#token=") ? location.reload() : draw()));
 addEventListener("click", ({ target }) => {
-  if (target instanceof Element && target.closest("a[href^='#/']")) hideToast();
+  if (!(target instanceof Element && target.closest("a[href^='#/']"))) return;
+  hideToast();
+  at("side").togglePopover(false);
 });
 at("skip").addEventListener("click", (event) => {
   event.preventDefault();

@@ -2,10 +2,11 @@
 
 import { ask, get, may, part, who } from "./api.js";
 import { connections } from "./apps/connections.js";
-import { reviews } from "./apps/reviews.js";
 import { usage } from "./apps/usage.js";
-import { badge, make, section, table } from "./dom.js";
-import { deed, field, fold, quoted } from "./forms.js";
+import { dialogButton, primary } from "./dialog.js";
+import { badge, header, make, section, table } from "./dom.js";
+import { deed, field, quoted } from "./forms.js";
+import { readRetention, retentionSetting } from "./retention.js";
 import { ago, number, t, time } from "./words.js";
 
 export const title = () => t("Apps");
@@ -43,12 +44,8 @@ async function all(redraw) {
     redraw,
   );
   return [
-    make("h1", null, t("Apps")),
-    section(
-      t("All apps"),
-      table(t("Apps"), [t("App"), t("Users"), t("Groups"), t("Status"), t("Created")], rows),
-      may("POST", "/apps") && fold(t("Create app"), add),
-    ),
+    header(title(), { actions: [may("POST", "/apps") && primary(dialogButton(t("Create app"), add))] }),
+    section(t("All apps"), table(t("Apps"), [t("App"), t("Users"), t("Groups"), t("Status"), t("Created")], rows)),
   ];
 }
 
@@ -60,14 +57,14 @@ function lock(app, redraw) {
   const verb = app.frozen ? t("Unlock app") : t("Lock app and log everyone out");
   const run = () => ask(app.frozen ? "DELETE" : "POST", `/apps/${part(app.app)}/freeze`);
   const command = () => `campanile app ${app.frozen ? "thaw" : "freeze"} ${app.app}`;
-  return fold(verb, make("p", null, words), deed({ verb, danger: !app.frozen, run, command }, [], redraw));
+  return dialogButton(verb, make("p", null, words), deed({ verb, danger: !app.frozen, run, command }, [], redraw));
 }
 
 /** @param {string[]} rest @param {() => Promise<void>} redraw */
 export async function draw([id], redraw) {
   const named = id ?? who().account?.app;
   if (!named) return all(redraw);
-  const app = await get(`/apps/${part(named)}`);
+  const [app, retention] = await Promise.all([get(`/apps/${part(named)}`), readRetention(named)]);
   const linked = (/** @type {string} */ page, /** @type {string} */ text) =>
     may("GET", "/apps/{app}/users") ? make("a", { href: `#/${page}/${part(app.app)}` }, text) : text;
   const figures = [
@@ -75,22 +72,21 @@ export async function draw([id], redraw) {
     [linked("groups", t("Groups")), number(app.groups)],
     [t("Created"), ago(app.created_ms)],
   ].map(([name, value]) => make("div", null, make("dt", null, name), make("dd", null, value)));
-  const nodes = [
-    make(
-      "div",
-      { className: "title" },
-      make("h1", null, app.name),
-      badge(app.frozen ? t("locked") : t("active"), app.frozen ? "bad" : "good"),
-    ),
-    section(
-      t("Summary"),
-      make("dl", { className: "figures" }, ...figures),
-      may("PATCH", "/apps/{app}") && make("a", { href: `#/settings/${part(app.app)}` }, t("Change settings")),
-    ),
-    await usage(app.app),
-  ];
-  if (may("GET", "/apps/{app}/reviews")) nodes.push(await reviews(app.app, redraw));
-  nodes.push(await connections(app, redraw));
-  if (may("POST", "/apps/{app}/freeze")) nodes.push(section(t("Danger zone"), lock(app, redraw)));
-  return nodes;
+  /** @param {string} page @param {string} text */
+  const link = (page, text) => make("a", { className: "plain", href: `#/${page}/${part(app.app)}` }, text);
+  return [
+    header(app.name, {
+      back: who().account?.app ? undefined : ["#/apps", t("All apps")],
+      badges: [badge(app.frozen ? t("locked") : t("active"), app.frozen ? "bad" : "good")],
+      actions: [
+        may("GET", "/apps/{app}/reviews") && link("reports", t("Reports")),
+        may("PATCH", "/apps/{app}") && link("settings", t("Change settings")),
+        may("POST", "/apps/{app}/freeze") && lock(app, redraw),
+      ],
+    }),
+    section(t("Summary"), make("dl", { className: "figures" }, ...figures)),
+    usage(app.app),
+    retention && section(t("Messages"), retentionSetting(retention, app.app, redraw)),
+    ...(await connections(app, redraw)),
+  ].filter((one) => one instanceof Node);
 }

@@ -1,8 +1,9 @@
 // Everything that is held back now, and a way to hold something back by hand.
 
 import { ask, get, may } from "./api.js";
-import { make, section, table } from "./dom.js";
-import { deed, field, fold, quoted, reason } from "./forms.js";
+import { dialogButton, primary } from "./dialog.js";
+import { header, make, section, table } from "./dom.js";
+import { deed, field, quoted, reason } from "./forms.js";
 import { blockOptions, held, openEnd, unblock } from "./incident/actions.js";
 import { appField, apps, findGroups, groupLink, isSame, onePerson } from "./people/find.js";
 import { personLabel } from "./people/label.js";
@@ -170,7 +171,7 @@ export function blocks(all, redraw) {
       make("span", { title: time(since) }, ago(since)),
       openEnd(measures, until) ??
         make("span", { title: time(until) }, t("in {span}", { span: span(Math.max(0, until - Date.now())) })),
-      may("POST", "/containments/release") && fold(t("Lift restriction"), deed(end, [], redraw)),
+      may("POST", "/containments/release") && dialogButton(t("Lift restriction"), deed(end, [], redraw)),
     ];
   });
   return table(
@@ -186,7 +187,9 @@ export function blocks(all, redraw) {
  */
 export function blocksOf(all, isAbout, chosen, redraw) {
   const own = all.filter(({ what }) => isAbout(Object.values(what)[0]));
-  const add = may("POST", "/containments") && make("a", { href: `#/blocks/${chosen}` }, t("Add restriction"));
+  const add =
+    may("POST", "/containments") &&
+    make("a", { className: "action plain", href: `#/blocks/${chosen}` }, t("Add restriction"));
   if (!own.length && !add) return null;
   const shown = own.length ? blocks(own, redraw) : make("p", { className: "faint" }, t("No restrictions."));
   return section(t("Restrictions"), shown, add);
@@ -209,7 +212,7 @@ function believed(mutes, redraw) {
       reason.startsWith("incident ") ? said(reason) : reason,
       owner,
       time(until_ms),
-      may("POST", "/security/mutes/end") && fold(t("Unmute alerts"), deed(end, [], redraw)),
+      may("POST", "/security/mutes/end") && dialogButton(t("Unmute alerts"), deed(end, [], redraw)),
     ];
   });
   return section(
@@ -227,14 +230,13 @@ export async function draw(chosen, redraw) {
     may("POST", "/containments") ? apps() : [],
   ]);
   const newest = [...all].sort((one, other) => other.since_ms - one.since_ms);
-  const add = known.length > 0 && fold(t("Add restriction"), holdBack(known, chosen, redraw));
-  if (add && chosen.length) add.open = true;
+  const add = known.length > 0 && primary(dialogButton(t("Add restriction"), holdBack(known, chosen, redraw)));
+  if (add && chosen.length) add.dataset.open = "";
   return [
-    make("h1", null, t("Restrictions")),
+    header(title(), { actions: [add] }),
     section(
       t("Active"),
       all.length ? blocks(newest, redraw) : make("p", { className: "faint" }, t("No restrictions.")),
-      add,
     ),
     rules.mutes.length > 0 && believed(rules.mutes, redraw),
   ].filter((one) => one instanceof Node);

@@ -7,12 +7,14 @@ import { ofFirstDay } from "./chinese/first-day.js";
 import { ofIdentities } from "./chinese/identities.js";
 import { ofIncidents } from "./chinese/incidents.js";
 import { ofLists } from "./chinese/lists.js";
+import { ofModeration } from "./chinese/moderation.js";
 import { ofNotices } from "./chinese/notices.js";
 import { ofOfficers } from "./chinese/officers.js";
 import { ofPages } from "./chinese/pages.js";
 import { ofRequests } from "./chinese/requests.js";
 import { ofResults } from "./chinese/results.js";
 import { ofServer } from "./chinese/server.js";
+import { ofSettings } from "./chinese/settings.js";
 import { ofStaff } from "./chinese/staff.js";
 import { ofTeam } from "./chinese/team.js";
 import { ofTitles } from "./chinese/titles.js";
@@ -29,6 +31,8 @@ export const chinese = {
   ...ofTitles,
   ...ofEvidence,
   ...ofIncidents,
+  ...ofModeration,
+  ...ofSettings,
   ...ofNotices,
   ...ofOfficers,
   ...ofRequests,

@@ -2,7 +2,8 @@
 
 import { get, may } from "./api.js";
 import { addNode, backUp, care, drain, rebalance, removeNode, restore, upgrade } from "./cluster/steps.js";
-import { badge, make, section, table } from "./dom.js";
+import { primary } from "./dialog.js";
+import { badge, header, make, section, table } from "./dom.js";
 import { fold } from "./forms.js";
 import { cluster, nodesTable, spare, survives } from "./overview.js";
 import { counted, number, t } from "./words.js";
@@ -37,7 +38,6 @@ export async function draw(_rest, redraw) {
   const [{ status, nodes }, plan] = await Promise.all([cluster(), get("/plan")]);
   const left = spare(status);
   const steps = [
-    addNode(),
     may("POST", "/drain") && drain(status, nodes, redraw),
     may("DELETE", "/nodes/{node}") && removeNode(status, left, redraw),
     may("POST", "/rebalance") && rebalance(plan, redraw),
@@ -47,9 +47,9 @@ export async function draw(_rest, redraw) {
     may("POST", "/scrub") && care(redraw),
   ];
   return [
-    make("h1", null, t("Cluster")),
+    header(title(), { actions: [primary(addNode())] }),
     section(t("Nodes"), make("p", null, survives(status, nodes)), nodesTable(nodes)),
-    section(t("Maintenance"), ...steps),
+    section(t("Maintenance"), make("div", { className: "row" }, steps)),
     section(t("Shards"), fold(counted(status.shards.length, "{n} shard", "{n} shards"), shards(status))),
   ];
 }

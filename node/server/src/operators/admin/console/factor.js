@@ -1,9 +1,10 @@
 // Second factors: the account's own, and the roles that require one.
 
 import { ask, get, may, saveAs } from "./api.js";
-import { make, section, table } from "./dom.js";
+import { dialogButton } from "./dialog.js";
+import { header, make, section, table } from "./dom.js";
 import { hasPasskeys, makePasskey, withProof } from "./factor/proof.js";
-import { command, deed, field, fold } from "./forms.js";
+import { command, deed, field } from "./forms.js";
 import { ago, listed, t } from "./words.js";
 
 /** @typedef {(result: any) => Promise<void>} Changed */
@@ -17,7 +18,7 @@ const send = (change) => withProof((factor) => ask("POST", "/me/factors", { chan
 
 /** @param {string} verb @param {object | string} change @param {Changed} changed */
 const removal = (verb, change, changed) =>
-  fold(verb, deed({ verb, danger: true, run: () => send(change) }, [], changed));
+  dialogButton(verb, deed({ verb, danger: true, run: () => send(change) }, [], changed));
 
 /** @param {any} setup @param {Changed} changed */
 function firstCode({ secret, qr }, changed) {
@@ -94,7 +95,7 @@ const recoveryCodes = (left, changed) =>
   section(
     t("Recovery codes"),
     make("p", { className: left < 3 ? "problem" : "" }, t("Unused codes: {n}", { n: left })),
-    fold(
+    dialogButton(
       t("Create new codes"),
       deed(
         { verb: t("Create new codes"), run: () => send("renew_recovery_codes") },
@@ -123,13 +124,14 @@ function newCodes(codes, then) {
 /** @param {string[]} _rest @param {() => Promise<void>} redraw */
 export async function draw(_rest, redraw) {
   const { factors, required } = await get("/me/factors");
-  const heading = make("h1", { tabIndex: -1 }, title());
+  const heading = header(title());
   if (!factors.available) return [heading, make("p", null, t("The cluster needs feature level 6 for this."))];
   /** @type {Changed} */
   async function changed({ recovery_codes }) {
     if (!recovery_codes) return redraw();
     heading.parentElement?.replaceChildren(heading, newCodes(recovery_codes, redraw));
-    heading.focus();
+    heading.querySelector("h1")?.setAttribute("tabindex", "-1");
+    heading.querySelector("h1")?.focus();
   }
   const isSet = factors.code || factors.passkeys.length > 0;
   const about =
@@ -169,7 +171,7 @@ export function requiredRoles({ roles, waiting }, all, redraw) {
     t("Two-factor authentication"),
     make("p", null, roles.length ? required : t("Not required for any role.")),
     waiting.length > 0 && make("p", null, t("Still to set it up: {names}", { names: listed(waiting) })),
-    may("PUT", "/security/factors") && fold(t("Require for roles"), form),
+    may("PUT", "/security/factors") && dialogButton(t("Require for roles"), form),
   );
 }
 
@@ -180,7 +182,7 @@ export function requiredRoles({ roles, waiting }, all, redraw) {
 export function resetFactors(path, line, redraw) {
   const verb = t("Reset two-factor authentication");
   const warning = make("p", null, t("Verify the person's identity first."));
-  return fold(
+  return dialogButton(
     verb,
     deed({ verb, danger: true, run: () => ask("DELETE", path), command: () => line }, [warning], redraw),
   );

@@ -13,7 +13,6 @@ export const quoted = (text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text
  * @param {string} text @param {string} [label] Of the button, if the text is no command.
  */
 export function command(text, label) {
-  const caption = !label && make("small", null, /^[A-Z]+ \//.test(text) ? t("API request") : t("Command line"));
   const title = label ?? t("Copy command");
   const copy = async () => {
     await navigator.clipboard.writeText(text);
@@ -26,7 +25,7 @@ export function command(text, label) {
   );
   // Browsers would break a line after the dashes of an option.
   const parts = text.split(/(--[a-z-]+)/).map((part, at) => (at % 2 ? make("span", null, part) : part));
-  return make("p", { className: "command" }, caption, make("code", null, parts), button);
+  return make("p", { className: "command" }, make("code", null, parts), button);
 }
 
 /**
@@ -70,13 +69,22 @@ export function oneEffect() {
 /** Why something is done: it is on record. */
 export const reason = () => field(t("Reason"), { name: "reason", required: true, maxLength: 500 });
 
+/** For what cannot be undone: the reader types its name. @param {string} name */
+export const confirmation = (name) => field(t("Type “{name}” to confirm", { name }), { name: "sure", required: true });
+
+/** @param {string} name @param {Record<string, string>} values Of a form with a `confirmation`. */
+export function checkConfirmation(name, { sure }) {
+  if (sure.trim() !== name.trim()) throw new Error(t("What you typed does not match."));
+}
+
 /**
  * @typedef {object} Deed
  * @property {string} verb On the button.
  * @property {(values: Record<string, string>, form: HTMLFormElement) => Promise<unknown>} run
  * @property {(values: Record<string, string>) => string} [command]
- * @property {string} [done] Said afterwards.
+ * @property {string} [done] Said afterwards. The form's dialog then closes.
  * @property {boolean} [danger]
+ * @property {boolean} [plain] For a button that is not the main one of its place.
  * @property {boolean} [empties] For a form that stays on the screen, so that the next use inherits no choice. Its fields
  *   return to their `defaultValue` once it is done.
  */
@@ -87,16 +95,23 @@ export const reason = () => field(t("Reason"), { name: "reason", required: true,
  * @param {Child[]} fields
  * @param {(result: unknown) => unknown} [then]
  */
-export function deed({ verb, run, command: write, done, danger, empties }, fields, then) {
+export function deed({ verb, run, command: write, done, danger, plain, empties }, fields, then) {
   const problem = make("p", { className: "problem", role: "alert" });
-  const button = make("button", { className: danger ? "main danger" : "main" }, verb);
+  const button = make("button", { type: "submit", className: plain ? "plain" : danger ? "main danger" : "main" }, verb);
+  const summary = make("summary", null);
   const shown = make("div", null);
-  const form = make("form", null, ...fields, make("div", { className: "row" }, button), problem, shown);
+  const equivalent = write && make("details", { className: "equivalent" }, summary, shown);
+  const form = make("form", null, ...fields, problem, make("div", { className: "row submit" }, button), equivalent);
   const values = () =>
     Object.fromEntries(
       [...new FormData(form)].map(([name, value]) => [name, typeof value === "string" ? value : value.name]),
     );
-  const draw = () => write && shown.replaceChildren(command(write(values())));
+  function draw() {
+    if (!write) return;
+    const text = write(values());
+    summary.textContent = /^[A-Z]+ \//.test(text) ? t("API request") : t("Command line");
+    shown.replaceChildren(command(text));
+  }
   form.addEventListener("input", draw);
   draw();
   form.addEventListener("submit", async (event) => {
@@ -111,8 +126,12 @@ export function deed({ verb, run, command: write, done, danger, empties }, field
       }
       if (done) tell(done);
       await then?.(result);
+      if (done) form.closest("dialog")?.close();
+      // A long form would hide its result.
+      else form.closest("dialog")?.querySelector(".secret")?.scrollIntoView({ block: "nearest" });
     } catch (error) {
       problem.textContent = error instanceof Error ? error.message : String(error);
+      problem.scrollIntoView({ block: "nearest" });
     } finally {
       button.disabled = false;
     }
@@ -121,15 +140,15 @@ export function deed({ verb, run, command: write, done, danger, empties }, field
 }
 
 /**
- * Fills a form when its fold is opened. Until then the form takes no input, which the answer would overwrite.
- * @param {HTMLDetailsElement} part @param {() => Promise<void>} fill
+ * Fills a form when its dialog or fold is opened. Until then the form takes no input, which the answer would overwrite.
+ * @param {HTMLElement} part @param {() => Promise<void>} fill
  */
 export function fillWhenOpened(part, fill) {
-  const controls = [...part.querySelectorAll("input, textarea, button")];
+  const controls = [...part.querySelectorAll("input, textarea, [type=submit]")];
   for (const control of controls) control.toggleAttribute("disabled", true);
   let isAsked = false;
-  part.addEventListener("toggle", async () => {
-    if (!part.open || isAsked) return;
+  part.addEventListener("open", async () => {
+    if (isAsked) return;
     isAsked = true;
     try {
       await fill();
@@ -144,7 +163,11 @@ export function fillWhenOpened(part, fill) {
 }
 
 /**
- * Folded away until the reader opens it.
+ * Folded away until the reader opens it. It then fires `open`, as a dialog's button does.
  * @param {string} title @param {...Child} children
  */
-export const fold = (title, ...children) => make("details", null, make("summary", null, title), ...children);
+export function fold(title, ...children) {
+  const part = make("details", null, make("summary", null, title), ...children);
+  part.addEventListener("toggle", () => part.open && part.dispatchEvent(new Event("open")));
+  return part;
+}

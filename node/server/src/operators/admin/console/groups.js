@@ -2,15 +2,18 @@
 
 import { ask, get, may, part } from "./api.js";
 import { blocksOf } from "./blocks.js";
-import { badge, make, section, table } from "./dom.js";
-import { deed, field, fold } from "./forms.js";
-import { ACCESS, addMembers, changeMember, groupSettings, newGroup } from "./groups/forms.js";
+import { dialogButton, primary } from "./dialog.js";
+import { badge, header, make, section, setting, table } from "./dom.js";
+import { deed, field } from "./forms.js";
+import { archiveActions, deletesAll } from "./groups/archive.js";
+import { addMembers, changeMember, groupSettings, newGroup } from "./groups/forms.js";
 import { incomingHooks } from "./groups/incoming.js";
 import { invitesOf } from "./groups/invites.js";
 import { paged } from "./paging.js";
-import { accessBadge, accessOf, after, appChoice, apps, findGroups, groupLink, memberCounter } from "./people/find.js";
+import { accessBadge, after, appChoice, apps, findGroups, groupLink, memberCounter, roleOf } from "./people/find.js";
 import { invitationsInto } from "./people/invitations.js";
 import { argumentOf, called, isApp, nameOf, personLabel } from "./people/label.js";
+import { readRetention, retentionSetting } from "./retention.js";
 import { counted, explained, language, listed, t, time } from "./words.js";
 
 export const title = () => t("Groups");
@@ -27,12 +30,13 @@ const state = (/** @type {any} */ group) =>
 function list(app, groups, count) {
   if (!groups.length) return make("p", { className: "faint" }, t("No groups found."));
   const rows = groups.map((group) => [
-    make("span", null, groupLink(app, group.group, group.name), " ", accessBadge(group)),
+    groupLink(app, group.group, group.name),
+    accessBadge(group),
     group.owner ? personLabel(app, { user: group.owner, name: group.owner_name }, { address: false }) : t("No owner"),
     count(group),
-    state(group),
+    state(group) ?? badge(t("active")),
   ]);
-  return table(t("Groups"), [t("Group"), t("Owner"), t("Members"), t("Status")], rows);
+  return table(t("Groups"), [t("Group"), t("Visibility"), t("Owner"), t("Members"), t("Status")], rows);
 }
 
 /** @param {string} [chosen] */
@@ -48,15 +52,15 @@ async function search(chosen) {
     };
     found.replaceChildren(await paged(read, (groups) => list(app, groups, count)));
   }
-  const form = deed({ verb: t("Search"), run: ({ text }) => show(text) }, [
+  const form = deed({ verb: t("Search"), plain: true, run: ({ text }) => show(text) }, [
     field(t("Group name"), { name: "text", type: "search" }),
   ]);
   form.className = "search";
   await show();
   return [
-    make("h1", null, t("Groups")),
-    appChoice("groups", all, app),
-    may("POST", "/apps/{app}/groups") && make("section", null, newGroup(app)),
+    header(title(), {
+      actions: [appChoice("groups", all, app), may("POST", "/apps/{app}/groups") && primary(newGroup(app))],
+    }),
     section(t("All groups"), form, found),
   ].filter((one) => one instanceof Node);
 }
@@ -82,28 +86,7 @@ function passOn({ at, named, group, redraw }, members) {
     [field(t("New owner"), { name: "user", options: others.map((one) => [one.user, called(one)]) })],
     redraw,
   );
-  return fold(t("Transfer ownership"), form);
-}
-
-/** @param {ShownGroup} shown */
-function dissolve({ at, named, group, redraw }) {
-  const form = deed(
-    {
-      verb: t("Archive group permanently"),
-      danger: true,
-      run: ({ sure }) => {
-        if (sure.trim() !== group.name.trim()) throw new Error(t("What you typed does not match."));
-        return ask("DELETE", at);
-      },
-      command: () => `campanile group dissolve ${named}`,
-    },
-    [
-      make("p", null, t("Members can still read the group, but nobody can post in it. This cannot be undone.")),
-      field(t("Type “{name}” to confirm", { name: group.name }), { name: "sure", required: true }),
-    ],
-    redraw,
-  );
-  return fold(t("Archive group permanently"), form);
+  return dialogButton(t("Transfer ownership"), form);
 }
 
 /** @param {string} app @param {string} id @param {Redraw} redraw */
@@ -113,17 +96,18 @@ async function one(app, id, redraw) {
     const { members, more } = await get(`${at}/members?limit=500${after(before.at(-1)?.user)}`);
     return { items: /** @type {any[]} */ (members), more };
   };
-  const [group, first, { invites }, held] = await Promise.all([
+  const [group, first, { invites }, held, retention] = await Promise.all([
     get(at),
     read([]),
     get(`${at}/invites`),
     may("GET", "/containments") ? get("/containments") : undefined,
+    readRetention(app, id),
   ]);
   const members = first.items;
   const shown = { app, at, named: `--app ${app} ${group.group}`, group, redraw };
   const row = (/** @type {any} */ one) => [
     personLabel(app, one),
-    one.role === "owner" ? badge(t("owner"), "warn") : t(one.role === "admin" ? "group admin" : one.role),
+    roleOf(one),
     one.muted_until_ms ? t("muted until {time}", { time: time(one.muted_until_ms) }) : "",
     changeMember(shown, one),
   ];
@@ -139,47 +123,41 @@ async function one(app, id, redraw) {
   const created = t("created {time}", { time: time(group.created_ms) });
   const facts = [listed(counts), created, explained(t("App"), app), explained(t("ID"), id)];
   const isOpen = !group.dissolved;
+  const mayAdd = isOpen && !group.directory && may("POST", "/apps/{app}/groups/{group}/members");
+  const mayPassOn = isOpen && may("PUT", "/apps/{app}/groups/{group}/members/{user}/role");
+  const synced = t("This group's name and members are synced from the directory {directory}.", group);
+  const isDeleted = !isOpen && deletesAll(retention);
   return [
-    make("a", { href: `#/groups/${part(app)}` }, t("All groups")),
-    make("div", { className: "title" }, make("h1", null, group.name), accessBadge(group), state(group)),
-    make("p", { className: "faint" }, facts.join(" · ")),
+    header(group.name, {
+      back: [`#/groups/${part(app)}`, t("All groups")],
+      badges: [accessBadge(group), isDeleted ? badge(t("Deleted"), "bad") : state(group)],
+      about: facts.join(" · "),
+      actions: [
+        ...archiveActions(shown, retention),
+        mayAdd &&
+          primary(
+            addMembers(
+              shown,
+              members.map(({ user }) => user),
+            ),
+          ),
+      ],
+    }),
     section(
-      t("Owner"),
-      make(
-        "p",
-        null,
-        owner ? personLabel(app, owner) : group.owner ? personLabel(app, { user: group.owner }) : t("No owner"),
+      t("Settings"),
+      setting(
+        t("Owner"),
+        group.owner ? personLabel(app, owner ?? { user: group.owner }, { address: false }) : t("No owner"),
+        mayPassOn && passOn(shown, members),
       ),
-      isOpen && may("PUT", "/apps/{app}/groups/{group}/members/{user}/role") && passOn(shown, members),
+      isOpen && groupSettings(shown),
+      retention && !isDeleted && retentionSetting(retention, group.name, redraw),
     ),
-    section(
-      t("Members"),
-      group.directory &&
-        make(
-          "p",
-          { className: "faint" },
-          t("This group's name and members are synced from the directory {directory}.", group),
-        ),
-      memberTable,
-      isOpen &&
-        !group.directory &&
-        may("POST", "/apps/{app}/groups/{group}/members") &&
-        addMembers(
-          shown,
-          members.map(({ user }) => user),
-        ),
-    ),
+    section(t("Members"), group.directory && make("p", { className: "faint" }, synced), memberTable),
     isOpen && invitesOf(shown, invites),
     isOpen && (await invitationsInto(app, group.group)),
     isOpen && (await incomingHooks(shown)),
-    isOpen &&
-      section(
-        t("Settings"),
-        make("p", null, explained(...ACCESS[accessOf(group)])),
-        may("PATCH", "/apps/{app}/groups/{group}") && groupSettings(shown),
-      ),
     held && blocksOf(held, (about) => about.conversation === `g:${id}`, `group_quarantined/${part(app)}/${id}`, redraw),
-    isOpen && may("DELETE", "/apps/{app}/groups/{group}") && section(t("Archive"), dissolve(shown)),
   ].filter((one) => one instanceof Node);
 }
 

@@ -1,7 +1,7 @@
 // One incident on one page: what happened, what is held back, what waits for whom, and everything there is to do about it.
 
 import { get, may, part, scoped } from "./api.js";
-import { badge, make, section, table } from "./dom.js";
+import { badge, header, make, section, table } from "./dom.js";
 import { concerned, decisions, duties, falseAlarm, heldBack, moves, notes, tellPeople } from "./incident/actions.js";
 import { history, statusName, words } from "./incident/history.js";
 import { evidence, reports } from "./incident/reports.js";
@@ -32,25 +32,27 @@ function head(view, redraw) {
   const known = Math.max(view.subjects, concerned(view).users.length);
   const people = known ? counted(known, "{n} person affected", "{n} people affected") : t("no affected users known");
   const since = t("Detected {ago} ({time})", { ago: ago(view.opened_ms), time: time(view.opened_ms) });
-  return make(
-    "section",
-    { "aria-label": t("Summary") },
-    make(
-      "div",
-      { className: "title" },
-      make("h1", null, t("Incident {id}", { id: view.id })),
+  const top = header(t("Incident {id}", { id: view.id }), {
+    back: ["#/incidents", t("Incidents")],
+    badges: [
       level(view),
       badge(t(view.stage), view.contained_ms ? "good" : "warn"),
       view.statutory && badge(t("statutory level {level}", { level: view.statutory })),
       view.drill && badge(t("drill")),
-    ),
-    make("h2", null, titled(view)),
+    ],
+    about: `${since} · ${people} · ${counted(view.alarms, "{n} alert", "{n} alerts")}`,
+    actions: [
+      may("POST", "/incidents/{id}/note") && notes(view, redraw),
+      may("POST", "/incidents/{id}/move") && falseAlarm(view, redraw),
+    ],
+  });
+  const summary = section(
+    titled(view),
     about(view) && make("p", null, about(view)),
     alarms(view),
-    make("p", { className: "faint" }, `${since} · ${people} · ${counted(view.alarms, "{n} alert", "{n} alerts")}`),
     view.into && make("a", { href: `#/incidents/${view.into}` }, t("Merged into incident {id}", { id: view.into })),
-    may("POST", "/incidents/{id}/move") && falseAlarm(view, redraw),
   );
+  return [top, summary];
 }
 
 /** What playbooks did, in their order. @param {any} view */
@@ -95,10 +97,9 @@ export async function draw([id], redraw) {
     may("GET", "/incidents/{id}/drafts") && reports(view, drafts, redraw),
     may("GET", "/incidents/{id}/evidence") && evidence(view),
     may("POST", "/incidents/{id}/move") && moves(view, redraw),
-    may("POST", "/incidents/{id}/note") && notes(view, redraw),
   ];
   return [
-    head(view, redraw),
+    ...head(view, redraw),
     ...parts.filter((one) => one instanceof Node),
     view.runs.length > 0 && section(t("Automatic response"), steps(view)),
     section(t("Timeline"), history(view)),

@@ -1,8 +1,9 @@
 // All incidents, and ways to declare one and to report a vulnerability.
 
 import { ask, get, may, scoped } from "./api.js";
-import { badge, make, section, table } from "./dom.js";
-import { deed, field, fold, oneEffect, quoted, reason } from "./forms.js";
+import { dialogButton, primary } from "./dialog.js";
+import { badge, header, make, section, table } from "./dom.js";
+import { deed, field, oneEffect, quoted, reason } from "./forms.js";
 import { reportVulnerability } from "./vulnerability.js";
 import { ago, counted, explained, listed, number, span, t } from "./words.js";
 
@@ -167,18 +168,15 @@ export async function draw(_rest, redraw) {
     );
   const open = all.filter((/** @type {any} */ one) => !isOver(one)).sort(byUrgency);
   const over = all.filter(isOver);
-  const nodes = [
-    make("h1", null, t("Incidents")),
-    section(t("Open"), open.length ? rows(open) : make("p", { className: "faint" }, t("No open incidents."))),
-  ];
   const real = open.filter((/** @type {any} */ one) => !one.drill);
-  if (real.length > 1 && may("POST", "/incidents/{id}/take"))
-    nodes.push(section(t("Duplicate incidents"), fold(t("Merge incidents"), merge(real, redraw))));
-  const reports = [
-    may("POST", "/incidents") && fold(t("Declare incident"), declare(redraw)),
-    may("POST", "/incidents/vulnerabilities") && fold(t("Report vulnerability"), reportVulnerability(redraw)),
+  const actions = [
+    real.length > 1 && may("POST", "/incidents/{id}/take") && dialogButton(t("Merge incidents"), merge(real, redraw)),
+    may("POST", "/incidents/vulnerabilities") && dialogButton(t("Report vulnerability"), reportVulnerability(redraw)),
+    may("POST", "/incidents") && primary(dialogButton(t("Declare incident"), declare(redraw))),
   ];
-  if (reports.some(Boolean)) nodes.push(section(t("Report manually"), reports));
-  if (over.length) nodes.push(section(t("Closed"), rows(over)));
-  return nodes;
+  return [
+    header(title(), { actions }),
+    section(t("Open"), open.length ? rows(open) : make("p", { className: "faint" }, t("No open incidents."))),
+    ...(over.length ? [section(t("Closed"), rows(over))] : []),
+  ];
 }

@@ -2,8 +2,9 @@
 
 import { ask, get, isPerson, may, part } from "./api.js";
 import { curve } from "./charts.js";
-import { make, section, tell, timeline } from "./dom.js";
-import { deed, field, fold, quoted, reason } from "./forms.js";
+import { dialogButton } from "./dialog.js";
+import { header, make, section, tell, timeline } from "./dom.js";
+import { deed, field, quoted, reason } from "./forms.js";
 import { mayRead, minutes } from "./history.js";
 import { gapWarnings } from "./logs/gaps.js";
 import { sentence } from "./logs/sentences.js";
@@ -216,18 +217,14 @@ export async function draw([, app, user]) {
     else form.requestSubmit();
     form.scrollIntoView({ block: "nearest" });
   }
+  form.className = "wide";
   found.replaceChildren(...list(newest, search));
-  const nodes = [
-    make("h1", null, t("Audit log")),
-    ...refused,
-    section(t("Search"), form),
-    section(t("Records"), found),
-  ];
+  const nodes = [header(title()), section(t("Search"), form), section(t("Records"), found), ...refused];
   if (isPerson() && may("POST", "/security/log/agree")) {
     const about = t(
       "Each staff member can view the records of up to 100 people an hour. For more, a colleague must approve it in the console of the same node.",
     );
-    nodes.push(section(t("Extended access"), make("p", null, about), fold(t("Approve"), agreement())));
+    nodes.push(section(t("Extended access"), make("p", null, about), dialogButton(t("Approve"), agreement())));
   }
   return nodes;
 }

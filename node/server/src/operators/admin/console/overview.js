@@ -1,18 +1,21 @@
-// Is everything well? What the cluster survives, what it does now, and what is due.
+// What needs attention, how the service is used, and what the cluster survives.
 
-import { get, may, scoped, text } from "./api.js";
+import { get, may, part, scoped, text } from "./api.js";
+import { usage } from "./apps/usage.js";
 import { curve } from "./charts.js";
-import { badge, make, section, table } from "./dom.js";
+import { badge, header, make, section, table } from "./dom.js";
 import { mayRead, minutes } from "./history.js";
 import { byUrgency, titled } from "./incidents.js";
 import { buckets, of, quantile, read, sum } from "./metrics.js";
+import { apps } from "./people/find.js";
 import { called, lookUp } from "./people/label.js";
+import { waitingReviews } from "./reports/count.js";
 import { welcome } from "./setup.js";
 import { ago, counted, explained, number, size, span, t } from "./words.js";
 
 export const title = () => t("Overview");
 /** @type {[string, string]} */
-export const needs = ["GET", "/status"];
+export const needs = ["GET", "/apps/{app}"];
 export const every = 5_000;
 
 const DAY_MS = 86_400_000;
@@ -20,7 +23,7 @@ const DUE_SHOWN = 12;
 /** A node that takes longer is drawn as one that does not answer yet. */
 const PATIENCE_MS = 600;
 
-/** @typedef {{ kind: "bad" | "warn", text: string, href: string }} Complaint */
+/** @typedef {{ kind: "bad" | "warn", text: string, href: string, label?: string }} Complaint */
 /** @typedef {{ peer: any, status: any, samples: import("./metrics.js").Sample[] }} SeenNode */
 
 /** @template T @param {Promise<T>} asked @returns {Promise<T | undefined>} */
@@ -151,6 +154,22 @@ function ofIncidents(open) {
   });
 }
 
+/** @param {import("./reports/count.js").ReviewCount[]} counts @returns {Complaint[]} */
+const ofReviews = (counts) =>
+  counts.flatMap(({ app, held, reported }) =>
+    [
+      reported > 0 && counted(reported, "{n} reported message needs review", "{n} reported messages need review"),
+      held > 0 && counted(held, "{n} held message needs review", "{n} held messages need review"),
+    ]
+      .filter((words) => words !== false)
+      .map((words) => ({
+        kind: "warn",
+        label: t("Reports"),
+        text: explained(app !== "main" && t("App {app}", { app }), words),
+        href: `#/reports/${part(app)}`,
+      })),
+  );
+
 /** What staff has to do by a time. */
 async function due() {
   /** @type {{ at: number, what: string, href: string }[]} */
@@ -172,6 +191,13 @@ async function due() {
     /** @type {any[]} */
     const requests = await get(scoped("/privacy/requests"));
     const soonest = requests.sort((one, other) => one.due_ms - other.due_ms).slice(0, DUE_SHOWN);
+    if (requests.length)
+      urgent.push({
+        kind: soonest[0].due_ms < Date.now() ? "bad" : "warn",
+        label: t("Privacy"),
+        text: counted(requests.length, "{n} data request needs an answer", "{n} data requests need an answer"),
+        href: "#/privacy",
+      });
     const people = await Promise.all(soonest.map(({ app, user }) => soon(lookUp(app, { user }))));
     for (const [place, { app, user, due_ms, right }] of soonest.entries()) {
       const what = t("Request from {user} ({app}): {right}", {
@@ -266,22 +292,22 @@ export function survives(status, nodes) {
   return counted(left, "Any {n} node can fail without data loss.", "Any {n} nodes can fail without data loss.");
 }
 
-/** @param {Complaint[]} complaints @param {any} status @param {SeenNode[]} nodes */
-function verdict(complaints, status, nodes) {
-  const worst = complaints.some(({ kind }) => kind === "bad") ? "bad" : complaints.length ? "warn" : "good";
+/** @param {Complaint[]} complaints @param {boolean} seesCluster */
+function verdict(complaints, seesCluster) {
+  const grave = complaints.filter(({ kind }) => kind === "bad");
+  const worst = grave.length ? "bad" : complaints.length ? "warn" : "good";
   const words = {
-    good: t("All systems operational"),
-    warn: counted(complaints.length, "Running, with {n} warning", "Running, with {n} warnings"),
+    good: seesCluster ? t("All systems operational") : t("Nothing needs your attention"),
+    warn: t("Needs attention"),
     bad: t("Action required"),
   };
-  const list = complaints.map(({ kind, text, href }) =>
-    make("li", null, badge(kind === "bad" ? t("critical") : t("warning"), kind), " ", make("a", { href }, text)),
+  const list = [...grave, ...complaints.filter(({ kind }) => kind !== "bad")].map(({ kind, text, href, label }) =>
+    make("li", null, badge(label ?? (kind === "bad" ? t("critical") : t("warning")), kind), make("a", { href }, text)),
   );
   return make(
     "section",
-    { className: `verdict ${worst}`, "aria-label": t("Summary") },
-    make("p", null, words[worst]),
-    make("p", null, survives(status, nodes)),
+    { className: `verdict ${worst}` },
+    make("h2", null, words[worst]),
     list.length > 0 && make("ul", null, ...list),
   );
 }
@@ -327,25 +353,56 @@ export const nodesTable = (nodes) =>
     }),
   );
 
-export async function draw() {
-  const [{ status, nodes }, { urgent, all }, firstSteps] = await Promise.all([cluster(), due(), welcome()]);
+/** Usage changes slowly, and each read asks all nodes. @type {{ at: number, shown: HTMLElement } | undefined} */
+let daily;
+
+async function dailyUsage() {
+  if (daily && Date.now() - daily.at < 60_000) return daily.shown;
+  const all = await soon(apps());
+  if (!all?.length) return daily?.shown;
+  daily = { at: Date.now(), shown: usage(all[0], explained(t("Daily usage"), all.length > 1 && all[0])) };
+  return daily.shown;
+}
+
+/** An app's admin sees no nodes. */
+async function health() {
+  if (!may("GET", "/status")) return undefined;
+  const { status, nodes } = await cluster();
   const past = mayRead() ? await minutes(nodes.filter(({ status }) => status).map(({ peer }) => peer.node)) : [];
-  const complaints = [...ofCluster(status, nodes), ...urgent, ...ofCare(nodes)];
+  const parts = [
+    section(t("Nodes"), make("p", null, survives(status, nodes)), nodesTable(nodes)),
+    may("GET", "/nodes/{node}/metrics") && section(t("Activity"), figures(nodes, past)),
+  ];
+  return { complaints: [...ofCluster(status, nodes), ...ofCare(nodes)], parts };
+}
+
+/** The last counts that came in time. @type {import("./reports/count.js").ReviewCount[]} */
+let reviews = [];
+
+export async function draw() {
+  const counts = waitingReviews().then((all) => {
+    reviews = all;
+  });
+  const [server, { urgent, all }, firstSteps, used] = await Promise.all([
+    health(),
+    due(),
+    welcome(),
+    dailyUsage(),
+    soon(counts),
+  ]);
+  const complaints = [...ofReviews(reviews), ...urgent, ...(server?.complaints ?? [])];
   const soonest = all.slice(0, DUE_SHOWN).map(({ at, what, href }) => {
     const left = at - Date.now();
     const kind = left < 0 ? "bad" : left < DAY_MS ? "warn" : "";
     const words = left < 0 ? t("overdue by {span}", { span: span(-left) }) : t("in {span}", { span: span(left) });
     return [badge(words, kind), make("a", { href }, what)];
   });
-  const owed = soonest.length
-    ? table(t("Deadlines"), [t("Due"), t("Task")], soonest)
-    : make("p", { className: "faint" }, t("No upcoming deadlines."));
   return [
-    make("h1", null, t("Overview")),
-    verdict(complaints, status, nodes),
+    header(title()),
+    verdict(complaints, Boolean(server)),
     firstSteps,
-    may("GET", "/nodes/{node}/metrics") && section(t("Activity"), figures(nodes, past)),
-    section(t("Deadlines"), owed),
-    section(t("Nodes"), nodesTable(nodes)),
+    soonest.length > 0 && section(t("Deadlines"), table(t("Deadlines"), [t("Due"), t("Task")], soonest)),
+    used,
+    ...(server?.parts ?? []),
   ].filter((node) => node instanceof Node);
 }

@@ -17,7 +17,7 @@ export async function paged(read, draw) {
     const before = all.length;
     const { items, more } = await read(all);
     all.push(...items);
-    shown.replaceChildren(draw(all), more ? deed({ verb: t("Show more"), run }, []) : "");
+    shown.replaceChildren(draw(all), more ? deed({ verb: t("Show more"), plain: true, run }, []) : "");
     if (before) shown.querySelectorAll("tbody tr")[before]?.querySelector("a")?.focus();
   }
   await run();

@@ -1,7 +1,8 @@
 // People: listing, finding, inviting and adding them.
 
 import { may } from "./api.js";
-import { make, section, table } from "./dom.js";
+import { primary } from "./dialog.js";
+import { badge, header, make, section, table } from "./dom.js";
 import { deed, field } from "./forms.js";
 import { paged } from "./paging.js";
 import { addPerson } from "./people/add.js";
@@ -9,11 +10,11 @@ import { appChoice, apps, findPeople } from "./people/find.js";
 import { inDoubt } from "./people/identities.js";
 import { invitationList } from "./people/invitations.js";
 import { inviteForm } from "./people/invite.js";
-import { personLabel } from "./people/label.js";
+import { hasNotArrived, KINDS, lastSeen, personLabel } from "./people/label.js";
 import { person } from "./people/person.js";
 import { addSpreadsheet } from "./people/spreadsheet.js";
 import * as setup from "./setup.js";
-import { ago, t } from "./words.js";
+import { t } from "./words.js";
 
 /** @typedef {import("./people/label.js").Person} Person */
 
@@ -28,37 +29,53 @@ function list(app, users, ...none) {
   const rows = [...users]
     .sort((one, other) => isHook(one) - isHook(other))
     .map((one) => [
-      personLabel(app, one, { address: false }),
+      personLabel(app, one, { address: false, marks: false }),
       one.mail_address,
-      one.last_seen_ms ? ago(one.last_seen_ms) : "",
+      one.kind === "limited" ? badge(KINDS.limited, "warn") : KINDS[one.kind ?? "person"],
+      one.active ? badge(t("active")) : badge(t("Deactivated"), "bad"),
+      lastSeen(one),
     ]);
-  return table(t("People"), [t("Name"), t("Email"), t("Last seen")], rows);
+  return table(t("People"), [t("Name"), t("Email"), t("Role"), t("Status"), t("Last seen")], rows);
 }
 
-/** All users page by page, or the best matches of a text. @param {string} app @param {string} text */
-async function find(app, text) {
+/** @type {Record<string, [string, (person: Person) => boolean]>} */
+const FILTERS = {
+  all: [t("Everyone"), () => true],
+  absent: [t("Never logged in"), (person) => hasNotArrived(person) && Boolean(person.active)],
+  guests: [t("Guests"), ({ kind }) => kind === "limited"],
+  deactivated: [t("Deactivated"), ({ active }) => !active],
+};
+const PAGE_USERS = 50;
+/** Nodes do not filter, so one press reads up to this many pages. */
+const FILTER_PAGES_MAX = 20;
+
+/** All users page by page, or the best matches of a text. @param {string} app @param {string} text @param {string} filter */
+async function find(app, text, filter) {
+  const [, isWanted] = FILTERS[filter];
   if (text.trim()) {
     const { users, more } = await findPeople(app, text);
     return [
-      list(app, users, t("No people found.")),
+      list(app, users.filter(isWanted), t("No people found.")),
       more ? make("p", { className: "faint" }, t("There are more results. Refine your search.")) : "",
     ];
   }
-  const read = async (/** @type {Person[]} */ before) => {
-    const { users, more } = await findPeople(app, "", undefined, before);
-    return { items: users, more };
-  };
-  const start = may(...setup.needs) && setup.setupLink(app);
-  return [await paged(read, (users) => list(app, users, t("There are no users yet."), " ", start))];
-}
-
-/** The list may be long, so a button above it leads to the form below it. @param {HTMLDetailsElement} inviting */
-function shortcut(inviting) {
-  const onclick = () => {
-    inviting.open = true;
-    inviting.querySelector("textarea")?.focus();
-  };
-  return make("button", { className: "main", onclick }, t("Invite people"));
+  /** @type {Person[]} */
+  const seen = [];
+  async function read() {
+    /** @type {Person[]} */
+    const page = [];
+    let more = true;
+    for (let count = 0; more && count < FILTER_PAGES_MAX && page.filter(isWanted).length < PAGE_USERS; count++) {
+      const found = await findPeople(app, "", PAGE_USERS, [...seen, ...page]);
+      page.push(...found.users);
+      more = found.more;
+    }
+    seen.push(...page);
+    return { items: page.filter(isWanted), more };
+  }
+  return [
+    await paged(read, (users) => list(app, users, seen.length ? t("No people found.") : t("There are no users yet."))),
+  ];
 }
 
 /** @param {string[]} rest @param {() => Promise<void>} redraw */
@@ -67,22 +84,30 @@ export async function draw([chosen, user], redraw) {
   const all = await apps();
   const app = chosen || all[0];
   const found = make("div", { "aria-live": "polite" });
-  const show = async (text = "") => found.replaceChildren(...(await find(app, text)));
-  const form = deed({ verb: t("Search"), run: ({ text }) => show(text) }, [
+  const show = async (text = "", filter = "all") => found.replaceChildren(...(await find(app, text, filter)));
+  const options = Object.entries(FILTERS).map(([name, [label]]) => [name, label]);
+  /** @type {HTMLFormElement} */
+  const form = deed({ verb: t("Search"), plain: true, run: ({ text, filter }) => show(text, filter) }, [
     field(t("Name or email"), { name: "text", type: "search" }),
+    field(t("Show"), { name: "filter", options, onchange: () => form.requestSubmit() }),
   ]);
   form.className = "search";
   // Invitations can be revoked while the list cannot be read.
-  const showAll = () =>
-    show().catch((error) => found.replaceChildren(make("p", { className: "problem" }, error.message)));
-  const [invited] = await Promise.all([may("GET", "/apps/{app}/invitations") && invitationList(app), showAll()]);
+  function showAll() {
+    form.reset();
+    return show().catch((error) => found.replaceChildren(make("p", { className: "problem" }, error.message)));
+  }
+  const [invited, firstSteps] = await Promise.all([
+    may("GET", "/apps/{app}/invitations") && invitationList(app),
+    setup.welcome(app),
+    showAll(),
+  ]);
   const inviting = invited && may("POST", "/apps/{app}/invitations") && inviteForm(app, invited.showList);
+  const adding = may("POST", "/apps/{app}/users/import") ? [addSpreadsheet(app, showAll), addPerson(app, showAll)] : [];
   return [
-    make("div", { className: "title" }, make("h1", null, title()), inviting && shortcut(inviting)),
-    appChoice("people", all, app),
+    header(title(), { actions: [appChoice("people", all, app), ...adding, inviting && primary(inviting)] }),
+    firstSteps,
     section(t("All people"), form, found),
-    may("POST", "/apps/{app}/users/import") &&
-      section(t("Add people"), inviting, addPerson(app, showAll), addSpreadsheet(app, showAll)),
     invited && section(t("Invitations"), invited.list),
     may("GET", "/apps/{app}/identity-check") && inDoubt(app),
   ].filter((one) => one instanceof Node);

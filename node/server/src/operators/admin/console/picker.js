@@ -1,8 +1,9 @@
 // Choosing several people or groups, from the first ones or from a search. The choice is what is ticked on the screen and
 // nothing else, so a search leaves the ticked boxes where they are.
 
+import { dialogButton } from "./dialog.js";
 import { make } from "./dom.js";
-import { field, fold } from "./forms.js";
+import { field } from "./forms.js";
 import { accessBadge, findGroups, findPeople, historyText } from "./people/find.js";
 import { personLabel } from "./people/label.js";
 import { t } from "./words.js";
@@ -66,12 +67,12 @@ function picker({ title, searchLabel, none }, find) {
     tick: (offers) => add(offers, true),
     load,
     /**
-     * Folds the picker's form away. Each read of users or groups is recorded, so nothing is read before it is opened.
-     * @param {string} summary @param {HTMLFormElement} form @param {...Node} more
+     * Puts the picker's form into a dialog. Each read of users or groups is recorded, so nothing is read before it is opened.
+     * @param {string} title @param {HTMLFormElement} form @param {...Node} more
      */
-    folded(summary, form, ...more) {
-      const shown = fold(summary, form, ...more);
-      shown.addEventListener("toggle", () => shown.open && load());
+    inDialog(title, form, ...more) {
+      const shown = dialogButton(title, form, ...more);
+      shown.addEventListener("open", () => load());
       form.addEventListener("reset", () => load(""));
       return shown;
     },

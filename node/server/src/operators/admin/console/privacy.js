@@ -2,7 +2,7 @@
 // Privacy: what people asked for about their data, and disclosures to staff and authorities.
 
 import { get, may, scoped } from "./api.js";
-import { make, section } from "./dom.js";
+import { header, make, section } from "./dom.js";
 import { copies } from "./people/copies.js";
 import { apps } from "./people/find.js";
 import { requests } from "./people/requests.js";
@@ -20,7 +20,7 @@ export async function draw(_rest, redraw) {
     may("GET", "/disclosures") ? get("/disclosures") : undefined,
   ]);
   return [
-    make("h1", null, title()),
+    header(title()),
     open && section(t("Data requests"), requests(open, redraw)),
     disclosures &&
       section(

@@ -1,7 +1,7 @@
 // What the privacy policy promises, and whether every node keeps it now.
 
 import { get, may, part, save } from "./api.js";
-import { badge, make, section, table } from "./dom.js";
+import { badge, header, make, section, table } from "./dom.js";
 import { command, deed, field } from "./forms.js";
 import { said } from "./said.js";
 import { counted, t } from "./words.js";
@@ -115,7 +115,7 @@ export async function draw() {
       "{n} checks have no data yet, because their features are unused or not set up.",
     );
   return [
-    make("h1", null, t("Compliance")),
+    header(title()),
     make(
       "section",
       { className: `verdict ${kind}`, "aria-label": t("Summary") },

@@ -4,8 +4,9 @@
 import { get, may, part } from "./api.js";
 import { settings } from "./apps/settings.js";
 import { teamSettings } from "./apps/team.js";
-import { make } from "./dom.js";
+import { header, section } from "./dom.js";
 import { appChoice, apps } from "./people/find.js";
+import { readRetention, retentionSetting } from "./retention.js";
 import * as setup from "./setup.js";
 import { t } from "./words.js";
 
@@ -17,21 +18,17 @@ export const needs = ["PATCH", "/apps/{app}"];
 export async function draw([chosen], redraw) {
   const all = await apps();
   const id = chosen || all[0];
-  const [app, push] = await Promise.all([get(`/apps/${part(id)}`), get(`/apps/${part(id)}/push`)]);
+  const [app, push, retention] = await Promise.all([
+    get(`/apps/${part(id)}`),
+    get(`/apps/${part(id)}/push`),
+    readRetention(id),
+  ]);
   // The settings of a team decide who gets into its groups, so operators cannot change them.
   const hasTeam = may(...setup.needs);
   return [
-    make("h1", null, title()),
-    appChoice("settings", all, id),
-    hasTeam &&
-      make(
-        "p",
-        null,
-        t("One form turns on the usual settings for a team. It lists its changes first, and deletes nothing:"),
-        " ",
-        setup.setupLink(id),
-      ),
+    header(title(), { actions: [appChoice("settings", all, id), hasTeam && setup.setupLink(id, "plain")] }),
     hasTeam && teamSettings(id, app.settings.team, push, redraw),
+    retention && section(t("Messages"), retentionSetting(retention, id, redraw)),
     settings(app, hasTeam, redraw),
   ].filter((one) => one instanceof Node);
 }

@@ -3,7 +3,7 @@
 
 import { ask, get, may, part, who } from "./api.js";
 import { enableWebPush, hasWebPush, welcomeGroups } from "./apps/team.js";
-import { make, section } from "./dom.js";
+import { header, make, section } from "./dom.js";
 import { deed, field } from "./forms.js";
 import { createGroup } from "./groups/forms.js";
 import { preview } from "./people/add.js";
@@ -20,23 +20,24 @@ export const needs = ["POST", "/apps/{app}/users/import"];
 
 const GENERAL = "general";
 
-/** The overview is drawn again and again, and need not ask each time. */
-let hasUsers = false;
+/** Where the browser notes that this is no team's service. */
+const HIDDEN = "campanile-console-setup-hidden";
 
-/** Whether this account can set up a team, and there are no users yet. */
-export async function isDue() {
-  if (hasUsers || !may(...needs)) return false;
+/** The apps that this account could set up. Nothing, if the answer is late. @returns {Promise<any[] | undefined>} */
+async function ownApps() {
+  if (!may(...needs)) return undefined;
   const own = who().account?.app;
   const asked = own ? get(`/apps/${part(own)}`).then((app) => [app]) : get("/apps");
   // The console must open without a majority, too.
-  /** @type {{ users: number }[] | undefined} */
-  const all = await Promise.race([asked.catch(() => {}), new Promise((done) => setTimeout(done, 2_000))]);
-  hasUsers = Boolean(all?.some(({ users }) => users));
-  return Boolean(all) && !hasUsers;
+  return Promise.race([asked.catch(() => {}), new Promise((done) => setTimeout(done, 2_000))]);
 }
 
-/** @param {string} [app] */
-export const setupLink = (app) => make("a", { href: app ? `#/setup/${part(app)}` : "#/setup" }, title());
+/** Whether this account can set up a team, and there are no users yet. */
+export const hasNoUsers = async () => Boolean((await ownApps())?.every(({ users }) => !users));
+
+/** @param {string} [app] @param {string} [className] */
+export const setupLink = (app, className) =>
+  make("a", { className, href: app ? `#/setup/${part(app)}` : "#/setup" }, title());
 
 /** Returns a function that gives the id of the administrator's account. @param {string} app @param {(...news: Node[]) => void} show */
 function administrator(app, show) {
@@ -102,10 +103,22 @@ async function switchOn(app, title, general) {
   const ofTeam = [{ title }, { direct_calls: true }, { welcome_groups }].map((change) => ({ team: change }));
   await ask("PATCH", at, { changes: [{ directory: true }, { password_reset: true }, ...ofTeam] });
   const left = general ? [] : [t("A private group named “general” exists, so new people will not join it.")];
-  await ask("PATCH", at, { changes: [{ team: { show_emails: true } }] }).catch((error) => {
-    if (error.problem?.name !== "not_switched_on") throw error;
-    left.push(t("Email addresses stay hidden until the cluster has feature level 9."));
-  });
+  /** @param {object[]} changes @param {string} otherwise */
+  const ifSupported = (changes, otherwise) =>
+    ask("PATCH", at, { changes }).catch((error) => {
+      if (error.problem?.name !== "not_switched_on") throw error;
+      left.push(otherwise);
+    });
+  await ifSupported(
+    [{ team: { show_emails: true } }],
+    t("Email addresses stay hidden until the cluster has feature level 9."),
+  );
+  await ifSupported(
+    [{ team_layout: true }, { read_before_joining: true }],
+    t(
+      "The team layout and reading before joining need feature level 10. Turn them on under Settings after the upgrade.",
+    ),
+  );
   return left;
 }
 
@@ -128,6 +141,7 @@ function setupForm(app, name, offersPush) {
   const text = { required: true, pattern: ".*\\S.*" };
   const effects = [
     t("Creates your chat account, and a public group “general” that everyone joins."),
+    t("Gives the chat the team layout, and lets colleagues read public groups before joining."),
     t("Lets colleagues find each other by name, and see each other's email addresses."),
     t("Lets colleagues call each other directly, which reveals their IP addresses to each other."),
     t("Lets people reset a forgotten password by email, if a mail server is set up."),
@@ -184,12 +198,38 @@ export async function draw([chosen]) {
   const app = chosen || all[0];
   const [{ settings }, push] = await Promise.all([get(`/apps/${part(app)}`), get(`/apps/${part(app)}/push`)]);
   return [
-    make("h1", null, title()),
-    appChoice("setup", all, app),
+    header(title(), { actions: [appChoice("setup", all, app)] }),
     setupForm(app, settings.team.title, !hasWebPush(push)),
   ].filter((one) => one instanceof Node);
 }
 
-/** For the overview. */
-export const welcome = async () =>
-  (await isDue()) && section(t("Get started"), make("p", null, t("There are no users yet."), " ", setupLink()));
+/** The overview is drawn again and again, and need not ask each time. */
+let isSetUp = false;
+
+/** Offers the form until a team has a name. An import brings users, but no name. @param {string} [app] */
+export async function welcome(app) {
+  if (isSetUp || localStorage.getItem(HIDDEN)) return undefined;
+  const all = await ownApps();
+  isSetUp = Boolean(all?.some(({ settings }) => settings.team.title));
+  if (!all || isSetUp) return undefined;
+  function hide() {
+    localStorage.setItem(HIDDEN, "true");
+    offer.remove();
+  }
+  /** @type {HTMLElement} */
+  const offer = section(
+    t("Get started"),
+    make(
+      "p",
+      null,
+      t("Name your team, create your chat account, and invite your colleagues. Imported people and groups are kept."),
+    ),
+    make(
+      "div",
+      { className: "row" },
+      setupLink(app, "main"),
+      make("button", { className: "plain", onclick: hide }, t("Hide")),
+    ),
+  );
+  return offer;
+}

@@ -1,9 +1,10 @@
 // Accounts of those who keep the service.
 
 import { ask, get, may, who } from "./api.js";
-import { badge, make, section, table } from "./dom.js";
+import { dialogButton, primary } from "./dialog.js";
+import { badge, header, make, section, table } from "./dom.js";
 import { requiredRoles, resetFactors } from "./factor.js";
-import { command, deed, field, fold, quoted } from "./forms.js";
+import { command, deed, field, quoted } from "./forms.js";
 import { ago, t, time } from "./words.js";
 
 export const title = () => t("Staff");
@@ -19,6 +20,24 @@ const ROLES = [
   ["app_admin", "One app: its users, keys and settings."],
 ];
 const DAY_MS = 86_400_000;
+
+const ACCOUNT_NAME = /^[a-z0-9][a-z0-9._-]*$/;
+
+/** `ines.novak` for "Inés Novak". @param {string} typed */
+const accountName = (typed) =>
+  typed
+    .trim()
+    .normalize("NFKD")
+    .replace(/[\p{M}'’]/gu, "")
+    .toLowerCase()
+    .replace(/\s+/g, ".");
+
+/** @param {string} typed */
+function checkedName(typed) {
+  const name = accountName(typed);
+  if (ACCOUNT_NAME.test(name)) return name;
+  throw new Error(t("Write the name with the letters a to z, digits, dots or dashes, such as “ines.novak”."));
+}
 
 /** @param {string[]} _rest @param {() => Promise<void>} redraw */
 export async function draw(_rest, redraw) {
@@ -45,8 +64,8 @@ export async function draw(_rest, redraw) {
       [...one.roles.map((role) => badge(t(role))), one.app && ` ${one.app}`],
       one.seen_ms ? ago(one.seen_ms) : t("never"),
       one.expires_ms < Date.now() ? badge(t("expired"), "warn") : time(one.expires_ms),
-      hasFactor && [badge(t("enabled"), "good"), mayReset && reset()],
-      may("DELETE", "/staff/{name}") && fold(t("Revoke"), deed(revoke, [remains], showRemains)),
+      hasFactor ? [badge(t("enabled"), "good"), mayReset && reset()] : t("Off"),
+      may("DELETE", "/staff/{name}") && dialogButton(t("Revoke"), deed(revoke, [remains], showRemains)),
     ];
   });
   const made = make("div", { "aria-live": "polite" });
@@ -57,21 +76,28 @@ export async function draw(_rest, redraw) {
       verb: t("Create account"),
       run: ({ name, of_app, days, ...roles }) =>
         ask("POST", "/staff", {
-          name,
+          name: checkedName(name),
           roles: ROLES.map(([role]) => role).filter((role) => roles[role]),
           lifetime_ms: Number(days) * DAY_MS,
           ...(roles.app_admin ? { of_app } : {}),
         }),
       command: ({ name, of_app, days, ...roles }) =>
-        `campanile staff add ${quoted(name || "NAME")} ${ROLES.filter(([role]) => roles[role])
+        `campanile staff add ${quoted(accountName(name) || "NAME")} ${ROLES.filter(([role]) => roles[role])
           .map(([role]) => `--role ${role}`)
           .join(" ")}${roles.app_admin ? ` --app ${of_app}` : ""} --valid ${days}d`,
     },
     [
       make(
+        "p",
+        null,
+        t(
+          "Give each person their own account, so that the audit log shows who did what, and two-person approvals work.",
+        ),
+      ),
+      make(
         "div",
         { className: "side" },
-        field(t("Name"), { name: "name", required: true, pattern: "[a-z0-9][a-z0-9._\\-]*" }),
+        field(t("Name"), { name: "name", required: true }, t("“Ines Novak” becomes the account ines.novak.")),
         field(t("Expires after (days)"), { name: "days", type: "number", min: 1, max: 365, value: 90 }),
       ),
       ...ROLES.map(([role, about]) => field(t(role), { name: role, type: "checkbox" }, t(about))),
@@ -100,7 +126,10 @@ export async function draw(_rest, redraw) {
   });
   made.id = "made";
   /** @type {Node[]} */
-  const nodes = [make("h1", null, t("Staff")), made];
+  const nodes = [
+    header(title(), { actions: [may("POST", "/staff") && primary(dialogButton(t("Add staff member"), add))] }),
+    made,
+  ];
   nodes.push(
     section(
       t("Accounts"),
@@ -111,21 +140,7 @@ export async function draw(_rest, redraw) {
             rows,
           )
         : make("p", { className: "faint" }, t("No staff accounts yet, apart from root.")),
-    ),
-  );
-  nodes.push(
-    section(
-      t("Add staff"),
-      make(
-        "p",
-        null,
-        t(
-          "Give each person their own account, so that the audit log shows who did what, and two-person approvals work.",
-        ),
-      ),
-      may("POST", "/staff")
-        ? fold(t("Add staff member"), add)
-        : make("p", null, t("Only the root account can add staff.")),
+      !may("POST", "/staff") && make("p", { className: "faint" }, t("Only the root account can add staff.")),
     ),
   );
   const roles = ROLES.map(([role]) => role);

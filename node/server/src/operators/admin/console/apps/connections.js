@@ -1,8 +1,9 @@
 // How an app's own programs and pages come in, and where events go.
 
 import { ask, get, may, part } from "../api.js";
+import { dialogButton } from "../dialog.js";
 import { badge, make, section, table } from "../dom.js";
-import { deed, field, fold, quoted } from "../forms.js";
+import { command, deed, field, quoted } from "../forms.js";
 import { ago, number, t, time } from "../words.js";
 
 /** @typedef {() => Promise<void>} Redraw */
@@ -20,8 +21,14 @@ const SCOPES = [
   "broadcasts:write",
 ];
 
-/** @param {string} text @param {string} secret */
-const shownOnce = (text, secret) => make("p", { className: "secret" }, text, " ", make("code", null, secret));
+/**
+ * The page lists what was made only after the dialog has closed, because drawing it takes the secret away.
+ * @param {HTMLElement} place @param {string} text @param {string} secret @param {Redraw} redraw
+ */
+function showOnce(place, text, secret, redraw) {
+  place.prepend(make("div", { className: "secret" }, make("p", null, text), command(secret, t("Copy"))));
+  place.closest("dialog")?.addEventListener("close", redraw, { once: true });
+}
 
 /** @param {any} app @param {Redraw} redraw */
 function apiKeys(app, redraw) {
@@ -44,7 +51,7 @@ function apiKeys(app, redraw) {
       key.posts_to ? t("Incoming webhooks") : key.scopes.join(", "),
       key.expires_ms ? time(key.expires_ms) : t("never"),
       may("DELETE", "/apps/{app}/api-keys/{key}") &&
-        fold(t("Revoke"), deed(revoke, [], redraw), deed(retire, [], redraw)),
+        dialogButton(t("Revoke"), deed(revoke, [], redraw), deed(retire, [], redraw)),
     ];
   });
   const shown = make("div", { "aria-live": "polite" });
@@ -64,15 +71,15 @@ function apiKeys(app, redraw) {
       field(t("Name"), { name: "name", required: true }),
       make("div", { className: "side" }, ...SCOPES.map((scope) => field(scope, { name: scope, type: "checkbox" }))),
     ],
-    (made) => shown.replaceChildren(shownOnce(t("The API key is shown only once:"), /** @type {any} */ (made).key)),
+    (made) => showOnce(shown, t("The API key is shown only once:"), /** @type {any} */ (made).key, redraw),
   );
-  return [
-    make("h3", null, t("API keys")),
+  return section(
+    t("API keys"),
     rows.length
       ? table(t("API keys"), [t("Name"), t("Scopes"), t("Expires"), t("Actions")], rows)
       : make("p", { className: "faint" }, t("No API keys.")),
-    may("POST", "/apps/{app}/api-keys") && fold(t("Create API key"), add, shown),
-  ];
+    may("POST", "/apps/{app}/api-keys") && dialogButton(t("Create API key"), add, shown),
+  );
 }
 
 /** @param {any} app @param {string[]} named @param {Redraw} redraw */
@@ -83,7 +90,7 @@ function clientList(app, named, redraw) {
       run: () => ask("DELETE", `/apps/${part(app.app)}/clients`, { client }),
       command: () => `campanile app client remove ${app.app} ${quoted(client)}`,
     };
-    return [client, may("DELETE", "/apps/{app}/clients") && fold(t("Remove"), deed(remove, [], redraw))];
+    return [client, may("DELETE", "/apps/{app}/clients") && dialogButton(t("Remove"), deed(remove, [], redraw))];
   });
   return table(t("Allowed websites and apps"), [t("Name"), t("Actions")], rows);
 }
@@ -116,15 +123,16 @@ function clients(app, redraw) {
     redraw,
   );
   const all = (/** @type {string} */ words) => make("p", null, badge(t("any can connect"), "warn"), " ", words);
-  return [
+  return section(
+    t("Allowed websites and apps"),
     make("h3", null, t("Allowed websites")),
     pages.length ? clientList(app, pages, redraw) : all(t("Once you add a website, only the listed ones can connect.")),
     make("h3", null, t("Allowed installed apps")),
     installed.length
       ? clientList(app, installed, redraw)
       : all(t("Once you add an app, only the listed ones can connect.")),
-    may("POST", "/apps/{app}/clients") && fold(t("Limit access to listed websites or apps"), add),
-  ];
+    may("POST", "/apps/{app}/clients") && dialogButton(t("Limit access to listed websites or apps"), add),
+  );
 }
 
 /** @param {any} app @param {any} hook @param {Redraw} redraw */
@@ -137,9 +145,8 @@ function webhook(app, hook, redraw) {
     /** @type {((result: any) => unknown)} */ then = redraw,
   ) => deed({ verb, run, command: () => `campanile hooks ${word} ${app.app} ${hook.id}` }, [], then);
   const list = make("div", { "aria-live": "polite" });
-  const deliveries = fold(t("Deliveries"), list);
-  deliveries.addEventListener("toggle", async () => {
-    if (!deliveries.open) return;
+  const deliveries = dialogButton(t("Deliveries"), list);
+  deliveries.addEventListener("open", async () => {
     const all = await get(`${at}/deliveries`);
     const rows = all.map((/** @type {any} */ one) => [
       time(one.time_ms),
@@ -195,17 +202,21 @@ function webhook(app, hook, redraw) {
     null,
     title,
     make("code", null, hook.url),
-    may("GET", "/apps/{app}/webhooks/{id}/deliveries") && deliveries,
-    may("POST", "/apps/{app}/webhooks/{id}/test") && fold(t("Test"), test, answer),
-    may("PUT", "/apps/{app}/webhooks/{id}/url") && fold(t("Change URL"), move),
-    may("DELETE", "/apps/{app}/webhooks/{id}") &&
-      fold(t("Manage"), onOff, may("POST", "/apps/{app}/webhooks/{id}/replay") && replay, remove),
+    make(
+      "div",
+      { className: "row" },
+      may("GET", "/apps/{app}/webhooks/{id}/deliveries") && deliveries,
+      may("POST", "/apps/{app}/webhooks/{id}/test") && dialogButton(t("Test"), test, answer),
+      may("PUT", "/apps/{app}/webhooks/{id}/url") && dialogButton(t("Change URL"), move),
+      may("DELETE", "/apps/{app}/webhooks/{id}") &&
+        dialogButton(t("Manage"), onOff, may("POST", "/apps/{app}/webhooks/{id}/replay") && replay, remove),
+    ),
   );
 }
 
 /** @param {any} app @param {Redraw} redraw */
 async function webhooks(app, redraw) {
-  if (!may("GET", "/apps/{app}/webhooks")) return [];
+  if (!may("GET", "/apps/{app}/webhooks")) return undefined;
   const all = await get(`/apps/${part(app.app)}/webhooks`);
   const shown = make("div", { "aria-live": "polite" });
   const add = deed(
@@ -233,28 +244,23 @@ async function webhooks(app, redraw) {
       ),
       field(t("Include messages sent by the app's backend"), { name: "own", type: "checkbox" }),
     ],
-    (made) =>
-      shown.replaceChildren(shownOnce(t("The signing secret is shown only once:"), /** @type {any} */ (made).secret)),
+    (made) => showOnce(shown, t("The signing secret is shown only once:"), /** @type {any} */ (made).secret, redraw),
   );
-  return [
-    make("h3", null, t("Outgoing webhooks")),
+  return section(
+    t("Outgoing webhooks"),
+    all.length === 0 && make("p", { className: "faint" }, t("No outgoing webhooks.")),
     ...all.map((/** @type {any} */ hook) => webhook(app, hook, redraw)),
-    may("POST", "/apps/{app}/webhooks") && fold(t("Add outgoing webhook"), add, shown),
-  ];
+    may("POST", "/apps/{app}/webhooks") && dialogButton(t("Add outgoing webhook"), add, shown),
+  );
 }
 
 /** @param {any} app @param {Redraw} redraw */
 export async function connections(app, redraw) {
   const keys = app.token_keys.map((/** @type {any} */ key) => [key.id, time(key.added_ms)]);
-  const tokens = [
-    make("h3", null, t("Token signing keys")),
-    table(t("Token signing keys"), [t("ID"), t("Created")], keys),
+  return [
+    apiKeys(app, redraw),
+    await webhooks(app, redraw),
+    clients(app, redraw),
+    section(t("Token signing keys"), table(t("Token signing keys"), [t("ID"), t("Created")], keys)),
   ];
-  return section(
-    t("Integrations"),
-    ...tokens,
-    ...apiKeys(app, redraw),
-    ...clients(app, redraw),
-    ...(await webhooks(app, redraw)),
-  );
 }

@@ -1,10 +1,11 @@
 // A team's name and logo, its notifications and meetings, and what newcomers get.
 
 import { ask, get, part } from "../api.js";
-import { make, section } from "../dom.js";
-import { deed, field, fillWhenOpened, fold, quoted } from "../forms.js";
+import { dialogButton, labelled } from "../dialog.js";
+import { make, section, setting } from "../dom.js";
+import { deed, field, fillWhenOpened, quoted } from "../forms.js";
 import { groupOffers, groupPicker } from "../picker.js";
-import { t } from "../words.js";
+import { counted, listed, t } from "../words.js";
 
 /** A data: URL of 24 KiB. */
 const LOGO_CHARS = 32_768;
@@ -76,6 +77,20 @@ function notifications(app, push, redraw) {
   );
 }
 
+/** @param {string} app @param {() => Promise<void>} redraw */
+const disablePush = (app, redraw) =>
+  deed(
+    {
+      verb: t("Disable push notifications"),
+      plain: true,
+      run: () => ask("DELETE", `/apps/${part(app)}/push/web`),
+      command: () => `campanile push remove ${app} web`,
+      done: t("Saved"),
+    },
+    [make("p", null, t("If you enable them again, people may have to turn them on again in the chat."))],
+    redraw,
+  );
+
 /** The groups for newcomers, except those that are gone. @param {string} app @param {any} team @returns {Promise<any[]>} */
 export async function welcomeGroups(app, team) {
   const read = (/** @type {string} */ id) =>
@@ -97,13 +112,10 @@ export function teamSettings(app, team, push, redraw) {
   const looks = deed(
     {
       ...common,
-      run: async ({ title, remove }, form) => {
+      run: async ({ title, remove }) => {
         const file = logo.querySelector("input")?.files?.[0];
         await save({ title: title.trim(), ...(remove && { logo: "" }), ...(file && { logo: await fitted(file) }) });
-        // The name is a setting and stays. What was to happen to the logo must not happen again.
-        form.querySelector("[name=title]")?.setAttribute("value", title.trim());
       },
-      empties: true,
       command: ({ title, logo: file }) =>
         `campanile app set ${app} --title ${quoted(title)}${file && ` --logo ${quoted(file)}`}`,
     },
@@ -113,6 +125,7 @@ export function teamSettings(app, team, push, redraw) {
       logo,
       team.logo_version && field(t("Remove logo"), { name: "remove", type: "checkbox" }),
     ],
+    redraw,
   );
   const meetings = deed(
     {
@@ -127,6 +140,7 @@ export function teamSettings(app, team, push, redraw) {
         t("Groups get a button that posts this link with a random room name. Anyone with the link can join."),
       ),
     ],
+    redraw,
   );
   const groups = groupPicker(app, t("Default groups for new people (except guests)"));
   const newcomers = deed(
@@ -145,18 +159,29 @@ export function teamSettings(app, team, push, redraw) {
       ),
       groups.element,
     ],
+    redraw,
   );
-  const firstGroups = fold(t("Sign-up and default groups"), newcomers);
+  const firstGroups = dialogButton(t("Sign-up and default groups"), newcomers);
   // The saved groups need not be among the first that a search finds.
   fillWhenOpened(firstGroups, async () => {
     groups.tick(groupOffers(await welcomeGroups(app, team)));
     await groups.load();
   });
+  /** @param {string} value @param {HTMLElement} action */
+  const line = (value, action) => setting(action.firstChild?.textContent ?? "", value, labelled(t("Change"), action));
+  const signUp = [
+    listed(team.sign_up_domains) || t("By invitation only"),
+    counted(team.welcome_groups.length, "{n} default group", "{n} default groups"),
+  ];
+  const isOn = push.carriers.includes("web");
   return section(
     t("Team"),
-    fold(t("Name and logo"), looks),
-    firstGroups,
-    fold(t("Push notifications"), notifications(app, push, redraw)),
-    fold(t("Video meetings"), meetings),
+    line(team.title || t("Not set"), dialogButton(t("Name and logo"), looks)),
+    line(signUp.join(" · "), firstGroups),
+    line(
+      isOn ? t("On") : t("Off"),
+      dialogButton(t("Push notifications"), notifications(app, push, redraw), isOn && disablePush(app, redraw)),
+    ),
+    line(team.meeting_url || t("Not set"), dialogButton(t("Video meetings"), meetings)),
   );
 }

@@ -76,10 +76,12 @@ async function figures(app, period) {
   ];
 }
 
-/** @param {string} app */
-export async function usage(app) {
+/** The period stays while pages are drawn anew. */
+let wanted = 30;
+
+/** Its figures follow, because a cluster without a majority answers late. @param {string} app @param {string} [title] */
+export function usage(app, title = t("Daily usage")) {
   const body = make("div", { className: "stack" });
-  let wanted = 30;
   /** @param {number} period */
   async function show(period) {
     wanted = period;
@@ -88,12 +90,12 @@ export async function usage(app) {
     ]);
     if (period === wanted) body.replaceChildren(...nodes);
   }
-  await show(wanted);
+  show(wanted);
   const options = PERIODS.map((days) => [days, span(days * DAY_MS)]);
   const onchange = (/** @type {{ target: HTMLSelectElement }} */ { target }) => show(Number(target.value));
   return section(
-    t("Daily usage"),
-    make("div", { className: "row" }, field(t("Period"), { options, value: wanted, onchange })),
+    title,
+    make("div", { className: "choice" }, field(t("Period"), { options, value: wanted, onchange })),
     body,
   );
 }

@@ -35,7 +35,6 @@ export const ofFirstDay = {
   password: "密码",
   "Optional. Derived from the email or name, and cannot be changed later.": "留空则根据邮箱或姓名生成，之后无法更改。",
   "Create account": "创建账号",
-  "Add people": "添加人员",
   "new": "新人员",
   "missing details will be added": "将补全账号信息",
   "already exists": "已有账号",

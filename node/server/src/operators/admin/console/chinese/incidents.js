@@ -10,7 +10,6 @@ export const ofIncidents = {
   Involves: "涉及",
   "and {n} more": "等另外 {n} 个",
   "app {app}": "应用 {app}",
-  "Duplicate incidents": "其中几起是否为同一次攻击？",
   "Change category": "更改类别",
   "Select at least two incidents.": "请至少选择两起。",
   Edit: "编辑",

@@ -34,8 +34,6 @@ export const ofOfficers = {
   everyone: "所有人",
   // Groups
   "All groups": "全部群组",
-  "Archive group permanently": "永久归档群组",
-  Archive: "归档",
   "Transfer ownership": "转让群组",
   Group: "群组",
   "Make owner": "设为群主",
@@ -44,8 +42,6 @@ export const ofOfficers = {
   "New owner": "新群主",
   "No groups found.": "没有找到群组。",
   "No group found: {name}": "没有找到群组：{name}",
-  "Members can still read the group, but nobody can post in it. This cannot be undone.":
-    "成员仍可阅读，但不能再发言。此操作无法撤销。",
   Owner: "群主",
   Role: "角色",
   "What you typed does not match.": "输入的内容不一致。",
@@ -103,7 +99,6 @@ export const ofOfficers = {
   "Before this person leaves, transfer the groups that they own.": "有人离开时，请转让其名下的群组。",
   "Data access by staff": "查看者",
   online: "在线",
-  "last seen {ago}": "最近在线：{ago}",
   "logged out": "已登出",
   // Copies
   "An age public key, as printed by age-keygen. Required for an authority.":

@@ -39,7 +39,6 @@ export const ofPages = {
   Apps: "应用",
   "Data to include (only what is needed)": "只选必需的部分",
   "Request disclosure": "申请副本",
-  Author: "作者",
   "Back up": "备份",
   Lag: "落后",
   "Campanile console": "Campanile 控制台",
@@ -47,7 +46,6 @@ export const ofPages = {
   "Change settings": "更改设置",
   Cluster: "集群",
   Connections: "在线连接",
-  Integrations: "接入",
   Copied: "已复制",
   Disclosures: "副本",
   "Disclosures to staff and authorities": "提供给员工和主管部门的副本",
@@ -89,7 +87,6 @@ export const ofPages = {
   ID: "标识",
   "If the node is permanently lost, this command first shows what data is lost with it:":
     "如果该节点已永久丢失，此命令会先显示将随之丢失的内容：",
-  "Danger zone": "紧急情况",
   Incident: "事件",
   "Incident {id}": "事件 {id}",
   "Incident {id} was merged into this one": "事件 {id} 已并入",
@@ -110,7 +107,6 @@ export const ofPages = {
   "Incident recorded": "事件已记录。",
   "Mark as done": "标记为已完成",
   Closed: "已结束",
-  Resolve: "已处理",
   "The node will leave once its data is copied.": "其他节点拥有全部数据后即离开。",
   "Its shards and files are first copied to the other nodes, without downtime. Its number cannot be used again.":
     "先把分片和文件复制到其他节点，聊天不受影响。该编号不会再使用。",
@@ -142,7 +138,6 @@ export const ofPages = {
   Message: "消息",
   "In-app message": "应用内消息",
   "Messages per second": "每秒消息",
-  "Reported and held messages": "待审消息",
   "Show more": "更多",
   "Extended access": "超过 100 人",
   Name: "名称",
@@ -158,7 +153,6 @@ export const ofPages = {
   "All users are logged out, and cannot log in until you unlock the app. Nothing is deleted.":
     "不再允许登录，所有人都会登出。不会删除任何内容。",
   "No open requests.": "没有人在等待答复。",
-  "No upcoming deadlines.": "没有待办事项。",
   Node: "节点",
   "Node {node} cannot store anything: {why}": "节点 {node} 无法存储：{why}",
   "Node {node} is not responding": "节点 {node} 没有响应",
@@ -184,7 +178,6 @@ export const ofPages = {
   "No node can be removed now, because the cluster has none to spare.": "现在不行：不能再少一个节点。",
   Failed: "未接收",
   Note: "备注",
-  Notes: "备注",
   "No open incidents.": "没有未结事件。",
   "No results.": "没有找到。",
   "No messages to review.": "没有被拦下或举报的消息。",
@@ -193,7 +186,6 @@ export const ofPages = {
   "Push notification": "推送通知",
   "When all nodes run it, enable its features. After that, you cannot roll back.":
     "全部运行新版本后启用其功能。此后无法再退回旧版本。",
-  "Add staff": "添加员工",
   "Each staff member can view the records of up to 100 people an hour. For more, a colleague must approve it in the console of the same node.":
     "每人每小时最多查看 100 人的记录。更多时需要另一人在同一节点的控制台上同意。",
   Open: "未结",
@@ -248,7 +240,6 @@ export const ofPages = {
   "Requested. A second person must approve it.": "需要另一人同意。",
   "A security officer must approve or reject this.": "由安全人员决定。",
   "A user of {app}": "{app} 的某位用户",
-  "Report manually": "发生了规则没有发现的事情？",
   "Action required": "出现问题。",
   "Rebalance shards": "均衡分片",
   Rebalance: "开始均衡",
@@ -390,8 +381,6 @@ export const ofPages = {
   "{who}: {n} requests of the kind {kind}": "{who}：{n} 次“{kind}”类请求",
   Privacy: "隐私",
   "Name or email": "姓名或邮箱",
-  "Running, with {n} warning": "运行中，有 {n} 条警告",
-  "Running, with {n} warnings": "运行中，有 {n} 条警告",
   critical: "严重",
   warning: "警告",
   Activity: "当前负载",
@@ -445,7 +434,6 @@ export const ofPages = {
   "Connect colleagues' calls peer-to-peer, without a relay (reveals IP addresses)":
     "同事之间的通话不经中继、点对点连接（会暴露 IP 地址）",
   "Let any member add guests to a group, not only its admins": "允许任何成员向群组添加访客，而不仅是群管理员",
-  "Permissions and limits": "权限与限额",
   URL: "网址",
   Event: "事件类型",
   "No API keys.": "没有 API 密钥。",

@@ -107,6 +107,4 @@ export const ofTeam = {
   "You can change all of this later under Settings.": "以上内容之后均可在“设置”中更改。",
   "Your team is ready": "团队已设置完成",
   "Get started": "开始使用",
-  "One form turns on the usual settings for a team. It lists its changes first, and deletes nothing:":
-    "一个表单即可启用团队的常用设置。它会先列出各项更改，不会删除任何内容：",
 };

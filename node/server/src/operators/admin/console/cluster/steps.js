@@ -1,8 +1,9 @@
 // Guided steps for nodes. Each says what it will do before it does it.
 
 import { ask, may, who } from "../api.js";
+import { dialogButton } from "../dialog.js";
 import { make } from "../dom.js";
-import { command, deed, field, fold } from "../forms.js";
+import { command, deed, field } from "../forms.js";
 import { counted, t } from "../words.js";
 
 /** @typedef {() => Promise<void>} Redraw */
@@ -32,7 +33,7 @@ export function addNode() {
           null,
           t("Only the root account can create the token: {command}", { command: "campanile cluster join-token" }),
         );
-  return fold(
+  return dialogButton(
     t("Add node"),
     steps(
       t("Install Campanile on the new machine."),
@@ -71,7 +72,7 @@ export function drain(status, nodes, redraw) {
         [],
         redraw,
       );
-  return fold(
+  return dialogButton(
     t("Drain node for maintenance"),
     make("p", null, about),
     form,
@@ -109,20 +110,20 @@ export function removeNode(status, left, redraw) {
   );
   const lost = t("If the node is permanently lost, this command first shows what data is lost with it:");
   const told = [make("p", null, lost), command("campanile node remove NUMBER")];
-  return fold(t("Remove node"), make("p", null, about), ...(left > 0 ? [form, ...told] : []));
+  return dialogButton(t("Remove node"), make("p", null, about), ...(left > 0 ? [form, ...told] : []));
 }
 
 /** @param {{ moves: any[] }} plan @param {Redraw} redraw */
 export function rebalance(plan, redraw) {
   const title = t("Rebalance shards");
-  if (!plan.moves.length) return fold(title, make("p", null, t("The shards are balanced.")));
+  if (!plan.moves.length) return dialogButton(title, make("p", null, t("The shards are balanced.")));
   const about = counted(
     plan.moves.length,
     "{n} shard will move, without downtime.",
     "{n} shards will move, without downtime.",
   );
   const shown = make("pre", null, make("code", null, plan.moves.map((move) => JSON.stringify(move)).join("\n")));
-  return fold(
+  return dialogButton(
     title,
     make("p", null, about),
     shown,
@@ -154,14 +155,14 @@ export function upgrade(status, redraw) {
           redraw,
         )
       : make("p", null, t("All available features are enabled (feature level {level}).", { level }));
-  return fold(t("Upgrade"), how, form);
+  return dialogButton(t("Upgrade"), how, form);
 }
 
 export function backUp() {
   const about = t(
     "Run backups from a terminal on a machine that has a node's keys. They are encrypted, and contain messages, files, user keys and settings. Run this every night:",
   );
-  return fold(
+  return dialogButton(
     t("Back up"),
     make("p", null, about),
     command("campanile backup run --config campanile.toml --key backup.key --to backups"),
@@ -178,7 +179,7 @@ export function restore() {
   const about = t(
     "A restore creates a new cluster of any size. Users erased since the backup stay erased. --dry-run shows what it would do:",
   );
-  return fold(
+  return dialogButton(
     t("Restore"),
     make("p", null, about),
     command("campanile backup restore backups --key backup.key --to restored --nodes 3 --dry-run"),
@@ -190,7 +191,7 @@ export function care(redraw) {
   const about = t(
     "This node reads every stored record, and repairs damaged ones from the other nodes. There is no downtime.",
   );
-  return fold(
+  return dialogButton(
     t("Check data integrity"),
     make("p", null, about),
     deed(

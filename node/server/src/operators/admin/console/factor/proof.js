@@ -122,18 +122,22 @@ function askForProof(first, send) {
     const label = first.code ? t("Authenticator or recovery code") : t("Recovery code");
     const dialog = make(
       "dialog",
-      { className: "card", "aria-label": t("Two-factor authentication") },
+      { "aria-label": t("Two-factor authentication") },
       make("h2", null, t("Two-factor authentication")),
-      passkey && hasPasskeys() && deed({ verb: t("Use a passkey"), run: byPasskey }, []),
-      deed({ verb: t("Confirm"), run: ({ code }) => attempt({ code }) }, [
-        field(label, { name: "code", required: true, maxLength: 64, autocomplete: "one-time-code" }),
-      ]),
       make(
-        "p",
-        { className: "faint" },
-        t("If you have lost access, ask security staff or the root account for a reset."),
+        "div",
+        { className: "stack" },
+        passkey && hasPasskeys() && deed({ verb: t("Use a passkey"), run: byPasskey }, []),
+        deed({ verb: t("Confirm"), run: ({ code }) => attempt({ code }) }, [
+          field(label, { name: "code", required: true, maxLength: 64, autocomplete: "one-time-code" }),
+        ]),
+        make(
+          "p",
+          { className: "faint" },
+          t("If you have lost access, ask security staff or the root account for a reset."),
+        ),
+        make("button", { className: "link", onclick: () => dialog.close() }, t("Cancel")),
       ),
-      make("button", { className: "link", onclick: () => dialog.close() }, t("Cancel")),
     );
     const close = () => dialog.close();
     addEventListener("signed-out", close);

@@ -1,17 +1,18 @@
 // Making a group, and changing its name, its access and its members.
 
 import { ask, may, part } from "../api.js";
-import { make } from "../dom.js";
-import { deed, field, fold, quoted } from "../forms.js";
+import { dialogButton } from "../dialog.js";
+import { make, setting } from "../dom.js";
+import { deed, field, quoted } from "../forms.js";
 import { accessOf, historyText } from "../people/find.js";
 import { argumentOf, called, isApp } from "../people/label.js";
 import { peoplePicker } from "../picker.js";
-import { t } from "../words.js";
+import { explained, t } from "../words.js";
 
 /** A group on the screen. `at` is its path, `named` its words in a command. @typedef {{ app: string, at: string, named: string, group: any, redraw: () => Promise<void> }} ShownGroup */
 
 /** The name of each way to join a group, and what it means. @type {Record<string, [string, string]>} */
-export const ACCESS = {
+const ACCESS = {
   listed: [t("Public"), t("Any colleague can find and join it.")],
   invite: [t("Private"), t("Only people who are added or invited can join.")],
   approval: [t("Private, with join requests"), t("People can also ask to join, and a group admin decides.")],
@@ -92,7 +93,7 @@ export function newGroup(app) {
     ],
     () => location.assign(`#/groups/${part(app)}/${group}`),
   );
-  return picker.folded(t("New group"), form);
+  return picker.inDialog(t("New group"), form);
 }
 
 /** @param {ShownGroup} shown @param {string[]} members */
@@ -121,7 +122,7 @@ export function addMembers({ app, at, named, group, redraw }, members) {
     ],
     redraw,
   );
-  return picker.folded(t("Add members"), form);
+  return picker.inDialog(t("Add members"), form);
 }
 
 /** The owner stays until another member has the group. @param {ShownGroup} shown @param {import("../people/label.js").Person & { role: string }} member */
@@ -145,35 +146,70 @@ export function changeMember({ at, named, group, redraw }, member) {
   };
   const warning =
     group.join === "open" && make("p", null, t("The group is not private, so this person can rejoin it."));
-  return fold(t("Manage"), deed(setRole, [], redraw), !group.directory && deed(remove, [warning], redraw));
+  const whom = make("p", null, make("b", null, called(member)));
+  return dialogButton(
+    t("Manage"),
+    whom,
+    deed(setRole, [], redraw),
+    !group.directory && deed(remove, [warning], redraw),
+  );
 }
+
+/** @type {Record<string, string>} */
+const SENDERS = { member: t("All members"), admin: t("Only group admins"), owner: t("Only the owner") };
 
 /** @param {ShownGroup} shown */
 export function groupSettings({ at, named, group, redraw }) {
-  /** @param {string} title @param {string} verb Of the command. @param {HTMLElement} input */
-  function setting(title, verb, input) {
-    /** @param {Record<string, string>} change */
-    async function run(change) {
-      const findable = change.join === "listed";
-      if (change.join && change.join !== "approval") await ask("PATCH", at, { change: { findable } });
-      await ask("PATCH", at, { change: findable ? { join: "open" } : change });
+  const mayChange = may("PATCH", "/apps/{app}/groups/{group}");
+  /**
+   * @param {string} title @param {import("../dom.js").Child[]} fields @param {(value: string) => object[]} changes
+   * @param {string} [verb] Of the command, if there is one.
+   */
+  function editor(title, fields, changes, verb) {
+    /** @param {Record<string, string>} values */
+    async function run(values) {
+      for (const change of changes(Object.values(values)[0])) await ask("PATCH", at, { change });
     }
-    const command = (/** @type {object} */ change) =>
-      `campanile group ${verb} ${named} ${quoted(Object.values(change)[0])}`;
-    return fold(title, deed({ verb: t("Save"), run, command, done: t("Saved") }, [input], redraw));
+    /** @param {Record<string, string>} values */
+    function command(values) {
+      const [value = ""] = Object.values(values);
+      if (verb) return `campanile group ${verb} ${named} ${quoted(value)}`;
+      return `PATCH /v1${at} ${JSON.stringify({ change: changes(value)[0] })}`;
+    }
+    return mayChange && dialogButton(title, deed({ verb: t("Save"), run, command, done: t("Saved") }, fields, redraw));
   }
+  const name = field(t("Group name"), { name: "name", required: true, value: group.name });
+  const access = [
+    accessField(Object.keys(ACCESS), accessOf(group)),
+    make("p", { className: "effects" }, historyText(group)),
+  ];
+  const accessChanges = (/** @type {string} */ join) => [
+    ...(join === "approval" ? [] : [{ findable: join === "listed" }]),
+    { join: join === "listed" ? "open" : join },
+  ];
+  const histories = ["all", "since_join"].map((history) => [history, historyText({ history })]);
+  const history = field(t("History"), { name: "history", options: histories, value: group.history });
+  const send = field(t("Who can post"), { name: "send", options: Object.entries(SENDERS), value: group.rights.send });
   return [
-    !group.directory &&
-      setting(t("Rename group"), "rename", field(t("Group name"), { name: "name", required: true, value: group.name })),
     setting(
-      t("Change visibility"),
-      "access",
-      make(
-        "div",
-        { className: "stack" },
-        accessField(Object.keys(ACCESS), accessOf(group)),
-        make("p", { className: "effects" }, historyText(group)),
-      ),
+      t("Name"),
+      group.name,
+      !group.directory && editor(t("Rename group"), [name], (name) => [{ name }], "rename"),
+    ),
+    setting(
+      t("Visibility"),
+      explained(...ACCESS[accessOf(group)]),
+      editor(t("Change visibility"), access, accessChanges, "access"),
+    ),
+    setting(
+      t("History"),
+      historyText(group),
+      editor(t("Change history access"), [history], (history) => [{ history }]),
+    ),
+    setting(
+      t("Who can post"),
+      SENDERS[group.rights.send],
+      editor(t("Change who can post"), [send], (send) => [{ rights: { ...group.rights, send } }]),
     ),
   ];
 }

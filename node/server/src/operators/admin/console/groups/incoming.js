@@ -1,8 +1,9 @@
 // The addresses at which tools post to a group.
 
 import { ask, get, may, part } from "../api.js";
+import { dialogButton } from "../dialog.js";
 import { badge, make, section, table } from "../dom.js";
-import { command, deed, field, fold, quoted } from "../forms.js";
+import { command, deed, field, quoted } from "../forms.js";
 import { t, time } from "../words.js";
 
 /** @param {import("./forms.js").ShownGroup} shown */
@@ -19,7 +20,7 @@ export async function incomingHooks({ app, group, redraw }) {
       command: () => `campanile hooks incoming remove ${app} ${id}`,
     };
     const maker = make("span", null, made_by, " ", is_stopped && badge(t("disabled: its creator lost access"), "bad"));
-    return [name, maker, time(created_ms), fold(t("Remove"), deed(remove, [], redraw))];
+    return [name, maker, time(created_ms), dialogButton(t("Remove"), deed(remove, [], redraw))];
   }
   async function showList() {
     const { api_keys } = await get(`/apps/${part(app)}`);
@@ -49,6 +50,6 @@ export async function incomingHooks({ app, group, redraw }) {
   return section(
     t("Incoming webhooks"),
     list,
-    may("POST", "/apps/{app}/incoming-hooks") && fold(t("Add incoming webhook"), add, made),
+    may("POST", "/apps/{app}/incoming-hooks") && dialogButton(t("Add incoming webhook"), add, made),
   );
 }

@@ -1,8 +1,9 @@
 // A group's invitation links.
 
 import { ask, may } from "../api.js";
+import { dialogButton } from "../dialog.js";
 import { make, section, table } from "../dom.js";
-import { deed, fold } from "../forms.js";
+import { deed } from "../forms.js";
 import { historyText } from "../people/find.js";
 import { personLabel } from "../people/label.js";
 import { number, t, time } from "../words.js";
@@ -23,7 +24,7 @@ export function invitesOf({ app, at, named, group, redraw }, invites) {
       command: () => `campanile group revoke ${named} ${invite}`,
       done: t("Saved"),
     };
-    return fold(
+    return dialogButton(
       t("Revoke"),
       deed(action, [make("p", null, t("People who have already joined keep their access."))], redraw),
     );

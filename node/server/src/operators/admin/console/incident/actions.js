@@ -1,8 +1,9 @@
 // What an officer decides and does about an incident. Below each thing is the command that does the same.
 
 import { ask, get, isPerson, may, who } from "../api.js";
+import { dialogButton } from "../dialog.js";
 import { badge, make, section, table, tell } from "../dom.js";
-import { deed, field, fold, oneEffect, quoted, reason } from "../forms.js";
+import { deed, field, oneEffect, quoted, reason } from "../forms.js";
 import { categories, LEVELS } from "../incidents.js";
 import { said } from "../said.js";
 import { counted, language, languageName, listed, span, t, time } from "../words.js";
@@ -61,7 +62,7 @@ function notice(view, { texts }, redraw) {
       make("h4", { lang: language }, subject),
       make("p", { lang: language }, body),
       missing(gaps, language),
-      fold(t("Edit"), edit),
+      dialogButton(t("Edit"), edit),
     );
   });
 }
@@ -127,7 +128,7 @@ export function decisions(view, redraw) {
         }),
       ),
       approval(run, step),
-      fold(t("Reject"), form(run, step, false)),
+      dialogButton(t("Reject"), form(run, step, false)),
     ),
   );
   const alone =
@@ -160,7 +161,7 @@ function lowering(view, redraw) {
     name: String(Object.values(by)[0]),
     level,
   });
-  return make("section", null, make("h3", null, words), answer(true), fold(t("Keep level"), answer(false)));
+  return make("section", null, make("h3", null, words), answer(true), dialogButton(t("Keep level"), answer(false)));
 }
 
 /** A single address without the length of its net. @param {string} net */
@@ -272,7 +273,7 @@ export function heldBack(view, all, redraw) {
       measures.find((one) => one.account_locked) ?? measures.find((one) => !one.password_reset) ?? measures[0];
     const end =
       may("POST", "/containments/release") &&
-      fold(
+      dialogButton(
         t("Lift restriction"),
         deed(
           {
@@ -331,7 +332,7 @@ export function duties(view, redraw) {
       ],
       redraw,
     );
-    return [t(duty.title), when, may("POST", "/incidents/{id}/fulfil") && fold(t("Mark as done"), done)];
+    return [t(duty.title), when, may("POST", "/incidents/{id}/fulfil") && dialogButton(t("Mark as done"), done)];
   });
   return section(t("Obligations"), table(t("Obligations"), [t("Task"), t("Due"), t("Actions")], rows));
 }
@@ -410,13 +411,8 @@ export function tellPeople(view, redraw) {
       return redraw();
     },
   );
-  const part = fold(t("Write notice"), form);
-  let isLoaded = false;
-  part.addEventListener("toggle", () => {
-    if (!part.open || isLoaded) return;
-    isLoaded = true;
-    load();
-  });
+  const part = dialogButton(t("Write notice"), form);
+  part.addEventListener("open", load, { once: true });
   const known = users.length
     ? t("Known affected users: {users}", { users: listed(users) })
     : t("No affected users are known. You can enter them yourself.");
@@ -435,7 +431,7 @@ export function falseAlarm(view, redraw) {
     [reason()],
     (/** @type {any} */ { undone }) => tellUndone(undone, redraw),
   );
-  return fold(t("False alarm"), dismiss);
+  return dialogButton(t("False alarm"), dismiss);
 }
 
 /** @param {any} view @param {Redraw} redraw */
@@ -501,13 +497,13 @@ export function moves(view, redraw) {
     [reason()],
     redraw,
   );
-  if (!view.next.length) return section(t("Closed"), fold(t("Reopen"), reopen));
+  if (!view.next.length) return section(t("Closed"), dialogButton(t("Reopen"), reopen));
   return section(
     t("Update incident"),
     move,
-    fold(t("Change category"), classify),
-    fold(t("Change level"), grade),
-    fold(t("Merge into another incident"), merge),
+    dialogButton(t("Change category"), classify),
+    dialogButton(t("Change level"), grade),
+    dialogButton(t("Merge into another incident"), merge),
   );
 }
 
@@ -522,5 +518,5 @@ export function notes(view, redraw) {
     [field(t("Note"), { name: "text", rows: 3, required: true, maxLength: 1000 })],
     redraw,
   );
-  return section(t("Notes"), fold(t("Add note"), note));
+  return dialogButton(t("Add note"), note);
 }

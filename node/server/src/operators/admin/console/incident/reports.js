@@ -1,7 +1,8 @@
 // Reports that an officer hands in, and what proves an incident.
 
 import { ask, get, save } from "../api.js";
-import { make, section } from "../dom.js";
+import { dialogButton } from "../dialog.js";
+import { make, section, tell } from "../dom.js";
 import { deed, field, fillWhenOpened, fold, oneEffect } from "../forms.js";
 import { language, languageName, t, time } from "../words.js";
 
@@ -26,10 +27,11 @@ function byForm(drafts, editor) {
   return [...new Set(drafts.map(formOf))].map((form) => {
     const own = drafts.filter((draft) => formOf(draft) === form).sort((one, other) => isOwn(other) - isOwn(one));
     const editors = own.map(editor);
-    const entry = fold(form === "review" ? t("Post-incident review") : t(form), ...editors);
+    const entry = dialogButton(form === "review" ? t("Post-incident review") : t(form), ...editors);
     // The page is not drawn anew while anything in it is open.
-    entry.addEventListener("toggle", () => {
-      for (const [place, one] of editors.entries()) one.open = entry.open && place === 0;
+    entry.addEventListener("open", () => editors[0].toggleAttribute("open", true));
+    entry.querySelector("dialog")?.addEventListener("close", () => {
+      for (const one of editors) one.open = false;
     });
     return entry;
   });
@@ -52,9 +54,10 @@ export function reports(view, drafts, redraw) {
           open.replaceChildren(missing(saved.gaps, lang));
         },
         command: () => `campanile incident drafts ${view.id} ${name} --edit FILE`,
-        done: t("Saved"),
       },
       [subject, body],
+      // The dialog stays open, because it lists the placeholders that are left.
+      () => tell(t("Saved")),
     );
     const part = fold(
       t("{language} version", { language: languageName(lang) }),
@@ -95,7 +98,7 @@ export function reports(view, drafts, redraw) {
     redraw,
   );
   const about = make("p", null, t("Opening, creating or saving a draft sends nothing."));
-  return section(t("Report drafts"), about, byForm(drafts, one), draftAll);
+  return section(t("Report drafts"), about, make("div", { className: "row" }, byForm(drafts, one)), draftAll);
 }
 
 /** @param {any} view */

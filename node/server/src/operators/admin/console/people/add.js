@@ -1,8 +1,9 @@
 // Adding one person, who gets a first password.
 
 import { ask, part } from "../api.js";
+import { dialogButton } from "../dialog.js";
 import { make } from "../dom.js";
-import { deed, field, fold, quoted } from "../forms.js";
+import { deed, field, quoted } from "../forms.js";
 import { said } from "../said.js";
 import { t } from "../words.js";
 import { called, handleOf, lookUp, nameOf } from "./label.js";
@@ -67,5 +68,5 @@ export function addPerson(app, changed) {
     ),
   );
   const form = deed({ verb: t("Create account"), run, command, empties: true }, [fields], changed);
-  return fold(t("Create account"), form, shown);
+  return dialogButton(t("Create account"), form, shown);
 }

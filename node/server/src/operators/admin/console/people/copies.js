@@ -1,8 +1,9 @@
 // Copies of a person's data: for staff, for an authority that the law entitles, and for people who ask by letter.
 
 import { ask, isPerson, may, save, who } from "../api.js";
+import { dialogButton } from "../dialog.js";
 import { badge, make, table } from "../dom.js";
-import { deed, field, fold, quoted, reason } from "../forms.js";
+import { deed, field, quoted, reason } from "../forms.js";
 import { t } from "../words.js";
 import { appField, onePerson } from "./find.js";
 import { personLabel } from "./label.js";
@@ -154,5 +155,5 @@ export function copies(all, apps, redraw) {
   if (!may("POST", "/disclosures")) return [list];
   if (!isPerson())
     return [list, make("p", null, t("The root account cannot request disclosures. Use a personal staff account."))];
-  return [list, fold(t("Request disclosure"), request(apps, redraw))];
+  return [list, dialogButton(t("Request disclosure"), request(apps, redraw))];
 }

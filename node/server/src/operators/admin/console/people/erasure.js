@@ -1,8 +1,9 @@
 // The erasure of a user, with its certificate.
 
 import { ask, may, part, saveAs } from "../api.js";
+import { dialogButton } from "../dialog.js";
 import { make } from "../dom.js";
-import { deed, field, fold } from "../forms.js";
+import { checkConfirmation, confirmation, deed } from "../forms.js";
 import { t, time } from "../words.js";
 import { argumentOf, handleOf, nameOf } from "./label.js";
 
@@ -31,7 +32,7 @@ export function erasure(state, app, person) {
     );
   }
   const at = `/privacy/erasures/${part(app)}/${part(person.user)}`;
-  const shown = make("div", { className: "card" }, ...nodes);
+  const shown = make("div", { className: "stack" }, ...nodes);
   const again = (/** @type {any} */ next) => shown.replaceWith(erasure(next, app, person));
   if (state.stage === "none" && may("POST", "/privacy/erasures/{app}/{user}")) {
     const name = handleOf(person);
@@ -40,14 +41,16 @@ export function erasure(state, app, person) {
       null,
       t("This deletes the account and its data. To keep the data, deactivate the account instead."),
     );
-    const sure = field(t("Type “{name}” to confirm", { name }), { name: "sure", required: true });
-    const run = (/** @type {Record<string, string>} */ { sure }) => {
-      if (sure.trim() !== name) throw new Error(t("What you typed does not match."));
+    const run = (/** @type {Record<string, string>} */ values) => {
+      checkConfirmation(name, values);
       return ask("POST", at);
     };
     const command = () => `campanile user erase --app ${app} ${argumentOf(person)}`;
     shown.append(
-      fold(t("Erase account"), deed({ verb: t("Erase account"), danger: true, run, command }, [warning, sure], again)),
+      dialogButton(
+        t("Erase account"),
+        deed({ verb: t("Erase account"), danger: true, run, command }, [warning, confirmation(name)], again),
+      ),
     );
   }
   if (state.stage === "waiting" && may("DELETE", "/privacy/erasures/{app}/{user}")) {

@@ -28,7 +28,7 @@ export const appField = (all, value = all[0]) =>
 export function appChoice(page, all, app) {
   const onchange = (/** @type {{ target: HTMLSelectElement }} */ { target }) =>
     location.assign(`#/${page}/${part(target.value)}`);
-  return all.length > 1 && make("div", { className: "row", onchange }, appField(all, app));
+  return all.length > 1 && make("div", { className: "choice", onchange }, appField(all, app));
 }
 
 /** The part of a query that continues a list. @param {string} [id] */
@@ -91,6 +91,12 @@ export const accessOf = ({ join, findable }) => (join === "open" && findable ? "
 export function accessBadge(group) {
   if (group.join !== "open") return badge(t("Private"), "private");
   return group.findable ? badge(t("Public"), "public") : badge(t("Unlisted"), "public");
+}
+
+/** A member's role in a group. @param {{ role: string }} member */
+export function roleOf({ role }) {
+  if (role === "member") return t("Member");
+  return role === "owner" ? badge(t("owner"), "warn") : badge(t(role === "admin" ? "group admin" : role));
 }
 
 /**

@@ -1,8 +1,9 @@
 // The identities of one account, those that wait for it, and an administrator's decisions.
 
 import { ask, get, may, part } from "../api.js";
+import { dialogButton } from "../dialog.js";
 import { make, section, table } from "../dom.js";
-import { deed, field, fold, quoted } from "../forms.js";
+import { deed, field, quoted } from "../forms.js";
 import { t } from "../words.js";
 import { onePerson } from "./find.js";
 import { personLabel } from "./label.js";
@@ -49,7 +50,7 @@ function linking(verb, app, read, fields, redraw) {
     const identity = `--directory ${quoted(link.directory)} ${link.scim ? "--scim-id" : "--subject"} ${quoted(link.id)}`;
     return `campanile identity link --app ${app} ${quoted(user)} ${identity}${link.new ? " --new" : ""}`;
   }
-  return fold(verb, deed({ verb, run, command }, fields, redraw));
+  return dialogButton(verb, deed({ verb, run, command }, fields, redraw));
 }
 
 const warning = () =>
@@ -71,14 +72,18 @@ function waiting({ app, user }, one, mayLink, redraw) {
   const id = field(t("User ID for the new account"), { name: "user", required: true });
   return [
     make("p", { className: "problem" }, `${sentence} ${doubts()[one.doubt] ?? ""}`),
-    mayLink && linking(t("Same person: link"), app, () => [user, link], [warning()], redraw),
     mayLink &&
-      linking(
-        t("Different person: create account"),
-        app,
-        (values) => [values.user, { ...link, new: true }],
-        [id],
-        redraw,
+      make(
+        "div",
+        { className: "row" },
+        linking(t("Same person: link"), app, () => [user, link], [warning()], redraw),
+        linking(
+          t("Different person: create account"),
+          app,
+          (values) => [values.user, { ...link, new: true }],
+          [id],
+          redraw,
+        ),
       ),
   ];
 }
@@ -99,7 +104,7 @@ function unlinking({ app, user, at }, hasScim, redraw) {
     ],
     redraw,
   );
-  return fold(verb, form);
+  return dialogButton(verb, form);
 }
 
 /** @param {Whose} whose @param {Redraw} redraw */
@@ -121,7 +126,7 @@ function joining({ app, user, at }, redraw) {
     ],
     redraw,
   );
-  return fold(verb, form);
+  return dialogButton(verb, form);
 }
 
 /** @param {Whose} whose @param {{ directory?: string, identities: any[], waiting: any[] }} account @param {Redraw} redraw */
@@ -181,7 +186,7 @@ export function inDoubt(app) {
   }
   return section(
     t("Possible duplicates"),
-    deed({ verb: t("Find duplicates"), run }, [
+    deed({ verb: t("Find duplicates"), plain: true, run }, [
       make("p", null, t("Finds accounts that may belong to the same person in a directory or single sign-on.")),
     ]),
     found,

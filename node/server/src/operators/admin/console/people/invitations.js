@@ -1,6 +1,7 @@
 // The links with which people make their own accounts.
 
 import { ask, get, may, part } from "../api.js";
+import { dialogButton } from "../dialog.js";
 import { badge, make, section, table } from "../dom.js";
 import { deed, fold } from "../forms.js";
 import { paged } from "../paging.js";
@@ -27,7 +28,7 @@ function accountLinks(app, accounts) {
       users.map((user) => make("li", null, personLabel(app, { user }))),
     );
   const shown = fold(number(accounts.length));
-  shown.addEventListener("toggle", async () => shown.append(await paged(read, draw)), { once: true });
+  shown.addEventListener("open", async () => shown.append(await paged(read, draw)), { once: true });
   return shown;
 }
 
@@ -57,7 +58,7 @@ export async function invitationList(app, group) {
       time(expires_ms),
       number(uses),
       may("DELETE", "/apps/{app}/invitations/{invitation}") &&
-        fold(
+        dialogButton(
           t("Revoke"),
           deed(revoke, [make("p", null, t("People who have already joined keep their access."))], showList),
         ),

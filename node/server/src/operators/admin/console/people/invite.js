@@ -179,5 +179,5 @@ export function inviteForm(app, changed) {
   form.addEventListener("input", () => {
     uses.hidden = readAddresses(String(new FormData(form).get("addresses"))).length > 0;
   });
-  return groups.folded(t("Invite people"), form, made);
+  return groups.inDialog(t("Invite people"), form, made);
 }

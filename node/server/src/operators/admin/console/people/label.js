@@ -4,7 +4,7 @@
 import { get, may, part } from "../api.js";
 import { badge, make } from "../dom.js";
 import { quoted } from "../forms.js";
-import { listed, t } from "../words.js";
+import { ago, listed, t } from "../words.js";
 
 /**
  * An answer that only mentions a person has no `active`, no `kind` and no address.
@@ -15,6 +15,8 @@ import { listed, t } from "../words.js";
  * @property {boolean} [active]
  * @property {string} [kind]
  * @property {number} [last_seen_ms]
+ * @property {boolean} [online]
+ * @property {boolean} [never_logged_in]
  * @property {boolean} [whole] In a search: the text is the whole id, name or address.
  */
 
@@ -37,6 +39,25 @@ const marksOf = (person) =>
     isApp(person) && t("App"),
     person.active === false && t("Deactivated"),
   ].filter((mark) => mark !== false);
+
+/** The types of accounts. @type {Record<string, string>} */
+export const KINDS = {
+  person: t("Member"),
+  limited: t("Guest"),
+  staff: t("Support agent"),
+  bot: t("Bot"),
+  webhook: t("Webhook"),
+};
+
+/** Apps post without logging in, so nobody waits for them. @param {Person} person */
+export const hasNotArrived = (person) => Boolean(person.never_logged_in) && !isApp(person);
+
+/** @param {Person} person */
+export function lastSeen(person) {
+  if (person.online) return badge(t("online"), "good");
+  if (hasNotArrived(person)) return badge(t("Never logged in"), "warn");
+  return person.last_seen_ms ? ago(person.last_seen_ms) : "–";
+}
 
 /** For a sentence or a menu, where there is only text. @param {Person} person */
 export function called(person) {
@@ -74,16 +95,16 @@ export function lookUp(app, known) {
 /**
  * Draws a person, with the marks "Guest", "App" and "Deactivated". What the caller does not know is filled in later.
  * @param {string} app @param {Person} person
- * @param {{ link?: boolean, address?: boolean }} [shows] Without a link where a click would leave a form or a secret.
+ * @param {{ link?: boolean, address?: boolean, marks?: boolean }} [shows] Without a link where a click would leave a form or a secret.
  */
-export function personLabel(app, person, { link = true, address = true } = {}) {
+export function personLabel(app, person, { link = true, address = true, marks: hasMarks = true } = {}) {
   const label = make("span", { className: "person" });
   const href = link && may("GET", "/apps/{app}/users/{user}") && `#/people/${part(app)}/${part(person.user)}`;
   const name = href ? make("a", { href }) : make("span");
   /** @param {Person} shown */
   function fill(shown) {
     name.textContent = nameOf(shown);
-    const marks = marksOf(shown).flatMap((mark) => [" ", badge(mark, isApp(shown) ? "" : "warn")]);
+    const marks = (hasMarks ? marksOf(shown) : []).flatMap((mark) => [" ", badge(mark, isApp(shown) ? "" : "warn")]);
     const below = address && shown.name && shown.mail_address ? [" ", make("small", null, shown.mail_address)] : [];
     label.replaceChildren(name, ...marks, ...below);
   }

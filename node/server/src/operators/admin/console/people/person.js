@@ -2,15 +2,16 @@
 
 import { ask, get, may, part, Refusal } from "../api.js";
 import { blocksOf } from "../blocks.js";
-import { badge, make, section, table } from "../dom.js";
+import { dialogButton } from "../dialog.js";
+import { badge, header, make, section, setting, table } from "../dom.js";
 import { resetFactors } from "../factor.js";
-import { command, deed, field, fold } from "../forms.js";
+import { command, deed, field } from "../forms.js";
 import { gapWarnings } from "../logs/gaps.js";
 import { ago, explained, t, time } from "../words.js";
 import { erasure } from "./erasure.js";
-import { memberCounter } from "./find.js";
+import { memberCounter, roleOf } from "./find.js";
 import { identities } from "./identities.js";
-import { argumentOf, personLabel } from "./label.js";
+import { argumentOf, KINDS, lastSeen, personLabel } from "./label.js";
 import { isWaitingCopy, named, standing } from "./requests.js";
 
 /** @typedef {() => Promise<void>} Redraw */
@@ -74,7 +75,7 @@ function reset({ at, app, person }, account) {
           : make("p", null, result.mail_problem ?? t("The link was sent by email.")),
       ),
   );
-  return fold(t("Reset password"), form, shown);
+  return dialogButton(t("Reset password"), form, shown);
 }
 
 /** @param {Whose} whose @param {any} account @param {Redraw} redraw */
@@ -99,22 +100,43 @@ function logins(whose, account, redraw) {
   return [
     !account.directory && mayUser("POST", "/password/reset") && reset(whose, account),
     mayUser("POST", "/revoke-logins") &&
-      fold(
+      dialogButton(
         t("Log out everywhere"),
         act(t("Log out everywhere"), "revoke-logins", t("Logs the person out on all devices. They can log in again.")),
       ),
-    mayUser("POST", "/deactivate") && fold(account.active ? t("Deactivate") : t("Reactivate"), change),
+    mayUser("POST", "/deactivate") && dialogButton(account.active ? t("Deactivate") : t("Reactivate"), change),
   ];
 }
 
 /** @param {Whose} whose @param {any} factors @param {Redraw} redraw */
 function secondFactor({ at, app, person }, factors, redraw) {
-  if (!factors?.code && !factors?.passkeys.length) return [];
+  const isOn = factors.code || factors.passkeys.length > 0;
   const line = `campanile user reset-factors --app ${app} ${argumentOf(person)}`;
-  return [
-    make("p", null, t("Two-factor authentication is enabled.")),
-    mayUser("DELETE", "/factors") && resetFactors(`${at}/factors`, line, redraw),
-  ];
+  const action = isOn && mayUser("DELETE", "/factors") && resetFactors(`${at}/factors`, line, redraw);
+  return setting(t("Two-factor authentication"), isOn ? t("On") : t("Off"), action);
+}
+
+/** @param {Whose} whose @param {string} now @param {Redraw} redraw */
+function kindForm({ at, app, person }, now, redraw) {
+  const hints = {
+    person: t("Can find colleagues, and create and join groups."),
+    limited: t("Sees only their groups and the members of those. They keep their present groups and roles."),
+    staff: t("Can write to everyone, and is not filtered. This gives no access to the console."),
+    bot: t("A program that can write to everyone, and is not filtered."),
+  };
+  const choices = Object.entries(hints).map(([value, hint]) =>
+    field(KINDS[value], { type: "radio", name: "kind", value, checked: value === now }, hint),
+  );
+  return deed(
+    {
+      verb: t("Save"),
+      run: ({ kind }) => ask("PUT", `${at}/kind`, { kind }),
+      command: ({ kind }) => `campanile user kind --app ${app} ${argumentOf(person)} ${kind}`,
+      done: t("Saved"),
+    },
+    [make("fieldset", { className: "stack" }, make("legend", { className: "unseen" }, t("Role")), choices)],
+    redraw,
+  );
 }
 
 /** @param {Whose} whose @param {any[]} all @param {Redraw} redraw */
@@ -146,16 +168,18 @@ function devices({ at }, all, redraw) {
       device.place ?? "",
       ago(device.last_login_ms),
       device.logged_out
-        ? mayUser("POST", "/allow-device") && fold(t("Allow again"), allow)
-        : mayUser("POST", "/revoke-logins") && fold(t("Log out"), end),
+        ? mayUser("POST", "/allow-device") && dialogButton(t("Allow again"), allow)
+        : mayUser("POST", "/revoke-logins") && dialogButton(t("Log out"), end),
     ];
   });
   return table(t("Devices"), [t("Device"), t("Status"), t("Location"), t("Last login"), t("Actions")], rows);
 }
 
-/** @param {Whose} whose @param {any} account @param {any} profile @param {Redraw} redraw */
-function details({ at }, account, profile, redraw) {
-  if (!mayUser("PUT", "/profile")) return null;
+/** @param {Whose} whose @param {any} account @param {any} profile @param {any} factors @param {Redraw} redraw */
+function details(whose, account, profile, factors, redraw) {
+  const { at } = whose;
+  const mayEdit = mayUser("PUT", "/profile");
+  const mayChangeKind = mayUser("PUT", "/kind") && account.kind !== "webhook";
   const name = deed(
     {
       verb: t("Save"),
@@ -195,9 +219,19 @@ function details({ at }, account, profile, redraw) {
   );
   return section(
     t("Profile"),
-    fold(t("Change name"), name),
-    fold(t("Change email"), mail),
-    Boolean(profile?.avatar) && fold(t("Remove profile picture"), picture),
+    setting(t("Name"), account.name || t("Not set"), mayEdit && dialogButton(t("Change name"), name)),
+    setting(t("Email"), account.mail_address ?? t("Not set"), mayEdit && dialogButton(t("Change email"), mail)),
+    setting(
+      t("Role"),
+      KINDS[account.kind],
+      mayChangeKind && dialogButton(t("Change role"), kindForm(whose, account.kind, redraw)),
+    ),
+    mayEdit &&
+      Boolean(profile?.avatar) &&
+      setting(t("Profile picture"), "", dialogButton(t("Remove profile picture"), picture)),
+    setting(t("Last seen"), lastSeen(account)),
+    setting(t("Created"), time(account.created_ms)),
+    factors && secondFactor(whose, factors, redraw),
   );
 }
 
@@ -209,7 +243,7 @@ async function groups({ app }, all) {
   const owned = open.filter(({ role }) => role === "owner");
   const rows = [...owned, ...open.filter(({ role }) => role !== "owner")].map((group) => [
     make("a", { href: `#/groups/${part(app)}/${group.group}` }, group.name),
-    group.role === "owner" ? badge(t("owner"), "warn") : t(group.role),
+    roleOf(group),
     count(group),
   ]);
   return section(
@@ -276,28 +310,26 @@ export async function person(app, user, redraw) {
   ]);
   // A copy that waits is among the open requests only while it is paused.
   const open = asked?.some(isWaitingCopy) ? await get(`/privacy/requests?app=${part(app)}`) : [];
-  const title = make("h1", null, account ? personLabel(app, account, { link: false, address: false }) : user);
-  const seen = account?.last_seen_ms ? t("last seen {ago}", { ago: ago(account.last_seen_ms) }) : "";
+  const title = account ? personLabel(app, account, { link: false, address: false }) : user;
   const facts = [
-    account?.mail_address,
     explained(t("User ID"), user),
     explained(t("App"), app),
-    account ? seen : t("Account not found."),
-  ]
-    .filter(Boolean)
-    .join(" · ");
-  const logs = may("GET", "/security/records") && make("a", { href: `#/logs/user/${of}` }, t("View in audit log"));
+    ...(account ? [] : [t("Account not found.")]),
+  ];
+  const logs =
+    may("GET", "/security/records") &&
+    make("a", { className: "plain", href: `#/logs/user/${of}` }, t("View in audit log"));
   return [
-    make("a", { href: `#/people/${part(app)}` }, t("All people")),
-    title,
-    make("p", { className: "faint" }, facts),
-    logs,
-    held && blocksOf(held, ({ app: its, user: whom }) => its === app && whom === user, `account_locked/${of}`, redraw),
-    account && section(t("Login"), secondFactor(whose, factors, redraw), ...logins(whose, account, redraw).flat()),
-    linked && identities(whose, linked, redraw),
-    known && section(t("Devices"), devices(whose, known.devices, redraw)),
-    account && details(whose, account, profile, redraw),
+    header(title, {
+      back: [`#/people/${part(app)}`, t("All people")],
+      about: facts.join(" · "),
+      actions: [logs, ...(account ? logins(whose, account, redraw) : [])],
+    }),
+    account && details(whose, account, profile, factors, redraw),
     joined && (await groups(whose, joined.groups)),
+    known && section(t("Devices"), devices(whose, known.devices, redraw)),
+    linked && identities(whose, linked, redraw),
+    held && blocksOf(held, ({ app: its, user: whom }) => its === app && whom === user, `account_locked/${of}`, redraw),
     looked && readers(looked),
     (state || asked) && data(state, asked ?? [], open, whose),
   ].filter((one) => one instanceof Node);

@@ -1,8 +1,9 @@
 // What people asked for about their data, and the answers.
 
 import { ask, get, may, part } from "../api.js";
+import { dialogButton } from "../dialog.js";
 import { badge, make, table } from "../dom.js";
-import { deed, field, fillWhenOpened, fold, quoted } from "../forms.js";
+import { deed, field, fillWhenOpened, quoted } from "../forms.js";
 import { span, t } from "../words.js";
 import { personLabel } from "./label.js";
 
@@ -77,7 +78,7 @@ function correct({ app, user, request }, redraw) {
     [make("div", { className: "side" }, name, mail), field(t("Message to the user"), { name: "reason", rows: 2 })],
     redraw,
   );
-  const shown = fold(t("Correct data"), form);
+  const shown = dialogButton(t("Correct data"), form);
   fillWhenOpened(shown, async () => {
     const found = await get(`${at}/person`);
     known = { name: found.name ?? "", mail: found.mail_address ?? "" };
@@ -101,7 +102,7 @@ export function requests(open, redraw) {
       standing(one, true),
       [
         isCorrection && may("POST", "/privacy/requests/{app}/{user}/{request}/correct") && correct(one, redraw),
-        may("PUT", "/privacy/requests/{app}/{user}/{request}") && fold(t("Respond"), answer(one, redraw)),
+        may("PUT", "/privacy/requests/{app}/{user}/{request}") && dialogButton(t("Respond"), answer(one, redraw)),
       ],
     ];
   });

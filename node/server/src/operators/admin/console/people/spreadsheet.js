@@ -1,6 +1,7 @@
 // Adding people from a spreadsheet. The node reads it as `campanile user import` does, and nothing changes before the preview is accepted.
 
 import { ask, part, saveAs } from "../api.js";
+import { dialogButton } from "../dialog.js";
 import { badge, make, table } from "../dom.js";
 import { deed, field, fold, quoted } from "../forms.js";
 import { said } from "../said.js";
@@ -155,5 +156,5 @@ export function addSpreadsheet(app, changed) {
     field(t("Create and download temporary passwords"), { name: "passwords", type: "checkbox", checked: true }),
   ]);
   form.addEventListener("change", () => shown.replaceChildren());
-  return fold(t("Import from a spreadsheet"), form, shown);
+  return dialogButton(t("Import from a spreadsheet"), form, shown);
 }

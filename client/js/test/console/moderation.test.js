@@ -1,0 +1,235 @@
+// @ts-check
+// What an app's admin does about reports, old messages, groups that have ended, and people who have not arrived.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { request } from "node:https";
+import { after, before, test } from "node:test";
+import sharp from "sharp";
+import { launch } from "../chromium.js";
+import { inspect, newPage } from "../page/browser.js";
+import { logIn, startCluster } from "./cluster.js";
+import { DESKS } from "./officer.js";
+
+const PASSWORD = "seven bells at noon";
+const DAY_MS = 86_400_000;
+const { go, openDialog, submit } = DESKS[0];
+
+/** @type {Awaited<ReturnType<typeof startCluster>>} */
+let cluster;
+/** @type {import("playwright-core").Browser} */
+let browser;
+/** @type {Awaited<ReturnType<typeof logIn>>} */
+let ann;
+/** @type {Awaited<ReturnType<typeof logIn>>} */
+let bo;
+let adminToken = "";
+
+/** @param {string} method @param {string} path @param {object} [data] */
+async function api(method, path, data) {
+  const headers = { authorization: `Bearer ${cluster.token}` };
+  const response = await browser
+    .contexts()[0]
+    .request.fetch(`${cluster.console(1)}/v1${path}`, { method, headers, data });
+  assert.ok(response.ok(), await response.text());
+  return response.json();
+}
+
+before(async () => {
+  cluster = await startCluster(process.env.CAMPANILE_BIN ?? "", 1);
+  browser = await launch();
+  await browser.newContext({ ignoreHTTPSErrors: true });
+  const users = ["Ann", "Bo", "Cy"].map((name) => ({ user: name.toLowerCase(), name, password: PASSWORD }));
+  await api("POST", "/apps/main/users/import", { users });
+  ann = await logIn(cluster.clients, "ann", PASSWORD);
+  bo = await logIn(cluster.clients, "bo", PASSWORD);
+  adminToken = cluster.run(["staff", "add", "ada", "--role", "app_admin", "--app", "main"]).split("\n")[0].trim();
+});
+
+after(async () => {
+  for (const user of [ann, bo]) user?.close();
+  await browser?.close();
+  await cluster?.stop();
+});
+
+/** @param {import("node:test").TestContext} t */
+async function enter(t, { desk = DESKS[0], token = adminToken } = {}) {
+  const page = await newPage(browser, { ignoreHTTPSErrors: true, ...desk.options });
+  t.after(() => page.context().close());
+  await page.goto(`${cluster.console(1)}/#token=${token}`);
+  await page.locator("main h1").waitFor();
+  return page;
+}
+
+/** @param {string} name @returns {Promise<string>} */
+const createGroup = async (name) =>
+  (await api("POST", "/apps/main/groups", { name, kind: "public", findable: true, owner: "ann", members: ["bo"] }))
+    .group;
+
+/** Ann sends it. @param {string} group @param {object} body */
+const send = (group, body) => ann.ask({ type: "send", to: { group }, client_msg_id: crypto.randomUUID(), body });
+
+/** @param {Buffer} content @returns {Promise<string>} */
+async function upload(content) {
+  const { url } = await ann.ask({ type: "upload", size: content.length });
+  const headers = { "upload-offset": 0, "content-type": "application/offset+octet-stream" };
+  const address = new URL(url, cluster.clients.replace("wss", "https"));
+  const sent = request(address, { method: "PATCH", headers, rejectUnauthorized: false });
+  assert.equal((await once(sent.end(content), "response"))[0].resume().statusCode, 204);
+  return url;
+}
+
+test("a moderator on a phone gets from the overview to what was reported, then deletes or dismisses it", async (t) => {
+  const desk = DESKS[2];
+  const group = await createGroup("Finance");
+  const conversation = `g:${group}`;
+  const picture = await sharp({ create: { width: 640, height: 200, channels: 3, background: "teal" } })
+    .png()
+    .toBuffer();
+  const quoted = { from: "cy", time_ms: Date.now(), body: { kind: "text", text: "<b>A secret</b>" } };
+  const bodies = [
+    { kind: "image", file: await upload(picture), name: "scan.png", type: "image/png" },
+    { kind: "file", file: await upload(Buffer.from("wages")), name: "wages.txt", type: "text/plain" },
+    { kind: "merged", title: "From a private chat", items: [quoted] },
+  ];
+  const seqs = [];
+  for (const body of bodies) {
+    const { seq } = await send(group, body);
+    await bo.ask({ type: "report", conversation, seq, text: `Not for us: ${body.kind}` });
+    seqs.push(seq);
+  }
+
+  const page = await enter(t, { desk });
+  await page.locator("#pages .count", { hasText: "3" }).waitFor({ state: "attached" });
+  await page.getByRole("link", { name: "3 reported messages need review" }).click();
+  const card = (/** @type {string} */ kind) => page.getByRole("article").filter({ hasText: `Not for us: ${kind}` });
+  await card("image").getByRole("link", { name: "Finance" }).scrollIntoViewIfNeeded();
+  assert.equal(await page.getByRole("img", { name: "scan.png" }).evaluate((image) => Object(image).naturalWidth), 640);
+  await card("merged").getByText("<b>A secret</b>").waitFor();
+  const [download] = await Promise.all([page.waitForEvent("download"), desk.submit(card("file"), {}, "Download")]);
+  assert.equal(await readFile(await download.path(), "utf8"), "wages");
+  await inspect(page, "reports", { ownColours: true });
+
+  await desk.submit(await desk.openDialog(card("image"), "Delete message"), {}, "Delete message");
+  await card("image").waitFor({ state: "detached" });
+  await desk.submit(card("file"), {}, "Dismiss");
+  await page.locator("#pages .count", { hasText: "1" }).waitFor({ state: "attached" });
+  await desk.submit(card("merged"), {}, "Dismiss");
+  await page.getByText("No messages to review.").waitFor();
+  const { events } = await bo.ask({ type: "history", conversation });
+  assert.deepEqual(
+    seqs.map((seq) => events.find((/** @type {any} */ event) => event.seq === seq).body?.kind),
+    [undefined, "file", "merged"],
+  );
+  assert.deepEqual(desk.flaws, []);
+});
+
+test("a limit on retention is set only after a confirmation", async (t) => {
+  const page = await enter(t);
+  const policy = async () => (await api("GET", "/retention?app=main")).app_policy.max_age_ms;
+  await go(page, "Settings");
+  const form = await openDialog(page, "Message retention");
+  await form.getByRole("radio", { name: "Delete old messages" }).check();
+  await form.getByLabel("Type “main” to confirm").fill("mine");
+  await submit(form, { "Delete after (days)": "90" }, "Save");
+  await form.getByText("What you typed does not match.").waitFor();
+  assert.equal(await policy(), null);
+  await form.getByLabel("Type “main” to confirm").fill("main");
+  await submit(form, {}, "Save");
+  await page.getByText("Deleted after 90 days").waitFor();
+  assert.equal(await policy(), 90 * DAY_MS);
+
+  await (await openDialog(page, "Message retention")).getByRole("radio", { name: "Keep messages forever" }).check();
+  await submit(form, {}, "Save");
+  await page.getByText("Kept forever").waitFor();
+  assert.equal(await policy(), null);
+});
+
+test("a restored group takes new messages, also after it was deleted", async (t) => {
+  const group = await createGroup("Launch");
+  const text = { kind: "text", text: "Hello" };
+  const ownPolicy = async () => (await api("GET", `/retention?app=main&conversation=g:${group}`)).own_policy;
+  const page = await enter(t);
+  await go(page, "Groups");
+  await page.getByRole("link", { name: "Launch" }).click();
+  const status = (/** @type {string} */ hasText) => page.locator(".title .badge", { hasText }).waitFor();
+  async function restore() {
+    const form = await openDialog(page, "Restore group");
+    await form.getByLabel("Make it public").check();
+    await submit(form, {}, "Restore group");
+    await status("Public");
+    await send(group, text);
+  }
+
+  await submit(await openDialog(page, "Archive group"), {}, "Archive group");
+  await status("archived");
+  await assert.rejects(send(group, text));
+  await restore();
+
+  const form = await openDialog(page, "Delete group");
+  await form.getByRole("textbox").fill("Launch");
+  await submit(form, {}, "Delete group");
+  await status("Deleted");
+  assert.equal((await ownPolicy()).max_age_ms, 1_000);
+  await restore();
+  assert.equal(await ownPolicy(), undefined);
+});
+
+test("People shows who is online, and lists those who never logged in", async (t) => {
+  const page = await enter(t);
+  await go(page, "People");
+  await page.getByRole("link", { name: "Set up your team" }).waitFor();
+  await page.getByRole("row", { name: "Ann" }).getByText("online").waitFor();
+  await page.getByRole("combobox", { name: "Show" }).selectOption("Never logged in");
+  await page.getByRole("link", { name: "Ann" }).waitFor({ state: "detached" });
+  await page.getByRole("row", { name: "Never logged in" }).getByRole("link", { name: "Cy" }).click();
+
+  const form = await openDialog(page, "Change role");
+  await form.getByRole("radio", { name: "Guest" }).check();
+  await submit(form, {}, "Save");
+  await page.getByRole("heading", { name: "Cy Guest" }).waitFor();
+});
+
+test("Settings saves only what was changed, with an empty field for no limit", async (t) => {
+  const page = await enter(t);
+  const read = async () => (await api("GET", "/apps/main")).settings;
+  const before = await read();
+  await go(page, "Settings");
+  const form = page.locator("form.page");
+  assert.equal(await form.getByLabel("Max users").inputValue(), "");
+  for (const [isOn, typed, users_max] of /** @type {const} */ ([
+    [true, "50", 50],
+    [false, "", before.users_max],
+  ])) {
+    await form.getByLabel("Use the team layout").setChecked(isOn);
+    const shown = await form.elementHandle();
+    await submit(form, { "Max users": typed }, "Save");
+    await shown?.waitForElementState("hidden");
+    assert.deepEqual(await read(), { ...before, team_layout: isOn, users_max });
+  }
+});
+
+test("a staff name becomes an account name, or gets advice", async (t) => {
+  const page = await enter(t, { token: cluster.token });
+  await go(page, "Staff");
+  const form = await openDialog(page, "Add staff member");
+  await form.getByRole("checkbox", { name: "auditor" }).check();
+  await submit(form, { Name: "李明" }, "Create account");
+  await form.getByRole("alert").getByText("letters a to z").waitFor();
+  await submit(form, { Name: "Inés Novak" }, "Create account");
+  await page.getByRole("cell", { name: "ines.novak" }).waitFor();
+});
+
+test("below feature level 10 the setup names what it left off", async (t) => {
+  const page = await enter(t);
+  await page.route("**/v1/apps/main", (route) =>
+    route.request().postData()?.includes("team_layout")
+      ? route.fulfill({ status: 409, json: { name: "not_switched_on" } })
+      : route.fallback(),
+  );
+  await page.getByRole("link", { name: "Set up your team" }).click();
+  await submit(page, { "Team name": "Bells", "Your name": "Ada", "Your email": "ada@bell.example" }, "Set up team");
+  await page.getByRole("heading", { name: "Your team is ready" }).waitFor();
+  await page.getByText("need feature level 10").waitFor();
+});

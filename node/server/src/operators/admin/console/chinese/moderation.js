@@ -1,0 +1,62 @@
+// Reports, retention, and archived groups.
+
+/** @type {Record<string, string>} */
+export const ofModeration = {
+  Reports: "举报",
+  "Messages that people have reported, or that a filter holds. Each view is recorded in the audit log.":
+    "被举报或被过滤器拦下的消息。每次查看都会记入审计日志。",
+  "{n} reported message needs review": "{n} 条被举报的消息待处理",
+  "{n} reported messages need review": "{n} 条被举报的消息待处理",
+  "{n} held message needs review": "{n} 条被拦下的消息待处理",
+  "{n} held messages need review": "{n} 条被拦下的消息待处理",
+  "Also waiting:": "其他待处理：",
+  Held: "已拦下",
+  Reported: "被举报",
+  "Direct message": "私聊",
+  "no reason given": "未填写原因",
+  "The message is never delivered. This cannot be undone.": "该消息将不会送达。此操作无法撤销。",
+  "The message is deleted for everyone, and the report is closed. This cannot be undone.":
+    "将为所有人删除该消息，并结束此举报。此操作无法撤销。",
+  "Delete message": "删除消息",
+  "Message deleted": "消息已删除",
+  Dismiss: "驳回举报",
+  "Report dismissed": "举报已驳回",
+  "Dismissing leaves the message in the chat.": "驳回后，消息仍保留在聊天中。",
+  "Loading the picture…": "正在加载图片…",
+  "The picture cannot be shown": "无法显示图片",
+  "The sender put these quotations together. They may not be genuine.": "这些引用由发送者整理，不一定属实。",
+  Contact: "名片",
+
+  Messages: "消息",
+  "Message retention": "消息保留期限",
+  "Deleted after {span}": "{span}后删除",
+  "At most {n} message per conversation": "每个会话最多 {n} 条消息",
+  "At most {n} messages per conversation": "每个会话最多 {n} 条消息",
+  "Kept forever": "永久保留",
+  "Same as the app": "与应用相同",
+  "Keep messages forever": "永久保留消息",
+  "Delete old messages": "删除旧消息",
+  "Delete after (days)": "保留天数",
+  "Max messages per conversation": "每个会话的消息数上限",
+  "Older messages and their files are deleted within a minute, also existing ones. This cannot be undone.":
+    "超出期限的消息及其文件（包括现有消息）将在一分钟内删除。此操作无法撤销。",
+  "Enter a number of days or of messages.": "请输入天数或消息数。",
+
+  "Archive group": "归档群组",
+  "Members can still read the group, but nobody can post in it. You can restore it later, but without its picture.":
+    "成员仍可阅读，但无人可以发言。之后可以恢复，但群头像不会恢复。",
+  "Group archived": "群组已归档",
+  "Restore group": "恢复群组",
+  "Members can post in the group again. Its picture does not come back.": "成员可以重新在群内发言。群头像不会恢复。",
+  "Deleted messages do not come back.": "已删除的消息不会恢复。",
+  "Make it public": "设为公开",
+  "Archiving took the group off the list of public groups.": "归档时，该群组已从公开群组列表中移除。",
+  "Your role cannot see this group's retention. If its messages were deleted, ask an app admin to restore it.":
+    "你的角色无法查看该群组的消息保留期限。如果其消息已被删除，请让应用管理员来恢复。",
+  "Group restored": "群组已恢复",
+  "Delete group": "删除群组",
+  "Archives the group, and deletes all its messages and files within a minute. This cannot be undone. Its name and members stay listed.":
+    "归档该群组，并在一分钟内删除其全部消息和文件。此操作无法撤销。群名称和成员仍会列出。",
+  "Group deleted": "群组已删除",
+  Deleted: "已删除",
+};

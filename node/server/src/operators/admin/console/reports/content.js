@@ -1,0 +1,103 @@
+// @ts-check
+// A reported or held message, as its readers saw it.
+
+import { saveAs } from "../api.js";
+import { make } from "../dom.js";
+import { deed } from "../forms.js";
+import { personLabel } from "../people/label.js";
+import { explained, size, t, time } from "../words.js";
+
+/** @typedef {import("../dom.js").Child} Child */
+/** @typedef {(file: string) => Promise<Blob>} ReadFile */
+
+/** The sender names the type. Others, such as SVG, can only be downloaded. */
+const PICTURE_TYPES = /^image\/(png|jpeg|gif|webp|avif)$/;
+const PICTURE_BYTES_MAX = 20_000_000;
+
+/** @param {Blob} blob @returns {Promise<string>} */
+const dataUrl = (blob) =>
+  new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(String(reader.result));
+    reader.onerror = () => reject(reader.error);
+    reader.readAsDataURL(blob);
+  });
+
+/** Each read is recorded, so a picture is read only when it comes onto the screen. @param {any} body @param {ReadFile} read */
+function picture({ file, name, type }, read) {
+  const place = make("div", { className: "picture" }, make("small", null, t("Loading the picture…")));
+  const observer = new IntersectionObserver(async (entries) => {
+    if (!entries.some(({ isIntersecting }) => isIntersecting)) return;
+    observer.disconnect();
+    try {
+      const image = make("img", { alt: name, src: await dataUrl(new Blob([await read(file)], { type })) });
+      await image.decode();
+      place.replaceChildren(image);
+    } catch (error) {
+      const words = explained(t("The picture cannot be shown"), Object(error).message);
+      place.replaceChildren(make("p", { className: "problem" }, words));
+    }
+  });
+  observer.observe(place);
+  return place;
+}
+
+/** @param {any} body @param {ReadFile} [read] @returns {Child[]} */
+function file(body, read) {
+  const isPicture = PICTURE_TYPES.test(body.type) && (body.size ?? 0) <= PICTURE_BYTES_MAX;
+  const download =
+    read && deed({ verb: t("Download"), plain: true, run: async () => saveAs(await read(body.file), body.name) }, []);
+  return [
+    read && isPicture && picture(body, read),
+    make(
+      "div",
+      { className: "row" },
+      make("b", null, body.name),
+      body.size > 0 && make("small", null, size(body.size)),
+      download,
+    ),
+    body.text && make("p", null, body.text),
+  ];
+}
+
+/** @param {string[]} texts */
+const points = (texts) =>
+  make(
+    "ul",
+    { className: "points" },
+    texts.map((text) => make("li", null, text)),
+  );
+
+/** @param {string} app @param {any} body @param {ReadFile} [read] @returns {Child[]} */
+function merged(app, { title, items }, read) {
+  const quote = (/** @type {any} */ { from, time_ms, body }) =>
+    make(
+      "blockquote",
+      null,
+      make("p", null, personLabel(app, { user: from }, { address: false }), " ", make("small", null, time(time_ms))),
+      content(app, body, read),
+    );
+  const warning = t("The sender put these quotations together. They may not be genuine.");
+  return [make("b", null, title), ...items.map(quote), make("small", null, warning)];
+}
+
+/** @param {string} app @param {any} [body] @param {ReadFile} [read] Without it, files are only named. @returns {Child[]} */
+export function content(app, body, read) {
+  if (!body) return [make("p", { className: "faint" }, t("The message was deleted."))];
+  if (body.file) return file(body, read);
+  const line = (/** @type {string} */ text) => make("p", null, text);
+  switch (body.kind) {
+    case "merged":
+      return merged(app, body, read);
+    case "poll":
+      return [line(body.question), points(body.options)];
+    case "buttons":
+      return [line(body.text), points(body.buttons.map((/** @type {any} */ { label, url }) => explained(label, url)))];
+    case "location":
+      return [line(explained(t("Location"), body.label, `${body.latitude}, ${body.longitude}`))];
+    case "contact":
+      return [line(explained(t("Contact"), `${body.name} (${body.user})`))];
+    default:
+      return [body.text ? line(body.text) : make("code", null, JSON.stringify(body.data ?? body))];
+  }
+}
