@@ -148,15 +148,17 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
   assert.match(await report.getByRole("textbox", { name: say("Text") }).inputValue(), /DRAFT|草稿/);
 
   await button(report, "Close").click();
-  const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download evidence")]);
+  const evidence = await openDialog(page, "Download evidence");
+  const [download] = await Promise.all([page.waitForEvent("download"), submit(evidence, {}, "Download evidence")]);
   const file = join(cluster.dir, download.suggestedFilename());
   await download.saveAs(file);
   execFileSync(/** @type {string} */ (binary), ["evidence", "verify", file]);
 
   await page.reload();
   const moveTo = async (/** @type {string} */ stage) => {
-    await page.getByLabel(say("New stage of the incident")).selectOption(stage);
-    await submit(page, { Reason: "done" }, "Update stage");
+    const form = await openDialog(page, "Update stage");
+    await form.getByLabel(say("New stage of the incident")).selectOption(stage);
+    await submit(form, { Reason: "done" }, "Update stage");
     await page.locator(".title .badge", { hasText: say(stage) }).waitFor();
   };
   for (const stage of ["eradicated", "recovered", "reviewed"]) await moveTo(stage);
@@ -255,7 +257,8 @@ task("an officer finds a person by name, holds an address back, answers a court 
   await look(page, "a court's request");
 
   await go(page, "Compliance");
-  const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download evidence")]);
+  const evidence = await openDialog(page, "Download evidence");
+  const [download] = await Promise.all([page.waitForEvent("download"), submit(evidence, {}, "Download evidence")]);
   const file = join(cluster.dir, download.suggestedFilename());
   await download.saveAs(file);
   assert.match(String(execFileSync(/** @type {string} */ (binary), ["evidence", "verify", file])), /records verified/);

@@ -80,7 +80,7 @@ async function upload(content) {
   return url;
 }
 
-test("a moderator on a phone gets from the overview to what was reported, then deletes or dismisses it", async (t) => {
+test("a moderator on a phone sees what was reported, then deletes or dismisses it", async (t) => {
   const desk = DESKS[2];
   const group = await createGroup("Finance");
   const conversation = `g:${group}`;
@@ -176,7 +176,7 @@ test("a restored group takes new messages, also after it was deleted", async (t)
   assert.equal(await ownPolicy(), undefined);
 });
 
-test("People shows who is online, and lists those who never logged in", async (t) => {
+test("People tells those who are online from those who never logged in", async (t) => {
   const page = await enter(t);
   await go(page, "People");
   await page.getByRole("link", { name: "Set up your team" }).waitFor();
@@ -192,7 +192,7 @@ test("People shows who is online, and lists those who never logged in", async (t
 });
 
 test("Settings saves only what was changed, with an empty field for no limit", async (t) => {
-  const page = await enter(t);
+  const page = await enter(t, { token: cluster.token });
   const read = async () => (await api("GET", "/apps/main")).settings;
   const before = await read();
   await go(page, "Settings");

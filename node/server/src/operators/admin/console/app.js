@@ -117,9 +117,8 @@ async function draw(why = "new") {
   // Keyboards and screen readers go on where they are.
   const isThere = isNew || at("main").contains(document.activeElement);
   at("main").replaceChildren(...nodes);
-  at("main")
-    .querySelector(".about:empty")
-    ?.append(PURPOSES[known] ?? "");
+  const about = at("main").querySelector(".about:empty");
+  about?.append(PURPOSES[known] ?? "");
   // A decision on the page may have changed a count.
   updateSidebar(known);
   at("main").setAttribute("aria-busy", "false");
@@ -183,6 +182,8 @@ addEventListener("setup-required", setUpFactor);
 // A link with a token may be pasted into a tab that shows the console already.
 addEventListener("hashchange", () => (location.hash.startsWith("#token=") ? location.reload() : draw()));
 addEventListener("click", ({ target }) => {
+  // Beside the drawer, a click must not reach the page.
+  if (target === at("side")) at("side").togglePopover(false);
   if (!(target instanceof Element && target.closest("a[href^='#/']"))) return;
   hideToast();
   at("side").togglePopover(false);

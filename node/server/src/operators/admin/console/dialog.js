@@ -11,12 +11,14 @@ import { t } from "./words.js";
  */
 export function dialogButton(title, ...children) {
   const close = () => dialog.close();
+  const subject = make("p", { className: "subject" });
   const body = make("div", { className: "stack" }, ...children);
   /** @type {HTMLDialogElement} */
   const dialog = make(
     "dialog",
     { "aria-label": title },
     make("h2", null, title),
+    subject,
     body,
     // It comes last, so that the first field gets the focus.
     make(
@@ -31,6 +33,8 @@ export function dialogButton(title, ...children) {
       .querySelector(".submit")
       ?.prepend(make("button", { type: "button", className: "plain", onclick: close }, t("Cancel")));
   function open() {
+    // The dialog covers the row that it is about.
+    subject.textContent = element.closest("tr")?.cells[0].innerText.replace(/\s+/g, " ") ?? "";
     dialog.showModal();
     element.dispatchEvent(new Event("open"));
   }

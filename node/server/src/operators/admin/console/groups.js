@@ -26,6 +26,18 @@ export const needs = ["GET", "/apps/{app}/groups"];
 const state = (/** @type {any} */ group) =>
   group.dissolved ? badge(t("archived"), "warn") : group.mute_all ? badge(t("muted"), "warn") : null;
 
+/** Only its retention tells a deleted group from an archived one. @param {string} app @param {any} group */
+function listedState(app, group) {
+  const shown = state(group) ?? badge(t("active"));
+  if (group.dissolved)
+    readRetention(app, group.group).then(
+      (retention) => deletesAll(retention) && shown.replaceWith(badge(t("Deleted"), "bad")),
+      // "Archived" is true of both.
+      () => {},
+    );
+  return shown;
+}
+
 /** @param {string} app @param {any[]} groups @param {(group: any) => string} count */
 function list(app, groups, count) {
   if (!groups.length) return make("p", { className: "faint" }, t("No groups found."));
@@ -34,7 +46,7 @@ function list(app, groups, count) {
     accessBadge(group),
     group.owner ? personLabel(app, { user: group.owner, name: group.owner_name }, { address: false }) : t("No owner"),
     count(group),
-    state(group) ?? badge(t("active")),
+    listedState(app, group),
   ]);
   return table(t("Groups"), [t("Group"), t("Visibility"), t("Owner"), t("Members"), t("Status")], rows);
 }

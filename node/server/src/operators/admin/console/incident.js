@@ -42,6 +42,7 @@ function head(view, redraw) {
     ],
     about: `${since} · ${people} · ${counted(view.alarms, "{n} alert", "{n} alerts")}`,
     actions: [
+      may("GET", "/incidents/{id}/evidence") && evidence(view),
       may("POST", "/incidents/{id}/note") && notes(view, redraw),
       may("POST", "/incidents/{id}/move") && falseAlarm(view, redraw),
     ],
@@ -95,7 +96,6 @@ export async function draw([id], redraw) {
     duties(view, redraw),
     may("POST", "/incidents/{id}/notices") && tellPeople(view, redraw),
     may("GET", "/incidents/{id}/drafts") && reports(view, drafts, redraw),
-    may("GET", "/incidents/{id}/evidence") && evidence(view),
     may("POST", "/incidents/{id}/move") && moves(view, redraw),
   ];
   return [

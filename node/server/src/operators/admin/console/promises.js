@@ -1,6 +1,7 @@
 // What the privacy policy promises, and whether every node keeps it now.
 
 import { get, may, part, save } from "./api.js";
+import { dialogButton, primary } from "./dialog.js";
 import { badge, header, make, section, table } from "./dom.js";
 import { command, deed, field } from "./forms.js";
 import { said } from "./said.js";
@@ -58,8 +59,8 @@ function evidence() {
       ),
     ],
   );
-  return section(
-    t("Audit evidence"),
+  return dialogButton(
+    t("Download evidence"),
     make(
       "p",
       null,
@@ -115,7 +116,7 @@ export async function draw() {
       "{n} checks have no data yet, because their features are unused or not set up.",
     );
   return [
-    header(title()),
+    header(title(), { actions: [may("GET", "/evidence") && primary(evidence())] }),
     make(
       "section",
       { className: `verdict ${kind}`, "aria-label": t("Summary") },
@@ -133,6 +134,5 @@ export async function draw() {
       t("Privacy policy commitments"),
       table(t("Compliance"), [t("Status"), t("Commitment"), t("Evidence")], rows),
     ),
-    may("GET", "/evidence") && evidence(),
   ].filter((one) => one instanceof Node);
 }

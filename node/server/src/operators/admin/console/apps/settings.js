@@ -1,6 +1,6 @@
 // What an app's people may do, and for how long.
 
-import { ask, part } from "../api.js";
+import { ask, part, who } from "../api.js";
 import { make, section } from "../dom.js";
 import { deed, field, quoted } from "../forms.js";
 import { t } from "../words.js";
@@ -22,6 +22,7 @@ const MIB = 1_048_576;
  * @property {number} [max] In that unit.
  * @property {number} [unlimited] The value that an empty field stands for.
  * @property {boolean} [isText]
+ * @property {boolean} [isQuota] Nodes do not let an app's admin change it.
  */
 
 /** @type {[number, string]} */
@@ -129,18 +130,27 @@ const GROUPS = [
   [
     t("Limits"),
     [
-      { name: "users_max", label: t("Max users"), unit: COUNT, unlimited: 100_000_000 },
-      { name: "groups_max", label: t("Max groups"), unit: COUNT, unlimited: 10_000_000 },
+      { name: "users_max", isQuota: true, label: t("Max users"), unit: COUNT, unlimited: 100_000_000 },
+      { name: "groups_max", isQuota: true, label: t("Max groups"), unit: COUNT, unlimited: 10_000_000 },
       {
         name: "group_members_max",
+        isQuota: true,
         label: t("Max members per group"),
         hint: t("Each kind of group also has its own limit."),
         unit: COUNT,
         unlimited: 100_000,
       },
-      { name: "file_bytes", within: "files", option: "file-size", label: t("Max file size (MiB)"), unit: MEBIBYTES },
+      {
+        name: "file_bytes",
+        isQuota: true,
+        within: "files",
+        option: "file-size",
+        label: t("Max file size (MiB)"),
+        unit: MEBIBYTES,
+      },
       {
         name: "user_bytes",
+        isQuota: true,
         within: "files",
         option: "files-per-user",
         label: t("File storage per user (MiB)"),
@@ -148,6 +158,7 @@ const GROUPS = [
       },
       {
         name: "app_bytes",
+        isQuota: true,
         within: "files",
         option: "files-of-app",
         label: t("File storage in total (MiB)"),
@@ -169,6 +180,7 @@ const GROUPS = [
       { name: "name", label: t("App name"), isText: true },
       {
         name: "messages_per_second",
+        isQuota: true,
         label: t("Max messages per second on each node"),
         hint: t("With 0, the node's configuration applies."),
         unit: COUNT,
@@ -178,16 +190,17 @@ const GROUPS = [
 ];
 
 /** @param {AppSetting} setting @param {any} value */
-function input({ name, label, hint, choices, unit, max, unlimited, isText }, value) {
+function input({ name, label, hint, choices, unit, max, unlimited, isText, isQuota }, value) {
   if (choices) return field(label, { name, options: Object.entries(choices), value }, hint);
   if (isText) return field(label, { name, required: true, value }, hint);
   if (!unit) return field(label, { name, type: "checkbox", checked: value }, hint);
   const empty = unlimited === undefined ? { required: true } : { placeholder: t("No limit") };
+  const readOnly = Boolean(isQuota && who().account?.app);
   const shown = value === unlimited ? "" : value / unit[0];
   return field(
     label,
-    { name, type: "number", min: 0, max, step: unit === COUNT ? 1 : "any", value: shown, ...empty },
-    hint,
+    { name, type: "number", min: 0, max, step: unit === COUNT ? 1 : "any", value: shown, readOnly, ...empty },
+    readOnly ? t("Only an operator or the root account can change this.") : hint,
   );
 }
 

@@ -75,7 +75,6 @@ export const ofPages = {
   Evidence: "证据",
   Summary: "概要",
   "Held by filter {filter}": "被过滤器 {filter} 拦下",
-  "Audit evidence": "供审计人员使用",
   "For another node, open its own console:": "其他节点请打开它自己的控制台：",
   "Disk free": "剩余空间",
   "Stage changed from {from} to {to}": "从“{from}”到“{to}”",

@@ -32,6 +32,7 @@ export const ofSettings = {
   "People and contacts": "人员与联系人",
   "Editing and deleting": "编辑与删除",
   "Time to cancel an erasure (days)": "可撤销注销的期限（天）",
+  "Only an operator or the root account can change this.": "只有运维人员或 root 账号可以更改。",
   Limits: "限额",
   "Each kind of group also has its own limit.": "每种群组另有各自的上限。",
   "File storage per user (MiB)": "每个用户的文件空间（MiB）",

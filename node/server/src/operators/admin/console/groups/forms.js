@@ -146,13 +146,7 @@ export function changeMember({ at, named, group, redraw }, member) {
   };
   const warning =
     group.join === "open" && make("p", null, t("The group is not private, so this person can rejoin it."));
-  const whom = make("p", null, make("b", null, called(member)));
-  return dialogButton(
-    t("Manage"),
-    whom,
-    deed(setRole, [], redraw),
-    !group.directory && deed(remove, [warning], redraw),
-  );
+  return dialogButton(t("Manage"), deed(setRole, [], redraw), !group.directory && deed(remove, [warning], redraw));
 }
 
 /** @type {Record<string, string>} */

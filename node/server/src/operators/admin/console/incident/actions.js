@@ -2,7 +2,7 @@
 
 import { ask, get, isPerson, may, who } from "../api.js";
 import { dialogButton } from "../dialog.js";
-import { badge, make, section, table, tell } from "../dom.js";
+import { badge, make, section, setting, table, tell } from "../dom.js";
 import { deed, field, oneEffect, quoted, reason } from "../forms.js";
 import { categories, LEVELS } from "../incidents.js";
 import { said } from "../said.js";
@@ -500,10 +500,14 @@ export function moves(view, redraw) {
   if (!view.next.length) return section(t("Closed"), dialogButton(t("Reopen"), reopen));
   return section(
     t("Update incident"),
-    move,
-    dialogButton(t("Change category"), classify),
-    dialogButton(t("Change level"), grade),
     dialogButton(t("Merge into another incident"), merge),
+    setting(t("Stage"), t(view.stage), stages.length > 0 && dialogButton(t("Update stage"), move)),
+    setting(
+      t("Category"),
+      Object.fromEntries(categories())[view.category],
+      dialogButton(t("Change category"), classify),
+    ),
+    setting(t("Level"), LEVELS[view.level], dialogButton(t("Change level"), grade)),
   );
 }
 

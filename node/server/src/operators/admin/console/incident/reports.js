@@ -126,8 +126,8 @@ export function evidence(view) {
   const verify = t(
     "The file contains the timeline, the records of all nodes, and proofs. The recipient can verify it offline:",
   );
-  return section(
-    t("Evidence"),
+  return dialogButton(
+    t("Download evidence"),
     make("p", null, verify, " ", make("code", null, `campanile evidence verify incident-${view.id}.tar.gz`)),
     form,
     hash,

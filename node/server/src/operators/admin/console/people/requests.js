@@ -95,8 +95,8 @@ export function requests(open, redraw) {
     const kind = left < 0 ? "bad" : left < 3 * 86_400_000 ? "warn" : "";
     const isCorrection = typeof one.right === "object" && "correction" in one.right;
     return [
-      badge(left < 0 ? t("overdue by {span}", { span: span(-left) }) : t("{span} left", { span: span(left) }), kind),
       personLabel(one.app, { user: one.user }),
+      badge(left < 0 ? t("overdue by {span}", { span: span(-left) }) : t("{span} left", { span: span(left) }), kind),
       one.app,
       [named(one.right), said(one.right) && make("p", { className: "faint" }, said(one.right))],
       standing(one, true),
@@ -108,7 +108,7 @@ export function requests(open, redraw) {
   });
   return table(
     t("Data requests"),
-    [t("Deadline"), t("Person"), t("App"), t("Request"), t("Status"), t("Actions")],
+    [t("Person"), t("Deadline"), t("App"), t("Request"), t("Status"), t("Actions")],
     rows,
   );
 }
