@@ -105,6 +105,7 @@ for (const desk of DESKS.slice(0, 2)) {
     await look(page, "two invitations");
     await inspect(page, "two invitations");
 
+    await desk.button(form, "Close").click();
     await page.getByRole("row", { name: notes[0] }).getByRole("link", { name: "Acme" }).click();
     const into = desk.part(page, "Invitations for new people");
     const row = into.getByRole("row", { name: notes[0] });
@@ -159,6 +160,6 @@ test("a logo is saved once, and the chat's name stays in its field", async (t) =
   const buffer = await page.locator(".home svg").screenshot();
   await form.getByLabel("Logo", { exact: true }).setInputFiles({ name: "bell.png", mimeType: "image/png", buffer });
   await submit(form, { "Team name": "Bells" }, "Save");
-  await page.getByText("Saved").waitFor();
+  await page.locator(".setting").getByText("Bells", { exact: true }).waitFor();
   assert.equal((await contents(form)).command, "campanile app set main --title Bells");
 });

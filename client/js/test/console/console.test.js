@@ -533,7 +533,7 @@ async function inspectPages(page, round, paths) {
 test("with a node dead, the others' console says so at once", async (t) => {
   cluster.nodes[2].kill("SIGKILL");
   const { page } = await signIn(cluster.token);
-  await page.getByText("Node 3 is not responding").waitFor();
+  await page.getByRole("link", { name: "Node 3 is not responding" }).waitFor();
   await page.getByText("Action required").waitFor();
   await page.getByText("The cluster cannot tolerate another node failure.").waitFor();
   await page.reload();

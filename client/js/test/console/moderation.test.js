@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { readFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { request } from "node:https";
 import { after, before, test } from "node:test";
 import sharp from "sharp";
@@ -12,6 +12,7 @@ import { inspect, newPage } from "../page/browser.js";
 import { logIn, startCluster } from "./cluster.js";
 import { DESKS } from "./officer.js";
 
+const ROOT = new URL("../../../../", import.meta.url);
 const PASSWORD = "seven bells at noon";
 const DAY_MS = 86_400_000;
 const { go, openDialog, submit } = DESKS[0];
@@ -80,18 +81,41 @@ async function upload(content) {
   return url;
 }
 
+/** With GOLDEN=write, the manual gets new pictures. @param {import("node:test").TestContext} t */
+async function photograph(t) {
+  const page = await enter(t, { token: cluster.token });
+  await page.setViewportSize({ width: 1200, height: 760 });
+  // A machine without Chinese fonts would draw boxes.
+  await page.locator("#account [lang=zh]").evaluate((button) => button.remove());
+  for (const [title, name, awaited] of [
+    ["Overview", "console", "Active users"],
+    ["Reports", "console-reports", "tower.jpg"],
+  ]) {
+    await go(page, title);
+    await page.getByRole("img", { name: awaited }).waitFor();
+    await page.mouse.move(0, 0);
+    const picture = await sharp(await page.screenshot())
+      .png({ palette: true })
+      .toBuffer();
+    await writeFile(new URL(`docs/operate/${name}.png`, ROOT), picture);
+  }
+}
+
 test("a moderator on a phone sees what was reported, then deletes or dismisses it", async (t) => {
   const desk = DESKS[2];
   const group = await createGroup("Finance");
   const conversation = `g:${group}`;
-  const picture = await sharp({ create: { width: 640, height: 200, channels: 3, background: "teal" } })
-    .png()
-    .toBuffer();
+  const picture = await readFile(new URL("node/cli/src/demo/tower.jpg", ROOT));
   const quoted = { from: "cy", time_ms: Date.now(), body: { kind: "text", text: "<b>A secret</b>" } };
+  const image = { kind: "image", file: await upload(picture), name: "tower.jpg", type: "image/jpeg" };
   const bodies = [
-    { kind: "image", file: await upload(picture), name: "scan.png", type: "image/png" },
+    image,
     { kind: "file", file: await upload(Buffer.from("wages")), name: "wages.txt", type: "text/plain" },
-    { kind: "merged", title: "From a private chat", items: [quoted] },
+    {
+      kind: "merged",
+      title: "From a private chat",
+      items: [quoted, { ...quoted, body: { ...image, file: await upload(picture), name: "inner.jpg" } }],
+    },
   ];
   const seqs = [];
   for (const body of bodies) {
@@ -100,13 +124,21 @@ test("a moderator on a phone sees what was reported, then deletes or dismisses i
     seqs.push(seq);
   }
 
+  if (process.env.GOLDEN === "write") await photograph(t);
+
   const page = await enter(t, { desk });
   await page.locator("#pages .count", { hasText: "3" }).waitFor({ state: "attached" });
   await page.getByRole("link", { name: "3 reported messages need review" }).click();
   const card = (/** @type {string} */ kind) => page.getByRole("article").filter({ hasText: `Not for us: ${kind}` });
-  await card("image").getByRole("link", { name: "Finance" }).scrollIntoViewIfNeeded();
-  assert.equal(await page.getByRole("img", { name: "scan.png" }).evaluate((image) => Object(image).naturalWidth), 640);
+  await card("image").getByRole("link", { name: "Finance" }).waitFor();
+  await card("image").evaluate((element) => element.scrollIntoView());
+  assert.equal(
+    await page.getByRole("img", { name: "tower.jpg" }).evaluate((image) => Object(image).naturalWidth),
+    (await sharp(picture).metadata()).width,
+  );
   await card("merged").getByText("<b>A secret</b>").waitFor();
+  await card("merged").evaluate((element) => element.scrollIntoView());
+  await page.getByRole("img", { name: "inner.jpg" }).waitFor();
   const [download] = await Promise.all([page.waitForEvent("download"), desk.submit(card("file"), {}, "Download")]);
   assert.equal(await readFile(await download.path(), "utf8"), "wages");
   await inspect(page, "reports", { ownColours: true });
@@ -123,6 +155,25 @@ test("a moderator on a phone sees what was reported, then deletes or dismisses i
     [undefined, "file", "merged"],
   );
   assert.deepEqual(desk.flaws, []);
+});
+
+test("a held message is delivered only if it is approved", async (t) => {
+  cluster.run(["filter", "links", "main", "links", "--allow", "bell.example", "--action", "hold"]);
+  const group = await createGroup("Links");
+  for (const name of ["good", "bad"])
+    await assert.rejects(send(group, { kind: "text", text: `https://${name}.example/` }), /held_for_review/);
+  const page = await enter(t);
+  await page.getByRole("link", { name: "2 held messages need review" }).click();
+  const card = (/** @type {string} */ hasText) => page.getByRole("article").filter({ hasText });
+  await submit(await openDialog(card("bad.example"), "Reject"), {}, "Reject");
+  await card("bad.example").waitFor({ state: "detached" });
+  await submit(card("good.example"), {}, "Approve");
+  await page.getByText("No messages to review.").waitFor();
+  const { events } = await bo.ask({ type: "history", conversation: `g:${group}` });
+  assert.deepEqual(
+    events.flatMap((/** @type {any} */ { body }) => body?.text ?? []),
+    ["https://good.example/"],
+  );
 });
 
 test("a limit on retention is set only after a confirmation", async (t) => {

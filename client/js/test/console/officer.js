@@ -74,8 +74,8 @@ function desk(width, locale) {
 
   /** Closes what is open, and opens the drawer if the screen has one. @param {Page} page */
   async function sidebar(page) {
-    await closeDialog(page);
     await page.locator("#bar").waitFor();
+    await closeDialog(page);
     if (await page.locator("#menu").isVisible()) await button(page, "Menu").click();
     return page.locator("#side");
   }

@@ -30,7 +30,7 @@ import { language, t } from "./words.js";
  * @typedef {object} Page
  * @property {() => string} title
  * @property {[string, string]} needs
- * @property {(rest: string[], redraw: () => Promise<void>) => Promise<Node[]>} draw
+ * @property {(rest: string[], redraw: () => Promise<void>, isRefresh?: boolean) => Promise<Node[]>} draw
  * @property {number} [every] Drawn anew after so many milliseconds, while the reader does not write in it.
  */
 
@@ -100,7 +100,7 @@ async function draw(why = "new") {
   if (why !== "later") forgetAccounts();
   let nodes;
   try {
-    nodes = await page.draw(rest, () => draw("done"));
+    nodes = await page.draw(rest, () => draw("done"), why === "later");
   } catch (error) {
     if (error instanceof Refusal && error.status === 401) return;
     const words = error instanceof Error ? error.message : String(error);

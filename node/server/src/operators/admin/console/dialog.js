@@ -34,7 +34,8 @@ export function dialogButton(title, ...children) {
       ?.prepend(make("button", { type: "button", className: "plain", onclick: close }, t("Cancel")));
   function open() {
     // The dialog covers the row that it is about.
-    subject.textContent = element.closest("tr")?.cells[0].innerText.replace(/\s+/g, " ") ?? "";
+    const cell = element.closest("tr")?.cells[0];
+    subject.textContent = (cell?.querySelector("a") ?? cell)?.textContent ?? "";
     dialog.showModal();
     element.dispatchEvent(new Event("open"));
   }

@@ -170,8 +170,18 @@ const ofReviews = (counts) =>
       })),
   );
 
-/** What staff has to do by a time. */
-async function due() {
+/** @type {{ at: number, requests: any[] } | undefined} */
+let lastRead;
+
+/** Each read is recorded, so a page that is left open reads once a minute. @param {boolean} isRefresh */
+async function openRequests(isRefresh) {
+  if (!isRefresh || !lastRead || Date.now() - lastRead.at > 60_000)
+    lastRead = { at: Date.now(), requests: await get(scoped("/privacy/requests")) };
+  return lastRead.requests;
+}
+
+/** What staff has to do by a time. @param {boolean} isRefresh */
+async function due(isRefresh) {
   /** @type {{ at: number, what: string, href: string }[]} */
   const all = [];
   /** @type {Complaint[]} */
@@ -188,8 +198,7 @@ async function due() {
     }
   }
   if (may("GET", "/privacy/requests")) {
-    /** @type {any[]} */
-    const requests = await get(scoped("/privacy/requests"));
+    const requests = await openRequests(isRefresh);
     const soonest = requests.sort((one, other) => one.due_ms - other.due_ms).slice(0, DUE_SHOWN);
     if (requests.length)
       urgent.push({
@@ -379,13 +388,14 @@ async function health() {
 /** The last counts that came in time. @type {import("./reports/count.js").ReviewCount[]} */
 let reviews = [];
 
-export async function draw() {
+/** @param {string[]} _rest @param {unknown} _redraw */
+export async function draw(_rest, _redraw, isRefresh = false) {
   const counts = waitingReviews().then((all) => {
     reviews = all;
   });
   const [server, { urgent, all }, firstSteps, used] = await Promise.all([
     health(),
-    due(),
+    due(isRefresh),
     welcome(),
     dailyUsage(),
     soon(counts),

@@ -51,8 +51,6 @@ export const ofModeration = {
   "Deleted messages do not come back.": "已删除的消息不会恢复。",
   "Make it public": "设为公开",
   "Archiving took the group off the list of public groups.": "归档时，该群组已从公开群组列表中移除。",
-  "Your role cannot see this group's retention. If its messages were deleted, ask an app admin to restore it.":
-    "你的角色无法查看该群组的消息保留期限。如果其消息已被删除，请让应用管理员来恢复。",
   "Group restored": "群组已恢复",
   "Delete group": "删除群组",
   "Archives the group, and deletes all its messages and files within a minute. This cannot be undone. Its name and members stay listed.":

@@ -51,9 +51,7 @@ function restore({ at, named, group, redraw }, retention) {
   const effects = [
     t("Members can post in the group again. Its picture does not come back."),
     emptied && t("Deleted messages do not come back."),
-    policy
-      ? explained(t("Message retention"), describeRetention(policy))
-      : t("Your role cannot see this group's retention. If its messages were deleted, ask an app admin to restore it."),
+    policy && explained(t("Message retention"), describeRetention(policy)),
   ].map((text) => text && make("p", null, text));
   const listing =
     group.join === "open" &&
