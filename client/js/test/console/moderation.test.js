@@ -227,6 +227,38 @@ test("a restored group takes new messages, also after it was deleted", async (t)
   assert.equal(await ownPolicy(), undefined);
 });
 
+test("a group becomes one for announcements, with a hidden history", async (t) => {
+  const group = await createGroup("News");
+  const page = await enter(t);
+  await page.goto(`${cluster.console(1)}/#/groups/main/${group}`);
+  for (const [title, choice] of [
+    ["Change who can post", "Only group admins"],
+    ["Change history access", "New members can read messages from now on."],
+  ]) {
+    const form = await openDialog(page, title);
+    await form.getByRole("combobox").selectOption(choice);
+    await submit(form, {}, "Save");
+    await page.locator(".setting > span", { hasText: choice }).waitFor();
+  }
+  const { rights, history } = await api("GET", `/apps/main/groups/${group}`);
+  assert.deepEqual([rights.send, history], ["admin", "since_join"]);
+});
+
+test("push notifications can be disabled again", async (t) => {
+  await api("PUT", "/apps/main/push", { carrier: "web", contact: "mailto:it@bell.example" });
+  const page = await enter(t);
+  await go(page, "Settings");
+  await submit(await openDialog(page, "Push notifications"), {}, "Disable push notifications");
+  await page.getByText("Off", { exact: true }).waitFor();
+  assert.deepEqual((await api("GET", "/apps/main/push")).carriers, []);
+});
+
+test("a link to a restriction opens its form", async (t) => {
+  const page = await enter(t, { token: cluster.token });
+  await page.goto(`${cluster.console(1)}/#/blocks/account_locked/main/bo`);
+  assert.equal(await page.getByRole("dialog").getByRole("textbox", { name: "user ID" }).inputValue(), "bo");
+});
+
 test("People tells those who are online from those who never logged in", async (t) => {
   const page = await enter(t);
   await go(page, "People");

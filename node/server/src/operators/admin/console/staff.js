@@ -61,7 +61,12 @@ export async function draw(_rest, redraw) {
     const reset = () => resetFactors(`/staff/${one.name}/factors`, `campanile staff factor reset ${one.name}`, redraw);
     return [
       one.name,
-      [...one.roles.map((role) => badge(t(role))), one.app && ` ${one.app}`],
+      make(
+        "div",
+        { className: "row" },
+        one.roles.map((role) => badge(t(role))),
+        one.app,
+      ),
       one.seen_ms ? ago(one.seen_ms) : t("never"),
       one.expires_ms < Date.now() ? badge(t("expired"), "warn") : time(one.expires_ms),
       hasFactor ? [badge(t("enabled"), "good"), mayReset && reset()] : t("Off"),

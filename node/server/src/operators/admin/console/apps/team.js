@@ -9,6 +9,8 @@ import { counted, listed, t } from "../words.js";
 
 /** A data: URL of 24 KiB. */
 const LOGO_CHARS = 32_768;
+/** The carrier of notifications to browsers. */
+const WEB = "web";
 
 /** Draws a picture into a square, as large as the node accepts it. @param {File} file */
 async function fitted(file) {
@@ -31,14 +33,14 @@ async function fitted(file) {
 }
 
 /** After a restore, Web Push is off on purpose, and counts as set up. @param {any} push */
-export const hasWebPush = (push) => [...push.carriers, ...(push.off?.carriers ?? [])].includes("web");
+export const hasWebPush = (push) => [...push.carriers, ...(push.off?.carriers ?? [])].includes(WEB);
 
 /** @param {string} contact */
 const contactUrl = (contact) => (/^(mailto:|https:)/.test(contact) ? contact : `mailto:${contact}`);
 
 /** @param {string} app @param {string} contact */
 export const enableWebPush = (app, contact) =>
-  ask("PUT", `/apps/${part(app)}/push`, { carrier: "web", contact: contactUrl(contact) });
+  ask("PUT", `/apps/${part(app)}/push`, { carrier: WEB, contact: contactUrl(contact) });
 
 /** @param {string} app @param {any} push @param {() => Promise<void>} redraw */
 function notifications(app, push, redraw) {
@@ -83,8 +85,8 @@ const disablePush = (app, redraw) =>
     {
       verb: t("Disable push notifications"),
       plain: true,
-      run: () => ask("DELETE", `/apps/${part(app)}/push/web`),
-      command: () => `campanile push remove ${app} web`,
+      run: () => ask("DELETE", `/apps/${part(app)}/push/${WEB}`),
+      command: () => `campanile push remove ${app} ${WEB}`,
       done: t("Saved"),
     },
     [make("p", null, t("If you enable them again, people may have to turn them on again in the chat."))],
@@ -173,7 +175,7 @@ export function teamSettings(app, team, push, redraw) {
     listed(team.sign_up_domains) || t("By invitation only"),
     counted(team.welcome_groups.length, "{n} default group", "{n} default groups"),
   ];
-  const isOn = push.carriers.includes("web");
+  const isOn = push.carriers.includes(WEB);
   return section(
     t("Team"),
     line(team.title || t("Not set"), dialogButton(t("Name and logo"), looks)),

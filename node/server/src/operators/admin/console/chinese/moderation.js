@@ -1,3 +1,4 @@
+// @ts-check
 // Reports, retention, and archived groups.
 
 /** @type {Record<string, string>} */

@@ -1,3 +1,4 @@
+// @ts-check
 // The sidebar, dialogs, and the settings of apps, groups and people.
 
 /** @type {Record<string, string>} */
