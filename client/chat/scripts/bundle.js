@@ -128,6 +128,7 @@ const CLIENT_PARTS = {
   "room.js": ["live.js"],
   "message-search.js": ["search.js"],
   "file-list.js": ["search.js"],
+  "mention-list.js": ["search.js"],
   "uploaded.js": ["pictures.js"],
   "schedule.js": ["later.js", "saved.js"],
   "providers.js": ["providers.js"],

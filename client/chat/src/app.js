@@ -36,7 +36,14 @@ function unreadIn(client, only) {
  * is that conversation and no list. `emit(name, detail)` tells the site. `again` connects anew, if the site has not brought its own client.
  * Everything ends with `signal`.
  */
-export function startChat(client, { views, account, stored, only, emit, again, signal }) {
+export function startChat(given, { views, account, stored, only, emit, again, signal }) {
+  const client = {
+    ...given,
+    send(target, content, options) {
+      extras?.catchUp.mentions.replying(target, options?.replyTo);
+      return given.send(target, content, options);
+    },
+  };
   const { at, parts } = views;
   let id;
   /** The open thread of that conversation, by its first message. */
@@ -152,7 +159,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
       emit("open", { conversation: next ?? "", ...(thread && { thread }) });
     }
     if (thread) withExtras(({ threads }) => threads.enter(seq));
-    else if (seq) conversation.jumpTo(seq);
+    else if (seq) withExtras(() => next === id && conversation.jumpTo(seq));
     else if (!next) at(isPhone() ? "conversations" : "search").focus({ preventScroll: true });
     // On a phone the field would bring the keyboard.
     else if (isPhone()) at("pane").focus({ preventScroll: true });
@@ -173,12 +180,13 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     wasHere = false;
     for (const dialog of at("chat").querySelectorAll("dialog[open]")) dialog.close();
     const marked = next && extras?.takeUnreadPlace(next);
-    closeConversation = next ? client.open(next, { at: seq ?? marked ?? "unread" }) : () => {};
+    const left = next && extras?.catchUp.placeIn(next);
+    closeConversation = next ? client.open(next, { at: seq ?? marked ?? left?.seq ?? "unread" }) : () => {};
     const peer = next && client.getConversation(next).peer;
     endPresence = peer ? client.watchPresence([peer]) : () => {};
     at("chat").classList.toggle("open", Boolean(next));
     for (const part of [parts.header, parts.conversation, parts.composer]) part.hidden = !next;
-    conversation.show(next, marked && marked - 1);
+    conversation.show(next, marked && marked - 1, !seq && left);
     list.select(next);
     draw();
   }

@@ -40,6 +40,8 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   /** The user has asked for another place, which is being loaded. */
   let moving = false;
   let loading = false;
+  /** The place that the user had left, until it is found again. */
+  let start;
   /** The site may hide the chat, or have it far down its page. */
   let inView = false;
   /** Where the Tab key comes to. */
@@ -47,6 +49,8 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   let lookAgain;
 
   const drawSoon = onceAFrame(draw);
+  /** A place that the screen has left again within a frame was not seen. */
+  const readSoon = onceAFrame(read);
   /** These come with extras.js. */
   let files;
   let polls;
@@ -61,12 +65,17 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   const isCovered = () => getComputedStyle(scroller).visibility === "hidden";
   const looking = () => inView && !document.hidden && document.hasFocus() && !isCovered();
   const isOffline = () => client.getConnection().status === "recovering" || client.getConversations().stored;
+  /** An unseen mention holds the read position back, but not the screen. */
+  const asRead = () => (reading ? reading.asRead(id) : client.getConversation(id));
+  const markRead = (seq) =>
+    reading ? reading.pass(id, seq) : client.getConversation(id).mentions || client.markRead(id, seq);
   const itemOf = (node) => rows.get(node?.dataset.id)?.item;
   const isAfter = (seq) => (item) => item.type === "message" && item.seq > seq && item.from !== client.user;
 
   /** With `marked`, the messages after that seq count as new, although they were read. */
-  function show(next, marked) {
+  function show(next, marked, left) {
     id = next;
+    start = left;
     rows = new Map();
     list.replaceChildren();
     polls?.clear();
@@ -82,12 +91,12 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   function draw() {
     if (!id || signal.aborted) return;
     reading?.keepPlace();
-    const conversation = client.getConversation(id);
+    const conversation = asRead();
     const messages = client.getMessages(id);
     // After a long absence the client begins anew at the first unread message.
     if (!fresh && !moving && messages.loading && !messages.items[0]?.seq) {
       fresh = true;
-      newAfter = undefined;
+      newAfter = start = undefined;
     }
     if (conversation.unread > 0 && (fresh || !looking() || !atEnd)) newAfter ??= conversation.read;
     if (fresh || atEnd) follow(conversation, messages);
@@ -99,15 +108,19 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   /** Goes to the end, but never past a message that was not seen yet. */
   function follow(conversation, messages) {
     const read = fresh ? Math.min(newAfter ?? Infinity, conversation.read) : conversation.read;
-    const unread = conversation.unread > 0 ? messages.items.find(isAfter(read)) : undefined;
+    const left = fresh && start && messages.items.find((item) => item.seq >= start.seq);
+    const unread = left || (conversation.unread > 0 ? messages.items.find(isAfter(read)) : undefined);
     middle = unread?.seq ?? Infinity;
     if (!drawRows(conversation, messages) && !fresh) return;
     const node = rows.get(unread?.id)?.node;
-    const top = node ? node.offsetTop - CONTEXT_PX : scroller.scrollHeight;
+    const top = node ? topFor(node, left && start) : scroller.scrollHeight;
     const wasOnScreen = !fresh && node && onScreen(scroller, list).first === node;
     if (!wasOnScreen) scroller.scrollTop = top;
     atEnd = isAtNewest(messages);
   }
+
+  /** The scroll position that puts a row at a remembered place, or else near the upper edge. */
+  const topFor = (node, place) => node.offsetTop + (place?.above ? place.above - scroller.clientHeight : -CONTEXT_PX);
 
   function stay(conversation, messages) {
     const anchor = onScreen(scroller, list).first;
@@ -123,16 +136,17 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   function settle({ unread }, messages) {
     if (!scroller.clientHeight) return;
     reading?.keepPlace();
-    const nodes = onScreen(scroller, list).seen;
-    const seen = nodes.map(itemOf);
+    const seen = onScreen(scroller, list).seen.map(itemOf);
     for (const item of seen) previews?.ask(item);
     for (const item of seen) polls?.refresh(item);
-    if (unread > 0 && looking() && !fresh && !moving) read(nodes, atEnd && !messages.loading);
+    if (!fresh && !moving) reading?.settled(atEnd);
+    readSoon();
     set(newest, "hidden", atEnd);
-    const label = unread ? counted(unread, "1 new message", "{count} new messages") : t("Newest messages");
+    const said = reading?.wayDown()?.label ?? (unread && counted(unread, "1 new message", "{count} new messages"));
+    const label = said || t("Newest messages");
     if (!atEnd && newest.dataset.label !== label) {
       newest.dataset.label = label;
-      newest.replaceChildren(icon("down"), make("span", { className: unread ? "" : "unseen" }, label));
+      newest.replaceChildren(icon("down"), make("span", { className: said ? "" : "unseen" }, label));
     }
     if (fresh || moving || loading || messages.loading) return;
     const below = scroller.scrollHeight - scroller.scrollTop - scroller.clientHeight;
@@ -140,13 +154,17 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     else if (messages.hasEarlier && reach.first && scroller.scrollTop < AHEAD_PX) load("loadEarlier");
   }
 
-  /** Up to the last of these rows that nothing covers. */
-  function read(nodes, isAll) {
-    const sent = nodes.filter((node) => itemOf(node).seq);
+  /** Up to the last row on the screen that nothing covers. */
+  function read() {
+    if (!id || signal.aborted || fresh || moving || !scroller.clientHeight) return;
+    if (!reading?.look(id, looking()) && !(asRead().unread > 0 && looking())) return;
+    const sent = onScreen(scroller, list).seen.filter((node) => itemOf(node).seq);
     const last = sent.findLast((node) => isUncovered(node, scroller));
     const isClear = last === sent.at(-1);
-    if (isAll && isClear) client.markRead(id);
-    else if (last) client.markRead(id, itemOf(last).seq);
+    const { items, loading } = client.getMessages(id);
+    // The rows may be a frame behind the messages.
+    if (atEnd && isClear && !loading && rows.has(items.at(-1)?.id)) markRead();
+    else if (last) markRead(itemOf(last).seq);
     clearTimeout(lookAgain);
     if (!isClear) lookAgain = setTimeout(drawSoon, COVERED_MS);
   }
@@ -253,8 +271,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   }
 
   function message(node, item, context) {
-    // A button that has the focus is found again in the new contents.
-    const held = node.contains(focused()) && focused() !== node ? focused() : undefined;
+    const refocus = reading?.holdFocus(node);
     // Without the quoted message the answer says "An earlier message".
     if (context.replyTo && !context.quoted) client.loadMessage(id, item.replyTo).catch(() => {});
     const own = item.from === client.user;
@@ -271,12 +288,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     const file = files ? files.node(item) : fileToCome(item);
     node.replaceChildren(...messageContents(client, item, { ...context, file }));
     reading?.drawn(node, item);
-    if (!held) return;
-    const { act, reaction } = held.dataset;
-    const same = [...node.querySelectorAll("[data-act]")].find(
-      (one) => one.dataset.act === act && one.dataset.reaction === reaction,
-    );
-    (node.contains(held) ? held : (same ?? node)).focus({ preventScroll: true });
+    refocus?.();
   }
 
   /** Puts the rows in order and moves none that stands right. Returns whether anything is another than before. */
@@ -311,47 +323,28 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     moving = false;
     fresh = false;
     middle = seq;
-    drawRows(client.getConversation(id), client.getMessages(id));
+    drawRows(asRead(), client.getMessages(id));
     return true;
   }
 
   async function toEnd() {
+    reading?.toEnd();
     if (!(await moveTo(Infinity, client.getMessages(id).hasLater && client.loadLatest(id)))) return;
     scroller.scrollTop = scroller.scrollHeight;
     atEnd = true;
-    settle(client.getConversation(id), client.getMessages(id));
+    settle(asRead(), client.getMessages(id));
     // What the user has passed over on purpose does not hold the screen back.
-    client.markRead(id);
+    markRead();
   }
 
-  /** A message may be in a thread, or outside of this one. Returns true if the user has gone there, or elsewhere meanwhile. */
-  async function leavesFor(seq) {
-    const here = id;
-    moving = true;
-    const found = await client.loadMessage(id, seq).catch(() => {});
-    if (here !== id) return true;
-    moving = false;
-    const { thread } = client.getConversation(id);
-    if (!found || found.thread === thread || seq === thread) return false;
-    act("elsewhere", found);
-    return true;
-  }
-
-  async function jumpTo(seq) {
-    const find = () => client.getMessages(id).items.find((item) => item.seq === seq);
-    if (!find() && client.getConnection().status === "recovering") return tell(t("This message needs a connection."));
-    if (!find() && client.hasThreads?.() && (await leavesFor(seq))) return;
-    if (!(await moveTo(seq, !find() && client.loadAround(id, seq)))) return;
-    const node = rows.get(find()?.id)?.node;
-    if (!node) return tell(t("This message is no longer here."));
-    node.scrollIntoView({ block: "nearest" });
-    scroller.scrollTop = node.offsetTop - Math.max(0, scroller.clientHeight - node.offsetHeight) / 2;
-    reading?.reveal(node);
+  /** The user was led to this row. */
+  function arrive(node) {
     atEnd = isAtNewest(client.getMessages(id));
     focus(node);
-    node.classList.add("found");
-    node.addEventListener("animationend", () => node.classList.remove("found"), { once: true });
+    settle(asRead(), client.getMessages(id));
   }
+
+  const jumpTo = (seq) => (reading ? reading.jumpTo(seq) : act("load"));
 
   function stopAt(node) {
     if (stop === node) return;
@@ -363,13 +356,6 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   function focus(node) {
     stopAt(node);
     node.focus({ preventScroll: true });
-  }
-
-  function pressed(event) {
-    const { target, key } = event;
-    if (target.parentNode !== list || (key !== "Enter" && key !== " ")) return;
-    event.preventDefault();
-    run(target, "menu", target);
   }
 
   function run(node, name, source, point) {
@@ -384,14 +370,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     if (button?.dataset.act === "press" && event.detail > 1) return;
     if (button) run(button.closest(".message"), button.dataset.act, button);
   });
-  // Also by a long press, and by the menu key.
-  list.addEventListener("contextmenu", (event) => {
-    const node = event.target.closest(".message");
-    if (!node || event.target.closest("a") || !getSelection().isCollapsed) return;
-    event.preventDefault();
-    run(node, "menu", node, event.clientX ? { x: event.clientX, y: event.clientY } : undefined);
-  });
-  list.addEventListener("keydown", pressed);
+
   async function toNewest() {
     await toEnd();
     const last = [...list.querySelectorAll(":scope > .message")].at(-1);
@@ -408,19 +387,19 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     loading &&= messages.loading;
     stopUnlessInside(seen.findLast((node) => node.matches(".message")));
     if (atEnd || Math.abs(placeOf(messages.items, seq) - placeOf(messages.items, middle)) < ROWS_SLACK) {
-      return settle(client.getConversation(id), messages);
+      return settle(asRead(), messages);
     }
     middle = seq;
     draw();
   }
 
-  newest.addEventListener("click", toNewest);
+  newest.addEventListener("click", () => (reading?.wayDown()?.go ?? toNewest)());
   scroller.addEventListener("scroll", scrolled, { passive: true });
   // What comes while one looks elsewhere gets a line of its own.
   window.addEventListener(
     "blur",
     () => {
-      if (id && client.getConversation(id).unread === 0) newAfter = undefined;
+      if (id && asRead().unread === 0) newAfter = undefined;
     },
     { signal },
   );
@@ -456,7 +435,11 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
       makeStreams,
     }) {
       streams = makeStreams(client, drawSoon, signal);
-      reading = makeReading({ scroller, list, stopAt, toNewest, jumpTo, scrolled });
+      const setMoving = (is) => {
+        moving = is;
+      };
+      const moves = { toNewest, jumpTo, moveTo, setMoving, topFor, arrive };
+      reading = makeReading({ scroller, list, newest, act, run, itemOf, stopAt, scrolled, ...moves });
       reading.show(id);
       polls = makePolls();
       cardOf = makeCards(client);

@@ -51,6 +51,7 @@ import { offerPolls } from "./polls/new-poll.js";
 import polls from "./polls/polls.css";
 import { makePolls } from "./polls/polls.js";
 import { makePreviews } from "./previews.js";
+import { makeCatchUp } from "./reading/catch-up.js";
 import { makeReading } from "./reading/reading.js";
 import { makeRelations } from "./relations/relations.js";
 import { makeSchedule } from "./schedule/schedule.js";
@@ -127,6 +128,7 @@ export function makeExtras(client, chat) {
     at("details").before(iconButton("bell", t("Show notifications"), { id: "alerts", onclick }));
   }
   const relations = makeRelations(client, chat, group.hasGuests);
+  const catchUp = makeCatchUp(client, chat);
   /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
   function extend({ at, opened, compose, conversation }) {
     compose.extend({ makeTray, makeSendLater, makeWriting, members });
@@ -139,7 +141,7 @@ export function makeExtras(client, chat) {
       makeReferences,
       makeStreams,
       makeWaiting,
-      makeReading: (/** @type {any} */ log) => makeReading(client, log, chat),
+      makeReading: (/** @type {any} */ log) => makeReading(client, log, { ...chat, catchUp }),
       makePolls: () => makePolls(client, { dialog, signal }),
     });
     // This ends a recording: the microphone must not stay on in a closed box.
@@ -156,7 +158,7 @@ export function makeExtras(client, chat) {
   const drawers = [makeUnnamedTitles(client, chat), makeBlockedBar(client, chat), makeStatusLine(client, chat)];
   drawers.push(showPause(client, chat));
   if (calls) drawers.push(calls.draw);
-  drawers.push(group.draw, relations.draw);
+  drawers.push(group.draw, relations.draw, catchUp.draw);
   if (!only) drawers.push(members.keepRecent);
   if (!only) drawers.push(makeTabs(client, chat));
   if (!only) listenForShortcuts(client, chat);
@@ -164,15 +166,15 @@ export function makeExtras(client, chat) {
   const mail = makeMailOffer(client, chat);
   drawers.push(makeMeetingButton(client, chat), mail.draw);
   const sharing = makeSharing(client, chat);
-  const unreadPlaces = makeUnreadPlaces(client, chat);
+  const unreadPlaces = makeUnreadPlaces(client, { ...chat, catchUp });
   const moreActions = (/** @type {Message} */ message) => [
     ...(only ? [] : unreadPlaces.actions(message)),
     ...sharing.actions(message),
     ...actions(message),
     ...relations.actions(message),
   ];
-  const arranging = only ? undefined : makeArranging(client, chat);
-  const threads = makeThreads(client, { ...chat, extend, withExtras: (use) => use(extras) });
+  const arranging = only ? undefined : makeArranging(client, { ...chat, catchUp });
+  const threads = makeThreads(client, { ...chat, catchUp, extend, withExtras: (use) => use(extras) });
 
   const withApp = () => ({ ...account, app: /** @type {any} */ (client.getConnection()).app ?? account.app ?? "main" });
   /** @param {boolean} [beginsWithApp] */
@@ -209,6 +211,7 @@ export function makeExtras(client, chat) {
     );
   const extras = {
     threads,
+    catchUp,
     members,
     appsIn: (/** @type {string} */ id) => appsIn(client, id),
     takeUnreadPlace: unreadPlaces.take,

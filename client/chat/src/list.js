@@ -44,6 +44,8 @@ export function makeList(client, { box, search, open, drawn, signal }) {
   let joins;
   /** What follows the presence of those on the screen. The same. */
   let watch;
+  /** Gives a conversation the number of its unseen mentions. The same. */
+  let withMentions;
   /** Says which conversations the shown folder or shelf has. It is missing for the main list. */
   let inPart;
 
@@ -77,7 +79,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const peers = [];
     const people = new Set();
     for (let index = first; index < last; index++) {
-      const entry = shown[index];
+      const entry = withMentions?.(shown[index]) ?? shown[index];
       if (entry.peer && entry.peer !== client.user) peers.push(entry.peer);
       for (const user of peopleOf(entry)) people.add(user);
       next.set(entry.id, drawRow(entry, index, now));
@@ -211,6 +213,9 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     },
     showJoins(requests) {
       joins = requests;
+    },
+    showMentions(counted) {
+      withMentions = counted;
     },
     isEmpty: () => shown.length === 0,
     /** The service is still looking for the first row. */

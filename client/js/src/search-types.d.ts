@@ -29,6 +29,8 @@ export interface SearchQuery {
   before?: number | undefined;
   /** Only messages with a file. */
   files?: boolean | undefined;
+  /** Only messages of others that mention the user, or reply to one of theirs. */
+  mentions?: boolean | undefined;
 }
 
 export interface SearchHit {

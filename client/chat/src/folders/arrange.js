@@ -13,8 +13,8 @@ import { makeRowMenu } from "./row-menu.js";
 
 /** @import { ChatClient, Shelf } from "@campanile/client" */
 
-/** @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "open" | "opened" | "signal">} chat */
-export function makeArranging(client, { at, open, opened, signal }) {
+/** @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "signal"> & import("./marks.js").Opening} chat */
+export function makeArranging(client, { at, open, opened, catchUp, signal }) {
   const dialog = at("dialog");
 
   /** A conversation that has not begun has no place in the list. @param {string} id */
@@ -75,7 +75,7 @@ export function makeArranging(client, { at, open, opened, signal }) {
   ];
   makeRowMenu({ at, signal }, (id) =>
     isListed(id)
-      ? [...markItems(client, id, { open, opened }), ...(client.supports("folders") ? menuItems(id) : [])]
+      ? [...markItems(client, id, { open, opened, catchUp }), ...(client.supports("folders") ? menuItems(id) : [])]
       : [],
   );
 

@@ -10,7 +10,7 @@ import { refusal } from "../words.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 
-/** @typedef {Pick<import("../extras.js").Chat, "open" | "opened">} Opening */
+/** @typedef {Pick<import("../extras.js").Chat, "open" | "opened"> & { catchUp: import("../reading/catch-up.js").CatchUp }} Opening */
 /** @typedef {{ label: string, until: () => number }} Choice */
 
 const MUTE_HOURS = [1, 8, 24, 7 * 24];
@@ -69,9 +69,10 @@ export function muteField(client, id) {
 const mark = (client, id, marks) => client.mark(id, marks).catch((error) => tell(refusal(error)));
 
 /** @param {ChatClient} client @param {string} id @param {Opening} chat */
-function markUnread(client, id, { open, opened }) {
+function markUnread(client, id, { open, opened, catchUp }) {
   // An open conversation is closed first, or it would be marked as read again at once.
   if (opened.id() === id) open(undefined);
+  catchUp.forget(id);
   mark(client, id, { unread: true });
 }
 
@@ -116,8 +117,8 @@ export function markItems(client, id, chat) {
     checked: level.until() === held,
   }));
   return [
-    unread
-      ? { drawing: "read", label: t("Mark as read"), act: () => client.markRead(id) }
+    unread || chat.catchUp.mentions.count(id)
+      ? { drawing: "read", label: t("Mark as read"), act: () => chat.catchUp.markRead(id) }
       : { drawing: "unread", label: t("Mark as unread"), act: () => markUnread(client, id, chat) },
     { drawing: "pin", label: t(pinned ? "Unpin" : "Pin"), act: () => mark(client, id, { pinned: !pinned }) },
     ...(isGroup ? [{ drawing: "bell", label: t("Mute: no sound, no notifications"), items: chosen }] : []),

@@ -1,6 +1,7 @@
 // @ts-check
 // The messages are one stop of the Tab key. Arrows lead from one to the next, and into a message's links and buttons.
 
+import { focused } from "../dom.js";
 import { direction, t } from "../language.js";
 
 const CONTROLS = "a[href], button, input, select, textarea, [tabindex], slot";
@@ -60,6 +61,35 @@ export function addMoves({ scroller, list, stopAt, toNewest }, signal) {
     if (!moves[event.key]) return;
     event.preventDefault();
     moves[event.key]();
+  });
+}
+
+/** Call it before a row gets new contents. Returns what finds the button that has the focus again. @param {HTMLElement} row */
+export function holdFocus(row) {
+  const held = focused();
+  if (held === row || !row.contains(held)) return undefined;
+  const { act, reaction } = held.dataset;
+  return () => {
+    const buttons = /** @type {HTMLElement[]} */ ([...row.querySelectorAll("[data-act]")]);
+    const same = buttons.find((one) => one.dataset.act === act && one.dataset.reaction === reaction);
+    (row.contains(held) ? held : (same ?? row)).focus({ preventScroll: true });
+  };
+}
+
+/** Enter, Space, a right click, a long press and the menu key open a message's menu. @param {import("./reading.js").Log} log */
+export function addMenuGestures({ list, run }) {
+  list.addEventListener("keydown", (event) => {
+    const row = /** @type {HTMLElement} */ (event.target);
+    if (row.parentNode !== list || (event.key !== "Enter" && event.key !== " ")) return;
+    event.preventDefault();
+    run(row, "menu", row);
+  });
+  list.addEventListener("contextmenu", (event) => {
+    const target = /** @type {Element} */ (event.target);
+    const row = target.closest(".message");
+    if (!row || target.closest("a") || !getSelection()?.isCollapsed) return;
+    event.preventDefault();
+    run(row, "menu", row, event.clientX ? { x: event.clientX, y: event.clientY } : undefined);
   });
 }
 

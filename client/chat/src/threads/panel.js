@@ -15,7 +15,7 @@ import { refusal } from "../words.js";
 /** @import { ChatClient } from "@campanile/client" */
 
 /** @param {ChatClient} client @param {import("./threads.js").Chat & { close: () => void }} chat */
-export function makePanel(client, { at: inChat, act, account, opened, extend, withExtras, close, signal }) {
+export function makePanel(client, { at: inChat, act, account, catchUp, opened, extend, withExtras, close, signal }) {
   const { at, parts } = makeViews();
   /** @type {string | undefined} */
   let id;
@@ -65,10 +65,11 @@ export function makePanel(client, { at: inChat, act, account, opened, extend, wi
       compose.show(next);
       id = next;
       closeThread();
-      closeThread = next ? client.open(next, { at: seq ?? "unread" }) : () => {};
+      const left = next ? catchUp.placeIn(next) : undefined;
+      closeThread = next ? client.open(next, { at: seq ?? left?.seq ?? "unread" }) : () => {};
       if (!next) node.remove();
       else if (!node.isConnected) inChat("dialog").before(node);
-      conversation.show(next);
+      conversation.show(next, undefined, !seq && left);
     },
     draw() {
       if (id) head.draw(id);

@@ -12,7 +12,8 @@ import css from "./threads.css";
 /** @import { ChatClient, Message } from "@campanile/client" */
 /**
  * `extend` gives a second field and list of messages what the first ones have.
- * @typedef {import("../extras.js").Chat & { extend: (parts: any) => void, withExtras: (use: (extras: any) => void) => void }} Chat
+ * @typedef {import("../extras.js").Chat & { extend: (parts: any) => void, withExtras: (use: (extras: any) => void) => void,
+ *   catchUp: import("../reading/catch-up.js").CatchUp }} Chat
  */
 
 addStyles(css);

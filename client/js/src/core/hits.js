@@ -21,7 +21,7 @@ function fitting(text) {
 }
 
 /** Undefined if there is nothing to search for. @param {Pick<ChatClient, "getConversation">} client @param {SearchQuery} query */
-export function searchFrame(client, { text = "", target, from, since, before, files }) {
+export function searchFrame(client, { text = "", target, from, since, before, files, mentions }) {
   const milliseconds = (/** @type {number | undefined} */ time) => time && Math.max(0, Math.round(time));
   const place = target ? client.getConversation(target) : undefined;
   const conditions = {
@@ -31,6 +31,7 @@ export function searchFrame(client, { text = "", target, from, since, before, fi
     since_ms: milliseconds(since) || undefined,
     before_ms: milliseconds(before),
     files: files || undefined,
+    mentions: mentions || undefined,
   };
   const isEmpty = Object.values(conditions).every((value) => value === undefined || value === "");
   return isEmpty ? undefined : { type: "search", ...conditions };
@@ -51,13 +52,20 @@ export function hitOf({ message: event, marks }, user) {
   return { message, parts: partsOf(text, marks[path] ?? []), expiresAt: event.expires_ms };
 }
 
-/** Among the messages that are loaded, the whole text is searched as it is typed. @param {Pick<ChatClient, "search">} client @param {SearchFrame} frame @returns {SearchHit[]} */
-export function loadedHits(client, { text, conversation, from, since_ms = 0, before_ms = Infinity, files }) {
+/** @param {Pick<ChatClient, "user" | "getMessage">} client @param {Message} message */
+function isForUser({ user, getMessage }, { conversation, from, mentions, replyTo }) {
+  const isReply = replyTo && getMessage(conversation, replyTo)?.from === user;
+  return from !== user && (mentions?.all || mentions?.users.includes(user) || isReply);
+}
+
+/** Among the messages that are loaded, the whole text is searched as it is typed. @param {Pick<ChatClient, "search" | "user" | "getMessage">} client @param {SearchFrame} frame @returns {SearchHit[]} */
+export function loadedHits(client, { text, conversation, from, since_ms = 0, before_ms = Infinity, files, mentions }) {
   const pattern = new RegExp(text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&"), "giu");
   return client
     .search(text, conversation)
     .filter(({ seq, body, time }) => seq && body && time >= since_ms && time < before_ms)
     .filter((message) => (!from || message.from === from) && (!files || message.attachment))
+    .filter((message) => !mentions || isForUser(client, message))
     .map((message) => {
       const found = text ? [...message.text.matchAll(pattern)] : [];
       const marks = found.map(({ index, 0: { length } }) => [index, index + length]);

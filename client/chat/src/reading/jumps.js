@@ -1,0 +1,131 @@
+// @ts-check
+// Jumps within a conversation or a thread. Each remembers its origin: the down button returns to one below, the up button to one above.
+
+import { icon, make, set, tell } from "../dom.js";
+import { t } from "../language.js";
+import { onScreen } from "../scrolling.js";
+
+/** @import { ChatClient } from "@campanile/client" */
+/** @import { CatchUp, Place, Visit } from "./catch-up.js" */
+
+const ORIGINS_MAX = 20;
+
+/**
+ * `reveal` is called with the row that the user was led to.
+ * @param {ChatClient} client @param {import("./reading.js").Log} log @param {CatchUp} catchUp @param {(row: HTMLElement) => void} reveal
+ */
+export function makeJumps(client, log, catchUp, reveal) {
+  const { scroller, list, itemOf } = log;
+  let id = "";
+  /** @type {Visit} */
+  let visit = { origins: [], read: 0 };
+  const label = t("Back to where you were");
+  const onclick = () => goBack(originAbove());
+  const up = make("button", { id: "way-back", type: "button", title: label, hidden: true, onclick }, icon("go-on"));
+  up.append(make("span", {}, label));
+  log.newest.after(up);
+
+  const originAbove = () => [visit.origins.at(-1)].find((one) => one && one.seq < (visit.place?.seq ?? 0));
+  /** The end needs no way back, unless more has come since. */
+  const originBelow = () =>
+    visit.origins.findLast(
+      ({ seq, isEnd }) => seq > (visit.place?.seq ?? Infinity) && (!isEnd || catchUp.mentions.asRead(id).unread),
+    );
+
+  /** The item with this seq, or with `orNear` the nearest one. @param {number} seq @param {boolean} [orNear] */
+  function find(seq, orNear) {
+    const { items } = client.getMessages(id);
+    if (!orNear) return items.find((item) => item.seq === seq);
+    const messages = items.filter((item) => item.type === "message" && item.seq);
+    return messages.find((item) => Number(item.seq) >= seq) ?? messages.at(-1);
+  }
+
+  /** A message may be in a thread, or outside of this one. Returns true if the user has gone there, or elsewhere meanwhile. @param {number} seq */
+  async function leavesFor(seq) {
+    const here = visit;
+    log.setMoving(true);
+    const found = await client.loadMessage(id, seq).catch(() => {});
+    if (here !== visit) return true;
+    log.setMoving(false);
+    const { thread } = client.getConversation(id);
+    if (!found || found.thread === thread || seq === thread) return false;
+    log.act("elsewhere", found);
+    return true;
+  }
+
+  /** Draws the row of a message, and returns it. @param {number} seq @param {boolean} [orNear] @returns {Promise<HTMLElement | void>} */
+  async function rowAt(seq, orNear) {
+    const { items, hasEarlier } = client.getMessages(id);
+    const isLoaded =
+      find(seq) || (orNear && (!hasEarlier || Number(items[0]?.seq) < seq) && Number(find(seq, true)?.seq) > seq);
+    if (!isLoaded && client.getConnection().status === "recovering") return tell(t("This message needs a connection."));
+    if (!isLoaded && !orNear && client.hasThreads?.() && (await leavesFor(seq))) return;
+    if (!(await log.moveTo(seq, !isLoaded && client.loadAround(id, seq)))) return;
+    const item = find(seq, orNear);
+    const rows = /** @type {HTMLElement[]} */ ([...list.children]);
+    return rows.find((row) => item && row.dataset.id === item.id) ?? tell(t("This message is no longer here."));
+  }
+
+  /** With `orNear`, the messages from that seq on fill the screen. Returns whether it got there. @param {number} seq @param {boolean} [orNear] */
+  async function jumpTo(seq, orNear) {
+    const { place } = visit;
+    const row = await rowAt(seq, orNear);
+    if (!row) return false;
+    // A conversation that was opened for this jump would have begun at its first unread message.
+    const { read, unread } = client.getConversation(id);
+    const origin = place ?? (unread > 0 && { seq: read + 1 });
+    if (origin) visit.origins = [...visit.origins, origin].slice(-ORIGINS_MAX);
+    row.scrollIntoView({ block: "nearest" });
+    scroller.scrollTop = orNear
+      ? log.topFor(row)
+      : row.offsetTop - Math.max(0, scroller.clientHeight - row.offsetHeight) / 2;
+    reveal(row);
+    log.arrive(row);
+    row.classList.add("found");
+    row.addEventListener("animationend", () => row.classList.remove("found"), { once: true });
+    return true;
+  }
+
+  /** @param {Place | undefined} origin */
+  async function goBack(origin) {
+    const row = origin && (await rowAt(origin.seq, true));
+    if (!origin || !row) return;
+    visit.origins = visit.origins.filter((_, place) => place < visit.origins.indexOf(origin));
+    scroller.scrollTop = log.topFor(row, origin);
+    log.arrive(row);
+  }
+
+  return {
+    jumpTo,
+    /** @param {string | undefined} next */
+    show(next) {
+      if (id) visit.read = catchUp.mentions.asRead(id).read;
+      id = next ?? "";
+      visit = id ? catchUp.enter(id) : { origins: [], read: 0 };
+      up.hidden = true;
+    },
+    /** Notes the place. @param {boolean} isEnd */
+    settled(isEnd) {
+      const { first, seen } = onScreen(scroller, list);
+      // The last row, because the messages before one are loaded with it.
+      const rows = [first, ...seen].filter((row) => row?.matches(".message") && itemOf(row)?.seq);
+      const row = rows.at(-1);
+      if (!row) return;
+      const seq = itemOf(row).seq;
+      visit.place = { seq, above: scroller.scrollTop + scroller.clientHeight - row.offsetTop, isEnd };
+      // The user is there again, or has hardly left.
+      const isHere = (/** @type {Place} */ one) => one.seq >= itemOf(rows[0]).seq && one.seq <= seq;
+      visit.origins = visit.origins.filter((one) => !isHere(one));
+      set(up, "hidden", !originAbove());
+    },
+    /** The user goes to the end, past every origin. */
+    toEnd() {
+      visit.origins = visit.place && !visit.place.isEnd ? [visit.place] : [];
+    },
+    /** What the down button says and does while there is an origin below. */
+    wayDown() {
+      const origin = originBelow();
+      return origin && { label, go: () => goBack(origin) };
+    },
+  };
+}
