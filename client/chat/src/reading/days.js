@@ -90,8 +90,8 @@ export function makeDays(client, { scroller, list, newest, itemOf }, dialog, jum
     },
     draw() {
       const { first } = onScreen(scroller, list);
-      const lines = /** @type {NodeListOf<HTMLElement>} */ (list.querySelectorAll(":scope > .day"));
-      // A day's own label takes this one's place while it is near the edge.
+      const lines = /** @type {NodeListOf<HTMLElement>} */ (list.querySelectorAll(":scope > :is(.day, .new)"));
+      // It gives way to a day's own label, and to the line above new messages.
       const isNear = (/** @type {HTMLElement} */ { offsetTop, offsetHeight }) =>
         offsetTop >= scroller.scrollTop && offsetTop < scroller.scrollTop + 2 * offsetHeight;
       shown = itemOf(first)?.time ?? Date.now();

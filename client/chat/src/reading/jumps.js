@@ -9,6 +9,8 @@ import { onScreen } from "../scrolling.js";
 /** @import { CatchUp, Place, Visit } from "./catch-up.js" */
 
 const ORIGINS_MAX = 20;
+/** The first row that is loaded changes when earlier ones come, so it has to be this far off the screen. */
+const LOADING_PX = 150;
 
 /**
  * `reveal` is called with the row that the user was led to.
@@ -19,6 +21,12 @@ export function makeJumps(client, log, catchUp, reveal) {
   let id = "";
   /** @type {Visit} */
   let visit = { origins: [], read: 0 };
+  /** It stays until the earlier messages are there that stand above it, or the user scrolls. @type {Place | undefined} */
+  let wanted;
+  const giveUp = () => {
+    wanted = undefined;
+  };
+  for (const name of ["wheel", "pointerdown", "keydown"]) scroller.addEventListener(name, giveUp, { passive: true });
   const label = t("Back to where you were");
   const onclick = () => goBack(originAbove());
   const up = make("button", { id: "way-back", type: "button", title: label, hidden: true, onclick }, icon("go-on"));
@@ -40,6 +48,24 @@ export function makeJumps(client, log, catchUp, reveal) {
     return messages.find((item) => Number(item.seq) >= seq) ?? messages.at(-1);
   }
 
+  const rowOf = (/** @type {{ id: string } | undefined} */ item) =>
+    /** @type {HTMLElement[]} */ ([...list.children]).find((row) => item && row.dataset.id === item.id);
+
+  /** By the last message on the screen, because more is loaded before a message than after it. @returns {Place | undefined} */
+  function placeNow() {
+    const { first, seen } = onScreen(scroller, list);
+    const row = [first, ...seen].findLast((one) => one?.matches(".message") && itemOf(one)?.seq);
+    return row && { seq: itemOf(row).seq, above: scroller.scrollTop + scroller.clientHeight - row.offsetTop };
+  }
+
+  function reachWanted() {
+    const row = wanted && rowOf(find(wanted.seq, true));
+    if (!row) return giveUp();
+    const top = log.topFor(row, wanted);
+    scroller.scrollTop = top;
+    if (top >= LOADING_PX || !client.getMessages(id).hasEarlier) giveUp();
+  }
+
   /** A message may be in a thread, or outside of this one. Returns true if the user has gone there, or elsewhere meanwhile. @param {number} seq */
   async function leavesFor(seq) {
     const here = visit;
@@ -55,15 +81,14 @@ export function makeJumps(client, log, catchUp, reveal) {
 
   /** Draws the row of a message, and returns it. @param {number} seq @param {boolean} [orNear] @returns {Promise<HTMLElement | void>} */
   async function rowAt(seq, orNear) {
+    giveUp();
     const { items, hasEarlier } = client.getMessages(id);
     const isLoaded =
       find(seq) || (orNear && (!hasEarlier || Number(items[0]?.seq) < seq) && Number(find(seq, true)?.seq) > seq);
     if (!isLoaded && client.getConnection().status === "recovering") return tell(t("This message needs a connection."));
     if (!isLoaded && !orNear && client.hasThreads?.() && (await leavesFor(seq))) return;
     if (!(await log.moveTo(seq, !isLoaded && client.loadAround(id, seq)))) return;
-    const item = find(seq, orNear);
-    const rows = /** @type {HTMLElement[]} */ ([...list.children]);
-    return rows.find((row) => item && row.dataset.id === item.id) ?? tell(t("This message is no longer here."));
+    return rowOf(find(seq, orNear)) ?? tell(t("This message is no longer here."));
   }
 
   /** With `orNear`, the messages from that seq on fill the screen. Returns whether it got there. @param {number} seq @param {boolean} [orNear] */
@@ -76,10 +101,11 @@ export function makeJumps(client, log, catchUp, reveal) {
     const origin = place ?? (unread > 0 && { seq: read + 1 });
     if (origin) visit.origins = [...visit.origins, origin].slice(-ORIGINS_MAX);
     row.scrollIntoView({ block: "nearest" });
-    scroller.scrollTop = orNear
-      ? log.topFor(row)
-      : row.offsetTop - Math.max(0, scroller.clientHeight - row.offsetHeight) / 2;
-    reveal(row);
+    scroller.scrollTop = row.offsetTop - Math.max(0, scroller.clientHeight - row.offsetHeight) / 2;
+    if (orNear) {
+      wanted = { seq };
+      reachWanted();
+    } else reveal(row);
     log.arrive(row);
     row.classList.add("found");
     row.addEventListener("animationend", () => row.classList.remove("found"), { once: true });
@@ -91,7 +117,8 @@ export function makeJumps(client, log, catchUp, reveal) {
     const row = origin && (await rowAt(origin.seq, true));
     if (!origin || !row) return;
     visit.origins = visit.origins.filter((_, place) => place < visit.origins.indexOf(origin));
-    scroller.scrollTop = log.topFor(row, origin);
+    wanted = origin;
+    reachWanted();
     log.arrive(row);
   }
 
@@ -102,25 +129,25 @@ export function makeJumps(client, log, catchUp, reveal) {
       if (id) visit.read = catchUp.mentions.asRead(id).read;
       id = next ?? "";
       visit = id ? catchUp.enter(id) : { origins: [], read: 0 };
+      wanted = visit.place;
       up.hidden = true;
     },
     /** Notes the place. @param {boolean} isEnd */
     settled(isEnd) {
-      const { first, seen } = onScreen(scroller, list);
-      // The last row, because the messages before one are loaded with it.
-      const rows = [first, ...seen].filter((row) => row?.matches(".message") && itemOf(row)?.seq);
-      const row = rows.at(-1);
-      if (!row) return;
-      const seq = itemOf(row).seq;
-      visit.place = { seq, above: scroller.scrollTop + scroller.clientHeight - row.offsetTop, isEnd };
+      reachWanted();
+      const place = placeNow();
+      if (!place) return;
+      visit.place = { ...place, isEnd };
       // The user is there again, or has hardly left.
-      const isHere = (/** @type {Place} */ one) => one.seq >= itemOf(rows[0]).seq && one.seq <= seq;
-      visit.origins = visit.origins.filter((one) => !isHere(one));
+      const first = itemOf(onScreen(scroller, list).first).seq;
+      visit.origins = visit.origins.filter(({ seq }) => seq < first || seq > place.seq);
       set(up, "hidden", !originAbove());
     },
     /** The user goes to the end, past every origin. */
     toEnd() {
-      visit.origins = visit.place && !visit.place.isEnd ? [visit.place] : [];
+      const origin = visit.place && !visit.place.isEnd && placeNow();
+      visit.origins = origin ? [origin] : [];
+      giveUp();
     },
     /** What the down button says and does while there is an origin below. */
     wayDown() {

@@ -1,5 +1,5 @@
-import "./page/kit-JDXMNETR.js";
-import "./page/chunk-YHVASGII.js";
-import "./page/chunk-4R7BZ7ZR.js";
+import "./page/kit-AOHHVJSF.js";
+import "./page/chunk-HUPP4BN3.js";
+import "./page/chunk-U4OPUXPR.js";
 import "./page/chunk-7TZ3MPJZ.js";
 import "./page/chunk-WOT6VMZA.js";

@@ -1,0 +1,303 @@
+// Each way to move through a conversation, crossed with an unseen mention before and after its target, at a real node.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { Server, signToken } from "../../../node/src/index.js";
+import { launch } from "../chromium.js";
+import { startNode, until } from "../node.js";
+import { inspect, PATIENCE_MS, problemsOf, row } from "./browser.js";
+
+const DAY_MS = 86_400_000;
+/** Ten days of imported messages, which are read. The unread lines follow. */
+const OLD = 200;
+const LINES = 260;
+const TARGET = 130;
+/** It quotes the target. */
+const REPLY = 170;
+const MENTIONS = { before: 60, after: 220 };
+
+const line = (page, number) =>
+  page.locator(".message", { has: page.locator(`.line > .text:text-is("Line ${number}.")`) });
+const button = (page, name) => page.getByRole("button", { name });
+const address = (number) => `#${new URLSearchParams({ chat: group, at: seqs[number] })}`;
+const followLink = (page, number) => page.evaluate((hash) => location.assign(hash), address(number));
+
+async function write(page, text) {
+  await page.locator("#compose textarea").fill(text);
+  await page.keyboard.press("Enter");
+  await page.locator(".own", { hasText: text }).locator("[data-icon=sent]").waitFor();
+}
+
+async function reply(page, user) {
+  await line(page, TARGET).locator(".bubble").click({ button: "right" });
+  await page.locator("#menu").getByText("Reply", { exact: true }).click();
+  await write(page, `Agreed, says ${user}`);
+  await until(async () => (await atService(user)).read >= seqs[TARGET], "the reply has moved the read position");
+}
+
+/**
+ * `files` call for this way. `from` is the line that the reader is at, if not the first unread one. `to` is a text at the target.
+ * `back` is the button that returns.
+ */
+const WAYS = {
+  "a search hit": {
+    files: ["list.js"],
+    async go(page) {
+      await page.locator("#search").fill(`"Line ${TARGET}"`);
+      await page.locator("[role=option] mark").first().click();
+      await page.locator("#search").clear();
+    },
+  },
+  "a link": {
+    files: ["../page/address.js", "sharing/sharing.js"],
+    go: (page) => followLink(page, TARGET),
+  },
+  "open() with a seq": {
+    files: ["element.js", "app.js", "alerts.js", "pending/", "schedule/", "threads/", "reading/mention-list.js"],
+    go: (page) =>
+      page.locator("campanile-chat").evaluate((chat, [id, seq]) => chat.open(id, seq), [group, seqs[TARGET]]),
+  },
+  "a pin": {
+    files: ["reading/pin-bar.js", "dialogs/details.js", "details/"],
+    go: (page) => page.locator("#pins").click(),
+  },
+  "a quotation": {
+    files: ["conversation.js"],
+    from: REPLY,
+    back: "#newest",
+    go: (page) => line(page, REPLY).locator(".quote").click(),
+  },
+  "a date": {
+    files: ["reading/days.js"],
+    from: REPLY,
+    to: "Old 100.",
+    back: "#newest",
+    async go(page) {
+      await page.locator("#day").click();
+      await page.getByLabel("Date", { exact: true }).fill(new Date(timeOfOld(100)).toISOString().slice(0, 10));
+      await page.keyboard.press("Enter");
+    },
+  },
+  "the button for new messages": { files: [], to: "", go: (page) => button(page, /new messages/).click() },
+  "the End key": {
+    files: ["reading/moves.js"],
+    to: "",
+    go: (page) => page.locator(".message[tabindex='0']").press("End"),
+  },
+  "a message": {
+    files: ["compose.js", "polls/new-poll.js", "team/meeting.js"],
+    to: "",
+    go: (page, user) => write(page, `Yes, says ${user}`),
+  },
+  "a reply": { files: [], from: TARGET, to: "", go: reply },
+};
+/** These make the ways, or go to a mention. */
+const OTHER_FILES = ["reading/jumps.js", "reading/next-mention.js", "reading/reading.js", "offers/bar.js"];
+
+const rows = Object.keys(WAYS).flatMap((way) => Object.keys(MENTIONS).map((side) => ({ way, side })));
+const readers = [...rows.map(({ side }, place) => `${side}-${place}`), "before-reload", "before-menu", "both", "none"];
+
+let dev;
+let backend;
+let browser;
+let context;
+let group;
+/** By the number of a line. */
+const seqs = [];
+const firstNoon = (Math.floor(Date.now() / DAY_MS) - 11.5) * DAY_MS;
+const timeOfOld = (number) => firstNoon + Math.floor(number / 20) * DAY_MS + number * 1_000;
+const atService = async (user) =>
+  (await backend.request("GET /users/{user}/conversations", { user })).conversations.find(
+    (one) => one.conversation === group,
+  );
+
+function importHistory() {
+  const users = ["author", ...readers];
+  const old = (number) => ({ id: number, from: "author", time: timeOfOld(number), text: `Old ${number}.` });
+  const records = [
+    ...users.map((id) => ({ type: "user", id })),
+    ...["Tower", "Choir"].flatMap((id) => [
+      { type: "group", id, name: id },
+      ...users.map((user) => ({ type: "membership", group: id, user, role: user === "author" ? "owner" : "member" })),
+    ]),
+    ...Array.from({ length: OLD }, (_, number) => ({ type: "message", group: "Tower", ...old(number) })),
+  ];
+  const folder = join(dev.directory, "history");
+  mkdirSync(folder);
+  writeFileSync(join(folder, "all.jsonl"), records.map((record) => JSON.stringify(record)).join("\n"));
+  writeFileSync(join(folder, "manifest.json"), '{"format":1,"source":"test:bells"}');
+  execFileSync(process.env.CAMPANILE_BIN, ["import", "run", folder, "--config", dev.config], { stdio: "pipe" });
+}
+
+before(async () => {
+  [dev, browser] = await Promise.all([startNode(), launch()]);
+  context = await browser.newContext({ timezoneId: "UTC" });
+  context.setDefaultTimeout(PATIENCE_MS);
+  backend = new Server({ url: new URL(dev.api).origin, apiKey: dev.api_key });
+  importHistory();
+  const { conversations } = await backend.request("GET /users/{user}/conversations", { user: "author" });
+  group = conversations.find(({ name }) => name === "Tower").conversation;
+  for (let number = 1; number <= LINES; number++) {
+    const side = Object.keys(MENTIONS).find((one) => MENTIONS[one] === number);
+    const mentions = side && { users: ["both", ...readers.filter((user) => user.startsWith(side))] };
+    const more = { from: "author", mentions, replyTo: number === REPLY ? seqs[TARGET] : undefined };
+    seqs[number] = (await backend.send({ group: group.slice(2) }, `Line ${number}.`, more)).seq;
+  }
+  await backend.pin(group, seqs[TARGET], { by: "author" });
+});
+
+after(async () => {
+  await browser?.close();
+  await dev?.stop();
+});
+
+/** Opens the group at its first unread message. */
+async function open(t, user) {
+  const page = await context.newPage();
+  const problems = problemsOf(page);
+  t.after(() => page.close().then(() => assert.deepEqual(problems, [])));
+  const token = signToken({ key: readFileSync(dev.token_key_file, "utf8"), app: "main", user });
+  await page.goto(`${dev.page}#${new URLSearchParams({ user, token, chat: group })}`);
+  await page.locator("#pins").waitFor();
+  await untilRead(page, 1);
+  return page;
+}
+
+const inClient = (page) =>
+  page.locator("campanile-chat").evaluate(({ client }, id) => client.getConversation(id), group);
+const untilRead = (page, number) =>
+  until(async () => (await inClient(page)).read >= seqs[number], `line ${number} is read`, PATIENCE_MS);
+const badge = (page) => row(page, "Tower").locator(".badge", { hasText: "@" });
+
+/** The last message on the screen and its distance from the lower edge, once the page has drawn what it has. */
+const placeOf = (page) =>
+  page.locator("#scroller").evaluate(async (scroller) => {
+    await new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
+    const { bottom } = scroller.getBoundingClientRect();
+    const last = [...scroller.querySelectorAll(".message")].findLast(
+      (one) => one.getBoundingClientRect().top < bottom - 40,
+    );
+    return { id: last?.dataset.id, above: bottom - last?.getBoundingClientRect().top };
+  });
+
+function untilAt(page, origin) {
+  const isThere = ({ id, above }) => id === origin.id && Math.abs(above - origin.above) < 2;
+  return until(() => placeOf(page).then(isThere), "the reader is at the origin", PATIENCE_MS).catch(async () =>
+    assert.deepEqual(await placeOf(page), origin),
+  );
+}
+
+async function goTo(page, number) {
+  await followLink(page, number);
+  await line(page, number).and(page.locator(":focus")).waitFor();
+}
+
+async function visitMention(page, number) {
+  await button(page, "Next mention").click();
+  await line(page, number).and(page.locator(":focus")).waitFor();
+}
+
+test("every caller of a jump has its way in the table", () => {
+  const folder = new URL("../../../chat/src/", import.meta.url);
+  const names = [...readdirSync(folder, { recursive: true }), "../page/address.js"].filter((one) =>
+    one.endsWith(".js"),
+  );
+  const matching = (pattern) =>
+    names.filter((name) => pattern.test(readFileSync(new URL(name, folder), "utf8"))).sort();
+  const covered = [...Object.values(WAYS).flatMap(({ files }) => files), ...OTHER_FILES];
+  const callers = matching(/\bjumpTo\(|\btoNewest\b|\bwrote\(\)|\bopen\(.*\bseq\)/);
+  assert.ok(callers.length > 15);
+  assert.deepEqual(
+    callers.filter((name) => !covered.some((one) => name.startsWith(one))),
+    [],
+  );
+  // A call is marked only if it is the one unread message.
+  const marking = ["calls/controls.js", "conversation.js", "reading/catch-up.js", "reading/mentions.js"];
+  assert.deepEqual(matching(/client\.markRead\(/), marking);
+});
+
+for (const [place, { way, side }] of rows.entries())
+  test(`${way} keeps a mention ${side} its target unread, with a way back`, async (t) => {
+    const { go, from, to = `Line ${TARGET}.`, back = "#way-back" } = WAYS[way];
+    const user = readers[place];
+    const page = await open(t, user);
+    if (from) await goTo(page, from);
+    const origin = await placeOf(page);
+
+    await go(page, user);
+    if (to) await page.locator(".message.found, .message:focus").filter({ hasText: to }).waitFor();
+    else await page.locator("#newest").waitFor({ state: "hidden" });
+    await untilRead(page, Math.min(MENTIONS[side] - 1, to ? TARGET : LINES));
+    await page.locator(back, { hasText: "Back to where you were" }).click();
+    await untilAt(page, origin);
+
+    if (way !== "a reply") assert.ok((await inClient(page)).read < seqs[MENTIONS[side]]);
+    await badge(page).waitFor();
+    await visitMention(page, MENTIONS[side]);
+    await badge(page).waitFor({ state: "detached" });
+    await page.locator("#next-mention").waitFor({ state: "hidden" });
+    await untilRead(page, to ? Math.max(TARGET, MENTIONS[side]) : LINES);
+  });
+
+test("a mention that a reply has passed stays over a reload, until it is dismissed", async (t) => {
+  const page = await open(t, "before-reload");
+  await goTo(page, TARGET);
+  await reply(page, "before-reload");
+  await page.reload();
+  await badge(page).waitFor();
+  await button(page, "Mentions and replies: 1 unread").waitFor();
+  await button(page, "Dismiss mentions").click();
+  await badge(page).waitFor({ state: "detached" });
+});
+
+test("other devices keep the mention until Mark as read", async (t) => {
+  const page = await open(t, "before-menu");
+  await button(page, /new messages/).click();
+  const held = async () => (await atService("before-menu")).read === seqs[MENTIONS.before] - 1;
+  await until(held, "the position is before the mention", PATIENCE_MS);
+  assert.equal((await backend.request("GET /users/{user}/unread", { user: "before-menu" })).mentions, 1);
+  // The screen still follows new messages.
+  await backend.send({ group: group.slice(2) }, "One more", { from: "author" });
+  await page.locator(".message", { hasText: "One more" }).waitFor();
+  const end = await placeOf(page);
+  await row(page, "Choir").click();
+  await row(page, "Tower").click();
+  await untilAt(page, end);
+
+  await row(page, "Tower").click({ button: "right" });
+  await page.getByText("Mark as read").click();
+  await page.locator("#next-mention").waitFor({ state: "hidden" });
+  await until(() => atService("before-menu").then(({ read, head }) => read === head), "all is read", PATIENCE_MS);
+});
+
+test("the list of mentions marks the unread ones, which it leads to", async (t) => {
+  const page = await open(t, "both");
+  await button(page, "Mentions and replies: 2 unread").click();
+  await page.locator(".mentions .unread").nth(1).waitFor();
+  await inspect(page, "the list of mentions", { ownColours: true });
+  await page.locator(".mentions button", { hasText: `Line ${MENTIONS.after}.` }).click();
+  await button(page, "Next mention: 1 unread").waitFor();
+  await page.locator(".found").waitFor({ state: "detached" });
+  await inspect(page, "the buttons above the messages", { ownColours: true });
+  await button(page, "Mentions and replies: 1 unread").click();
+  await page.locator(".mentions li:not(.unread)", { hasText: `Line ${MENTIONS.after}.` }).waitFor();
+  await page.locator(".mentions .unread", { hasText: `Line ${MENTIONS.before}.` }).click();
+  await badge(page).waitFor({ state: "detached" });
+});
+
+test("a conversation keeps its place far back in the history", async (t) => {
+  const page = await open(t, "none");
+  await button(page, /new messages/).click();
+  await page.locator("#day", { hasText: /Today|Yesterday/ }).click();
+  await button(page, "The beginning").click();
+  await page.locator(".message:focus", { hasText: "Old 0." }).waitFor();
+  await page.locator("#scroller").evaluate((scroller) => scroller.scrollBy(0, 333));
+  const place = await placeOf(page);
+  await row(page, "Choir").click();
+  await page.locator("#title", { hasText: "Choir" }).waitFor();
+  await row(page, "Tower").click();
+  await untilAt(page, place);
+});
