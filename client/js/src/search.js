@@ -124,7 +124,8 @@ class MessageSearch {
 
   /** @param {any} error @param {SearchHit[]} hits */
   #refused(error, hits) {
-    if (isLacking(error)) this.#showLoaded();
+    // An older node takes a search for mentions alone for one without a condition.
+    if (isLacking(error) || (this.#frame?.mentions && error.name === "invalid_field")) this.#showLoaded();
     // Also a private conversation that has not begun.
     else if (error.name === "not_a_member") this.#show(NOTHING);
     else this.#show({ hits, loading: false, onlyLoaded: false, error });

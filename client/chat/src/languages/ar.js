@@ -228,6 +228,7 @@ export default {
   "Next mention: {count} unread": "الإشارة التالية، غير المقروءة: {count}",
   "Dismiss mentions": "تجاهل الإشارات",
   "Back to where you were": "العودة إلى الموضع السابق",
+  "Continue reading": "متابعة القراءة",
   "Jump to date": "الانتقال إلى تاريخ",
   Jump: "انتقال",
   "A week ago": "قبل أسبوع",

@@ -237,6 +237,7 @@ export default {
   "Next mention: {count} unread": "Nächste Erwähnung, {count} ungelesen",
   "Dismiss mentions": "Erwähnungen als gelesen markieren",
   "Back to where you were": "Zurück zur vorigen Stelle",
+  "Continue reading": "Weiterlesen",
   "Jump to date": "Zu Datum springen",
   Jump: "Springen",
   "A week ago": "Vor einer Woche",

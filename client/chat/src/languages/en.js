@@ -233,6 +233,7 @@ export default {
   "Next mention: {count} unread": "Next mention: {count} unread",
   "Dismiss mentions": "Dismiss mentions",
   "Back to where you were": "Back to where you were",
+  "Continue reading": "Continue reading",
   "Jump to date": "Jump to date",
   Jump: "Jump",
   "A week ago": "A week ago",

@@ -237,6 +237,7 @@ export default {
   "Next mention: {count} unread": "Siguiente mención, {count} sin leer",
   "Dismiss mentions": "Descartar menciones",
   "Back to where you were": "Volver a donde estabas",
+  "Continue reading": "Seguir leyendo",
   "Jump to date": "Ir a una fecha",
   Jump: "Ir",
   "A week ago": "Hace una semana",

@@ -235,6 +235,7 @@ export default {
   "Next mention: {count} unread": "Mention suivante, {count} à lire",
   "Dismiss mentions": "Ignorer les mentions",
   "Back to where you were": "Revenir où vous étiez",
+  "Continue reading": "Reprendre la lecture",
   "Jump to date": "Aller à une date",
   Jump: "Aller",
   "A week ago": "Il y a une semaine",

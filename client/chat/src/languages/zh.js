@@ -216,6 +216,7 @@ export default {
   "Next mention: {count} unread": "下一条提及，{count} 条未读",
   "Dismiss mentions": "忽略提及",
   "Back to where you were": "返回刚才的位置",
+  "Continue reading": "继续阅读",
   "Jump to date": "跳转到日期",
   Jump: "跳转",
   "A week ago": "一周前",

@@ -152,7 +152,7 @@ export function makeJumps(client, log, catchUp, reveal) {
     /** What the down button says and does while there is an origin below. */
     wayDown() {
       const origin = originBelow();
-      return origin && { label, go: () => goBack(origin) };
+      return origin && { label: originAbove() ? t("Continue reading") : label, go: () => goBack(origin) };
     },
   };
 }

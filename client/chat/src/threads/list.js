@@ -11,8 +11,12 @@ import { shortTime } from "../time.js";
 
 /** @import { ChatClient, Target, Thread } from "@campanile/client" */
 
-/** @param {ChatClient} client @param {{ beside: HTMLElement, dialog: HTMLDialogElement, open: (target: Target) => void }} options */
-export function makeThreadList(client, { beside, dialog, open }) {
+/**
+ * `withMentions` gives a thread the number of its unseen mentions.
+ * @param {ChatClient} client
+ * @param {{ beside: HTMLElement, dialog: HTMLDialogElement, open: (target: Target) => void, withMentions: (thread: Thread) => Thread }} options
+ */
+export function makeThreadList(client, { beside, dialog, open, withMentions }) {
   const count = make("span", { className: "badge", "aria-hidden": "true" });
   const button = iconButton("thread", t("Threads"), { id: "threads", "aria-haspopup": "dialog", hidden: true });
   button.append(count);
@@ -49,7 +53,7 @@ export function makeThreadList(client, { beside, dialog, open }) {
     set(none, "textContent", items.length ? "" : hint);
     set(list, "hidden", !items.length);
     set(more, "hidden", !hasMore);
-    rows = new Map(items.map((thread) => [thread.id, drawRow(thread)]));
+    rows = new Map(items.map((thread) => [thread.id, drawRow(withMentions(thread))]));
     const nodes = [...rows.values()].map(({ node }) => node);
     if (nodes.length === list.children.length && nodes.every((node, place) => node === list.children[place])) return;
     const held = focused();

@@ -20,8 +20,11 @@ addStyles(css);
 
 /** @param {ChatClient} client @param {Chat} chat */
 export function makeThreads(client, chat) {
-  const { at, open, opened, only } = chat;
-  const list = only ? undefined : makeThreadList(client, { beside: at("new"), dialog: at("dialog"), open });
+  const { at, open, opened, only, catchUp } = chat;
+  const { counted: withMentions } = catchUp.mentions;
+  const list = only
+    ? undefined
+    : makeThreadList(client, { beside: at("new"), dialog: at("dialog"), open, withMentions });
   /** Made for the first thread. @type {ReturnType<typeof makePanel> | undefined} */
   let panel;
   /** Of the thread in the panel. @type {string | undefined} */

@@ -61,7 +61,7 @@ const WAYS = {
       page.locator("campanile-chat").evaluate((chat, [id, seq]) => chat.open(id, seq), [group, seqs[TARGET]]),
   },
   "a pin": {
-    files: ["reading/pin-bar.js", "dialogs/details.js", "details/"],
+    files: ["reading/pin-bar.js", "dialogs/details.js", "team/"],
     go: (page) => page.locator("#pins").click(),
   },
   "a quotation": {
@@ -98,7 +98,15 @@ const WAYS = {
 const OTHER_FILES = ["reading/jumps.js", "reading/next-mention.js", "reading/reading.js", "offers/bar.js"];
 
 const rows = Object.keys(WAYS).flatMap((way) => Object.keys(MENTIONS).map((side) => ({ way, side })));
-const readers = [...rows.map(({ side }, place) => `${side}-${place}`), "before-reload", "before-menu", "both", "none"];
+const readers = [
+  ...rows.map(({ side }, place) => `${side}-${place}`),
+  "before-reload",
+  "before-menu",
+  "before-old",
+  "in-thread",
+  "both",
+  "none",
+];
 
 let dev;
 let backend;
@@ -155,8 +163,9 @@ after(async () => {
 });
 
 /** Opens the group at its first unread message. */
-async function open(t, user) {
+async function open(t, user, prepare) {
   const page = await context.newPage();
+  await prepare?.(page);
   const problems = problemsOf(page);
   t.after(() => page.close().then(() => assert.deepEqual(problems, [])));
   const token = signToken({ key: readFileSync(dev.token_key_file, "utf8"), app: "main", user });
@@ -300,4 +309,38 @@ test("a conversation keeps its place far back in the history", async (t) => {
   await page.locator("#title", { hasText: "Choir" }).waitFor();
   await row(page, "Tower").click();
   await untilAt(page, place);
+});
+
+test("a node that cannot search for mentions still leads to them", async (t) => {
+  const page = await open(t, "before-old", (page) =>
+    page.routeWebSocket(/./, (socket) => {
+      const node = socket.connectToServer();
+      socket.onMessage((frame) => node.send(frame.replace('"mentions":true', '"unknown":true')));
+    }),
+  );
+  await button(page, /new messages/).click();
+  await untilRead(page, MENTIONS.before - 1);
+  await visitMention(page, MENTIONS.before);
+  await untilRead(page, LINES);
+  await button(page, "Mentions and replies").click();
+  await page.locator("#dialog").getByText("Only messages loaded on this page").waitFor();
+  await page.locator(".mentions button", { hasText: `Line ${MENTIONS.before}.` }).waitFor();
+});
+
+test("a mention in a thread stays unread when the reader jumps past it", async (t) => {
+  const thread = seqs[1];
+  for (let number = 0; number < 80; number++) {
+    const mentions = number % 40 ? undefined : { users: ["in-thread"] };
+    await backend.send({ group: group.slice(2) }, `Answer ${number}.`, { from: "author", thread, mentions });
+  }
+  const page = await open(t, "in-thread");
+  await page.locator(".to-thread").click();
+  await page
+    .locator("#thread")
+    .getByRole("button", { name: /new messages/ })
+    .click();
+  await button(page, "Mentions and replies: 1 unread").waitFor();
+  await button(page, "Next mention: 1 unread").click();
+  await page.locator("#thread .message:focus", { hasText: "Answer 40." }).waitFor();
+  await page.locator('#threads[aria-label="Threads"]').waitFor();
 });

@@ -197,7 +197,7 @@ async function writesInFirefox({ dev, team }, t) {
   await he.key("Tab");
   await he.see(".message:focus");
   await he.key("Tab");
-  await he.see("#attach:focus, #newest:focus");
+  await he.see("#attach:focus, #newest:focus, #day:focus");
 }
 
 test("a group's messages, written and read", async (t) => {

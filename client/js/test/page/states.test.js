@@ -182,7 +182,7 @@ async function keepsPlace({ hers, clients: { nina, omar } }) {
   await nina.request({ type: "join", group: id.slice(2) });
   await row(hers, "Minutes").click();
   const line = hers.locator("#pane .message", { hasText: "Line 30." });
-  await line.evaluate((node) => node.scrollIntoView());
+  await line.evaluate((node) => node.closest("#scroller").scrollTo(0, node.offsetTop));
   const below = () =>
     line.evaluate(async (node) => {
       for (const _ of [1, 2]) await new Promise(requestAnimationFrame);
