@@ -1,5 +1,5 @@
-import "./page/kit-AOHHVJSF.js";
-import "./page/chunk-HUPP4BN3.js";
-import "./page/chunk-U4OPUXPR.js";
+import "./page/kit-T66LIV2X.js";
+import "./page/chunk-AXHOB5EV.js";
+import "./page/chunk-TBBG3UG7.js";
 import "./page/chunk-7TZ3MPJZ.js";
 import "./page/chunk-WOT6VMZA.js";
