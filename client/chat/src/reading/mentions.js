@@ -4,6 +4,7 @@
 
 import { accountName, userMemory } from "../memory.js";
 import { isOnline } from "../offline.js";
+import { groupTitles } from "../people.js";
 import { searchPages } from "./search-pages.js";
 import {
   countUnseen,
@@ -156,6 +157,7 @@ export function makeMentions(client, changed, signal) {
       const mentions = all()[row.id] ? count(row.id) : row.mentions;
       if (mentions === row.mentions) return row;
       if (rows.get(row)?.mentions !== mentions) rows.set(row, { ...row, mentions });
+      groupTitles.set(rows.get(row), groupTitles.get(row));
       return rows.get(row);
     },
     /** In all conversations and threads. */

@@ -1,5 +1,5 @@
-import "./page/kit-T66LIV2X.js";
-import "./page/chunk-AXHOB5EV.js";
-import "./page/chunk-TBBG3UG7.js";
+import "./page/kit-TWRZKDRL.js";
+import "./page/chunk-VJEHLCPC.js";
+import "./page/chunk-7ZIZPDBB.js";
 import "./page/chunk-7TZ3MPJZ.js";
 import "./page/chunk-WOT6VMZA.js";
