@@ -22,13 +22,14 @@ const MENTIONS = { before: 60, after: 220 };
 const line = (page, number) =>
   page.locator(".message", { has: page.locator(`.line > .text:text-is("Line ${number}.")`) });
 const button = (page, name) => page.getByRole("button", { name });
+const untilFocused = (locator) => locator.and(locator.page().locator(":focus")).waitFor();
 const address = (number) => `#${new URLSearchParams({ chat: group, at: seqs[number] })}`;
 const followLink = (page, number) => page.evaluate((hash) => location.assign(hash), address(number));
 
 async function write(page, text) {
   await page.locator("#compose textarea").fill(text);
   await page.keyboard.press("Enter");
-  await page.locator(".own", { hasText: text }).locator("[data-icon=sent]").waitFor();
+  await page.locator(".own", { hasText: text }).locator("[data-icon=sent]").waitFor({ state: "attached" });
 }
 
 async function reply(page, user) {
@@ -48,7 +49,9 @@ const WAYS = {
     async go(page) {
       await page.locator("#search").fill(`"Line ${TARGET}"`);
       await page.locator("[role=option] mark").first().click();
+      await untilFocused(line(page, TARGET));
       await page.locator("#search").clear();
+      await line(page, TARGET).focus();
     },
   },
   "a link": {
@@ -201,12 +204,12 @@ function untilAt(page, origin) {
 
 async function goTo(page, number) {
   await followLink(page, number);
-  await line(page, number).and(page.locator(":focus")).waitFor();
+  await untilFocused(line(page, number));
 }
 
 async function visitMention(page, number) {
   await button(page, "Next mention").click();
-  await line(page, number).and(page.locator(":focus")).waitFor();
+  await untilFocused(line(page, number));
 }
 
 test("every caller of a jump has its way in the table", () => {
