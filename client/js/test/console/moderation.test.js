@@ -41,7 +41,7 @@ before(async () => {
   cluster = await startCluster(process.env.CAMPANILE_BIN ?? "", 1);
   browser = await launch();
   await browser.newContext({ ignoreHTTPSErrors: true });
-  const users = ["Ann", "Bo", "Cy"].map((name) => ({ user: name.toLowerCase(), name, password: PASSWORD }));
+  const users = ["Ann", "Bo", "Cy", "Di"].map((name) => ({ user: name.toLowerCase(), name, password: PASSWORD }));
   await api("POST", "/apps/main/users/import", { users });
   ann = await logIn(cluster.clients, "ann", PASSWORD);
   bo = await logIn(cluster.clients, "bo", PASSWORD);
@@ -157,6 +157,82 @@ test("a moderator on a phone sees what was reported, then deletes or dismisses i
   assert.deepEqual(desk.flaws, []);
 });
 
+/** Ann sends it, and the reporters report it. @param {string} group @param {object} body */
+async function report(group, body, reporters = [bo]) {
+  const { seq } = await send(group, body);
+  for (const user of reporters) await user.ask({ type: "report", conversation: `g:${group}`, seq, text: "Rude" });
+}
+
+/** @returns {Promise<any[]>} */
+const openReviews = async () => (await api("GET", "/apps/main/reviews")).reviews;
+
+/** Opens Reports. The reviews end with the test. @param {import("node:test").TestContext} t */
+async function enterReports(t) {
+  t.after(async () => {
+    for (const { id } of await openReviews()) await api("DELETE", `/apps/main/reviews/${id}`);
+  });
+  const page = await enter(t);
+  return { page, card: (/** @type {string} */ hasText) => page.getByRole("article").filter({ hasText }) };
+}
+
+test("a report shows the thumbnail, a mislabelled picture and the texts of buttons", async (t) => {
+  const group = await createGroup("Pictures");
+  const draw = async (/** @type {number} */ width) =>
+    sharp({ create: { width, height: 8, channels: 3, background: "red" } })
+      .jpeg()
+      .toBuffer();
+  const small = await draw(10);
+  const files = { file: await upload(await draw(20)), thumbnail: await upload(small) };
+  await report(group, { kind: "image", ...files, name: "odd.bin", type: "image/jpg" });
+  await report(group, { kind: "buttons", text: "Choose", buttons: [{ id: "a", text: "An insult" }] });
+  const { page, card } = await enterReports(t);
+  const { thumbnail } = (await openReviews()).find(({ body }) => body.thumbnail).body;
+  await page.route(`**/file?file=${thumbnail}`, (route) => route.fulfill({ body: small }));
+  await go(page, "Reports");
+  const widthOf = (/** @type {string} */ name) =>
+    page.getByRole("img", { name }).evaluate((image) => Object(image).naturalWidth);
+  assert.deepEqual([await widthOf("odd.bin"), await widthOf("Thumbnail")], [20, 10]);
+  await card("Choose").getByText("An insult").waitFor();
+});
+
+test("one decision closes all reports of a message, but no other report", async (t) => {
+  const group = await createGroup("Quarrel");
+  await api("POST", `/apps/main/groups/${group}/members`, { users: ["di"] });
+  const di = await logIn(cluster.clients, "di", PASSWORD);
+  t.after(di.close);
+  await report(group, { kind: "text", text: "First" }, [bo, di]);
+  for (const text of ["Second", "Third"]) await report(group, { kind: "text", text });
+  const { page, card } = await enterReports(t);
+  await go(page, "Reports");
+  await card("First").getByRole("link", { name: "Di" }).waitFor();
+  await submit(await openDialog(card("First"), "Delete message"), {}, "Delete message");
+  await card("Second").and(page.locator(":focus")).waitFor();
+
+  // The second click of a double click lands on the card that has moved up.
+  await card("Second").getByRole("button", { name: "Dismiss" }).click();
+  await page.locator("#pages .count", { hasText: "1" }).waitFor();
+  const isSent = await card("Third")
+    .getByRole("button", { name: "Dismiss" })
+    .evaluate((button) => button.dispatchEvent(new MouseEvent("click", { detail: 2, cancelable: true })));
+  assert.equal(isSent, false);
+  assert.deepEqual(
+    (await openReviews()).map(({ body }) => body.text),
+    ["Third"],
+  );
+});
+
+test("a decision after a colleague's decision says that it changed nothing", async (t) => {
+  await report(await createGroup("Late"), { kind: "text", text: "Decided" });
+  const { page, card } = await enterReports(t);
+  await go(page, "Reports");
+  await api("DELETE", `/apps/main/reviews/${(await openReviews())[0].id}`);
+  await submit(card("Decided"), {}, "Dismiss");
+  await card("Decided").getByText("This was already decided").waitFor();
+  const form = await openDialog(card("Decided"), "Delete message");
+  await submit(form, {}, "Delete message");
+  await form.getByText("This was already decided").waitFor();
+});
+
 test("a held message is delivered only if it is approved", async (t) => {
   cluster.run(["filter", "links", "main", "links", "--allow", "bell.example", "--action", "hold"]);
   const group = await createGroup("Links");
@@ -180,6 +256,7 @@ test("a limit on retention is set only after a confirmation", async (t) => {
   const page = await enter(t);
   const policy = async () => (await api("GET", "/retention?app=main")).app_policy.max_age_ms;
   await go(page, "Settings");
+  await page.getByLabel("Use the team layout").check();
   const form = await openDialog(page, "Message retention");
   await form.getByRole("radio", { name: "Delete old messages" }).check();
   await form.getByLabel("Type “main” to confirm").fill("mine");
@@ -190,6 +267,7 @@ test("a limit on retention is set only after a confirmation", async (t) => {
   await submit(form, {}, "Save");
   await page.getByText("Deleted after 90 days").waitFor();
   assert.equal(await policy(), 90 * DAY_MS);
+  assert.ok(await page.getByLabel("Use the team layout").isChecked(), "what is not saved yet stays");
 
   await (await openDialog(page, "Message retention")).getByRole("radio", { name: "Keep messages forever" }).check();
   await submit(form, {}, "Save");
@@ -221,10 +299,69 @@ test("a restored group takes new messages, also after it was deleted", async (t)
   const form = await openDialog(page, "Delete group");
   await form.getByRole("textbox").fill("Launch");
   await submit(form, {}, "Delete group");
-  await status("Deleted");
+  await page.locator(".title .badge", { hasText: /Deleted|Deletion pending/ }).waitFor();
   assert.equal((await ownPolicy()).max_age_ms, 1_000);
   await restore();
   assert.equal(await ownPolicy(), undefined);
+});
+
+test("a group on legal hold is not called deleted, and can keep its messages when restored", async (t) => {
+  const group = await createGroup("Contracts");
+  const conversation = `g:${group}`;
+  await api("PUT", "/retention", { app: "main", conversation, policy: {} });
+  await api("PUT", "/retention", { app: "main", policy: { max_age_ms: 90 * DAY_MS } });
+  t.after(() => api("PUT", "/retention", { app: "main", policy: {} }));
+  cluster.run(["security", "block", "--group", group, "--how", "kept", "--reason", "case-17"]);
+  const page = await enter(t);
+  await page.goto(`${cluster.console(1)}/#/groups/main/${group}`);
+  const deletion = await openDialog(page, "Delete group");
+  await deletion.getByText("This replaces the group's own retention: Kept forever").waitFor();
+  await deletion.getByRole("textbox").fill("Contracts");
+  await submit(deletion, {}, "Delete group");
+  await page.locator(".title .badge", { hasText: "Deletion pending" }).waitFor();
+
+  const form = await openDialog(page, "Restore group");
+  await form.getByText("Messages that are not deleted yet stay").waitFor();
+  await form.getByRole("checkbox", { name: "Keep messages forever" }).check();
+  await submit(form, {}, "Restore group");
+  await page.locator(".setting > span", { hasText: "Kept forever" }).waitFor();
+  const { own_policy } = await api("GET", `/retention?app=main&conversation=${conversation}`);
+  assert.deepEqual(own_policy, { max_age_ms: null, max_count: null });
+});
+
+test("a directory's group offers no change that the node would refuse", async (t) => {
+  const group = await createGroup("Synced");
+  const json = { ...(await api("GET", `/apps/main/groups/${group}`)), directory: "hr" };
+  const page = await enter(t);
+  await page.route(`**/v1/apps/main/groups/${group}`, (route) => route.fulfill({ json }));
+  await page.goto(`${cluster.console(1)}/#/groups/main/${group}`);
+  await page.getByRole("button", { name: "Change history access" }).waitFor();
+  assert.equal(await page.getByRole("button", { name: /Archive group|Delete group|Change visibility/ }).count(), 0);
+});
+
+test("a page that refreshes itself ends the session 30 minutes after the last input", async (t) => {
+  const page = await newPage(browser, { ignoreHTTPSErrors: true });
+  t.after(() => page.context().close());
+  await page.clock.install();
+  await page.goto(`${cluster.console(1)}/#token=${adminToken}`);
+  const heading = page.getByRole("heading", { level: 1, name: "Overview" });
+  for (const _ of ["first", "second"]) {
+    const shown = await heading.elementHandle();
+    await page.keyboard.press("Shift");
+    await page.clock.fastForward("29:00");
+    await shown?.waitForElementState("hidden");
+    await heading.waitFor();
+  }
+  await page.clock.fastForward("02:00");
+  await page.getByLabel("Token").waitFor();
+  await page.reload();
+  await page.getByLabel("Token").waitFor();
+});
+
+test("a link to a page of another role says why it does not open", async (t) => {
+  const page = await enter(t);
+  await page.goto(`${cluster.console(1)}/#/cluster`);
+  await page.getByText("Your role cannot open the page “Cluster”.").waitFor();
 });
 
 test("a group becomes one for announcements, with a hidden history", async (t) => {

@@ -5,7 +5,7 @@ import { ask, look, may, Refusal } from "./api.js";
 import * as apps from "./apps.js";
 import * as blocks from "./blocks.js";
 import * as cluster from "./cluster.js";
-import { at, header, hideToast, make } from "./dom.js";
+import { at, header, hideToast, make, tell } from "./dom.js";
 import * as factor from "./factor.js";
 import * as groups from "./groups.js";
 import * as incident from "./incident.js";
@@ -74,6 +74,20 @@ const PURPOSES = {
 
 const allowed = () => Object.entries(PAGES).filter(([, page]) => may(...page.needs));
 
+/** As long as a node keeps a session without requests. */
+const IDLE_MS = 30 * 60_000;
+/** The time of the last input. All tabs share the session, so they share this too. */
+const LAST_INPUT = "campanile-console-input";
+const noteInput = () => localStorage.setItem(LAST_INPUT, String(Date.now()));
+const isIdle = () => Date.now() - Number(localStorage.getItem(LAST_INPUT)) >= IDLE_MS;
+
+/** The node cannot tell a page's refreshes from its reader's requests, so it would keep the session. */
+async function endIdleSession() {
+  // If this fails, the session ends later, for lack of requests.
+  await ask("DELETE", "/session").catch(() => {});
+  dispatchEvent(new Event("signed-out"));
+}
+
 let drawn = 0;
 let timer = 0;
 
@@ -91,6 +105,8 @@ async function draw(why = "new") {
   const first = allowed()[0]?.[0];
   const known = allowed().some(([path]) => path === name) ? name : first;
   if (known === undefined) return;
+  if (isNew && name !== known && name && Object.hasOwn(PAGES, name))
+    tell(t("Your role cannot open the page “{title}”.", { title: PAGES[name].title() }));
   const page = known === "incidents" && rest.length ? incident : PAGES[known];
   const turn = ++drawn;
   clearTimeout(timer);
@@ -108,14 +124,16 @@ async function draw(why = "new") {
   }
   if (turn !== drawn) return;
   const again = () => {
-    if (document.hidden || isInUse()) timer = window.setTimeout(again, 1_000);
+    if (isIdle() && !isInUse()) endIdleSession();
+    else if (document.hidden || isInUse()) timer = window.setTimeout(again, 1_000);
     else draw("later");
   };
   if (page.every) timer = window.setTimeout(again, page.every);
   // Meanwhile the reader may have begun to write.
   if (why === "later" && isInUse()) return;
-  // Keyboards and screen readers go on where they are.
-  const isThere = isNew || at("main").contains(document.activeElement);
+  // Keyboards and screen readers go on where they are. A button loses the focus while its form is sent.
+  const hasLostFocus = why === "done" && document.activeElement === document.body;
+  const isThere = isNew || hasLostFocus || at("main").contains(document.activeElement);
   at("main").replaceChildren(...nodes);
   const about = at("main").querySelector(".about:empty");
   about?.append(PURPOSES[known] ?? "");
@@ -178,6 +196,9 @@ addEventListener("signed-out", () => {
   at("main").replaceChildren(signIn(begin));
   at("main").querySelector("input")?.focus();
 });
+for (const type of ["pointerdown", "click", "keydown", "wheel", "hashchange"])
+  addEventListener(type, noteInput, { capture: true, passive: true });
+noteInput();
 addEventListener("setup-required", setUpFactor);
 // A link with a token may be pasted into a tab that shows the console already.
 addEventListener("hashchange", () => (location.hash.startsWith("#token=") ? location.reload() : draw()));

@@ -98,6 +98,8 @@ export function checkConfirmation(name, { sure }) {
 export function deed({ verb, run, command: write, done, danger, plain, empties }, fields, then) {
   const problem = make("p", { className: "problem", role: "alert" });
   const button = make("button", { type: "submit", className: plain ? "plain" : danger ? "main danger" : "main" }, verb);
+  // By the second click of a double click, the button of the next row may have moved under the pointer.
+  button.addEventListener("click", (event) => event.detail > 1 && event.preventDefault());
   const summary = make("summary", null);
   const shown = make("div", null);
   const equivalent = write && make("details", { className: "equivalent" }, summary, shown);

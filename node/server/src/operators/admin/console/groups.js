@@ -5,7 +5,7 @@ import { blocksOf } from "./blocks.js";
 import { dialogButton, primary } from "./dialog.js";
 import { badge, header, make, section, setting, table } from "./dom.js";
 import { deed, field } from "./forms.js";
-import { archiveActions, deletesAll } from "./groups/archive.js";
+import { archiveActions, deletesAll, deletionBadge } from "./groups/archive.js";
 import { addMembers, changeMember, groupSettings, newGroup } from "./groups/forms.js";
 import { incomingHooks } from "./groups/incoming.js";
 import { invitesOf } from "./groups/invites.js";
@@ -31,7 +31,7 @@ function listedState(app, group) {
   const shown = state(group) ?? badge(t("active"));
   if (group.dissolved)
     readRetention(app, group.group).then(
-      (retention) => deletesAll(retention) && shown.replaceWith(badge(t("Deleted"), "bad")),
+      (retention) => retention && deletesAll(retention) && shown.replaceWith(deletionBadge(retention)),
       // "Archived" is true of both.
       () => {},
     );
@@ -142,7 +142,7 @@ async function one(app, id, redraw) {
   return [
     header(group.name, {
       back: [`#/groups/${part(app)}`, t("All groups")],
-      badges: [accessBadge(group), isDeleted ? badge(t("Deleted"), "bad") : state(group)],
+      badges: [accessBadge(group), retention && isDeleted ? deletionBadge(retention) : state(group)],
       about: facts.join(" · "),
       actions: [
         ...archiveActions(shown, retention),

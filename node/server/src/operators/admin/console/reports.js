@@ -9,6 +9,7 @@ import { appChoice, apps, groupLink } from "./people/find.js";
 import { personLabel } from "./people/label.js";
 import { content } from "./reports/content.js";
 import { forgetReviewCounts, waitingReviews } from "./reports/count.js";
+import { updateSidebar } from "./sidebar.js";
 import { ago, explained, number, t, time } from "./words.js";
 
 export const title = () => t("Reports");
@@ -60,33 +61,67 @@ function cause(app, { kind, filter, by, text }) {
   );
 }
 
-/** @param {string} at @param {any} review @param {Redraw} redraw */
-function decisions(at, { kind, recalled }, redraw) {
-  const end = () => ask("DELETE", at);
+/** @param {string} app @param {any} review */
+const pathOf = (app, review) => `/apps/${part(app)}/reviews/${part(review.id)}`;
+
+/**
+ * Sends a decision for each review of a message. Fails if all of them had ended, because the earlier decision stands.
+ * @param {string[]} paths @param {string} method @param {string} [step]
+ */
+async function decide(paths, method, step = "") {
+  let isDecided = false;
+  for (const path of paths) {
+    try {
+      const { duplicate } = await ask(method, path + step);
+      // The repetition of an approval whose answer was lost is a duplicate too, and has delivered the message.
+      isDecided ||= !duplicate || method === "POST";
+    } catch (error) {
+      if (Object(error).problem?.name !== "no_such_resource") throw error;
+    }
+  }
+  if (!isDecided) throw new Error(t("This was already decided, so nothing changed. Reload the page."));
+}
+
+/** @param {string[]} paths @param {any} review @param {Redraw} then */
+function decisions(paths, { kind, recalled }, then) {
+  const end = () => decide(paths, "DELETE");
   /** @param {string} verb @param {string} effect @param {() => Promise<unknown>} run @param {string} done */
   const destructive = (verb, effect, run, done) =>
-    dialogButton(verb, deed({ verb, danger: true, run, done }, [make("p", null, effect)], redraw));
+    dialogButton(verb, deed({ verb, danger: true, run, done }, [make("p", null, effect)], then));
   if (kind === "held")
     return [
-      deed({ verb: t("Approve"), run: () => ask("POST", `${at}/approve`), done: t("Approved") }, [], redraw),
+      deed({ verb: t("Approve"), run: () => decide(paths, "POST", "/approve"), done: t("Approved") }, [], then),
       destructive(t("Reject"), t("The message is never delivered. This cannot be undone."), end, t("Rejected")),
     ];
   const effect = t("The message is deleted for everyone, and the report is closed. This cannot be undone.");
   return [
     !recalled &&
       may("POST", "/apps/{app}/reviews/{review}/remove") &&
-      destructive(t("Delete message"), effect, () => ask("POST", `${at}/remove`), t("Message deleted")),
-    deed({ verb: t("Dismiss"), plain: true, run: end, done: t("Report dismissed") }, [], redraw),
+      destructive(t("Delete message"), effect, () => decide(paths, "POST", "/remove"), t("Message deleted")),
+    deed({ verb: t("Dismiss"), plain: true, run: end, done: t("Report dismissed") }, [], then),
     !recalled && make("small", null, t("Dismissing leaves the message in the chat.")),
   ];
 }
 
-/** @param {string} app @param {any} review @param {Redraw} redraw */
-function card(app, review, redraw) {
-  const at = `/apps/${part(app)}/reviews/${part(review.id)}`;
-  return make(
+/** The other cards stay as they are, with their pictures and the reader's place. @param {HTMLElement} card @param {Redraw} redraw */
+async function removeCard(card, redraw) {
+  const next = [card.nextElementSibling, card.previousElementSibling].find((one) => one?.matches("article"));
+  if (!(next instanceof HTMLElement)) return redraw();
+  card.remove();
+  next.focus({ preventScroll: true });
+  forgetReviewCounts();
+  await updateSidebar("reports");
+}
+
+/** @param {string} app @param {any[]} reviews Of the same message. @param {Redraw} redraw */
+function card(app, reviews, redraw) {
+  const [review] = reviews;
+  const paths = reviews.map((one) => pathOf(app, one));
+  const buttons = decisions(paths, review, () => removeCard(shown, redraw));
+  /** @type {HTMLElement} */
+  const shown = make(
     "article",
-    { className: "card review" },
+    { className: "card review", tabIndex: -1 },
     make(
       "div",
       { className: "row" },
@@ -94,16 +129,24 @@ function card(app, review, redraw) {
       place(app, review),
       make("small", { title: time(review.time_ms) }, ago(review.time_ms)),
     ),
-    message(app, at, review),
-    cause(app, review),
-    make("div", { className: "row" }, decisions(at, review, redraw)),
+    message(app, paths[0], review),
+    reviews.map((one) => cause(app, one)),
+    make("div", { className: "row" }, buttons),
   );
+  return shown;
 }
+
+/** Reporters who saw the same version of a message share a card. @param {any} review */
+const versionOf = ({ id, kind, conversation, seq, reported_body }) =>
+  kind === "held" ? id : JSON.stringify([conversation, seq, reported_body]);
 
 /** @param {string} app @param {Redraw} redraw @param {string} [after] @returns {Promise<HTMLElement[]>} */
 async function cards(app, redraw, after) {
   const { reviews, more } = await get(`/apps/${part(app)}/reviews${after ? `?after=${part(after)}` : ""}`);
-  const shown = reviews.map((/** @type {any} */ review) => card(app, review, redraw));
+  /** @type {Map<string, any[]>} */
+  const versions = new Map();
+  for (const review of reviews) versions.set(versionOf(review), [...(versions.get(versionOf(review)) ?? []), review]);
+  const shown = [...versions.values()].map((same) => card(app, same, redraw));
   if (!more) return shown;
   const run = async () => next.replaceWith(...(await cards(app, redraw, reviews.at(-1).cursor)));
   /** @type {HTMLElement} */

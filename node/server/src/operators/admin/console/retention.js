@@ -8,9 +8,10 @@ import { checkConfirmation, confirmation, deed, field } from "./forms.js";
 import { counted, explained, listed, span, t } from "./words.js";
 
 /** @typedef {{ max_age_ms?: number | null, max_count?: number | null }} RetentionPolicy */
-/** @typedef {{ app: string, conversation?: string, app_policy: RetentionPolicy, own_policy?: RetentionPolicy }} RetentionStatus */
+/** @typedef {{ app: string, conversation?: string, app_policy: RetentionPolicy, own_policy?: RetentionPolicy, oldest_seq?: number, head?: number }} RetentionStatus */
 
 const DAY_MS = 86_400_000;
+const DAYS_MAX = 36_500;
 
 /** Nothing, if this account may not read it. @param {string} app @param {string} [group] @returns {Promise<RetentionStatus | undefined>} */
 export const readRetention = async (app, group) =>
@@ -31,6 +32,9 @@ export function retentionCommand({ app, conversation }, policy) {
 }
 
 /** @param {RetentionPolicy} policy */
+export const isLimited = ({ max_age_ms, max_count }) => Boolean(max_age_ms || max_count);
+
+/** @param {RetentionPolicy} policy */
 export function describeRetention({ max_age_ms, max_count }) {
   const limits = [
     ...(max_age_ms ? [t("Deleted after {span}", { span: span(max_age_ms) })] : []),
@@ -45,13 +49,15 @@ export function describeRetention({ max_age_ms, max_count }) {
 function chosenPolicy({ keep, days, count }) {
   if (keep === "inherit") return undefined;
   if (keep === "forever") return {};
-  return { max_age_ms: days ? Math.round(Number(days) * DAY_MS) : null, max_count: count ? Number(count) : null };
+  return {
+    max_age_ms: Number(days) ? Math.round(Number(days) * DAY_MS) : null,
+    max_count: count ? Number(count) : null,
+  };
 }
 
 /** @param {RetentionStatus} status @param {string} name To type as a confirmation. @param {() => Promise<void>} redraw */
 function retentionForm(status, name, redraw) {
   const own = status.conversation ? status.own_policy : status.app_policy;
-  const isLimited = (/** @type {RetentionPolicy} */ { max_age_ms, max_count }) => Boolean(max_age_ms || max_count);
   const now = own ? (isLimited(own) ? "limit" : "forever") : "inherit";
   /** @param {string} value @param {string} label @param {string} [hint] */
   const choice = (value, label, hint) =>
@@ -61,8 +67,12 @@ function retentionForm(status, name, redraw) {
   const limits = make(
     "fieldset",
     { className: "side" },
-    field(t("Delete after (days)"), { ...limit, name: "days", min: 0, step: "any", value: days }),
-    field(t("Max messages per conversation"), { ...limit, name: "count", min: 1, value: own?.max_count ?? "" }),
+    field(t("Delete after (days)"), { ...limit, name: "days", min: 0, max: DAYS_MAX, step: "any", value: days }),
+    field(
+      t("Max messages per conversation"),
+      { ...limit, name: "count", min: 1, value: own?.max_count ?? "" },
+      t("Edits, reactions and changes of members count too."),
+    ),
   );
   const warning = t(
     "Older messages and their files are deleted within a minute, also existing ones. This cannot be undone.",
@@ -90,7 +100,8 @@ function retentionForm(status, name, redraw) {
     choice("forever", t("Keep messages forever")),
     choice("limit", t("Delete old messages")),
   );
-  const form = deed({ verb: t("Save"), run, command, done: t("Saved") }, [choices, limits, sure], redraw);
+  const scope = !status.conversation && make("p", null, t("Groups with their own retention are not affected."));
+  const form = deed({ verb: t("Save"), run, command, done: t("Saved") }, [scope, choices, limits, sure], redraw);
   function adjust() {
     const keep = new FormData(form).get("keep");
     limits.hidden = limits.disabled = keep !== "limit";

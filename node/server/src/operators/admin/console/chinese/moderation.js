@@ -27,6 +27,10 @@ export const ofModeration = {
   "The picture cannot be shown": "无法显示图片",
   "The sender put these quotations together. They may not be genuine.": "这些引用由发送者整理，不一定属实。",
   Contact: "名片",
+  Thumbnail: "缩略图",
+  "Deleted user": "已注销用户",
+  "This was already decided, so nothing changed. Reload the page.": "此项已被处理，本次操作未生效。请刷新页面。",
+  "Your role cannot open the page “{title}”.": "你的角色无法打开“{title}”页面。",
 
   Messages: "消息",
   "Message retention": "消息保留期限",
@@ -41,21 +45,29 @@ export const ofModeration = {
   "Max messages per conversation": "每个会话的消息数上限",
   "Older messages and their files are deleted within a minute, also existing ones. This cannot be undone.":
     "超出期限的消息及其文件（包括现有消息）将在一分钟内删除。此操作无法撤销。",
+  "Edits, reactions and changes of members count too.": "编辑、表情回应和成员变动也计入其中。",
+  "Groups with their own retention are not affected.": "单独设置了保留期限的群组不受影响。",
   "Enter a number of days or of messages.": "请输入天数或消息数。",
 
   "Archive group": "归档群组",
-  "Members can still read the group, but nobody can post in it. You can restore it later, but without its picture.":
-    "成员仍可阅读，但无人可以发言。之后可以恢复，但群头像不会恢复。",
+  "Members can still read the group, but nobody can post in it. An app admin can restore it later, but without its picture.":
+    "成员仍可阅读，但无人可以发言。之后可由应用管理员恢复，但群头像不会恢复。",
   "Group archived": "群组已归档",
   "Restore group": "恢复群组",
   "Members can post in the group again. Its picture does not come back.": "成员可以重新在群内发言。群头像不会恢复。",
   "Deleted messages do not come back.": "已删除的消息不会恢复。",
+  "Messages that are not deleted yet stay in the group.": "尚未删除的消息将保留在群组中。",
+  "If the group had its own retention, deleting the group removed it.":
+    "如果该群组曾单独设置保留期限，删除群组时已将其移除。",
   "Make it public": "设为公开",
   "Archiving took the group off the list of public groups.": "归档时，该群组已从公开群组列表中移除。",
   "Group restored": "群组已恢复",
   "Delete group": "删除群组",
   "Archives the group, and deletes all its messages and files within a minute. This cannot be undone. Its name and members stay listed.":
     "归档该群组，并在一分钟内删除其全部消息和文件。此操作无法撤销。群名称和成员仍会列出。",
-  "Group deleted": "群组已删除",
+  "This replaces the group's own retention": "这将取代该群组单独设置的保留期限",
+  "A legal hold postpones the deletion.": "如果数据因司法需要而保留，删除会推迟。",
+  "Deletion started": "已开始删除",
+  "Deletion pending": "等待删除",
   Deleted: "已删除",
 };

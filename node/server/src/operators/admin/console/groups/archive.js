@@ -3,9 +3,9 @@
 
 import { ask, may } from "../api.js";
 import { dialogButton } from "../dialog.js";
-import { make } from "../dom.js";
+import { badge, make } from "../dom.js";
 import { checkConfirmation, confirmation, deed, field } from "../forms.js";
-import { describeRetention, retentionCommand, setRetention } from "../retention.js";
+import { describeRetention, isLimited, retentionCommand, setRetention } from "../retention.js";
 import { explained, t } from "../words.js";
 
 /** @typedef {import("./forms.js").ShownGroup} ShownGroup */
@@ -17,11 +17,18 @@ const DELETE_ALL = { max_age_ms: 1_000 };
 /** Whether the group's own policy deletes every message at once. @param {RetentionStatus} [retention] */
 export const deletesAll = (retention) => (retention?.own_policy?.max_age_ms ?? Infinity) <= DELETE_ALL.max_age_ms;
 
+/** Deletion takes up to a minute, and a legal hold postpones it. @param {RetentionStatus} retention */
+const hasMessages = ({ oldest_seq = 1, head = 0 }) => oldest_seq <= head;
+
+/** @param {RetentionStatus} retention Of an archived group whose policy deletes every message. */
+export const deletionBadge = (retention) =>
+  hasMessages(retention) ? badge(t("Deletion pending"), "warn") : badge(t("Deleted"), "bad");
+
 /** @param {ShownGroup} shown */
 function archive({ at, named, redraw }) {
   const verb = t("Archive group");
   const effect = t(
-    "Members can still read the group, but nobody can post in it. You can restore it later, but without its picture.",
+    "Members can still read the group, but nobody can post in it. An app admin can restore it later, but without its picture.",
   );
   const run = () => ask("DELETE", at);
   const command = () => `campanile group dissolve ${named}`;
@@ -32,16 +39,17 @@ function archive({ at, named, redraw }) {
 function restore({ at, named, group, redraw }, retention) {
   const verb = t("Restore group");
   const emptied = deletesAll(retention) ? retention : undefined;
+  const policyOf = (/** @type {string} */ forever) => (forever ? {} : undefined);
   /** @param {Record<string, string>} values */
-  async function run({ listed }) {
+  async function run({ listed, forever }) {
     // First, so that no failure leaves an open group that deletes each new message.
-    if (emptied) await setRetention(emptied);
+    if (emptied) await setRetention(emptied, policyOf(forever));
     await ask("POST", `${at}/restore`);
     if (listed) await ask("PATCH", at, { change: { findable: true } });
   }
-  const command = (/** @type {Record<string, string>} */ { listed }) =>
+  const command = (/** @type {Record<string, string>} */ { listed, forever }) =>
     [
-      emptied && retentionCommand(emptied),
+      emptied && retentionCommand(emptied, policyOf(forever)),
       `campanile group restore ${named}`,
       listed && `campanile group access ${named} listed`,
     ]
@@ -51,8 +59,18 @@ function restore({ at, named, group, redraw }, retention) {
   const effects = [
     t("Members can post in the group again. Its picture does not come back."),
     emptied && t("Deleted messages do not come back."),
-    policy && explained(t("Message retention"), describeRetention(policy)),
+    emptied && hasMessages(emptied) && t("Messages that are not deleted yet stay in the group."),
+    policy && explained(t("Message retention"), emptied && t("Same as the app"), describeRetention(policy)),
   ].map((text) => text && make("p", null, text));
+  // The app's policy would delete at once what an earlier policy of the group has kept.
+  const keeping =
+    emptied &&
+    isLimited(emptied.app_policy) &&
+    field(
+      t("Keep messages forever"),
+      { name: "forever", type: "checkbox" },
+      t("If the group had its own retention, deleting the group removed it."),
+    );
   const listing =
     group.join === "open" &&
     may("PATCH", "/apps/{app}/groups/{group}") &&
@@ -61,7 +79,8 @@ function restore({ at, named, group, redraw }, retention) {
       { name: "listed", type: "checkbox" },
       t("Archiving took the group off the list of public groups."),
     );
-  return dialogButton(verb, deed({ verb, run, command, done: t("Group restored") }, [...effects, listing], redraw));
+  const fields = [...effects, keeping, listing];
+  return dialogButton(verb, deed({ verb, run, command, done: t("Group restored") }, fields, redraw));
 }
 
 /** @param {ShownGroup} shown @param {RetentionStatus} retention */
@@ -81,12 +100,20 @@ function remove({ at, named, group, redraw }, retention) {
   const effect = t(
     "Archives the group, and deletes all its messages and files within a minute. This cannot be undone. Its name and members stay listed.",
   );
-  const fields = [make("p", { className: "effects" }, effect), confirmation(group.name)];
-  return dialogButton(verb, deed({ verb, danger: true, run, command, done: t("Group deleted") }, fields, redraw));
+  const own = retention.own_policy;
+  const fields = [
+    make("p", { className: "effects" }, effect),
+    own && make("p", null, explained(t("This replaces the group's own retention"), describeRetention(own))),
+    make("p", null, t("A legal hold postpones the deletion.")),
+    confirmation(group.name),
+  ];
+  return dialogButton(verb, deed({ verb, danger: true, run, command, done: t("Deletion started") }, fields, redraw));
 }
 
 /** @param {ShownGroup} shown @param {RetentionStatus | undefined} retention */
 export function archiveActions(shown, retention) {
+  // Only its directory ends such a group.
+  if (shown.group.directory) return [];
   const mayArchive = may("DELETE", "/apps/{app}/groups/{group}");
   return [
     shown.group.dissolved

@@ -193,7 +193,7 @@ export function groupSettings({ at, named, group, redraw }) {
     setting(
       t("Visibility"),
       explained(...ACCESS[accessOf(group)]),
-      editor(t("Change visibility"), access, accessChanges, "access"),
+      !group.directory && editor(t("Change visibility"), access, accessChanges, "access"),
     ),
     setting(
       t("History"),

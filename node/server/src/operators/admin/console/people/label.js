@@ -20,6 +20,9 @@ import { ago, listed, t } from "../words.js";
  * @property {boolean} [whole] In a search: the text is the whole id, name or address.
  */
 
+/** Nodes put this id in place of a user who was erased. */
+const ERASED_USER = "deleted-user";
+
 /** @param {Person} person */
 export const nameOf = ({ user, name, mail_address }) => name || mail_address || user;
 
@@ -98,6 +101,7 @@ export function lookUp(app, known) {
  * @param {{ link?: boolean, address?: boolean, marks?: boolean }} [shows] Without a link where a click would leave a form or a secret.
  */
 export function personLabel(app, person, { link = true, address = true, marks: hasMarks = true } = {}) {
+  if (person.user === ERASED_USER) return make("span", { className: "person" }, t("Deleted user"));
   const label = make("span", { className: "person" });
   const href = link && may("GET", "/apps/{app}/users/{user}") && `#/people/${part(app)}/${part(person.user)}`;
   const name = href ? make("a", { href }) : make("span");

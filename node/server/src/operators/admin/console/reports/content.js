@@ -10,7 +10,7 @@ import { explained, size, t, time } from "../words.js";
 /** @typedef {import("../dom.js").Child} Child */
 /** @typedef {(file: string) => Promise<Blob>} ReadFile */
 
-/** The sender names the type. Others, such as SVG, can only be downloaded. */
+/** Files of these types are shown too, although they were not sent as pictures. */
 const PICTURE_TYPES = /^image\/(png|jpeg|gif|webp|avif)$/;
 const PICTURE_BYTES_MAX = 20_000_000;
 
@@ -23,14 +23,15 @@ const dataUrl = (blob) =>
     reader.readAsDataURL(blob);
   });
 
-/** Each read is recorded, so a picture is read only when it comes onto the screen. @param {any} body @param {ReadFile} read */
-function picture({ file, name, type }, read) {
+/** Each read is recorded, so a picture is read only when it comes onto the screen. @param {string} file @param {string} alt @param {ReadFile} read */
+function picture(file, alt, read) {
   const place = make("div", { className: "picture" }, make("small", null, t("Loading the picture…")));
   const observer = new IntersectionObserver(async (entries) => {
     if (!entries.some(({ isIntersecting }) => isIntersecting)) return;
     observer.disconnect();
     try {
-      const image = make("img", { alt: name, src: await dataUrl(new Blob([await read(file)], { type })) });
+      // The sender's type may be wrong. Under this one, browsers recognize all formats of photos, but no SVG.
+      const image = make("img", { alt, src: await dataUrl(new Blob([await read(file)], { type: "image/png" })) });
       await image.decode();
       place.replaceChildren(image);
     } catch (error) {
@@ -42,13 +43,18 @@ function picture({ file, name, type }, read) {
   return place;
 }
 
+/** The chat shows it in place of the file, and the sender may have chosen another picture for it. @param {string} file @param {ReadFile} read */
+const thumbnail = (file, read) =>
+  make("div", { className: "thumbnail" }, picture(file, t("Thumbnail"), read), make("small", null, t("Thumbnail")));
+
 /** @param {any} body @param {ReadFile} [read] @returns {Child[]} */
 function file(body, read) {
-  const isPicture = PICTURE_TYPES.test(body.type) && (body.size ?? 0) <= PICTURE_BYTES_MAX;
+  const isPicture = (body.kind === "image" || PICTURE_TYPES.test(body.type)) && (body.size ?? 0) <= PICTURE_BYTES_MAX;
   const download =
     read && deed({ verb: t("Download"), plain: true, run: async () => saveAs(await read(body.file), body.name) }, []);
   return [
-    read && isPicture && picture(body, read),
+    read && isPicture && picture(body.file, body.name, read),
+    read && body.thumbnail && thumbnail(body.thumbnail, read),
     make(
       "div",
       { className: "row" },
@@ -92,7 +98,7 @@ export function content(app, body, read) {
     case "poll":
       return [line(body.question), points(body.options)];
     case "buttons":
-      return [line(body.text), points(body.buttons.map((/** @type {any} */ { label, url }) => explained(label, url)))];
+      return [line(body.text), points(body.buttons.map((/** @type {any} */ { text }) => text))];
     case "location":
       return [line(explained(t("Location"), body.label, `${body.latitude}, ${body.longitude}`))];
     case "contact":
