@@ -40,6 +40,13 @@ const STATES = [
   ],
   [/^\/apps\/main$/, ({ settings }) => ({ settings: { ...settings, team: { ...settings.team, logo_version: "1" } } })],
   [/\/groups\/[\da-f-]+-000000000002$/, () => ({ dissolved: true, join: "open" })],
+  [
+    /^\/retention$/,
+    ({ conversation }) =>
+      conversation?.endsWith("-000000000002")
+        ? { app_policy: { max_count: 9 }, own_policy: { max_age_ms: 1_000 } }
+        : {},
+  ],
   [/\/webhooks$/, () => [{ id: "crm", url: "https://crm.example/" }]],
   [/\/identities$/, () => ({ directory: "acme", identities: [LINKED], waiting: [LINKED] })],
   [

@@ -90,7 +90,8 @@ test("one link brings in five colleagues, two call, an alert arrives, and a clie
   await row(client, "Case 17").click();
   await client.getByRole("textbox", { name: "Message" }).fill("Good morning");
   await client.locator(".field .send").click();
-  await row(ann, "Case 17").getByText("Good morning").waitFor();
+  await row(ann, "Case 17").click();
+  await ann.locator("#messages").getByText("Good morning").waitFor();
   await client.locator("#back").click();
   await client.locator("#new").click();
   const dialog = client.locator("#dialog");
