@@ -66,7 +66,7 @@ export const ofModeration = {
   "Archives the group, and deletes all its messages and files within a minute. This cannot be undone. Its name and members stay listed.":
     "归档该群组，并在一分钟内删除其全部消息和文件。此操作无法撤销。群名称和成员仍会列出。",
   "This replaces the group's own retention": "这将取代该群组单独设置的保留期限",
-  "A legal hold postpones the deletion.": "如果数据因司法需要而保留，删除会推迟。",
+  "If there is a legal hold, the deletion waits.": "如果数据因司法需要而保留，删除会推迟。",
   "Deletion started": "已开始删除",
   "Deletion pending": "等待删除",
   Deleted: "已删除",

@@ -104,7 +104,7 @@ function remove({ at, named, group, redraw }, retention) {
   const fields = [
     make("p", { className: "effects" }, effect),
     own && make("p", null, explained(t("This replaces the group's own retention"), describeRetention(own))),
-    make("p", null, t("A legal hold postpones the deletion.")),
+    make("p", null, t("If there is a legal hold, the deletion waits.")),
     confirmation(group.name),
   ];
   return dialogButton(verb, deed({ verb, danger: true, run, command, done: t("Deletion started") }, fields, redraw));
