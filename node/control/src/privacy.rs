@@ -138,14 +138,15 @@ pub fn read_phrase(verb: &str) -> &str {
         "log.search" => "the data was searched",
         "request.read" => "requests about the data were read",
         "incident.list" | "incident.read" | "incident.export" | "evidence.export" => "an incident was read",
-        "group.list" | "group.read" | "review.read" => "members of a group were read",
+        "group.list" | "group.read" => "members of a group were read",
         "disclosure.copy" | "export.copy" => "a copy was made",
         "security.read_blocks" => "restrictions were read",
         "disclosure.read" => "the list of disclosures was read",
         "erasure.read" => "the state of an erasure was read",
         "api.use" => "a backend read the account or its messages",
         "webhook.texts" | "filter.texts" => "messages were sent to a backend",
-        "response.read" => "the data was shown to staff",
+        // An author must not learn of a report: in a private conversation, that would name the reporter.
+        "response.read" | "review.read" => "the data was shown to staff",
         other => other,
     }
 }

@@ -74,7 +74,7 @@ const OF_CLUSTER: &[ClusterSetting] = of_cluster! {
         critical_infrastructure state_organ european_users chinese_users evidence_recipients syslog;
     outbound: proxy user password_file no_proxy hosts private push_services link_previews preview_sites apps;
     calls: enabled relay_only relays relay_secret_file livekit;
-    notify: service operator contact place language ca webhook_key private mail page drill privacy apps;
+    notify: service operator contact place language ca webhook_key private mail page drill privacy reviews apps;
 };
 
 impl SettingScope {

@@ -81,7 +81,7 @@ pub(super) async fn run(command: GroupSubcommand) -> Result<(), CommandFailure> 
             done(&target, &group, "is dissolved")
         }
         GroupSubcommand::Restore { target } => {
-            let (admin, group) = find(&target).await?;
+            let (admin, group) = find_among(&target, true).await?;
             admin.restore_group(&target.app, &group).await?;
             done(&target, &group, "is restored")
         }
@@ -98,7 +98,7 @@ async fn create(
     let new = json!({ "group": Uuid::now_v7(), "name": name, "owner": owner, "members": members, "kind": kind });
     let admin = at.client()?;
     let alike = admin.list_groups(&app, &json!({ "limit": limits::API_GROUPS, "search": name })).await?;
-    if !named(&alike, &name.trim().to_lowercase()).is_empty() {
+    if !named(&alike, &name.trim().to_lowercase(), false).is_empty() {
         eprint(format!("warning: another group is called {name:?}, so commands need the id of either"));
     }
     let created = admin.create_group(&app, &new).await?;
@@ -129,25 +129,35 @@ pub(super) async fn group_ids(
 }
 
 /// The group's id. Users choose names freely, so a name counts only if it is certain that one group has it.
-async fn find(GroupTarget { at, app, group }: &GroupTarget) -> Result<(AdminClient, String), CommandFailure> {
+async fn find(target: &GroupTarget) -> Result<(AdminClient, String), CommandFailure> {
+    find_among(target, false).await
+}
+
+/// The same among the dissolved groups, or among the active ones.
+async fn find_among(
+    GroupTarget { at, app, group }: &GroupTarget,
+    dissolved: bool,
+) -> Result<(AdminClient, String), CommandFailure> {
     let admin = at.client()?;
     let wanted = group.trim().to_lowercase();
     if let Ok(id) = Uuid::parse_str(wanted.trim_start_matches("g:")) {
         return Ok((admin, id.to_string()));
     }
     let page = admin.list_groups(app, &json!({ "limit": limits::API_GROUPS, "search": wanted })).await?;
-    let message = match named(&page, &wanted).as_slice() {
+    let message = match named(&page, &wanted, dissolved).as_slice() {
         [one] if page["more"] == false => return Ok((admin, text(&one["group"]))),
-        [] if page["more"] == false => format!("app {app} has no active group {group:?}"),
+        [] if page["more"] == false => {
+            format!("app {app} has no {} group {group:?}", if dissolved { "dissolved" } else { "active" })
+        }
         _ => format!("several groups match {group:?}: specify one by its id"),
     };
     let list = format!("campanile group list{} --app {app} --search {}", at.options(), shell_quoted(group));
     Err(wrong_argument(message).next(list))
 }
 
-/// The active groups of a page that have this name, which is in small letters.
-fn named<'a>(page: &'a Value, name: &str) -> Vec<&'a Value> {
-    let is_meant = |found: &&Value| found["dissolved"] == false && text(&found["name"]).to_lowercase() == name;
+/// The dissolved or the active groups of a page that have this name, which is in small letters.
+fn named<'a>(page: &'a Value, name: &str, dissolved: bool) -> Vec<&'a Value> {
+    let is_meant = |found: &&Value| found["dissolved"] == dissolved && text(&found["name"]).to_lowercase() == name;
     page["groups"].as_array().into_iter().flatten().filter(is_meant).collect()
 }
 

@@ -56,7 +56,39 @@ async fn open_report_lets_staff_read_its_file_and_remove_its_message() -> Result
     assert_eq!(root.get(&format!("{REVIEWS}/count")).await?, json!({"held": 0, "reported": 0}));
     let history = bob.does(json!({"type": "history", "conversation": conversation})).await?;
     assert!(!history.to_string().contains("application/zip"), "{history}");
+    let of_author = tests::cli::done(&["audit", "search", "--user", "ann", "--config", &stage.config_file(1)]).await?;
+    // One read of the list, and two each of files and of removals.
+    assert_eq!(
+        ["review.read", "review.remove"].map(|verb| of_author.matches(&format!(r#""name":"{verb}""#)).count()),
+        [3, 2]
+    );
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reported_file_serves_the_thumbnail_but_no_file_of_another_message() -> Result<()> {
+    let stage = TestStage::start(1, 1).await?;
+    let root = root(&stage)?;
+    let mut bob = DoorUser::new(&stage, "bob").await?;
+    let mut ann = stage.logged_in("ann", "phone", 1).await?;
+    let files = attachments::client(&stage, 1)?;
+    let to = json!({"user": "bob"});
+    let mut urls = Vec::new();
+    for content in ["picture", "thumbnail", "unreported"] {
+        urls.push(attachments::brought(&files, &mut ann, content.as_bytes()).await?);
+    }
+    let body = json!({"kind": "image", "file": urls[0], "thumbnail": urls[1], "name": "a.png", "type": "image/png"});
+    let seq = attachments::send(&mut ann, &to, &urls[0], json!({"body": body})).await?;
+    let other = attachments::send(&mut ann, &to, &urls[2], json!({})).await?;
+    bob.does(json!({"type": "report", "conversation": "p:ann:bob", "seq": seq})).await?;
+
+    let review = root.get(REVIEWS).await?["reviews"][0].take();
+    let path = |file: &str| format!("{REVIEWS}/{}/file?file={file}", review["id"].as_str().unwrap_or_default());
+    let bearer = format!("Bearer {}", root_token(&stage)?);
+    let thumbnail = path(review["body"]["thumbnail"].as_str().context("a thumbnail")?);
+    assert_eq!(root.fetch_as("GET", &thumbnail, &[("authorization", &bearer)]).await?.2, "thumbnail");
+    let unreported = path(&attachments::file_of(&mut ann, "p:ann:bob", other).await?);
+    root.refused("GET", &unreported, None, 404, "file_not_found").await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -120,6 +120,11 @@ async fn restored_group_accepts_messages_again() -> Result<()> {
     let group = ann.creates("work", &[]).await?;
     staff(&stage, &format!("group dissolve {group} --yes")).await?;
     assert!(send(&mut ann, group, "too late", json!({})).await.is_err());
+    let retention = format!("retention set --conversation g:{group} --yes");
+    staff(&stage, &format!("{retention} --max-age 1s")).await?;
+    let restore = ["group", "restore", &group.to_string(), "--config", &stage.config_file(1)];
+    tests::cli::refused(&restore, 5, "would delete each new message").await?;
+    staff(&stage, &format!("{retention} --inherit")).await?;
     staff(&stage, &format!("group restore {group}")).await?;
     ann.hears(r#""mute_all":false"#).await?;
     send(&mut ann, group, "back", json!({})).await.map(drop)

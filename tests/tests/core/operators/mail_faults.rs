@@ -48,7 +48,7 @@ const KINDS: [(MailKind, &str); 8] = [
         "confirm_address address_changed password_changed staff_change restricted grants_ended false_alarm account_secured \
          erasure_asked",
     ),
-    (MailKind::Reminder, "webhook_off requests login_question"),
+    (MailKind::Reminder, "webhook_off requests reviews login_question"),
     (MailKind::Away, "away"),
     (MailKind::Incident, "user_notice page controller gdpr34 pipl57"),
 ];

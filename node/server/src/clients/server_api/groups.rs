@@ -506,13 +506,6 @@ pub(super) async fn dissolve_group(call: ApiCall, group: web::Path<GroupId>) -> 
     run_as_app(&call, group.into_inner(), ConversationAction::Dissolve).await
 }
 
-/// Reopens a dissolved group. Only staff have this route.
-#[post("/groups/{group}/restore")]
-pub(super) async fn restore_group(call: ApiCall, group: web::Path<GroupId>) -> Result<web::Json<Done>, ApiProblem> {
-    call.require_level(chat::level::GROUP_RESTORE, "restoring a group")?;
-    run_as_app(&call, group.into_inner(), ConversationAction::Restore).await
-}
-
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct MemberWindow {

@@ -46,7 +46,6 @@ mod polls;
 mod privacy;
 mod problem;
 mod profiles;
-mod reports;
 mod reviews;
 mod scheduled;
 mod scim;

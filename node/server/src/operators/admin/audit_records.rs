@@ -37,7 +37,7 @@ use super::node_parts::NodeParts;
 use super::server::{AdminShared, refusal_response};
 use super::staff::AdminCaller;
 use crate::people::privacy::differences::result_records;
-use crate::people::privacy::readers::{PeopleRead, describe_people, is_only_change};
+use crate::people::privacy::readers::{AffectedUser, PeopleRead, describe_people, is_only_change};
 use crate::people::privacy::subject::people_in;
 
 /// The error code of a refusal, attached to the response.
@@ -312,6 +312,7 @@ pub(crate) async fn record_requests(
         Some(change) => Box::pin(change.finish(response.request(), result == AdministrationResult::Done)).await,
         None => Vec::new(),
     };
+    people.extend(response.request().extensions_mut().remove().map(|AffectedUser(app, user)| (app, user)));
     let records = result_records(&record, &people, &result, &differences);
     // The action is done, and recorded as requested. An error response would only hide that.
     if let Err(error) =

@@ -2,7 +2,7 @@
 //! of the metadata shard does so. A new leader repeats the notice if any are still open.
 
 use std::collections::HashMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use bytes::Bytes;
@@ -17,9 +17,16 @@ use serde_json::json;
 use super::Notifier;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
+/// The shortest time between two notices for one app, so that a user who reports much causes no flood.
+const NOTICE_PAUSE: Duration = Duration::from_secs(300);
 
-/// The newest review that moderators know of. Shards have their own clocks, so each has a position.
-type Announced = HashMap<(AppId, ShardId), ReviewPosition>;
+/// What moderators know of an app's reviews.
+#[derive(Default)]
+struct Announced {
+    /// Shards have their own clocks, so each has a position.
+    newest: HashMap<ShardId, ReviewPosition>,
+    at: Option<Instant>,
+}
 
 /// Runs until the node stops. Returns at once if no moderators are configured.
 pub(crate) async fn tell_moderators(cluster: Cluster, notifier: Notifier) {
@@ -28,37 +35,56 @@ pub(crate) async fn tell_moderators(cluster: Cluster, notifier: Notifier) {
         return;
     }
     let mut timer = cluster.jobs().every(Job::ReviewNotices, CHECK_INTERVAL);
-    let mut announced = Announced::new();
+    let mut announced = HashMap::new();
     loop {
         let mut round = timer.next().await;
         if cluster.leader(ShardId::META) == Some(cluster.node())
-            && let Err(error) = announce_new(&cluster, &notifier, &mut announced).await
+            && let Err(error) = announce_all(&cluster, &notifier, &mut announced).await
         {
             round.fail(&error);
         }
     }
 }
 
-async fn announce_new(cluster: &Cluster, notifier: &Notifier, announced: &mut Announced) -> anyhow::Result<()> {
+/// A failure of one app does not keep the others waiting.
+async fn announce_all(
+    cluster: &Cluster,
+    notifier: &Notifier,
+    announced: &mut HashMap<AppId, Announced>,
+) -> anyhow::Result<()> {
     let meta = cluster.view(ShardId::META).context("the metadata is missing")?;
+    let mut result = Ok(());
     for (app, _) in query::apps(&meta, limits::APPS)? {
-        let mut newest = Announced::new();
-        for shard in (1..=cluster.shards()).map(ShardId) {
-            let after = announced.get(&(app.clone(), shard));
-            let read = cluster.reading(shard, |view| query::reviews(view, &app, after, limits::REVIEWS_PAGE));
-            let mut new = read.await.context("a shard is missing")??;
-            newest.extend(new.pop().map(|position| ((app.clone(), shard), position)));
+        let known = announced.entry(app.clone()).or_default();
+        if known.at.is_none_or(|at| at.elapsed() >= NOTICE_PAUSE) {
+            result = announce_new(cluster, notifier, &app, known).await.and(result);
         }
-        if !newest.is_empty() {
-            notifier.announce_reviews(&app).await?;
-            announced.extend(newest);
-        }
+    }
+    result
+}
+
+async fn announce_new(
+    cluster: &Cluster,
+    notifier: &Notifier,
+    app: &AppId,
+    known: &mut Announced,
+) -> anyhow::Result<()> {
+    let mut newest = HashMap::new();
+    for shard in (1..=cluster.shards()).map(ShardId) {
+        let read =
+            cluster.reading(shard, |view| query::reviews(view, app, known.newest.get(&shard), limits::REVIEWS_PAGE));
+        newest.extend(read.await.context("a shard is missing")??.pop().map(|position| (shard, position)));
+    }
+    if !newest.is_empty() {
+        notifier.announce_reviews(app).await?;
+        known.newest.extend(newest);
+        known.at = Some(Instant::now());
     }
     Ok(())
 }
 
 impl Notifier {
-    /// Fails if the notice has to be repeated.
+    /// Fails if nobody got the notice, and another attempt may succeed.
     async fn announce_reviews(&self, app: &AppId) -> anyhow::Result<()> {
         let inner = &self.0;
         let texts = [("service", inner.config.service.clone()), ("app", app.to_string())];
@@ -66,9 +92,11 @@ impl Notifier {
         let draft = inner.templates.render(inner.staff_language(), "reviews", &variables, false)?;
         let body = json!({ "type": "reviews", "app": app, "subject": draft.subject, "text": draft.body });
         let sent = inner.send_to_all([&inner.config.reviews].into_iter(), &draft, &Bytes::from(body.to_string())).await;
-        match sent.into_iter().find_map(|sent| sent.err().filter(|missed| missed.retry)) {
-            Some(missed) => anyhow::bail!("cannot notify moderators: {}", missed.reason),
-            None => Ok(()),
+        let is_told = sent.iter().any(Result::is_ok);
+        for missed in sent.into_iter().filter_map(Result::err) {
+            anyhow::ensure!(is_told || !missed.retry, "cannot notify moderators: {}", missed.reason);
+            tracing::warn!(event = "reminder_missed", %app, why = missed.reason, "cannot notify a moderator");
         }
+        Ok(())
     }
 }

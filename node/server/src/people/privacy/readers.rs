@@ -91,6 +91,10 @@ pub(crate) fn describe_people(people: &[(AppId, UserId)]) -> String {
     format!("people={} of={names}", people.len())
 }
 
+/// A request's extension: a user whom its change concerns, and whom only the handler knows. A search for the user finds
+/// the record of the result.
+pub(crate) struct AffectedUser(pub(crate) AppId, pub(crate) UserId);
+
 /// True for a change that shows no data. Some others, such as a copy, are recorded under the name of their read.
 pub(crate) fn is_only_change(verb: &str) -> bool {
     let is_row = |row: &Endpoint| matches!(row.audit, Audit::Change(name, _) if name == verb);

@@ -1,4 +1,8 @@
-//! The endpoints that staff use in the console, without an API key: users, groups and reviews.
+//! The endpoints that staff use in the console, without an API key: users, groups and reviews. Only staff
+//! have those of `reports` and `restore`.
+
+mod reports;
+mod restore;
 
 use std::sync::{Arc, OnceLock};
 
@@ -8,9 +12,7 @@ use chat::ids::AppId;
 
 use super::call::{Api, ApiCall};
 use super::problem::ApiProblem;
-use super::{
-    devices, factors, groups, invitations, invites, memberships, passwords, profiles, reports, reviews, users,
-};
+use super::{devices, factors, groups, invitations, invites, memberships, passwords, profiles, reviews, users};
 use crate::clients::services::Services;
 use crate::people::access::StaffActor;
 
@@ -57,7 +59,7 @@ pub(crate) fn serve_staff(scope: Scope) -> Scope {
     let scope = scope.service(invites::list_invites).service(invites::revoke_invite);
     let scope = scope.service(profiles::set_kind).service(invitations::add_invitation);
     let scope = scope.service(invitations::list_invitations).service(invitations::revoke_invitation);
-    let scope = scope.service(groups::restore_group).service(reports::count_reviews);
+    let scope = scope.service(restore::restore_group).service(reports::count_reviews);
     let scope = scope.service(reports::reported_file).service(reports::remove_reported);
     scope.service(reviews::list_reviews).service(reviews::approve_message).service(reviews::end_review)
 }
