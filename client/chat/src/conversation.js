@@ -10,7 +10,7 @@ import { dayName, dayOf } from "./time.js";
 import { changeParts, refusal } from "./words.js";
 
 /** Messages of one author within this time stand together. */
-const GROUP_MS = 5 * 60_000;
+export const GROUP_MS = 5 * 60_000;
 /** More messages are asked for this far before they are needed. */
 const AHEAD_PX = 1_200;
 /** So many messages have rows, and so many of them stand above the first one on the screen. */

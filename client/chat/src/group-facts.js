@@ -3,15 +3,14 @@
 
 import { icon, make, set } from "./dom.js";
 import { isOn } from "./features.js";
-import { t } from "./language.js";
+import { accessOf, FOLLOWED_MEMBERS_MAX, hasGuests, loadFacts } from "./group-access.js";
 import { userMemory } from "./memory.js";
 import { isOnline } from "./offline.js";
-import { isLimited } from "./own-account.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 /**
  * Of the answer to `group`.
- * @typedef {{ join?: string, findable?: boolean, guests?: number, apps?: number, rights?: Record<string, string>, announcement?: string,
+ * @typedef {{ join?: string, findable?: boolean, history?: string, guests?: number, apps?: number, rights?: Record<string, string>, announcement?: string,
  *   attributes?: Record<string, string>, permissions?: Record<string, { may: string[], users: string[] }> }} Facts
  */
 
@@ -19,8 +18,6 @@ import { isLimited } from "./own-account.js";
 export const RANKS = { owner: 2, admin: 1, member: 0 };
 /** If this attribute is `member`, every member may pin. */
 export const PINS = "@pins";
-/** Larger groups are not reloaded when somebody joins, because every member would send a request. */
-const FOLLOWED_MEMBERS_MAX = 500;
 
 /** By a function of the client, because each part of a chat has a copy of it. @type {WeakMap<object, Map<string, Facts>>} */
 const known = new WeakMap();
@@ -44,12 +41,6 @@ export function allows(client, id, right, { rights, attributes, permissions = {}
 /** @param {ChatClient} client @param {string} id */
 export const mayPin = (client, id) => client.getConversation(id).kind === "private" || allows(client, id, "pin");
 
-/** An open group that is not listed is no private one: everybody who learns its address can read it. @param {Facts} facts */
-export function accessOf({ join, findable }) {
-  if (join !== "open") return { drawing: "lock", label: t("Private") };
-  return findable ? { drawing: "hash", label: t("Public") } : { drawing: "link", label: t("Unlisted") };
-}
-
 /** Follows the open group. @param {ChatClient} client @param {import("./extras.js").Chat} chat @param {() => string[]} members Those that are known. */
 export function makeGroupFacts(client, { at, opened, redraw }, members) {
   const all = known.get(client.subscribe) ?? new Map();
@@ -62,13 +53,10 @@ export function makeGroupFacts(client, { at, opened, redraw }, members) {
 
   /** @param {string} id */
   async function ask(id) {
-    /** @type {any} */
-    const frame = { type: "group", group: id.slice(2), ...(client.supports("memberSearch") && { outsiders: true }) };
-    /** @type {any} */
-    const facts = await client.request(frame).catch(() => undefined);
+    const facts = await loadFacts(client, id);
     if (!facts) return;
     all.set(id, facts);
-    const hasOthers = facts.guests > Number(isLimited(client));
+    const hasOthers = hasGuests(client, facts);
     if (hasOthers !== Boolean(memory.get(id))) memory.set(id, hasOthers);
     redraw();
   }

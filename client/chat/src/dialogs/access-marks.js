@@ -2,15 +2,11 @@
 // Says of a group that is offered as a destination who can read it.
 
 import { icon, make } from "../dom.js";
-import { accessOf } from "../group-facts.js";
+import { accessOf, hasGuests, loadFacts } from "../group-access.js";
 import { t } from "../language.js";
-import { isLimited } from "../own-account.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 /** @import { Facts } from "../group-facts.js" */
-
-/** Besides the user. @param {ChatClient} client @param {Facts} facts */
-export const hasGuests = (client, { guests = 0 }) => guests > Number(isLimited(client));
 
 /** Each picker has its own, because a guest may have been added since the last one. @param {ChatClient} client */
 export function makeAccessMarks(client) {
@@ -19,12 +15,10 @@ export function makeAccessMarks(client) {
 
   /** Undefined if the service cannot be asked. @param {string} id */
   async function factsOf(id) {
-    /** @type {any} */
-    const frame = { type: "group", group: id.slice(2), ...(client.supports("memberSearch") && { outsiders: true }) };
-    /** @type {() => Promise<any>} */
-    const ask = () => client.request(frame).catch(() => void asked.delete(id));
-    if (!asked.has(id)) asked.set(id, ask());
-    return asked.get(id);
+    if (!asked.has(id)) asked.set(id, loadFacts(client, id));
+    const facts = await asked.get(id);
+    if (!facts) asked.delete(id);
+    return facts;
   }
 
   /** @param {Facts} facts */

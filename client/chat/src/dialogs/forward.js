@@ -3,11 +3,12 @@
 
 import { make, tell } from "../dom.js";
 import { form } from "../forms.js";
+import { hasGuests } from "../group-access.js";
 import { t } from "../language.js";
 import { isDeactivated, SYSTEM } from "../people.js";
 import { quoteOf } from "../schedule/quotes.js";
 import { refusal } from "../words.js";
-import { hasGuests, makeAccessMarks } from "./access-marks.js";
+import { makeAccessMarks } from "./access-marks.js";
 import { severalField } from "./chosen.js";
 import { show } from "./dialogs.js";
 import { targetOf } from "./find-people.js";

@@ -19,7 +19,7 @@ export const isInPart = (key, one, open) =>
 export const partsOf = ({ shelf, folders }) => (shelf === "hidden" ? [shelf] : [shelf, ...folders]);
 
 /** @param {Counts} conversation @param {number} now */
-const isNew = ({ unread, mentions, mutedUntil }, now) => mentions > 0 || (unread > 0 && mutedUntil <= now);
+export const isNew = ({ unread, mentions, mutedUntil }, now) => mentions > 0 || (unread > 0 && mutedUntil <= now);
 
 /**
  * How many conversations of each part are unread and not muted. Parts without conversations are missing.

@@ -3,7 +3,7 @@
 
 import { make } from "../dom.js";
 import { plainName } from "../files/about.js";
-import { accessOf } from "../group-facts.js";
+import { accessOf } from "../group-access.js";
 import { t } from "../language.js";
 import { isolatedTitle, lines } from "../list.js";
 import { fileIcon, inShort } from "../message.js";

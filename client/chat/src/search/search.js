@@ -4,6 +4,8 @@
 import { iconButton, make, onceAFrame, set } from "../dom.js";
 import { makeFinder } from "../finder.js";
 import { t } from "../language.js";
+import { makeListLoader } from "../list-loader.js";
+import { titleIn } from "../people.js";
 import { addStyles } from "../styles.js";
 import { previewGroup } from "../team/preview.js";
 import { fold } from "../text.js";
@@ -37,6 +39,7 @@ export function makeSearch(client, { at, only, open, opened, answered, signal })
   const groups = makeNames(client, drawSoon, signal, findGroups);
   const filters = makeFilters(client, { dialog: at("dialog"), changed: beginAnew, erase, end });
   const status = makeStatus(messages.loadMore);
+  /** The user's groups are found, and hits get their titles, only in the part of the list that is loaded. */
   const loadList = makeListLoader(client);
   /** A row is drawn again if its entry is another object. @type {WeakMap<SearchHit, object>} */
   const entries = new WeakMap();
@@ -103,7 +106,7 @@ export function makeSearch(client, { at, only, open, opened, answered, signal })
       set(here, "hidden", Boolean(only) || !field.isConnected);
       set(filters.node, "hidden", !isSearch);
       status.draw(results);
-      const tagged = ({ peer = "", title = "" }) => !peer && fold(title).includes(fold(name));
+      const tagged = (/** @type {Conversation} */ one) => !one.peer && fold(titleIn(one)).includes(fold(name));
       const listed = wanted.startsWith("#") ? client.getConversations().items.filter(tagged) : conversations;
       const own = isFiltered ? [] : listed;
       const isOther = (/** @type {any} */ { user, group }) =>
@@ -151,18 +154,6 @@ function makeNames(client, changed, signal, look) {
     /** Returns whether the answer is still to come. @param {string} text @returns {boolean} */
     find: (text) => find(client.getConnection().status === "online" ? text : ""),
     found: () => found,
-  };
-}
-
-/** The user's groups are found, and hits get their titles, only in the part of the list that is loaded. @param {ChatClient} client */
-function makeListLoader(client) {
-  /** It asks once for each length, so a refusal is not repeated. */
-  let askedAt = -1;
-  return () => {
-    const { items, hasMore } = client.getConversations();
-    if (!hasMore || items.length === askedAt) return;
-    askedAt = items.length;
-    client.loadMoreConversations().catch(() => {});
   };
 }
 

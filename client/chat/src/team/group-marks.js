@@ -2,17 +2,15 @@
 // Whether a group is public, and whether it has guests. The list's rows do not say it, so the service is asked for each group that
 // comes onto the screen. The device keeps the answers: a later visit shows them at once, also offline, and asks for few.
 
+import { FOLLOWED_MEMBERS_MAX, hasGuests, loadFacts } from "../group-access.js";
 import { userMemory } from "../memory.js";
 import { isOnline } from "../offline.js";
-import { isLimited } from "../own-account.js";
 
 /** @import { ChatClient, Conversation } from "@campanile/client" */
-/** @typedef {{ access: "public" | "unlisted" | "private", hasGuests: boolean, members: number, time: number }} Mark */
+/** @typedef {{ join?: string, findable?: boolean, hasGuests: boolean, members: number, time: number }} Mark */
 
 /** No row tells that a group was opened or closed. Opening the group renews its mark at once. */
 const FRESH_MS = 6 * 3_600_000;
-/** A larger group is not asked for again when somebody joins, because every member would send a request. */
-const FOLLOWED_MEMBERS_MAX = 500;
 
 /** @param {Mark | undefined} mark @param {number} members @param {number} now */
 export const isOutdated = (mark, members, now) =>
@@ -31,10 +29,10 @@ export function makeGroupMarks(client, signal) {
   let changed;
 
   /** @param {string} id @param {import("../group-facts.js").Facts} facts */
-  function learn(id, { join, findable, guests = 0 }) {
-    const access = join !== "open" ? "private" : findable ? "public" : "unlisted";
+  function learn(id, facts) {
+    const { join, findable } = facts;
     const { members } = client.getConversation(id);
-    marks.set(id, { access, hasGuests: guests > Number(isLimited(client)), members, time: Date.now() });
+    marks.set(id, { join, findable, hasGuests: hasGuests(client, facts), members, time: Date.now() });
     memory.set(id, marks.get(id));
     changed?.();
   }
@@ -43,11 +41,9 @@ export function makeGroupMarks(client, signal) {
   async function askAll() {
     for (const id of waiting) {
       if (signal.aborted || !isOnline(client)) return waiting.clear();
-      /** @type {any} */
-      const frame = { type: "group", group: id.slice(2), ...(client.supports("memberSearch") && { outsiders: true }) };
-      const facts = await client.request(frame).catch(() => undefined);
+      const facts = await loadFacts(client, id);
       if (signal.aborted) return;
-      if (facts) learn(id, /** @type {any} */ (facts));
+      if (facts) learn(id, facts);
       else if (isOnline(client)) refused.add(id);
       waiting.delete(id);
     }

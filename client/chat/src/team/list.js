@@ -2,9 +2,11 @@
 // The compact look of the list: sections, and one line for each conversation.
 
 import { icon, make, set } from "../dom.js";
+import { isNew } from "../folders/parts.js";
+import { accessOf } from "../group-access.js";
 import { locale, t } from "../language.js";
 import { badges, isolatedTitle } from "../list.js";
-import { isOnline } from "../offline.js";
+import { makeListLoader } from "../list-loader.js";
 import { draftOf } from "../own-account.js";
 import { face, personName, titleIn } from "../people.js";
 import { distinctTitle } from "../titles.js";
@@ -40,15 +42,7 @@ export function makeArrange(client, box, marks) {
   let entries = [];
   /** @type {number[]} */
   let starts = [];
-  /** Each length of the list asks once, so a refusal is not repeated. */
-  let askedAt = -1;
-
-  function loadMore() {
-    const { items, hasMore, loading } = client.getConversations();
-    if (!hasMore || loading || !isOnline(client) || items.length >= LOADED_MIN || items.length === askedAt) return;
-    askedAt = items.length;
-    client.loadMoreConversations().catch(() => {});
-  }
+  const loadMore = makeListLoader(client, LOADED_MIN);
 
   /** @param {Conversation[]} conversations */
   function sort(conversations) {
@@ -72,8 +66,7 @@ export function makeArrange(client, box, marks) {
   /** @param {number} rowPx */
   function unreadMiddles(rowPx) {
     const now = Date.now();
-    const isNew = (/** @type {Conversation} */ one) => one.mentions > 0 || (one.unread > 0 && one.mutedUntil <= now);
-    return entries.flatMap((entry, index) => (isNew(entry) ? (slotOf(index) + 0.5) * rowPx : []));
+    return entries.flatMap((entry, index) => (isNew(entry, now) ? (slotOf(index) + 0.5) * rowPx : []));
   }
 
   /** @param {Conversation[]} conversations @param {unknown} isSearch @param {number} emPx */
@@ -100,9 +93,9 @@ export function makeArrange(client, box, marks) {
 
 /** @param {Conversation} group @param {import("./group-marks.js").Mark | undefined} mark */
 function groupSign(group, mark) {
-  if (mark?.access === "private") return icon(isDirect(group) ? "people" : "lock", t("Private"));
-  if (mark?.access === "public") return icon("hash", t("Public"));
-  return mark ? icon("link", t("Unlisted")) : icon("people", t("Group"));
+  if (!mark) return icon("people", t("Group"));
+  const { drawing, label } = accessOf(mark);
+  return icon(drawing === "lock" && isDirect(group) ? "people" : drawing, label);
 }
 
 /**

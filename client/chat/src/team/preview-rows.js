@@ -2,14 +2,12 @@
 // The messages of a group that the user has not joined. Nothing in them can be pressed but links.
 
 import { shown } from "../../../js/src/core/message.js";
+import { GROUP_MS } from "../conversation.js";
 import { make } from "../dom.js";
 import { fileToCome, messageContents } from "../message.js";
 import { dayName, dayOf } from "../time.js";
 
 /** @import { ChatClient, Message } from "@campanile/client" */
-
-/** As in conversation.js. */
-const GROUP_MS = 5 * 60_000;
 
 /** The client's store has only the user's own conversations, so these come as events. @param {any[]} events @param {string} user */
 export const messagesOf = (events, user) =>

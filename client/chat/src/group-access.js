@@ -1,0 +1,27 @@
+// @ts-check
+// Who can read a group, for the head, the compact list and the pickers. The conversation list does not say it.
+
+import { t } from "./language.js";
+import { isLimited } from "./own-account.js";
+
+/** @import { ChatClient } from "@campanile/client" */
+/** @import { Facts } from "./group-facts.js" */
+
+/** Larger groups are not reloaded when somebody joins, because every member would send a request. */
+export const FOLLOWED_MEMBERS_MAX = 500;
+
+/** Undefined if the service cannot be asked. @param {ChatClient} client @param {string} id @returns {Promise<Facts | undefined>} */
+export function loadFacts(client, id) {
+  /** @type {any} */
+  const frame = { type: "group", group: id.slice(2), ...(client.supports("memberSearch") && { outsiders: true }) };
+  return /** @type {Promise<any>} */ (client.request(frame)).catch(() => undefined);
+}
+
+/** Besides the user. @param {ChatClient} client @param {Facts} facts */
+export const hasGuests = (client, { guests = 0 }) => guests > Number(isLimited(client));
+
+/** An open group that is not listed is no private one: everybody who learns its address can read it. @param {Facts} facts */
+export function accessOf({ join, findable }) {
+  if (join !== "open") return { drawing: "lock", label: t("Private") };
+  return findable ? { drawing: "hash", label: t("Public") } : { drawing: "link", label: t("Unlisted") };
+}
