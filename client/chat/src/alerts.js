@@ -55,7 +55,7 @@ function makeBell(signal) {
 }
 
 /** `reminderIn(message)` is what a notice reminds of, if it is one. */
-export function makeAlerts(client, { said, only, isOpen, account, reminderIn, signal }) {
+export function makeAlerts(client, { said, only, isOpen, account, reminderIn, renewTitles, signal }) {
   const memory = deviceMemory("alerts");
   /** For browsers that keep nothing. */
   const chosen = { sound: true, notifications: false };
@@ -108,6 +108,8 @@ export function makeAlerts(client, { said, only, isOpen, account, reminderIn, si
     if (sound && !isQuietNow && navigator.userActivation?.hasBeenActive !== false)
       inOneTab(`campanile-ring ${once}`, ring);
     if (looking || !notifications) return;
+    // The message has changed its conversation, which is not drawn yet.
+    renewTitles();
     const content = {
       ...data,
       from: message.from,

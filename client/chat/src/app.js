@@ -13,7 +13,7 @@ import { makeList } from "./list.js";
 import { forgetUser } from "./memory.js";
 import { refusingOffline } from "./offline.js";
 import { followAccount } from "./own-account.js";
-import { face, isolated, nameOf } from "./people.js";
+import { face, isolated, nameOf, titleIn } from "./people.js";
 import { whereIs } from "./place.js";
 import { refusal } from "./words.js";
 
@@ -50,8 +50,8 @@ export function startChat(given, { views, account, stored, only, emit, again, si
   let thread;
   let closeConversation = () => {};
   let endPresence = () => {};
-  /** The open conversation was in the list. */
-  let wasHere = false;
+  /** The title of the open conversation, if it was in the list. */
+  let titleHere;
   let unread;
   let status;
 
@@ -177,7 +177,7 @@ export function startChat(given, { views, account, stored, only, emit, again, si
     closeConversation();
     endPresence();
     extras?.members.draw(undefined);
-    wasHere = false;
+    titleHere = undefined;
     for (const dialog of at("chat").querySelectorAll("dialog[open]")) dialog.close();
     const marked = next && extras?.takeUnreadPlace(next);
     const left = next && extras?.catchUp.placeIn(next);
@@ -201,16 +201,15 @@ export function startChat(given, { views, account, stored, only, emit, again, si
     extras?.drawPersonal();
     extras?.threads.draw();
     if (!id) return;
-    const { kind, title } = client.getConversation(id);
-    const isHere = kind === "private" || client.getConversations().items.some((one) => one.id === id);
-    if (wasHere && !isHere) {
-      wasHere = false;
-      tell(t("You are no longer in “{title}”.", { title }));
+    const current = client.getConversation(id);
+    const isHere = current.kind === "private" || client.getConversations().items.some((one) => one.id === id);
+    if (titleHere && !isHere) {
+      tell(t("You are no longer in “{title}”.", { title: titleHere }));
       return open(undefined);
     }
     // The user has joined: the conversation is opened anew, now with its messages.
     if (isHere && extras?.members.isOutside()) return turnTo(id);
-    wasHere = isHere;
+    titleHere = isHere && titleIn(current);
     extras?.members.draw(id);
     drawHead(id, extras?.appsIn(id));
     conversation.draw();

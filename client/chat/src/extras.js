@@ -120,7 +120,8 @@ export function makeExtras(client, chat) {
   });
   const linkGroups = makeGroupLinks(client, { open, visit: (found) => searcher.chooseGroup(found), signal });
   const { makeSendLater, makeReferences, actions, reminderIn } = makeSchedule(client, { at, only, open, signal });
-  const alerts = makeAlerts(client, { ...chat, said, isOpen, reminderIn });
+  const renewTitles = makeUnnamedTitles(client, chat);
+  const alerts = makeAlerts(client, { ...chat, said, isOpen, reminderIn, renewTitles });
   const calls = makeCalls(client, chat, alerts);
   // Without the list there is no other way to these choices.
   if (only && account.element.worker) {
@@ -155,13 +156,13 @@ export function makeExtras(client, chat) {
   leadTypingToField(chat);
   showPending(client, chat);
   const pictures = showUploaded(client, [chat.views.chat, ...Object.values(chat.views.parts)], signal);
-  const drawers = [makeUnnamedTitles(client, chat), makeBlockedBar(client, chat), makeStatusLine(client, chat)];
+  const drawers = [renewTitles, makeBlockedBar(client, chat), makeStatusLine(client, chat)];
   drawers.push(showPause(client, chat));
   if (calls) drawers.push(calls.draw);
   drawers.push(group.draw, relations.draw, catchUp.draw);
   if (!only) drawers.push(members.keepRecent);
-  if (!only) drawers.push(makeTabs(client, chat));
-  if (!only) listenForShortcuts(client, chat);
+  if (!only) drawers.push(makeTabs(client, { ...chat, catchUp }));
+  if (!only) listenForShortcuts(client, { ...chat, catchUp });
   if (!only) drawers.push(makeAround(client, chat));
   const mail = makeMailOffer(client, chat);
   drawers.push(makeMeetingButton(client, chat), mail.draw);

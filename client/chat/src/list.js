@@ -44,14 +44,14 @@ export function makeList(client, { box, search, open, drawn, signal }) {
   let joins;
   /** What follows the presence of those on the screen. The same. */
   let watch;
-  /** Gives a conversation the number of its unseen mentions. The same. */
+  /** Gives the conversations with the numbers of their unseen mentions. The same. */
   let withMentions;
   /** Says which conversations the shown folder or shelf has. It is missing for the main list. */
   let inPart;
 
   /** Conversations are shown as they are; what a search adds are {id, user, name}, {id, group, name} and {id, message}. */
   function entries() {
-    const { items } = client.getConversations();
+    const items = withMentions?.() ?? client.getConversations().items;
     const wanted = search.value.trim();
     const small = fold(wanted);
     const has = (text) => text && fold(text).includes(small);
@@ -79,7 +79,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const peers = [];
     const people = new Set();
     for (let index = first; index < last; index++) {
-      const entry = withMentions?.(shown[index]) ?? shown[index];
+      const entry = shown[index];
       if (entry.peer && entry.peer !== client.user) peers.push(entry.peer);
       for (const user of peopleOf(entry)) people.add(user);
       next.set(entry.id, drawRow(entry, index, now));
@@ -214,8 +214,8 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     showJoins(requests) {
       joins = requests;
     },
-    showMentions(counted) {
-      withMentions = counted;
+    showMentions(listed) {
+      withMentions = listed;
     },
     isEmpty: () => shown.length === 0,
     /** The service is still looking for the first row. */

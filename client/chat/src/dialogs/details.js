@@ -13,6 +13,7 @@ import { blocking } from "../personal/blocking.js";
 import { statusOf } from "../personal/status.js";
 import { pinText } from "../reading/pin-bar.js";
 import { contactChoice } from "../relations/contacts.js";
+import { isUnnamed } from "../unnamed.js";
 import { refusal } from "../words.js";
 import { access } from "./access.js";
 import { withAnswer } from "./answers.js";
@@ -123,11 +124,11 @@ function emojiPicture(sign) {
 
 function groupSettings(client, id, pickEmoji, pictures) {
   const change = (what) => client.request({ type: "change_group", group: id.slice(2), change: what });
-  const value = client.getConversation(id).title;
+  const conversation = client.getConversation(id);
   const name = make("input", {
     required: true,
     maxLength: 100,
-    value,
+    value: isUnnamed(conversation) ? "" : conversation.title,
     dir: "auto",
     "aria-label": t("Name of the group"),
   });

@@ -3,6 +3,7 @@
 
 import { make, tell } from "../dom.js";
 import { form } from "../forms.js";
+import { loadFacts } from "../group-access.js";
 import { PINS } from "../group-facts.js";
 import { t } from "../language.js";
 import { isLimited } from "../own-account.js";
@@ -13,7 +14,7 @@ import { show, way } from "./dialogs.js";
 import { peopleField } from "./find-people.js";
 import { foundGroups } from "./findable.js";
 
-/** @import { ChatClient, Target } from "@campanile/client" */
+/** @import { ChatClient, Conversation, Target } from "@campanile/client" */
 /** @import { Person } from "../person-row.js" */
 
 /** @param {ChatClient} client @param {HTMLDialogElement} dialog @param {(target: Target) => void} open */
@@ -53,12 +54,26 @@ async function createGroup(client, name, members, isPublic) {
   return id;
 }
 
-/** The same people have one chat, as two people do. @param {ChatClient} client @param {string[]} members */
-async function unnamedGroup(client, members) {
-  const isSame = (/** @type {readonly string[]} */ others = []) =>
-    others.length === members.length && others.every((user) => members.includes(user));
-  const known = client.getConversations().items.find((one) => isUnnamed(one) && !one.readOnly && isSame(one.others));
-  return known?.id ?? createGroup(client, placeholderName(members.length + 1, new Date()), members, false);
+/**
+ * Whether exactly these people and the user are in a group, which nobody else can join. Its name does not say that.
+ * @param {ChatClient} client @param {string} id @param {string[]} people
+ */
+async function isOnlyFor(client, id, people) {
+  /** @type {Promise<any>} */
+  const page = client.request({ type: "members", group: id.slice(2), limit: people.length + 1 }).catch(() => {});
+  const [facts, answer] = await Promise.all([loadFacts(client, id), page]);
+  const isChosen = (/** @type {{ user: string }} */ { user }) => user === client.user || people.includes(user);
+  return facts?.join === "invite" && answer && !answer.more && answer.members.every(isChosen);
+}
+
+/** The same people have one chat, as two people do. @param {ChatClient} client @param {string[]} people */
+async function unnamedGroup(client, people) {
+  const count = people.length + 1;
+  const mayFit = (/** @type {Conversation} */ { members, readOnly, others = [] }) =>
+    members === count && !readOnly && others.every((user) => people.includes(user));
+  for (const { id } of client.getConversations().items.filter(isUnnamed).filter(mayFit))
+    if (await isOnlyFor(client, id, people)) return id;
+  return createGroup(client, placeholderName(count, new Date()), people, false);
 }
 
 /** @param {string} value @param {string} label @param {string} meaning */

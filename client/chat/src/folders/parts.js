@@ -13,7 +13,9 @@ export const filterOf = (key) =>
 
 /** The open conversation stays among the unread ones while it is read. @param {string} key @param {Conversation} one @param {string} [open] */
 export const isInPart = (key, one, open) =>
-  key === "unread" ? one.shelf !== "hidden" && (one.unread > 0 || one.id === open) : partsOf(one).includes(key);
+  key === "unread"
+    ? one.shelf !== "hidden" && (one.unread > 0 || one.mentions > 0 || one.id === open)
+    : partsOf(one).includes(key);
 
 /** A folder has its archived conversations too, but no hidden ones. @param {Counts} conversation */
 export const partsOf = ({ shelf, folders }) => (shelf === "hidden" ? [shelf] : [shelf, ...folders]);

@@ -9,14 +9,15 @@ import { manageFolders } from "./manage.js";
 import { filterOf, isInPart, isShelf, unreadByPart } from "./parts.js";
 
 /** @import { ChatClient, Conversation } from "@campanile/client" */
+/** @import { CatchUp } from "../reading/catch-up.js" */
 
 /** A longer list needs the filter for what is unread. */
 const LONG = 20;
 /** A chat is drawn once a minute anyway, so a later end of a mute needs no timer yet. */
 const SOON_MS = 120_000;
 
-/** Returns what draws them. @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "stored" | "list" | "redraw" | "signal">} chat */
-export function makeTabs(client, { at, stored, list, redraw, signal }) {
+/** Returns what draws them. @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "stored" | "list" | "redraw" | "signal"> & { catchUp: CatchUp }} chat */
+export function makeTabs(client, { at, stored, list, redraw, catchUp, signal }) {
   /** What the user chose. A folder may not be known yet, or be gone. @type {string} */
   let wanted = stored.get("part") ?? "main";
   let shown = "main";
@@ -53,13 +54,13 @@ export function makeTabs(client, { at, stored, list, redraw, signal }) {
     const isOffered = client.supports("folders");
     // The site may have brought an older client.
     const elsewhere = client.getUnreadElsewhere?.();
-    const all = [...items, ...(elsewhere ?? [])];
+    const all = [...catchUp.mentions.listed(), ...(elsewhere ?? [])];
     // A mute ends without a word from the service.
     const waits = all.map(({ mutedUntil }) => mutedUntil - Date.now()).filter((wait) => wait > 0);
     const soon = waits.filter((wait) => wait < SOON_MS);
     clearTimeout(muteTimer);
     if (soon.length) muteTimer = setTimeout(redraw, Math.min(...soon));
-    const now = [items, elsewhere, folders, isOffered, wanted, waits.length, list.isEmpty()];
+    const now = [items, elsewhere, folders, isOffered, wanted, waits.length, list.isEmpty(), catchUp.mentions.total()];
     if (now.every((value, place) => value === seen[place])) return;
     seen = now;
     const exists = isShelf(wanted) || wanted === "unread" || folders.some(({ id }) => id === wanted);

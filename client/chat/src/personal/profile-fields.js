@@ -6,8 +6,22 @@
 /** A site may bring a client of an earlier version. @param {ChatClient} client */
 export const serviceTime = (client) => client.getServiceTime?.() ?? Date.now();
 
-/** An empty value removes its field. @param {ChatClient} client @param {Record<string, string>} changes */
-export async function changeFields(client, changes) {
+/** The latest change, by a function of the client, because each part of a chat has a copy of it. @type {WeakMap<object, Promise<void>>} */
+const latest = new WeakMap();
+
+/**
+ * An empty value removes its field. The service replaces all fields at once, so a change waits for the one before it.
+ * @param {ChatClient} client @param {Record<string, string>} changes
+ */
+export function changeFields(client, changes) {
+  const next = () => writeFields(client, changes);
+  const done = latest.get(client.subscribe)?.then(next, next) ?? next();
+  latest.set(client.subscribe, done);
+  return done;
+}
+
+/** @param {ChatClient} client @param {Record<string, string>} changes */
+async function writeFields(client, changes) {
   // The other fields belong to the app.
   const { profiles } = /** @type {any} */ (await client.request({ type: "profiles", users: [client.user] }));
   const all = Object.entries({ ...profiles[0]?.fields, ...changes });

@@ -9,13 +9,14 @@ import { isOnline } from "../offline.js";
 import { isApple } from "../writing/keys.js";
 import { shortcutList } from "./shortcut-list.js";
 
-/** @param {import("@campanile/client").ChatClient} client @param {import("../extras.js").Chat} chat */
-export function listenForShortcuts(client, { at, open, opened, isOurs, signal }) {
+/** @param {import("@campanile/client").ChatClient} client @param {import("../extras.js").Chat & { catchUp: import("../reading/catch-up.js").CatchUp }} chat */
+export function listenForShortcuts(client, { at, open, opened, isOurs, catchUp, signal }) {
   /** @param {1 | -1} step */
   async function openUnread(step) {
     const from = opened.id();
     for (let known = -1; !signal.aborted && opened.id() === from; ) {
-      const { items, hasMore } = client.getConversations();
+      const { hasMore } = client.getConversations();
+      const items = catchUp.mentions.listed();
       const next = nextUnread(/** @type {any} */ (client).layout?.inOrder(items) ?? items, from, step, Date.now());
       if (next) return open(next.id);
       if (!hasMore || items.length === known || !client.getUnread().messages || !isOnline(client))

@@ -25,7 +25,7 @@ export function makeCatchUp(client, { at, list, only, open, redraw, signal }) {
   /** The latest is the last. @type {Map<string, Visit>} */
   const visits = new Map();
   const listed = only ? undefined : makeMentionList(client, mentions, { at, open, signal });
-  list.showMentions(mentions.counted);
+  list.showMentions(mentions.listed);
 
   /** @param {string} id */
   function forget(id) {

@@ -103,6 +103,15 @@ export function makeMentions(client, changed, signal) {
     return all()[id] ? countUnseen(all()[id], conversation) : conversation.mentions;
   }
 
+  /** A row of a list, with the number of its unseen mentions. @template {{ id: string, mentions?: number }} Row @param {Row} row @returns {Row} */
+  function counted(row) {
+    const mentions = all()[row.id] ? count(row.id) : row.mentions;
+    if (mentions === row.mentions) return row;
+    if (rows.get(row)?.mentions !== mentions) rows.set(row, { ...row, mentions });
+    groupTitles.set(rows.get(row), groupTitles.get(row));
+    return rows.get(row);
+  }
+
   return {
     count,
     /** Call it when the client has changed. */
@@ -152,20 +161,18 @@ export function makeMentions(client, changed, signal) {
         : items.filter((one) => one.type === "message" && Number(one.seq) > read && one.from !== client.user).length;
       return { ...conversation, read, unread };
     },
-    /** A row of a list, with the number of its unseen mentions. @template {{ id: string, mentions?: number }} Row @param {Row} row @returns {Row} */
-    counted(row) {
-      const mentions = all()[row.id] ? count(row.id) : row.mentions;
-      if (mentions === row.mentions) return row;
-      if (rows.get(row)?.mentions !== mentions) rows.set(row, { ...row, mentions });
-      groupTitles.set(rows.get(row), groupTitles.get(row));
-      return rows.get(row);
+    counted,
+    /** The conversation list, each row with the number of its unseen mentions. */
+    listed() {
+      const known = all();
+      return client.getConversations().items.map((row) => (known[row.id] ? counted(row) : row));
     },
     /** In all conversations and threads. */
     total() {
       const threads = client.hasThreads?.() ? client.getThreads().items : [];
-      const counted = threads.reduce((sum, one) => sum + one.mentions, client.getUnread().mentions);
+      const atService = threads.reduce((sum, one) => sum + one.mentions, client.getUnread().mentions);
       const known = Object.keys(all()).map((id) => client.getConversation(id));
-      return known.reduce((sum, one) => sum + (one.head && count(one.id) - one.mentions), counted);
+      return known.reduce((sum, one) => sum + (one.head && count(one.id) - one.mentions), atService);
     },
     /** Of a mention or a reply. @param {string} id @param {number} seq */
     isUnread(id, seq) {

@@ -2,21 +2,23 @@
 // The details of the open conversation: beside it, or in a narrow chat in its place. It takes turns with the thread.
 
 import { focused, iconButton, make, set } from "../dom.js";
+import { factsOf } from "../group-facts.js";
 import { direction, t } from "../language.js";
+import { isOnline } from "../offline.js";
 import { blockedBy } from "../personal/blocked-list.js";
 import { distinctTitle } from "../titles.js";
 import { tabsOf } from "./tabs.js";
 
 /** @param {import("@campanile/client").ChatClient} client @param {import("./tools.js").Chat} chat */
 export function makePanel(client, chat) {
-  const { at, open, opened, conversation, signal } = chat;
+  const { at, open, opened, conversation, redraw, signal } = chat;
   const title = make("bdi");
   const bar = make("div", { role: "tablist", "aria-label": t("Details") });
   const body = make("div", { id: "tab", role: "tabpanel", tabIndex: 0 });
   const head = make("header", {}, make("h2", {}, title), iconButton("close", t("Close"), { onclick: leave }));
   const node = make("section", { id: "panel", "aria-label": t("Details") }, head, bar, body);
   const openers = [at("about"), at("details")];
-  /** @type {{ id: string, state: string, tab: string, end: AbortController, draw?: () => void } | undefined} */
+  /** @type {{ id: string, state: string, facts: string, wasOnline: boolean, tab: string, end: AbortController, draw?: () => void } | undefined} */
   let shown;
   let opener = openers[0];
 
@@ -24,6 +26,20 @@ export function makePanel(client, chat) {
   function stateOf(id) {
     const { role, shelf, peer = "" } = client.getConversation(id);
     return JSON.stringify([role, shelf, blockedBy(client).includes(peer), client.getFolders()]);
+  }
+
+  /** What About and Settings say of a group. @param {string} id */
+  function shownFacts(id) {
+    const { announcement, join, findable, history, rights } = factsOf(client, id);
+    return JSON.stringify([announcement, join, findable, history, rights]);
+  }
+
+  /** A tab loads its contents once, and the panel may stay open for hours. @param {NonNullable<typeof shown>} shown */
+  function isOutdated({ id, state, facts, wasOnline, tab }) {
+    if (stateOf(id) !== state || (!wasOnline && isOnline(client))) return true;
+    // A form stays as it is while the user works in it.
+    const followsFacts = tab === "about" || (tab === "settings" && !body.contains(focused()));
+    return followsFacts && shownFacts(id) !== facts;
   }
 
   /** @param {boolean} isOpen */
@@ -39,6 +55,8 @@ export function makePanel(client, chat) {
     shown = undefined;
     body.replaceChildren();
     setOpen(false);
+    // Messages that the panel has covered are read now.
+    redraw();
   }
 
   function leave() {
@@ -60,7 +78,7 @@ export function makePanel(client, chat) {
     const tabs = tabsOf(client, id, { ...chat, jumpTo, signal: end.signal, renew: () => show(id, wanted) });
     const tab = tabs.find(({ name }) => name === wanted) ?? tabs[0];
     const { nodes, draw } = tab.make();
-    shown = { id, state: stateOf(id), tab: tab.name, end, draw };
+    shown = { id, state: stateOf(id), facts: shownFacts(id), wasOnline: isOnline(client), tab: tab.name, end, draw };
     const buttons = tabs.map(({ name, label }) => {
       const state = {
         "aria-selected": `${name === tab.name}`,
@@ -81,7 +99,7 @@ export function makePanel(client, chat) {
   function drawPanel() {
     if (!shown) return;
     if (shown.id !== opened.id() || opened.thread()) return close();
-    if (stateOf(shown.id) !== shown.state) return show(shown.id, shown.tab, node.contains(focused()));
+    if (isOutdated(shown)) return show(shown.id, shown.tab, node.contains(focused()));
     set(title, "textContent", distinctTitle(client, client.getConversation(shown.id)));
     shown.draw?.();
   }

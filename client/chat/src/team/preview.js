@@ -2,6 +2,7 @@
 // A public group before the user joins it: its messages, read-only, and a bar to join. They do not follow the group, and have no files.
 
 import { icon, iconButton, make } from "../dom.js";
+import { isFramed } from "../framing.js";
 import { joinRefusal } from "../joining.js";
 import { t } from "../language.js";
 import { peopleIn, personText } from "../people.js";
@@ -9,7 +10,7 @@ import { memberCount, offerToJoin } from "../search/groups.js";
 import { refusal } from "../words.js";
 import { messagesOf, previewRows } from "./preview-rows.js";
 
-/** @import { ChatClient, Message } from "@campanile/client" */
+/** @import { ChatClient, Message, Target } from "@campanile/client" */
 /** @import { Found } from "../dialogs/findable.js" */
 /** @import { Chat } from "../extras.js" */
 
@@ -22,22 +23,33 @@ const previews = new WeakMap();
 export const previewGroup = (client, found) => previews.get(client.subscribe)?.(found);
 
 /** @param {ChatClient} client @param {string} group @returns {Promise<any>} */
-const history = (client, group, before = Number.MAX_SAFE_INTEGER) =>
+const loadPage = (client, group, before = Number.MAX_SAFE_INTEGER) =>
   client.request(
     /** @type {any} */ ({ type: "history", conversation: `g:${group}`, before, limit: PAGE, preview: true }),
   );
 
 /** Gives a chat its place for previews. Returns what draws it. @param {ChatClient} client @param {Chat} chat */
-export function makePreview(client, { at, open, opened, signal }) {
+export function makePreview(client, { at, account, open, opened, signal }) {
   /** @type {ReturnType<typeof makeView> | undefined} */
   let view;
   /** @type {Found | undefined} */
   let wanted;
+  /** Where the user was before the preview. @type {Target | undefined} */
+  let origin;
+  // A frame shares the history of its site, whose way back is not the chat's.
+  const ownsHistory = account.isWholePage && !isFramed();
 
   function close() {
     view?.node.remove();
     view = undefined;
     at("chat").classList.remove("previewing");
+  }
+
+  function back() {
+    close();
+    if (!ownsHistory) return open(origin);
+    at("conversations").focus({ preventScroll: true });
+    history.back();
   }
 
   /** @param {Found} found */
@@ -50,19 +62,25 @@ export function makePreview(client, { at, open, opened, signal }) {
     if (found.member) return enter(found);
     wanted = found;
     const from = opened.id();
-    const page = found.join === "open" && (await history(client, found.group).catch(() => undefined));
+    const page = found.join === "open" && (await loadPage(client, found.group).catch(() => undefined));
     if (signal.aborted || wanted !== found || opened.id() !== from) return;
     if (!page?.events) return offerToJoin(client, at("dialog"), found, () => enter(found));
+    if (!view) {
+      origin = from && { conversation: from, thread: opened.thread() };
+      // The browser's way back leads to the origin, and not out of the chat.
+      if (ownsHistory) history.pushState(null, "");
+    }
     open(undefined);
     close();
-    const back = () => {
-      close();
-      open(undefined);
-    };
     view = makeView(client, found, page, { back, joined: () => enter(found) });
     at("dialog").before(view.node);
     at("chat").classList.add("previewing");
     view.node.focus({ preventScroll: true });
+  });
+  addEventListener("popstate", close, { signal });
+  // A narrow chat shows the list or the preview.
+  at("chat").addEventListener("keydown", (/** @type {KeyboardEvent} */ { key, ctrlKey, metaKey }) => {
+    if (key === "k" && (ctrlKey || metaKey) && !at("search").offsetWidth) close();
   });
   return () => (opened.id() ? close() : view?.draw());
 }
@@ -129,7 +147,7 @@ function makeView(client, found, firstPage, { back, joined }) {
   async function loadEarlier() {
     earlier.disabled = true;
     scroller.focus({ preventScroll: true });
-    await history(client, found.group, oldest).then(take, (error) => state.replaceChildren(refusal(error)));
+    await loadPage(client, found.group, oldest).then(take, (error) => state.replaceChildren(refusal(error)));
     earlier.disabled = false;
   }
 

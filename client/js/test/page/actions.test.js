@@ -193,6 +193,72 @@ async function namesGroup({ page, clients }) {
   assert.equal(items.filter(({ name }) => name?.startsWith("Group of 3")).length, 1);
 }
 
+async function createUnnamed(page, ...names) {
+  await row(page, "finance").click();
+  await page.locator("#title", { hasText: "finance" }).waitFor();
+  await page.locator("#new").click();
+  for (const name of ["New group", ...names, "Create group"]) await button(page, name).click();
+  await page.locator("#title", { hasText: "Ana Ruiz" }).waitFor();
+  return new URLSearchParams(new URL(page.url()).hash.slice(1)).get("chat");
+}
+
+async function reusesGroup({ page, clients, backend }) {
+  const open = await createUnnamed(page, "Ben Lee", "Ana Ruiz");
+  await clients.ann.request({ type: "change_group", group: open.slice(2), change: { join: "open" } });
+  assert.notEqual(await createUnnamed(page, "Ben Lee", "Ana Ruiz"), open);
+
+  // A row of the list does not name so many.
+  const more = ["Dan Wu", "Eve Ng"].map((name) => ({ user: name.slice(0, 3).toLowerCase(), name }));
+  await backend.importUsers(more);
+  const five = ["Ben Lee", "Ana Ruiz", "Kim Lee", "Dan Wu", "Eve Ng"];
+  assert.equal(await createUnnamed(page, ...five), await createUnnamed(page, ...five));
+}
+
+async function hidesPlaceholder({ page, clients, backend }) {
+  const id = await createUnnamed(page, "Kim Lee", "Ana Ruiz");
+  await page.locator("#details").click();
+  assert.equal(await page.getByLabel("Group name").inputValue(), "");
+  await page.keyboard.press("Escape");
+  await page.locator("#search").fill("#ruiz");
+  await row(page, "Ana Ruiz, Kim Lee").click();
+
+  await page.evaluate(() => {
+    window.Notification = class {
+      static permission = "granted";
+      constructor(title) {
+        window.notified = title;
+      }
+      close() {}
+    };
+    localStorage.setItem("campanile//alerts/settings", '{"notifications": true}');
+    document.hasFocus = () => false;
+  });
+  await clients.kim.send(id, "Lunch?");
+  const notified = await page.waitForFunction(() => window.notified);
+  assert.equal(await notified.jsonValue(), "Kim Lee in Ana Ruiz, Kim Lee");
+
+  const other = await clients.kim.createGroup("Group of 3", ["ann", "ben"], { kind: "work" });
+  await page.locator(`[role=option][data-id="${other}"]`).click();
+  await page.locator("#title", { hasText: /^Ben Lee, Kim Lee/ }).waitFor();
+  await backend.request("DELETE /groups/{group}/members/{user}", { group: other.slice(2), user: "ann" });
+  await see(page, "You are no longer in “Ben Lee, Kim Lee”.");
+}
+
+async function changesFields({ page, clients }) {
+  await clients.ann.setProfile({ fields: { title: "Treasurer" } });
+  await page.locator("#me").click();
+  await page.getByRole("textbox", { name: "Status" }).fill("Writing");
+  // In one task, as on a slow network.
+  await page.locator("#dialog").evaluate((dialog) => {
+    dialog.querySelector("form:has(.status-end)").requestSubmit();
+    dialog.querySelector(".pause .quiet").click();
+  });
+  const fields = () => clients.ann.getProfile("ann").fields;
+  await until(() => fields().notifications_paused_until_ms, "the pause has begun");
+  assert.deepEqual([fields().title, fields().status_text], ["Treasurer", "Writing"]);
+  await page.keyboard.press("Escape");
+}
+
 test("a member's everyday actions do what the page says", async (t) => {
   const { dev, clients, pageOf, command } = await startTeam(t, NAMES);
   const backend = new Server({ url: new URL(dev.api).origin, apiKey: dev.api_key });
@@ -213,6 +279,9 @@ test("a member's everyday actions do what the page says", async (t) => {
     ["only groups that the reader may know are links", linksGroups],
     ["mentioning a colleague outside the group offers to add them", addsColleague],
     ["an unnamed group is shown under its members' names", namesGroup],
+    ["an unnamed group of the same people is used again only while it is private", reusesGroup],
+    ["the stored name of an unnamed group is not shown", hidesPlaceholder],
+    ["a pause keeps the other fields, and a status that is still being saved", changesFields],
   ]) {
     let hasPassed = false;
     await t.test(name, async () => {

@@ -261,6 +261,10 @@ test("a mention that a reply has passed stays over a reload, until it is dismiss
   await page.reload();
   await badge(page).waitFor();
   await button(page, "Mentions and replies: 1 unread").waitFor();
+  await row(page, "Choir").click();
+  await page.locator("#title", { hasText: "Choir" }).waitFor();
+  await page.keyboard.press("Alt+Shift+ArrowDown");
+  await page.locator("#title", { hasText: "Tower" }).waitFor();
   await button(page, "Dismiss mentions").click();
   await badge(page).waitFor({ state: "detached" });
 });

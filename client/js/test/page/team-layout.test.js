@@ -199,6 +199,35 @@ test("a phone of 390 px shows one part at a time, without sideways scrolling", a
   assert.deepEqual(problems, []);
 });
 
+test("a message that arrived under the panel is read when the panel closes", async () => {
+  const { page } = await enterTeam("", PHONE);
+  const id = await row(page, "finance").getAttribute("data-id");
+  await row(page, "finance").tap();
+  await page.locator("#access").waitFor();
+  await page.locator("#details").tap();
+  await tab(page, "About").waitFor();
+  await page.evaluate((id) => window.service.say(id, "bob", "Meanwhile"), id);
+  await message(page, "Meanwhile").waitFor({ state: "attached" });
+  const unread = () =>
+    page.locator("campanile-chat").evaluate(({ client }, id) => client.getConversation(id).unread, id);
+  assert.ok(await unread());
+  await button(page.locator("#panel"), "Close").tap();
+  await until(async () => !(await unread()), "the message is read", PATIENCE_MS);
+});
+
+test("the first visit follows a link only in the app's layout", async () => {
+  const page = await newPage(browser, DESKTOP);
+  await page.addInitScript(() => {
+    const note = () => {
+      window.firstLayout ??= document.querySelector("campanile-chat")?.outerHTML;
+    };
+    new MutationObserver(note).observe(document, { childList: true, subtree: true });
+  });
+  await page.goto(`${server.url}/?team#user=alice&token=any&chat=${TEAM}&at=3`);
+  await page.locator("#chat.team").waitFor();
+  assert.match(await page.evaluate(() => window.firstLayout), /layout="team"/);
+});
+
 test("a later visit has the team layout before the service has answered", async () => {
   const { page } = await enterTeam("");
   await page.route("**/app.json*", (route) => route.abort());
@@ -262,8 +291,21 @@ test("a public group is read before joining if the app allows it, and is writabl
   await page.keyboard.press("Escape");
 
   await command("app", "set", "main", "--read-before-joining", "on");
-  await found.tap();
   const preview = page.locator("#preview");
+  for (const leave of [() => page.goBack(), () => page.keyboard.press("Control+k")]) {
+    await found.tap();
+    await hasFocus(preview);
+    await leave();
+    await preview.waitFor({ state: "detached" });
+  }
+  await clients.nina.send({ user: "omar" }, "See #marketing");
+  await row(page, "Nina Berg").tap();
+  for (const leave of [() => page.goBack(), () => button(preview, "Close").tap()]) {
+    await message(page, "See #marketing").getByRole("link").tap();
+    await hasFocus(preview);
+    await leave();
+  }
+  await message(page, "See #marketing").getByRole("link").tap();
   await preview.getByText("Note 52.").waitFor();
   await button(preview, "Show earlier messages").tap();
   await preview.locator(".message", { hasText: /Nina Berg.*Note 1\./ }).waitFor();
@@ -274,6 +316,12 @@ test("a public group is read before joining if the app allows it, and is writabl
   const field = page.locator("#pane textarea");
   await message(page, "Note 52.").waitFor();
   await preview.waitFor({ state: "detached" });
+
+  await page.locator("#details").tap();
+  await page.locator("#tab").getByText("What new members can read").waitFor();
+  await clients.nina.request({ type: "change_group", group, change: { announcement: "Campaigns" } });
+  await page.locator("#tab").getByText("Campaigns").waitFor();
+  await button(page.locator("#panel"), "Close").tap();
 
   await clients.nina.request({ type: "dissolve", group });
   await page.getByText("This group is archived and read-only.").waitFor();
