@@ -55,11 +55,11 @@ const ELSEWHERE = ["connected_again", "logged_in_elsewhere"];
  *   Its token is replaced when the site brings a new one.
  */
 async function show(client, login) {
+  await elements;
   const { app, provider, usedRecoveryCode } = login;
   const link = broughtBy(location.hash);
   // Another layout starts the chat anew, which would lose the jump to a message, or the question of an invitation.
   if (link.at || link.invite) await Promise.race([showBrand(app), new Promise((done) => setTimeout(done, LAYOUT_MS))]);
-  await elements;
   const isApp = stays(login) && !login.token && !isFramed();
   let isLeaving = false;
   /** A page that is loaded anew keeps nothing of the user before. @param {string} reason */

@@ -5,6 +5,7 @@ import { make, tell } from "../dom.js";
 import { form } from "../forms.js";
 import { hasGuests } from "../group-access.js";
 import { t } from "../language.js";
+import { isOnline } from "../offline.js";
 import { isDeactivated, SYSTEM } from "../people.js";
 import { quoteOf } from "../schedule/quotes.js";
 import { refusal } from "../words.js";
@@ -70,7 +71,9 @@ export function forward(client, dialog, message) {
     const chosen = recipients.chosen();
     dialog.close();
     const names = chosen.map(({ name }) => name).join(t(", "));
-    tell(chosen.length > 1 ? t("Forwarded to {names}.", { names }) : t("Forwarded to “{title}”.", { title: names }));
+    if (!isOnline(client)) tell(t("It will be forwarded when the connection is back."));
+    else
+      tell(chosen.length > 1 ? t("Forwarded to {names}.", { names }) : t("Forwarded to “{title}”.", { title: names }));
     for (const recipient of chosen) sendTo(recipient);
   }
 

@@ -409,6 +409,7 @@ export default {
   "“{title}” did not get it.": "لم تصل إلى «{title}».",
   "No person or group found.": "لم يُعثر على شخص أو مجموعة.",
   "Forward to": "إعادة توجيه إلى",
+  "It will be forwarded when the connection is back.": "ستتم إعادة توجيه الرسالة عند عودة الاتصال.",
   "Forwarded to {names}.": "أُعيد توجيهها إلى {names}.",
   "{by} created the group": "أنشأ {by} المجموعة",
   "Person or group": "شخص أو مجموعة",

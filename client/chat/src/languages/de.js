@@ -424,6 +424,7 @@ export default {
   "“{title}” did not get it.": "„{title}“ hat sie nicht erhalten.",
   "No person or group found.": "Keine Person oder Gruppe gefunden.",
   "Forward to": "Weiterleiten an",
+  "It will be forwarded when the connection is back.": "Sie wird weitergeleitet, sobald die Verbindung wieder da ist.",
   "Forwarded to {names}.": "Weitergeleitet an {names}.",
   "{by} created the group": "{by} hat die Gruppe erstellt",
   "Person or group": "Person oder Gruppe",

@@ -416,6 +416,7 @@ export default {
   "“{title}” did not get it.": "Couldn't forward to “{title}”.",
   "No person or group found.": "No people or groups found.",
   "Forward to": "Forward to",
+  "It will be forwarded when the connection is back.": "It will be forwarded when you're back online.",
   "Forwarded to {names}.": "Forwarded to {names}.",
   "{by} created the group": "{by} created the group",
   "Person or group": "Person or group",

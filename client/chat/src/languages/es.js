@@ -423,6 +423,7 @@ export default {
   "“{title}” did not get it.": "«{title}» no lo recibió.",
   "No person or group found.": "No se encontró ninguna persona ni grupo.",
   "Forward to": "Reenviar a",
+  "It will be forwarded when the connection is back.": "Se reenviará cuando vuelva la conexión.",
   "Forwarded to {names}.": "Reenviado a {names}.",
   "{by} created the group": "{by} creó el grupo",
   "Person or group": "Persona o grupo",

@@ -421,6 +421,7 @@ export default {
   "“{title}” did not get it.": "« {title} » ne l’a pas reçu.",
   "No person or group found.": "Aucune personne ni aucun groupe trouvé.",
   "Forward to": "Transférer à",
+  "It will be forwarded when the connection is back.": "Le message sera transféré au retour de la connexion.",
   "Forwarded to {names}.": "Transféré à {names}.",
   "{by} created the group": "{by} a créé le groupe",
   "Person or group": "Personne ou groupe",

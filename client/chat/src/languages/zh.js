@@ -392,6 +392,7 @@ export default {
   "“{title}” did not get it.": "“{title}”未收到。",
   "No person or group found.": "没有找到。",
   "Forward to": "转发给",
+  "It will be forwarded when the connection is back.": "恢复连接后将自动转发。",
   "Forwarded to {names}.": "已转发给 {names}。",
   "{by} created the group": "{by} 创建了群组",
   "Person or group": "联系人或群组",

@@ -199,24 +199,23 @@ test("a phone of 390 px shows one part at a time, without sideways scrolling", a
   assert.deepEqual(problems, []);
 });
 
-test("a message that arrived under the panel is read when the panel closes", async () => {
-  const { page } = await enterTeam("", PHONE);
-  const id = await row(page, "finance").getAttribute("data-id");
-  await row(page, "finance").tap();
-  await page.locator("#access").waitFor();
-  await page.locator("#details").tap();
-  await tab(page, "About").waitFor();
-  await page.evaluate((id) => window.service.say(id, "bob", "Meanwhile"), id);
-  await message(page, "Meanwhile").waitFor({ state: "attached" });
-  const unread = () =>
-    page.locator("campanile-chat").evaluate(({ client }, id) => client.getConversation(id).unread, id);
-  assert.ok(await unread());
-  await button(page.locator("#panel"), "Close").tap();
-  await until(async () => !(await unread()), "the message is read", PATIENCE_MS);
+test("Forward without a connection says that the message waits", async () => {
+  const { page } = await enterTeam("&state=recovering");
+  await row(page, "Bell ringers").click();
+  await message(page, "See you at the door").click({ button: "right" });
+  await page.getByRole("menuitem", { name: "Forward" }).click();
+  await page.locator(".choose .person", { hasText: "Bob Okafor" }).click();
+  await button(page, "Forward").click();
+  await page.getByText("It will be forwarded when you're back online.").waitFor();
 });
 
 test("the first visit follows a link only in the app's layout", async () => {
   const page = await newPage(browser, DESKTOP);
+  // The answer comes after all else that the chat needs.
+  await page.route("**/app.json*", async (route) => {
+    await page.waitForFunction(() => window.service && customElements.get("campanile-chat"));
+    await route.continue();
+  });
   await page.addInitScript(() => {
     const note = () => {
       window.firstLayout ??= document.querySelector("campanile-chat")?.outerHTML;
@@ -321,7 +320,13 @@ test("a public group is read before joining if the app allows it, and is writabl
   await page.locator("#tab").getByText("What new members can read").waitFor();
   await clients.nina.request({ type: "change_group", group, change: { announcement: "Campaigns" } });
   await page.locator("#tab").getByText("Campaigns").waitFor();
+  await clients.nina.send(id, "Meanwhile");
+  await message(page, "Meanwhile").waitFor({ state: "attached" });
+  const unread = () =>
+    page.locator("campanile-chat").evaluate(({ client }, id) => client.getConversation(id).unread, id);
+  assert.equal(await unread(), 1);
   await button(page.locator("#panel"), "Close").tap();
+  await until(async () => !(await unread()), "what the panel has covered is read", PATIENCE_MS);
 
   await clients.nina.request({ type: "dissolve", group });
   await page.getByText("This group is archived and read-only.").waitFor();
