@@ -83,6 +83,8 @@ test("a typed message has the frames that the load generator sends", async (t) =
     await open(t, "ben", "Lunch"),
     await open(t, "cid", "Lunch"),
   ];
+  // A request that is on its way would time out when the clock jumps, and never get its answer.
+  await hidden.asked("group");
   await hidden.setHidden(true);
   await hidden.page.clock.runFor(20_000);
   assert.equal((await hidden.asked("set_visible")).visible, false);
