@@ -51,6 +51,8 @@ export async function releaseInThread(she, world) {
   await she.open(`${dev.page}#${new URLSearchParams({ ...her, chat: conversation })}`);
   // The author's name draws the message again, and a tap at that moment would miss its button.
   await she.see(".message", "Customer");
+  // It comes with the part that has the keys for messages.
+  await she.see("#access");
   await she.press(she.isPhone ? ".message .more" : ".message", she.isPhone ? "" : "Shall we release");
   await she.press("[role=menuitem]", "Reply in thread");
   await she.see("#thread .note", "No replies yet");
@@ -78,6 +80,9 @@ export async function releaseInThread(she, world) {
   await she.reload();
   await she.see("#thread .note", "2 replies");
   assert.equal(await she.draft(), "One more thing");
+  // A message is read a frame after it was drawn.
+  const read = `document.querySelector("campanile-chat").client.getConversation(${JSON.stringify({ conversation, thread })}).read`;
+  await until(async () => (await she.run(read)) >= plain.seq, "the answer is read");
   await she.press('#thread [aria-label="Close thread"]');
   await she.see(".to-thread", "2 replies");
   const stream = await she.see(".message", "Who has the key?", (node) => node.parentNode.textContent);
